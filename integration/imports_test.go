@@ -59,6 +59,7 @@ var serverRooms = map[string][]string{
 	"leader":    {"failure", "link", "jobfiles", "storage", "snapshots"},
 	"admin":     {"failure", "link", "jobfiles", "hosting", "output", "storage", "backend", "snapshots"},
 	"watermark": {},
+	"console":   {"access"},
 	"exchange":  {"failure", "link", "watermark"},
 	"stream":    {"failure", "link", "hosting", "output", "exchange", "watermark", "backend", "spool"},
 	"daemon":    {"", "output", "storage", "backend"},
