@@ -53,6 +53,7 @@ var serverRooms = map[string][]string{
 	"publish":   {"spool"},
 	"failure":   {"storage", "backend"},
 	"link":      {"failure"},
+	"access":    {"failure", "link"},
 	"jobfiles":  {"failure", "link", "storage", "backend"},
 	"hosting":   {"failure", "link", "jobfiles", "storage", "backend", "snapshots"},
 	"output":    {"failure", "link", "jobfiles", "storage", "spool", "publish"},

@@ -35,16 +35,13 @@ func (s *Server) unfit() *holdfastv1.Error {
 
 // membersOnly refuses the calls of clients while this node is no member. What it
 // tells about itself, and its health, it tells always.
-func (s *Server) membersOnly(public bool) grpc.UnaryServerInterceptor {
-	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
-		ours := strings.HasPrefix(info.FullMethod, "/holdfast.")
-		if public && ours && info.FullMethod != holdfastv1.ClusterService_Describe_FullMethodName {
-			if e := s.node.NotMember(); e != nil {
-				return nil, failure.Status(e)
-			}
+func (s *Server) membersOnly(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
+	if strings.HasPrefix(info.FullMethod, "/holdfast.") && info.FullMethod != holdfastv1.ClusterService_Describe_FullMethodName {
+		if e := s.node.NotMember(); e != nil {
+			return nil, failure.Status(e)
 		}
-		return handler(ctx, req)
 	}
+	return handler(ctx, req)
 }
 
 // watchMembership finds out that this node was removed, and says so once. Its

@@ -14,13 +14,11 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/health"
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
-	"google.golang.org/grpc/reflection"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/internal/grpccodec"
-	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore"
+	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/admin"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 	"github.com/holdfast-io/holdfast/stateserver/exchange"
@@ -109,14 +107,17 @@ type Server struct {
 	lead     *leader.Leadership
 	exporter *leader.Exporter
 	admin    *admin.Services
+	access   *access.Guard
 
 	metrics  *metrics
 	progress progress
 
-	public, internal *grpc.Server
-	health           *health.Server
-	ctx              context.Context
-	cancel           context.CancelFunc
+	// local serves what public does, to localConn.
+	public, internal, local *grpc.Server
+	localConn               *access.Local
+	health                  *health.Server
+	ctx                     context.Context
+	cancel                  context.CancelFunc
 	// stopJoining ends keepJoined, for an agent that leaves.
 	stopJoining context.CancelFunc
 	// leaderless is since when this node has heard of no leader; nil while it
@@ -173,36 +174,17 @@ func New(store *raftstore.Store, cfg Config) (*Server, error) {
 		HeartbeatInterval: cfg.HeartbeatInterval, SessionTimeout: cfg.SessionTimeout, States: s.states, Spools: s.spools, Exchange: s.exchange,
 		Unfit: s.unfit, AwaitCaughtUp: s.awaitCaughtUp, FindJob: s.admin.FindJob, Logger: cfg.Logger,
 	})
-	s.public = s.newGRPC(true)
-	s.internal = s.newGRPC(false)
-	internalv1.RegisterPeerServiceServer(s.internal, &peerService{link.PeerService{Node: s.node}, s})
-	holdfastv1.RegisterOperatorServiceServer(s.public, s.operators)
-	healthv1.RegisterHealthServer(s.public, s.health)
-	reflection.Register(s.public)
+	s.access = &access.Guard{}
+	if err := s.makePorts(); err != nil {
+		cancel()
+		return nil, err
+	}
 	s.health.SetServingStatus("", healthv1.HealthCheckResponse_NOT_SERVING)
 	if err := s.registerMetrics(); err != nil {
 		cancel()
 		return nil, err
 	}
 	return s, nil
-}
-
-// newGRPC makes a server with the services that both ports have. The public
-// one forwards to the leader what only the leader may answer.
-func (s *Server) newGRPC(public bool) *grpc.Server {
-	opts := []grpc.ServerOption{grpc.MaxSendMsgSize(link.MaxMessageBytes)}
-	if public {
-		opts = append(opts, append(s.guard(), grpc.StatsHandler(newStatsHandler(s.metrics)))...)
-	} else {
-		opts = append(opts, grpc.MaxRecvMsgSize(link.MaxMessageBytes), grpc.ForceServerCodecV2(grpccodec.Codec{}))
-	}
-	opts = append(opts, grpc.ChainUnaryInterceptor(s.membersOnly(public), s.node.ToLeader(public)))
-	if public && s.cfg.Credentials != nil {
-		opts = append(opts, grpc.Creds(s.cfg.Credentials))
-	}
-	g := grpc.NewServer(opts...)
-	s.admin.Register(g)
-	return g
 }
 
 // registerMetrics shows the metrics, if there is a registry for them.
@@ -240,6 +222,7 @@ func (s *Server) Serve(clients ...net.Listener) {
 	s.node.Go(func() { s.exporter.Run(s.ctx) })
 	s.node.Go(func() { s.publishers.Run(s.ctx) })
 	s.node.Go(func() { s.serve(s.internal, s.node.PeerListener(), "peer") })
+	s.node.Go(func() { s.serve(s.local, s.localConn.Listener, "local") })
 	for _, lis := range clients {
 		s.node.Go(func() { s.serve(s.public, lis, "client") })
 	}
@@ -272,6 +255,8 @@ func (s *Server) Close() {
 	s.cancel()
 	s.health.Shutdown()
 	s.public.Stop()
+	_ = s.localConn.Close() // fails only if it is closed already
+	s.local.Stop()
 	s.internal.Stop()
 	s.node.Close()
 	s.states.CloseAll()

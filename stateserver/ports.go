@@ -1,0 +1,49 @@
+package stateserver
+
+import (
+	"google.golang.org/grpc"
+	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/reflection"
+
+	"github.com/holdfast-io/holdfast/internal/grpccodec"
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/access"
+	"github.com/holdfast-io/holdfast/stateserver/link"
+)
+
+// Local is a connection to all public services of this node, within the process. Calls on it are judged like those on the port
+// for clients, by the credentials of access.WithCredentials.
+func (s *Server) Local() grpc.ClientConnInterface { return s.localConn }
+
+// Access judges the callers of this node.
+func (s *Server) Access() *access.Guard { return s.access }
+
+// makePorts makes the gRPC servers: for clients, for this process, and for other nodes.
+func (s *Server) makePorts() (err error) {
+	if s.localConn, err = access.NewLocal(); err != nil {
+		return err
+	}
+	var secured []grpc.ServerOption
+	if s.cfg.Credentials != nil {
+		secured = append(secured, grpc.Creds(s.cfg.Credentials))
+	}
+	s.public, s.local = s.newPublic(secured...), s.newPublic()
+	s.internal = grpc.NewServer(grpc.MaxSendMsgSize(link.MaxMessageBytes), grpc.MaxRecvMsgSize(link.MaxMessageBytes),
+		grpc.ForceServerCodecV2(grpccodec.Codec{}), grpc.ChainUnaryInterceptor(s.node.ToLeader(false)))
+	s.admin.Register(s.internal)
+	internalv1.RegisterPeerServiceServer(s.internal, &peerService{link.PeerService{Node: s.node}, s})
+	return nil
+}
+
+// newPublic makes a server for clients. It forwards to the leader what only the leader may answer.
+func (s *Server) newPublic(opts ...grpc.ServerOption) *grpc.Server {
+	opts = append(opts, s.guard()...)
+	g := grpc.NewServer(append(opts, grpc.MaxSendMsgSize(link.MaxMessageBytes), grpc.StatsHandler(newStatsHandler(s.metrics)),
+		grpc.ChainUnaryInterceptor(s.membersOnly, s.node.ToLeader(true)))...)
+	s.admin.Register(g)
+	holdfastv1.RegisterOperatorServiceServer(g, s.operators)
+	healthv1.RegisterHealthServer(g, s.health)
+	reflection.Register(g)
+	return g
+}
