@@ -1,6 +1,9 @@
 package coordinator
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
 	"slices"
 	"time"
 
@@ -72,4 +75,116 @@ func (d *Driver) ShortOf(now time.Time, m *Machine, jobID string, overrides []*h
 	spec := scaled(Declared(old.Spec, old.Overrides), overrides)
 	next := &internalv1.Job{Spec: spec, Vertices: buildVertices(spec, m.ClusterVersion())}
 	return len(d.missingAt(now, m, old, next)), countSubtasks(next)
+}
+
+// Operators whose program leaves their parallelism to the cluster have as many subtasks as the processes of the job have slots. It
+// follows them once their number has been another one for a while, so that a rolling deployment is one rescale at most.
+
+// fit is a parallelism that the slots of a job would allow, since when.
+type fit struct {
+	parallelism uint32
+	since       time.Time
+}
+
+// autoscale proposes to rescale a job whose processes have had slots for another parallelism for long enough.
+func (d *Driver) autoscale(now time.Time, m *Machine, j jobState, t *jobTimers) *internalv1.Command {
+	is := autoParallelism(j)
+	if is == 0 || !gateOpen(Version6, m.ClusterVersion()) || j.Locked || j.Stopping || m.candidateOf(j) != nil || j.Status == holdfastv1.JobStatus_JOB_STATUS_CREATED {
+		t.fits = fit{}
+		return nil
+	}
+	to := d.fitting(now, m, j)
+	wait := d.cfg.ScaleUp
+	if to < is {
+		wait = d.cfg.ScaleDown
+	}
+	switch {
+	case to == 0 || to == is:
+		t.fits = fit{}
+		return nil
+	case t.fits.parallelism != to:
+		t.fits = fit{to, now}
+		return nil
+	case now.Sub(t.fits.since) < wait:
+		return nil
+	}
+	t.fits = fit{}
+	id := sha256.Sum256(fmt.Append(nil, j.JobId, " at ", to, " ", now.UnixMilli()))
+	return &internalv1.Command{Command: &internalv1.Command_RescaleJob{RescaleJob: &internalv1.RescaleJob{
+		JobId: j.JobId, NewJobId: hex.EncodeToString(id[:16]), Overrides: autoOverrides(j, to), TimeMs: now.UnixMilli(),
+	}}}
+}
+
+// isAuto tells whether the parallelism of an operator is that of the slots. A person may have given it another one.
+func isAuto(j jobState, o *holdfastv1.Operator) bool {
+	if !o.AutoParallelism {
+		return false
+	}
+	x := overrideOf(j.Overrides, o.Uid)
+	return x == nil || x.Auto
+}
+
+// autoParallelism is that of the operators that follow the slots, 0 if a job has none.
+func autoParallelism(j jobState) uint32 {
+	for _, o := range j.Spec.Operators {
+		if isAuto(j, o) {
+			return o.Parallelism
+		}
+	}
+	return 0
+}
+
+// autoOverrides are those of a job whose operators that follow the slots have another parallelism, as far as each can.
+func autoOverrides(j jobState, parallelism uint32) (out []*holdfastv1.ParallelismOverride) {
+	most := map[string]uint32{} // by group
+	groups := ScaleGroups(j.Spec.Operators)
+	for _, o := range j.Spec.Operators {
+		if n, seen := most[groups[o.Uid]]; !seen || o.MaxParallelism < n {
+			most[groups[o.Uid]] = o.MaxParallelism
+		}
+	}
+	for _, o := range j.Spec.Operators {
+		x := overrideOf(j.Overrides, o.Uid)
+		if isAuto(j, o) {
+			x = &holdfastv1.ParallelismOverride{OperatorUid: o.Uid, Parallelism: min(parallelism, most[groups[o.Uid]]), Declared: declaredBy(j, o), Auto: true}
+		}
+		if x != nil && x.Parallelism != x.Declared {
+			out = append(out, x)
+		}
+	}
+	return out
+}
+
+// fitting is the highest parallelism for which the processes of a job have slots; 0: it has none. A process without a number of its
+// own has one for each chain, so that the parallelism is the number of processes.
+func (d *Driver) fitting(now time.Time, m *Machine, j jobState) uint32 {
+	fixed, processes := 0, map[string]int{}
+	for _, r := range d.reports {
+		if now.Sub(r.at) > d.cfg.NodeSilence {
+			continue
+		}
+		for _, s := range r.byJob[j.JobId] {
+			if _, seen := processes[s.ProcessId]; !seen && !d.exited(s.ProcessId) {
+				processes[s.ProcessId] = int(s.GetTaskSlots())
+			}
+		}
+	}
+	open := 0
+	for _, n := range processes {
+		fixed += n
+		if n == 0 {
+			open++
+		}
+	}
+	if len(processes) == 0 {
+		return 0
+	}
+	most := slices.MaxFunc(j.Spec.Operators, func(a, b *holdfastv1.Operator) int { return int(a.MaxParallelism) - int(b.MaxParallelism) }).MaxParallelism
+	for p := min(most, uint32(fixed+open)); p > 1; p-- {
+		spec := scaled(Declared(j.Spec, j.Overrides), autoOverrides(j, p))
+		if vs := buildVertices(spec, m.ClusterVersion()); checkGraph(spec, m.ClusterVersion()) == nil && countSubtasks(&internalv1.Job{Vertices: vs}) <= fixed+open*len(vs) {
+			return p
+		}
+	}
+	return 1
 }

@@ -2,7 +2,11 @@ package coordinator
 
 import (
 	"math"
+	"slices"
 
+	"google.golang.org/protobuf/proto"
+
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -52,4 +56,107 @@ func (m *Machine) inFlightLimit(ref subtaskRef) int {
 func (m *Machine) goesOnInFlight(j jobState) bool {
 	next := m.candidateOf(j)
 	return next.GetRescales() && !EventTime(j.Spec) && len(lostEdges(next.Spec, next.Vertices, j.Vertices)) == 0
+}
+
+// Where a job has an operator in one chain with its input, records that were in flight between the two have no edge. Then that
+// operator begins a chain of its own, for as long as the job has this parallelism.
+
+// lostEdges are the operators of a specification to which vertices of an earlier job have an edge, and its own vertices have not.
+func lostEdges(spec *holdfastv1.JobSpec, vertices, earlier []vertexState) (uids []string) {
+	for _, v := range earlier {
+		for _, e := range v.Inputs {
+			here := func(v vertexState) bool {
+				return slices.ContainsFunc(v.Inputs, func(x *internalv1.Edge) bool {
+					return x.OperatorUid == e.OperatorUid && x.Input == e.Input && x.FromUid == e.FromUid
+				})
+			}
+			has := slices.ContainsFunc(spec.Operators, func(o *holdfastv1.Operator) bool {
+				return o.Uid == e.OperatorUid && int(e.Input) < len(o.Inputs) && o.Inputs[e.Input].OperatorUid == e.FromUid
+			})
+			if has && !slices.ContainsFunc(vertices, here) && !slices.Contains(uids, e.OperatorUid) {
+				uids = append(uids, e.OperatorUid)
+			}
+		}
+	}
+	return uids
+}
+
+// withChains is a specification in which these operators begin chains, nil if it cannot be.
+func withChains(spec *holdfastv1.JobSpec, uids []string, version uint32) *holdfastv1.JobSpec {
+	out := proto.CloneOf(spec)
+	for _, o := range out.Operators {
+		o.StartsChain = o.StartsChain || slices.Contains(uids, o.Uid)
+	}
+	if len(uids) == 0 || !gateOpen(Version6, version) || checkGraph(out, version) != nil {
+		return nil
+	}
+	return out
+}
+
+// KeepEdges lets the operators of a specification begin chains into which records are in flight in the snapshot that its job is to
+// begin from.
+func KeepEdges(spec *holdfastv1.JobSpec, flying []*holdfastv1.InFlightRecords, version uint32) {
+	edges := &internalv1.Vertex{}
+	for _, r := range flying {
+		edges.Inputs = append(edges.Inputs, &internalv1.Edge{OperatorUid: r.OperatorUid, Input: r.Input, FromUid: r.FromUid})
+	}
+	if with := withChains(spec, lostEdges(spec, buildVertices(spec, version), []vertexState{edges}), version); with != nil {
+		spec.Operators = with.Operators
+	}
+}
+
+// keepFlyingEdges gives a job of which nothing was assigned yet the edges on which records are in flight in what it begins from.
+func (m *Machine) keepFlyingEdges(j jobState, r *internalv1.Restore) {
+	from := m.byID[r.GetFrom().GetJob()]
+	if from == nil || r.CheckpointId == 0 {
+		return
+	}
+	var flying []vertexState
+	for _, v := range from.Vertices {
+		for _, a := range remembered(from, r.CheckpointId).GetAcks() {
+			if isAckOf(v, a) && InFlightPart(a.Handles) != nil {
+				flying = append(flying, v)
+				break
+			}
+		}
+	}
+	spec := withChains(j.Spec, lostEdges(j.Spec, j.Vertices, flying), m.ClusterVersion())
+	if spec == nil {
+		return
+	}
+	added := m.byID[j.JobId] == j
+	if added {
+		m.unindex(j)
+		forSubtasks(j, func(v vertexState, st subtaskState) {
+			if !onHost(j) && !hasSource(v) {
+				m.keyed.Drop(st.Id)
+			}
+		})
+	}
+	j.Spec, j.Vertices = spec, buildVertices(spec, m.ClusterVersion())
+	if !added {
+		return // add does the rest
+	}
+	m.numberSubtasks(j)
+	for _, v := range j.Vertices {
+		if !hasSource(v) {
+			m.createState(j, v)
+		}
+	}
+	m.index(j)
+}
+
+// StreamsOf is how many streams a job needs. A candidate may need one more for each subtask behind an edge that the job before it
+// has: nobody knows yet what is in flight when it takes over.
+func (m *Machine) StreamsOf(jobID string) int {
+	j := m.byID[jobID]
+	if j == nil {
+		return 0
+	}
+	if old := m.byID[j.ReplacesJobId]; old != nil && waits(j) {
+		if spec := withChains(j.Spec, lostEdges(j.Spec, j.Vertices, old.Vertices), m.ClusterVersion()); spec != nil {
+			return countSubtasks(&internalv1.Job{Vertices: buildVertices(spec, m.ClusterVersion())})
+		}
+	}
+	return countSubtasks(j)
 }

@@ -173,3 +173,143 @@ func OperationOf(c *holdfastv1.Checkpoint) (holdfastv1.OperationStatus, *holdfas
 	}
 	return holdfastv1.OperationStatus_OPERATION_STATUS_COMPLETED, nil
 }
+
+// A job without checkpoints is cut for savepoints alone: the state as it is, and the positions, which nobody else knows. What
+// such a cut has is kept until the savepoint is written; no attempt begins from its state.
+
+// filesThreshold is up to which size hosts leave the state of such a cut in the log.
+const filesThreshold = 20 << 10
+
+// cutsWithout tells whether a checkpoint may be taken of a job that runs without them.
+func (m *Machine) cutsWithout(c *internalv1.BeginCheckpoint) bool {
+	return gateOpen(Version4, m.ClusterVersion()) &&
+		(c.Kind == holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT || c.Then > holdfastv1.BarrierThen_BARRIER_THEN_CONTINUE)
+}
+
+// standAt notes that nothing is processed behind a cut, so that the next attempts read on from there if the job continues.
+func standAt(j jobState, c *holdfastv1.Checkpoint) {
+	if checkpointsEnabled(j) || !stops(c) {
+		return
+	}
+	forSubtasks(j, func(_ vertexState, st subtaskState) {
+		if st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED {
+			st.StandsAt = c.Id
+		}
+	})
+}
+
+// stands tells whether subtasks stand at a cut.
+func stands(j jobState) (found bool) {
+	forSubtasks(j, func(_ vertexState, st subtaskState) { found = found || st.StandsAt != 0 })
+	return found
+}
+
+// FilesOf says where hosts write what a checkpoint of a job has: a job without checkpoints has no directory of its own, and
+// uses that of the savepoint.
+func FilesOf(job *holdfastv1.CheckpointConfig, c *holdfastv1.Checkpoint) *holdfastv1.CheckpointConfig {
+	if job.GetIntervalMs() > 0 || c.GetSavepointDirectory() == "" {
+		return job
+	}
+	return &holdfastv1.CheckpointConfig{
+		Storage: holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM, Directory: c.SavepointDirectory, InlineThreshold: filesThreshold,
+	}
+}
+
+// unfinishable tells whether the pending checkpoint waits for a subtask that has no process.
+func unfinishable(j jobState) (found bool) {
+	if j.Pending == nil {
+		return false
+	}
+	forSubtasks(j, func(_ vertexState, st subtaskState) {
+		runs := st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING || st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED
+		found = found || !runs && !acked(j.Pending, st.Id)
+	})
+	return found
+}
+
+func processGoneBefore() *holdfastv1.Error {
+	return Failure(holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST, "a process that had not acknowledged the checkpoint is gone")
+}
+
+func anyFinishedOf(j jobState) (found bool) {
+	for _, v := range j.Vertices {
+		found = found || anyFinished(v)
+	}
+	return found
+}
+
+// metadataDue tells whether the _metadata of a checkpoint is still to be written.
+func metadataDue(j jobState, c *holdfastv1.Checkpoint) bool {
+	stays := !ended(j.Status) || keepsCheckpoints(j)
+	return c.Retained && stays && c.ExternalPath == "" && j.Spec.Checkpoint.GetDirectory() != ""
+}
+
+// applyRecordExport records what became of an export. The checkpoint stands
+// whatever that is.
+func (m *Machine) applyRecordExport(index uint64, c *internalv1.RecordExport) *internalv1.CommandResult {
+	j := m.byID[c.JobId]
+	if j == nil {
+		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND, fmt.Sprintf("no job %q", c.JobId)))
+	}
+	chk := remembered(j, c.CheckpointId)
+	switch {
+	case chk == nil || chk.Status != holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED:
+		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_NOT_FOUND, fmt.Sprintf("checkpoint %d of job %q is not completed", c.CheckpointId, j.Spec.Name)))
+	case (c.Path == "") == (c.Error == nil):
+		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, "an export has either a path or an error"))
+	}
+	if c.Savepoint {
+		return m.savepointWritten(index, j, chk, c)
+	}
+	return m.metadataWritten(j, chk, c)
+}
+
+// metadataWritten takes the export of a checkpoint itself. One that failed stays
+// due; one that comes when the checkpoint is subsumed goes with it.
+func (m *Machine) metadataWritten(j jobState, chk *holdfastv1.Checkpoint, c *internalv1.RecordExport) *internalv1.CommandResult {
+	switch {
+	case !chk.Retained:
+		if !ended(j.Status) && c.Error == nil {
+			newDeletionList(j).add(CheckpointDir(chk.Id))
+			m.touch(j)
+		}
+		return &internalv1.CommandResult{}
+	case chk.ExternalPath != "":
+		return &internalv1.CommandResult{}
+	}
+	chk.ExternalPath = c.Path
+	if chk.Kind != holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT {
+		chk.ExportError = c.Error
+	}
+	if ended(j.Status) && c.Error == nil {
+		m.settleEnded(j)
+	}
+	m.touch(j)
+	return &internalv1.CommandResult{}
+}
+
+// savepointWritten takes the end of a savepoint, once. With it a job that was
+// stopped ends, or goes on if there is no savepoint.
+func (m *Machine) savepointWritten(index uint64, j jobState, chk *holdfastv1.Checkpoint, c *internalv1.RecordExport) *internalv1.CommandResult {
+	switch {
+	case chk.Kind != holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT:
+		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("checkpoint %d of job %q is no savepoint", chk.Id, j.Spec.Name)))
+	case chk.SavepointPath != "" || chk.ExportError != nil:
+		return &internalv1.CommandResult{}
+	}
+	chk.SavepointPath, chk.ExportError = c.Path, c.Error
+	j.SavepointMade = j.SavepointMade || c.Path != "" && gateOpen(Version6, m.ClusterVersion())
+	m.touch(j)
+	switch {
+	case ended(j.Status):
+		m.settleEnded(j)
+	case stops(chk) && j.Stopping && c.Error == nil:
+		m.endJob(index, j, stopStatus(j), nil, c.TimeMs)
+	case stops(chk) && j.Stopping:
+		m.stopFailed(index, j)
+		m.subsume(j)
+	default:
+		m.subsume(j)
+	}
+	return &internalv1.CommandResult{}
+}

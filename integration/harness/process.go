@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/child"
 	"github.com/holdfast-io/holdfast/raftstore"
 )
 
@@ -371,3 +372,18 @@ func ModuleRoot(t testing.TB) string {
 		dir = up
 	}
 }
+
+// Run runs the tests and removes what was built for them.
+func Run(m *testing.M) int {
+	defer removeBuilt()
+	return m.Run()
+}
+
+// Process is a child of the test.
+type Process = child.Process
+
+// Command says what to start.
+type Command = child.Command
+
+// Spawn starts a child process.
+func Spawn(c Command) (*Process, error) { return child.Start(c) }

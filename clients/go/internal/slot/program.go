@@ -268,3 +268,9 @@ func (rt *Runtime) Notify() { rt.a.slot.inbox.poke() }
 // Err is why state can no longer be used: the attempt was taken away while user
 // code ran.
 func (rt *Runtime) Err() error { return rt.a.stopped }
+
+// JobID is that of the job, which no other job has.
+func (rt *Runtime) JobID() string { return rt.a.slot.cfg.JobID }
+
+// LatestCompleted is the checkpoint that the attempt began from, or a newer one that was completed then; 0 for none.
+func (rt *Runtime) LatestCompleted() uint64 { return rt.a.assign.GetLatestCompletedId() }

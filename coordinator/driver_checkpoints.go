@@ -1,0 +1,163 @@
+package coordinator
+
+import (
+	"fmt"
+	"time"
+
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// checkpoint begins the next checkpoint, or aborts the pending one if it is time.
+func (d *Driver) checkpoint(now time.Time, m *Machine, j jobState, t *jobTimers) *internalv1.Command {
+	c, goesOn := j.Spec.Checkpoint, d.goesOn(now, m, j, t)
+	if p := j.Pending; p != nil {
+		why := d.expired(now, j, t)
+		if why == nil {
+			return nil
+		}
+		if stuck := d.stuck(now, j, time.Duration(c.TimeoutMs)*time.Millisecond); stuck != nil {
+			return stuck
+		}
+		return &internalv1.Command{Command: &internalv1.Command_AbortCheckpoint{AbortCheckpoint: &internalv1.AbortCheckpoint{
+			JobId: j.JobId, CheckpointId: p.Id, TimeMs: now.UnixMilli(), Reason: why,
+		}}}
+	}
+	if !checkpointsEnabled(j) {
+		return nil
+	}
+	// As in Flink the pause follows a completed checkpoint, not one that failed. It
+	// may have come and gone between two steps.
+	if t.completed != j.LatestCompleted {
+		t.completed, t.completedAt = j.LatestCompleted, now
+	}
+	due := (now.Sub(t.lastBegin) >= time.Duration(c.IntervalMs)*time.Millisecond || d.outputAsks(now, j) ||
+		now.Sub(t.lastBegin) >= reportedFor && anyReports(j)) &&
+		now.Sub(t.completedAt) >= time.Duration(c.MinPauseMs)*time.Millisecond
+	if !goesOn || outputBacklog(j) || t.yields(now, j) || !due && !d.lastCheckpointDue(now, j, t) {
+		return nil
+	}
+	t.lastBegin = now
+	return &internalv1.Command{Command: &internalv1.Command_BeginCheckpoint{BeginCheckpoint: &internalv1.BeginCheckpoint{
+		JobId: j.JobId, Trigger: holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_PERIODIC, TimeMs: now.UnixMilli(),
+	}}}
+}
+
+// cutTimeout is that of a savepoint of a job without checkpoints, which has no setting for it.
+const cutTimeout = 10 * time.Minute
+
+// expired tells why the pending checkpoint is to be aborted: it takes too long, or it waits for a process
+// that is gone and had time to come back.
+func (d *Driver) expired(now time.Time, j jobState, t *jobTimers) *holdfastv1.Error {
+	if t.pendingID != j.Pending.Id {
+		t.pendingID, t.pendingSince, t.aloneSince = j.Pending.Id, now, time.Time{}
+	}
+	switch {
+	case !unfinishable(j):
+		t.aloneSince = time.Time{}
+	case t.aloneSince.IsZero():
+		t.aloneSince = now
+	case now.Sub(t.aloneSince) >= 2*d.cfg.ReconnectGrace:
+		return processGoneBefore()
+	}
+	timeout := time.Duration(j.Spec.Checkpoint.TimeoutMs) * time.Millisecond
+	if !checkpointsEnabled(j) {
+		timeout = cutTimeout
+	}
+	if now.Sub(t.pendingSince) < timeout {
+		return nil
+	}
+	return Failure(holdfastv1.ErrorReason_ERROR_REASON_PROPOSAL_TIMEOUT, fmt.Sprintf("the checkpoint expired: not every subtask acked in %d ms", timeout.Milliseconds()))
+}
+
+// stuck proposes to end an attempt that has had one record in hand for as long as the checkpoint was pending.
+func (d *Driver) stuck(now time.Time, j jobState, timeout time.Duration) (c *internalv1.Command) {
+	forSubtasks(j, func(_ vertexState, st subtaskState) {
+		x := d.inHand(st)
+		if c != nil || x == nil || acked(j.Pending, st.Id) || time.Duration(x.HeldMs)*time.Millisecond < timeout/2 {
+			return
+		}
+		c = &internalv1.Command{Command: &internalv1.Command_FailSubtask{FailSubtask: &internalv1.FailSubtask{
+			SubtaskId: st.Id, FencingToken: st.FencingToken, FailureClass: holdfastv1.FailureClass_FAILURE_CLASS_INTERNAL, InHand: x.Record, TimeMs: now.UnixMilli(),
+			Error: Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED, fmt.Sprintf("the checkpoint expired after %s: the operator still has %s[%d] offset %d in hand",
+				timeout, x.Record.Topic, x.Record.Partition, x.Record.Offset)),
+		}}}
+	})
+	return c
+}
+
+// yieldTime is how long a periodic checkpoint waits for a savepoint that somebody has
+// asked for in vain. Whoever asks is told of a checkpoint's end a little later than the
+// leader: where checkpoints follow each other closely the savepoint would never begin.
+const yieldTime = time.Second
+
+// Yield is told that a checkpoint could not begin because this one was pending. The
+// next periodic one of the job gives way to it.
+func (d *Driver) Yield(jobID string, pending uint64) {
+	if t := d.jobs[jobID]; t != nil {
+		t.yieldAfter, t.yieldSince = pending, time.Time{}
+	}
+}
+
+// yields tells whether the next periodic checkpoint gives way now.
+func (t *jobTimers) yields(now time.Time, j jobState) bool {
+	if t.yieldAfter == 0 || j.NextCheckpointId != t.yieldAfter+1 {
+		return false
+	}
+	if t.yieldSince.IsZero() {
+		t.yieldSince = now
+	}
+	return now.Sub(t.yieldSince) < yieldTime
+}
+
+// endRetry is the pause after a last checkpoint that failed.
+const endRetry = time.Second
+
+// lastCheckpointDue tells whether a checkpoint begins early: every subtask that still
+// runs is at the end of its input and waits for one whose cut is after it (protocol
+// 8.2). Soft state is enough: a host repeats what it reports, and a checkpoint too many
+// does no harm.
+func (d *Driver) lastCheckpointDue(now time.Time, j jobState, t *jobTimers) bool {
+	if !d.some.atEnd {
+		return false
+	}
+	after, ok := d.endOfInput(now, j)
+	if !ok || j.LatestCompleted > after {
+		return false // for this one they finish now
+	}
+	pause := min(endRetry, time.Duration(j.Spec.Checkpoint.IntervalMs)*time.Millisecond)
+	if !t.endBegin.IsZero() && now.Sub(t.endBegin) < pause {
+		return false
+	}
+	t.endBegin = now
+	return true
+}
+
+// endOfInput tells whether every subtask that still runs is at the end of its input,
+// and the checkpoint above which all of them finish.
+func (d *Driver) endOfInput(now time.Time, j jobState) (after uint64, ok bool) {
+	ok = true
+	running := false
+	forSubtasks(j, func(_ vertexState, st subtaskState) {
+		if st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED {
+			return
+		}
+		running = true
+		s := d.streamOf(now, st)
+		if s == nil || s.EndOfInputToken != st.FencingToken {
+			ok = false
+			return
+		}
+		after = max(after, s.EndOfInputAfter)
+	})
+	return after, ok && running
+}
+
+// streamOf finds a subtask's stream in the report of its host, if that is fresh.
+func (d *Driver) streamOf(now time.Time, st subtaskState) *internalv1.OperatorStream {
+	r, known := d.reports[st.NodeId]
+	if !known || now.Sub(r.at) > d.cfg.NodeSilence {
+		return nil
+	}
+	return r.bySession[st.SessionId]
+}

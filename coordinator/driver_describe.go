@@ -1,0 +1,174 @@
+package coordinator
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// unmatched are the subtasks of a job that wait and for which there is no stream, if every other one takes one.
+func (d *Driver) unmatched(now time.Time, m *Machine, j jobState) []subtaskRef {
+	var want []subtaskRef
+	done := finishedForGood(j)
+	for _, inRegion := range []bool{true, false} { // as they are assigned
+		forSubtasks(j, func(v vertexState, st subtaskState) {
+			if st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING && !done(v, st) && (v.Region != 0) == inRegion {
+				want = append(want, subtaskRef{j, v, st})
+			}
+		})
+	}
+	_, missing := newSlots(d.standbys(now, m, j.JobId)).pick(m, want)
+	return missing
+}
+
+// Missing says what a job waits for that its programs have to bring, "" for nothing: streams, or code of an operator.
+func (d *Driver) Missing(now time.Time, m *Machine, jobID string) string {
+	j := m.byID[jobID]
+	if j == nil || !assignable(j.Status) || j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING {
+		return ""
+	}
+	if waits(j) && j.Rescales {
+		if n := len(d.missingAt(now, m, m.byID[j.ReplacesJobId], j)); n > 0 {
+			return moreSlots(n, countSubtasks(j))
+		}
+		return ""
+	}
+	missing := d.unmatched(now, m, j)
+	if len(missing) == 0 {
+		return ""
+	}
+	if !d.anyStream(now, jobID) {
+		return fmt.Sprintf("no process of the program is connected; the job needs %d streams", countSubtasks(j))
+	}
+	for _, w := range missing {
+		for _, uid := range w.vertex.Chain {
+			if !d.anyRuns(now, jobID, func(s standby) bool { return slices.Contains(s.OperatorUids, uid) }) {
+				return d.lacks(now, j, uid)
+			}
+		}
+		if EventTime(j.Spec) && !d.anyRuns(now, jobID, func(s standby) bool { return s.AcceptsTime && runsAll(s.OperatorUids, w.vertex.Chain) }) {
+			return fmt.Sprintf("the job has event time, and the client library of the program with operator %q does not know that yet: build that program with a newer one", w.vertex.OperatorUid)
+		}
+		if !d.anyRuns(now, jobID, func(s standby) bool { return runs(s, w) }) {
+			return fmt.Sprintf("operator %q gets records of other subtasks or sends them some, which the client library of this program does not do yet: build it with a newer one", w.vertex.OperatorUid)
+		}
+	}
+	return moreSlots(len(missing), countSubtasks(j))
+}
+
+func moreSlots(missing, all int) string {
+	return fmt.Sprintf("%d more streams are needed, of %d: start more processes of the program, or give each more slots", missing, all)
+}
+
+func (d *Driver) anyStream(now time.Time, job string) bool {
+	return d.anyRuns(now, job, func(standby) bool { return true })
+}
+
+// anyRuns looks for a stream of a job, with a subtask or without.
+func (d *Driver) anyRuns(now time.Time, job string, match func(standby) bool) bool {
+	for node, r := range d.reports {
+		if now.Sub(r.at) > d.cfg.NodeSilence {
+			continue
+		}
+		for _, s := range r.byJob[job] {
+			if match(standby{node, r.incarnation, s, false}) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// A job with operators elsewhere waits for several programs, so who reads what it waits for is told which are there.
+
+// maxShownPrograms and maxShownUIDs bound what is said of them.
+const maxShownPrograms, maxShownUIDs = 4, 4
+
+func elsewhere(j jobState, uid string) bool {
+	return slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return o.Uid == uid && o.Elsewhere != nil })
+}
+
+// lacks says that nobody has the code of an operator.
+func (d *Driver) lacks(now time.Time, j jobState, uid string) string {
+	text := fmt.Sprintf("no process of the program has the operator %q", uid)
+	if elsewhere(j, uid) {
+		text = fmt.Sprintf("the operator %q runs in another program, and no process that has it is attached", uid)
+	}
+	if !slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return o.Elsewhere != nil }) {
+		return text
+	}
+	return text + "; connected: " + d.connected(now, j.JobId)
+}
+
+// connected lists the programs of a job that have streams, told apart by the operators that they have.
+func (d *Driver) connected(now time.Time, job string) string {
+	programs := map[string]map[string]bool{} // processes
+	d.anyRuns(now, job, func(s standby) bool {
+		uids := make([]string, 0, maxShownUIDs)
+		for _, uid := range s.OperatorUids[:min(len(s.OperatorUids), maxShownUIDs)] {
+			uids = append(uids, fmt.Sprintf("%q", uid))
+		}
+		name := fmt.Sprintf("%s with %s", strings.TrimSpace(s.ClientName), strings.Join(uids, ", "))
+		if more := len(s.OperatorUids) - len(uids); more > 0 {
+			name += fmt.Sprintf(" and %d more", more)
+		}
+		if programs[name] == nil {
+			programs[name] = map[string]bool{}
+		}
+		programs[name][s.ProcessId] = true
+		return false
+	})
+	var all []string
+	for _, name := range slices.Sorted(maps.Keys(programs)) {
+		if n := len(programs[name]); n > 1 {
+			name = fmt.Sprintf("%d processes of %s", n, name)
+		}
+		all = append(all, name)
+	}
+	if more := len(all) - maxShownPrograms; more > 0 {
+		all = append(all[:maxShownPrograms], fmt.Sprintf("%d more programs", more))
+	}
+	return strings.Join(all, "; ")
+}
+
+// keepFlows gives the streams of a new report what the one before it said of their flow: hosts say it once.
+func keepFlows(before report, streams []*internalv1.OperatorStream) {
+	for _, s := range streams {
+		if s.Flow == nil {
+			s.Flow = before.bySession[s.SessionId].GetFlow()
+		}
+	}
+}
+
+// DescribeFlow adds to a description of the machine's what hosts say of the flow through its subtasks.
+func (d *Driver) DescribeFlow(now time.Time, m *Machine, to *holdfastv1.JobDescription) {
+	id := to.GetSummary().GetJobId()
+	j := m.byID[id]
+	if j == nil || ended(j.Status) {
+		return
+	}
+	type attempt struct{ subtask, token uint64 }
+	flows := map[attempt]*holdfastv1.SubtaskFlow{}
+	for _, r := range d.reports {
+		if now.Sub(r.at) > d.cfg.NodeSilence {
+			continue
+		}
+		for _, s := range r.byJob[id] {
+			if f := s.Flow; f != nil {
+				flows[attempt{f.SubtaskId, f.FencingToken}] = f.Flow
+			}
+		}
+	}
+	i := 0
+	forSubtasks(j, func(_ vertexState, st subtaskState) {
+		if st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING {
+			to.Subtasks[i].Flow = flows[attempt{st.Id, st.FencingToken}]
+		}
+		i++
+	})
+}
