@@ -240,7 +240,7 @@ func (d *Driver) findLost(now time.Time, j jobState) []*internalv1.Command {
 		}
 		if slices.Contains(d.reports[st.NodeId].stopped, st.SessionId) {
 			lose.Error = Failure(lose.Error.Reason, "the operator process was stopped: it closed its stream", "stopped", "true")
-		} else if d.fresh(now, st.NodeId) {
+		} else if d.fresh(now, st.NodeId) && !d.isBack(now, j, st) {
 			lose.Died, lose.InHand = true, d.inHand(st).GetRecord()
 		}
 		if first := regions[v.Region]; first != nil {
@@ -256,6 +256,18 @@ func (d *Driver) findLost(now time.Time, j jobState) []*internalv1.Command {
 		out = append(out, &internalv1.Command{Command: &internalv1.Command_LoseSubtask{LoseSubtask: lose}})
 	})
 	return out
+}
+
+// isBack tells whether the slot that had a subtask has a stream again: so its process has not died.
+func (d *Driver) isBack(now time.Time, j jobState, st subtaskState) bool {
+	for node, r := range d.reports {
+		if d.fresh(now, node) && slices.ContainsFunc(r.byJob[j.JobId], func(s *internalv1.OperatorStream) bool {
+			return s.InstanceId == st.InstanceId && s.SessionId != st.SessionId && s.ProcessId == st.ProcessId
+		}) {
+			return !d.exited(st.ProcessId)
+		}
+	}
+	return false
 }
 
 // findBack proposes to take back the loss of subtasks whose stream is there

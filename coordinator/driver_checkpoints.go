@@ -70,8 +70,16 @@ func (d *Driver) expired(now time.Time, j jobState, t *jobTimers) *holdfastv1.Er
 	return Failure(holdfastv1.ErrorReason_ERROR_REASON_PROPOSAL_TIMEOUT, fmt.Sprintf("the checkpoint expired: not every subtask acked in %d ms", timeout.Milliseconds()))
 }
 
-// stuck proposes to end an attempt that has had one record in hand for as long as the checkpoint was pending.
+// stuck proposes to end an attempt that has had one record in hand for as long as the checkpoint was pending. While a host of the job
+// is silent none is accused: it may wait for that one.
 func (d *Driver) stuck(now time.Time, j jobState, timeout time.Duration) (c *internalv1.Command) {
+	heard := true
+	forSubtasks(j, func(_ vertexState, st subtaskState) {
+		heard = heard && (st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING || d.fresh(now, st.NodeId))
+	})
+	if !heard {
+		return nil
+	}
 	forSubtasks(j, func(_ vertexState, st subtaskState) {
 		x := d.inHand(st)
 		if c != nil || x == nil || acked(j.Pending, st.Id) || time.Duration(x.HeldMs)*time.Millisecond < timeout/2 {

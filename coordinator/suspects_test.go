@@ -146,6 +146,7 @@ func TestDriver_SaysWhichRecordAProcessDiedWith(t *testing.T) {
 		"exited":        {func(l *leader) { l.exited = []string{"p1"} }, 1},
 		"stopped":       {func(l *leader) { l.stopped = []string{"s1"} }, 0},
 		"with its host": {func(l *leader) { l.silent["n1"] = true }, 0},
+		"but lives":     {func(l *leader) { l.streams["n2"] = nil; l.connect("n3", "s2", "i1", "p1") }, 0},
 	} {
 		l := started(t)
 		v, _ := l.m.Subtask(1)
@@ -178,6 +179,20 @@ func TestDriver_ARecordThatNeverReturnsEndsTheAttempt(t *testing.T) {
 	}
 	if e := l.m.Describe("job").Exceptions; len(e) != 1 || !strings.Contains(e[0].Error.Message, "still has in[0] offset 105 in hand") {
 		t.Errorf("the exceptions are %v", e)
+	}
+}
+
+// A record stays in hand while its attempt waits for a node that is away: that is not the fault of the record.
+func TestDriver_ARecordThatWaitsForANodeIsNotAccused(t *testing.T) {
+	l := started(t)
+	v, _ := l.m.Subtask(1)
+	l.m.byID["job"].Spec.Checkpoint.TimeoutMs = 5000
+	l.inHand = []*internalv1.RecordInHand{{SessionId: "s1", FencingToken: v.Token, Record: at5(), HeldMs: 5000}}
+	l.pass(100 * time.Millisecond)
+	l.silent["n1"] = true
+	l.pass(8 * time.Second)
+	if j := l.m.byID["job"]; j.Counts.Aborted == 0 || len(l.m.bySubtask[1].st.Suspected) != 0 {
+		t.Errorf("%d checkpoints expired, and suspected are %v", j.Counts.Aborted, l.m.bySubtask[1].st.Suspected)
 	}
 }
 

@@ -97,6 +97,7 @@ func (x *session) checkHeard() {
 	}
 	if e := x.s.cfg.Unfit(); e != nil {
 		x.log.Warn("this node cannot serve operators now; ending the stream", "why", e.Message)
+		x.sentAway.Store(true)
 		x.fail(e)
 	}
 }

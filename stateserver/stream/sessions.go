@@ -98,8 +98,11 @@ func (h *Sessions) remove(s *session) {
 	}
 }
 
-// keepInHand remembers which record a stream had in hand when it ended.
+// keepInHand remembers which record a stream had in hand when it ended, unless this node has sent it away.
 func (h *Sessions) keepInHand(s *session) {
+	if s.sentAway.Load() {
+		return
+	}
 	x := s.inHand()
 	h.mu.Lock()
 	defer h.mu.Unlock()
