@@ -64,6 +64,9 @@ func (m *Machine) applySubmit(index uint64, c *internalv1.SubmitJob) *internalv1
 
 // submitNext makes a candidate of a submission under the name of a job that is alive.
 func (m *Machine) submitNext(index uint64, c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, cur jobState) *internalv1.CommandResult {
+	if c.NoTakeOver != nil && gateOpen(Version7, m.ClusterVersion()) {
+		return refusal(c.NoTakeOver)
+	}
 	j := m.submitted(c, spec, cur)
 	j.Release, j.Difference, j.Rescales = c.Release, c.Difference, m.rescales(c, cur, spec)
 	if !j.Rescales {

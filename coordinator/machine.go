@@ -97,6 +97,7 @@ type Machine struct {
 	nodes          []*internalv1.Node
 	requests       []*internalv1.Request // oldest first
 	endedNames     endedNames            // from cluster version 3 on
+	rules          *holdfastv1.Rules     // from cluster version 7 on; replaced, never changed
 
 	// Indexes over the above, rebuilt by Restore.
 	byID      map[string]jobState
@@ -215,6 +216,8 @@ func (m *Machine) apply(index uint64, cmd *internalv1.Command) (*internalv1.Comm
 		return m.applySeek(c.SeekSource), nil
 	case *internalv1.Command_RescaleJob:
 		return m.applyRescale(index, c.RescaleJob), nil
+	case *internalv1.Command_SetRules:
+		return m.applySetRules(c.SetRules), nil
 	case *internalv1.Command_SetClusterVersion:
 		return m.applySetClusterVersion(c.SetClusterVersion)
 	default:

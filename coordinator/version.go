@@ -15,7 +15,7 @@ const FirstVersion uint32 = 1
 // build works at. It raises a cluster to the highest one.
 const (
 	MinVersion uint32 = 1
-	MaxVersion uint32 = 6
+	MaxVersion uint32 = 7
 )
 
 // Version2 is the cluster version from which on a submission comes with its specification normalized, records of
@@ -36,6 +36,9 @@ const Version5 uint32 = 5
 // operators, members without a vote come and go, large lists and maps are kept by entry, and records that end attempts are
 // found behind edges, too.
 const Version6 uint32 = 6
+
+// Version7 is the cluster version from which on rules say who may do what.
+const Version7 uint32 = 7
 
 // ErrClusterVersion says that a node does not support the cluster's version.
 var ErrClusterVersion = errors.New("the cluster version is not supported")
@@ -95,6 +98,8 @@ func requiredVersion(c *internalv1.Command) uint32 {
 		return Version4
 	case *internalv1.Command_RescaleJob:
 		return Version6
+	case *internalv1.Command_SetRules:
+		return Version7
 	default:
 		return FirstVersion
 	}

@@ -82,3 +82,27 @@ func (g *goldenLog) deploy(name, id, compared string) {
 	s.JobId, s.Release, s.ComparedJobId, s.Difference = id, id, compared, "another release"
 	g.add(c)
 }
+
+// ruling sets rules of access, of which a change is refused, and is a job that a new version may not take over.
+func (g *goldenLog) ruling() {
+	set := func(request string, revision uint64) *internalv1.Command {
+		return &internalv1.Command{Command: &internalv1.Command_SetRules{SetRules: &internalv1.SetRules{RequestId: request, Rules: &holdfastv1.Rules{
+			Revision: revision, Grants: []*holdfastv1.Grant{{User: request, Role: holdfastv1.Role_ROLE_ADMINISTER, Jobs: "*"}},
+			Secrets: []*holdfastv1.SecretGrant{{Secret: "file:kafka", Jobs: "orders-*"}},
+		}}}}
+	}
+	g.must(set("first", 0))
+	g.must(set("first", 0)) // answered from the kept result
+	if r := g.add(set("late", 0)); r.GetError().GetReason() != holdfastv1.ErrorReason_ERROR_REASON_RULES_CHANGED {
+		g.t.Fatalf("rules of an old revision: %v", r)
+	}
+	g.must(set("second", 1))
+	const name = "ruled"
+	g.start(name, 10_000)
+	c := goldenSubmit(goldenSpec(name, 20_000), nil)
+	s := c.GetSubmitJob()
+	s.JobId, s.ComparedJobId, s.NoTakeOver = "intruder", name, coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_PERMISSION_DENIED, "not yours")
+	if r := g.add(c); r.GetError().GetReason() != holdfastv1.ErrorReason_ERROR_REASON_PERMISSION_DENIED {
+		g.t.Fatalf("a new version without the right to take over: %v", r)
+	}
+}

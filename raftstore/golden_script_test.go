@@ -83,6 +83,7 @@ func (g *goldenLog) script() {
 	g.releasing()
 	g.exchanging()
 	g.rescaling()
+	g.ruling()
 	g.must(&internalv1.Command{Command: &internalv1.Command_MarkHash{MarkHash: &internalv1.MarkHash{}}})
 }
 

@@ -77,6 +77,11 @@ var codesByReason = map[holdfastv1.ErrorReason]codes.Code{
 	holdfastv1.ErrorReason_ERROR_REASON_MEMBERSHIP_CHANGE_FAILED: codes.Aborted,
 	holdfastv1.ErrorReason_ERROR_REASON_TOO_MANY_FAILED_RECORDS:  codes.Aborted,
 	holdfastv1.ErrorReason_ERROR_REASON_RECORD_ENDS_ATTEMPTS:     codes.Aborted,
+
+	holdfastv1.ErrorReason_ERROR_REASON_UNAUTHENTICATED:    codes.Unauthenticated,
+	holdfastv1.ErrorReason_ERROR_REASON_PERMISSION_DENIED:  codes.PermissionDenied,
+	holdfastv1.ErrorReason_ERROR_REASON_RULES_CHANGED:      codes.Aborted,
+	holdfastv1.ErrorReason_ERROR_REASON_ISSUER_UNAVAILABLE: codes.Unavailable,
 }
 
 // Status renders an error record as the gRPC status that clients see.

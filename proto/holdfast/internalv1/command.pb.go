@@ -67,6 +67,7 @@ type Command struct {
 	//	*Command_SeekSource
 	//	*Command_DropKeptState
 	//	*Command_RescaleJob
+	//	*Command_SetRules
 	Command       isCommand_Command `protobuf_oneof:"command"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -442,6 +443,15 @@ func (x *Command) GetRescaleJob() *RescaleJob {
 	return nil
 }
 
+func (x *Command) GetSetRules() *SetRules {
+	if x != nil {
+		if x, ok := x.Command.(*Command_SetRules); ok {
+			return x.SetRules
+		}
+	}
+	return nil
+}
+
 type isCommand_Command interface {
 	isCommand_Command()
 }
@@ -594,6 +604,10 @@ type Command_RescaleJob struct {
 	RescaleJob *RescaleJob `protobuf:"bytes,60,opt,name=rescale_job,json=rescaleJob,proto3,oneof"`
 }
 
+type Command_SetRules struct {
+	SetRules *SetRules `protobuf:"bytes,70,opt,name=set_rules,json=setRules,proto3,oneof"`
+}
+
 func (*Command_Flush) isCommand_Command() {}
 
 func (*Command_Ready) isCommand_Command() {}
@@ -667,6 +681,8 @@ func (*Command_SeekSource) isCommand_Command() {}
 func (*Command_DropKeptState) isCommand_Command() {}
 
 func (*Command_RescaleJob) isCommand_Command() {}
+
+func (*Command_SetRules) isCommand_Command() {}
 
 // Flush applies changes of a subtask to the keyed state in the log.
 type Flush struct {
@@ -2690,8 +2706,10 @@ type SubmitJob struct {
 	StandsBy bool `protobuf:"varint,14,opt,name=stands_by,json=standsBy,proto3" json:"stands_by,omitempty"`
 	// As in SubmitRequest. From cluster version 6 on.
 	OwnParallelism []string `protobuf:"bytes,30,rep,name=own_parallelism,json=ownParallelism,proto3" json:"own_parallelism,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Why the caller may not take a job over: the answer if it is a new version. From cluster version 7 on.
+	NoTakeOver    *v1.Error `protobuf:"bytes,40,opt,name=no_take_over,json=noTakeOver,proto3" json:"no_take_over,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SubmitJob) Reset() {
@@ -2825,6 +2843,13 @@ func (x *SubmitJob) GetStandsBy() bool {
 func (x *SubmitJob) GetOwnParallelism() []string {
 	if x != nil {
 		return x.OwnParallelism
+	}
+	return nil
+}
+
+func (x *SubmitJob) GetNoTakeOver() *v1.Error {
+	if x != nil {
+		return x.NoTakeOver
 	}
 	return nil
 }
@@ -4538,11 +4563,65 @@ func (x *CommandResult) GetJobStatus() v1.JobStatus {
 	return v1.JobStatus(0)
 }
 
+// SetRules replaces the rules of access. From cluster version 7 on.
+type SetRules struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// With the revision that they replace: applied only if that is the present one.
+	Rules         *v1.Rules `protobuf:"bytes,1,opt,name=rules,proto3" json:"rules,omitempty"`
+	RequestId     string    `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetRules) Reset() {
+	*x = SetRules{}
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetRules) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetRules) ProtoMessage() {}
+
+func (x *SetRules) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetRules.ProtoReflect.Descriptor instead.
+func (*SetRules) Descriptor() ([]byte, []int) {
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *SetRules) GetRules() *v1.Rules {
+	if x != nil {
+		return x.Rules
+	}
+	return nil
+}
+
+func (x *SetRules) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
 var File_holdfast_internal_v1_command_proto protoreflect.FileDescriptor
 
 const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\n" +
-	"\"holdfast/internal/v1/command.proto\x12\x14holdfast.internal.v1\x1a\x17holdfast/v1/error.proto\x1a\x15holdfast/v1/job.proto\x1a\x1aholdfast/v1/metadata.proto\x1a\x1aholdfast/v1/operator.proto\"\xc7\x14\n" +
+	"\"holdfast/internal/v1/command.proto\x12\x14holdfast.internal.v1\x1a\x18holdfast/v1/access.proto\x1a\x17holdfast/v1/error.proto\x1a\x15holdfast/v1/job.proto\x1a\x1aholdfast/v1/metadata.proto\x1a\x1aholdfast/v1/operator.proto\"\x86\x15\n" +
 	"\aCommand\x123\n" +
 	"\x05flush\x18\x01 \x01(\v2\x1b.holdfast.internal.v1.FlushH\x00R\x05flush\x123\n" +
 	"\x05ready\x18\x02 \x01(\v2\x1b.holdfast.internal.v1.ReadyH\x00R\x05ready\x126\n" +
@@ -4590,7 +4669,8 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"seekSource\x12M\n" +
 	"\x0fdrop_kept_state\x18+ \x01(\v2#.holdfast.internal.v1.DropKeptStateH\x00R\rdropKeptState\x12C\n" +
 	"\vrescale_job\x18< \x01(\v2 .holdfast.internal.v1.RescaleJobH\x00R\n" +
-	"rescaleJobB\t\n" +
+	"rescaleJob\x12=\n" +
+	"\tset_rules\x18F \x01(\v2\x1e.holdfast.internal.v1.SetRulesH\x00R\bsetRulesB\t\n" +
 	"\acommand\"\xc5\x01\n" +
 	"\x05Flush\x12\x1d\n" +
 	"\n" +
@@ -4775,7 +4855,7 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\rcheckpoint_id\x18\x02 \x01(\x04R\fcheckpointId\x12*\n" +
 	"\x06reason\x18\x03 \x01(\v2\x12.holdfast.v1.ErrorR\x06reason\x12\x17\n" +
 	"\atime_ms\x18\x04 \x01(\x03R\x06timeMs\x12\x16\n" +
-	"\x06jitter\x18\x05 \x01(\x01R\x06jitter\"\xa6\x04\n" +
+	"\x06jitter\x18\x05 \x01(\x01R\x06jitter\"\xdc\x04\n" +
 	"\tSubmitJob\x12(\n" +
 	"\x04spec\x18\x01 \x01(\v2\x14.holdfast.v1.JobSpecR\x04spec\x12#\n" +
 	"\rsubmission_id\x18\x02 \x01(\tR\fsubmissionId\x12\x15\n" +
@@ -4794,7 +4874,9 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\x0fcompared_job_id\x18\f \x01(\tR\rcomparedJobId\x12(\n" +
 	"\x05unfit\x18\r \x01(\v2\x12.holdfast.v1.ErrorR\x05unfit\x12\x1b\n" +
 	"\tstands_by\x18\x0e \x01(\bR\bstandsBy\x12'\n" +
-	"\x0fown_parallelism\x18\x1e \x03(\tR\x0eownParallelism\"\x87\x01\n" +
+	"\x0fown_parallelism\x18\x1e \x03(\tR\x0eownParallelism\x124\n" +
+	"\fno_take_over\x18( \x01(\v2\x12.holdfast.v1.ErrorR\n" +
+	"noTakeOver\"\x87\x01\n" +
 	"\bTakeOver\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12&\n" +
 	"\x0freplaces_job_id\x18\x02 \x01(\tR\rreplacesJobId\x12#\n" +
@@ -4950,7 +5032,11 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\x06joined\x18\x06 \x01(\bR\x06joined\x12#\n" +
 	"\rcheckpoint_id\x18\a \x01(\x04R\fcheckpointId\x125\n" +
 	"\n" +
-	"job_status\x18\b \x01(\x0e2\x16.holdfast.v1.JobStatusR\tjobStatusBFZDgithub.com/holdfast-io/holdfast/proto/holdfast/internalv1;internalv1b\x06proto3"
+	"job_status\x18\b \x01(\x0e2\x16.holdfast.v1.JobStatusR\tjobStatus\"S\n" +
+	"\bSetRules\x12(\n" +
+	"\x05rules\x18\x01 \x01(\v2\x12.holdfast.v1.RulesR\x05rules\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x02 \x01(\tR\trequestIdBFZDgithub.com/holdfast-io/holdfast/proto/holdfast/internalv1;internalv1b\x06proto3"
 
 var (
 	file_holdfast_internal_v1_command_proto_rawDescOnce sync.Once
@@ -4964,7 +5050,7 @@ func file_holdfast_internal_v1_command_proto_rawDescGZIP() []byte {
 	return file_holdfast_internal_v1_command_proto_rawDescData
 }
 
-var file_holdfast_internal_v1_command_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
+var file_holdfast_internal_v1_command_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
 var file_holdfast_internal_v1_command_proto_goTypes = []any{
 	(*Command)(nil),                   // 0: holdfast.internal.v1.Command
 	(*Flush)(nil),                     // 1: holdfast.internal.v1.Flush
@@ -5012,24 +5098,26 @@ var file_holdfast_internal_v1_command_proto_goTypes = []any{
 	(*MarkHash)(nil),                  // 43: holdfast.internal.v1.MarkHash
 	(*SetClusterVersion)(nil),         // 44: holdfast.internal.v1.SetClusterVersion
 	(*CommandResult)(nil),             // 45: holdfast.internal.v1.CommandResult
-	(*v1.FlushSection)(nil),           // 46: holdfast.v1.FlushSection
-	(*v1.Position)(nil),               // 47: holdfast.v1.Position
-	(*v1.SubtaskCheckpointTimes)(nil), // 48: holdfast.v1.SubtaskCheckpointTimes
-	(*v1.StateHandle)(nil),            // 49: holdfast.v1.StateHandle
-	(*v1.Error)(nil),                  // 50: holdfast.v1.Error
-	(*v1.KeyType)(nil),                // 51: holdfast.v1.KeyType
-	(*v1.SinkSpec)(nil),               // 52: holdfast.v1.SinkSpec
-	(v1.CheckpointTrigger)(0),         // 53: holdfast.v1.CheckpointTrigger
-	(v1.CheckpointKind)(0),            // 54: holdfast.v1.CheckpointKind
-	(v1.BarrierThen)(0),               // 55: holdfast.v1.BarrierThen
-	(*v1.JobSpec)(nil),                // 56: holdfast.v1.JobSpec
-	(*v1.ParallelismOverride)(nil),    // 57: holdfast.v1.ParallelismOverride
-	(*v1.RestoreFrom)(nil),            // 58: holdfast.v1.RestoreFrom
-	(*v1.SinkSnapshot)(nil),           // 59: holdfast.v1.SinkSnapshot
-	(*v1.Split)(nil),                  // 60: holdfast.v1.Split
-	(v1.FailureClass)(0),              // 61: holdfast.v1.FailureClass
-	(*v1.RecordPlace)(nil),            // 62: holdfast.v1.RecordPlace
-	(v1.JobStatus)(0),                 // 63: holdfast.v1.JobStatus
+	(*SetRules)(nil),                  // 46: holdfast.internal.v1.SetRules
+	(*v1.FlushSection)(nil),           // 47: holdfast.v1.FlushSection
+	(*v1.Position)(nil),               // 48: holdfast.v1.Position
+	(*v1.SubtaskCheckpointTimes)(nil), // 49: holdfast.v1.SubtaskCheckpointTimes
+	(*v1.StateHandle)(nil),            // 50: holdfast.v1.StateHandle
+	(*v1.Error)(nil),                  // 51: holdfast.v1.Error
+	(*v1.KeyType)(nil),                // 52: holdfast.v1.KeyType
+	(*v1.SinkSpec)(nil),               // 53: holdfast.v1.SinkSpec
+	(v1.CheckpointTrigger)(0),         // 54: holdfast.v1.CheckpointTrigger
+	(v1.CheckpointKind)(0),            // 55: holdfast.v1.CheckpointKind
+	(v1.BarrierThen)(0),               // 56: holdfast.v1.BarrierThen
+	(*v1.JobSpec)(nil),                // 57: holdfast.v1.JobSpec
+	(*v1.ParallelismOverride)(nil),    // 58: holdfast.v1.ParallelismOverride
+	(*v1.RestoreFrom)(nil),            // 59: holdfast.v1.RestoreFrom
+	(*v1.SinkSnapshot)(nil),           // 60: holdfast.v1.SinkSnapshot
+	(*v1.Split)(nil),                  // 61: holdfast.v1.Split
+	(v1.FailureClass)(0),              // 62: holdfast.v1.FailureClass
+	(*v1.RecordPlace)(nil),            // 63: holdfast.v1.RecordPlace
+	(v1.JobStatus)(0),                 // 64: holdfast.v1.JobStatus
+	(*v1.Rules)(nil),                  // 65: holdfast.v1.Rules
 }
 var file_holdfast_internal_v1_command_proto_depIdxs = []int32{
 	1,  // 0: holdfast.internal.v1.Command.flush:type_name -> holdfast.internal.v1.Flush
@@ -5069,61 +5157,64 @@ var file_holdfast_internal_v1_command_proto_depIdxs = []int32{
 	30, // 34: holdfast.internal.v1.Command.seek_source:type_name -> holdfast.internal.v1.SeekSource
 	31, // 35: holdfast.internal.v1.Command.drop_kept_state:type_name -> holdfast.internal.v1.DropKeptState
 	26, // 36: holdfast.internal.v1.Command.rescale_job:type_name -> holdfast.internal.v1.RescaleJob
-	46, // 37: holdfast.internal.v1.Flush.sections:type_name -> holdfast.v1.FlushSection
-	47, // 38: holdfast.internal.v1.Ready.positions:type_name -> holdfast.v1.Position
-	48, // 39: holdfast.internal.v1.Ready.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
-	49, // 40: holdfast.internal.v1.Ready.handles:type_name -> holdfast.v1.StateHandle
-	50, // 41: holdfast.internal.v1.Ready.declined:type_name -> holdfast.v1.Error
-	51, // 42: holdfast.internal.v1.Ready.key_types:type_name -> holdfast.v1.KeyType
-	47, // 43: holdfast.internal.v1.AckCheckpoint.positions:type_name -> holdfast.v1.Position
-	49, // 44: holdfast.internal.v1.AckCheckpoint.handles:type_name -> holdfast.v1.StateHandle
-	48, // 45: holdfast.internal.v1.AckCheckpoint.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
-	51, // 46: holdfast.internal.v1.AckCheckpoint.key_types:type_name -> holdfast.v1.KeyType
-	49, // 47: holdfast.internal.v1.AckPart.handles:type_name -> holdfast.v1.StateHandle
-	6,  // 48: holdfast.internal.v1.AckOutput.outputs:type_name -> holdfast.internal.v1.SinkOutputHandle
-	49, // 49: holdfast.internal.v1.SinkOutputHandle.content:type_name -> holdfast.v1.StateHandle
-	8,  // 50: holdfast.internal.v1.AssignPublishers.targets:type_name -> holdfast.internal.v1.PublisherTarget
-	50, // 51: holdfast.internal.v1.RecordSink.problem:type_name -> holdfast.v1.Error
-	52, // 52: holdfast.internal.v1.RedirectSink.spec:type_name -> holdfast.v1.SinkSpec
-	46, // 53: holdfast.internal.v1.LoadState.sections:type_name -> holdfast.v1.FlushSection
-	50, // 54: holdfast.internal.v1.RecordExport.error:type_name -> holdfast.v1.Error
-	50, // 55: holdfast.internal.v1.LoseHost.error:type_name -> holdfast.v1.Error
-	47, // 56: holdfast.internal.v1.Finish.positions:type_name -> holdfast.v1.Position
-	49, // 57: holdfast.internal.v1.Finish.handles:type_name -> holdfast.v1.StateHandle
-	19, // 58: holdfast.internal.v1.Assign.targets:type_name -> holdfast.internal.v1.AssignTarget
-	53, // 59: holdfast.internal.v1.BeginCheckpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
-	54, // 60: holdfast.internal.v1.BeginCheckpoint.kind:type_name -> holdfast.v1.CheckpointKind
-	55, // 61: holdfast.internal.v1.BeginCheckpoint.then:type_name -> holdfast.v1.BarrierThen
-	50, // 62: holdfast.internal.v1.AbortCheckpoint.reason:type_name -> holdfast.v1.Error
-	56, // 63: holdfast.internal.v1.SubmitJob.spec:type_name -> holdfast.v1.JobSpec
-	32, // 64: holdfast.internal.v1.SubmitJob.restore:type_name -> holdfast.internal.v1.Restore
-	50, // 65: holdfast.internal.v1.SubmitJob.unfit:type_name -> holdfast.v1.Error
-	50, // 66: holdfast.internal.v1.Rollback.reason:type_name -> holdfast.v1.Error
-	57, // 67: holdfast.internal.v1.RescaleJob.overrides:type_name -> holdfast.v1.ParallelismOverride
-	50, // 68: holdfast.internal.v1.GiveUpCandidate.reason:type_name -> holdfast.v1.Error
-	47, // 69: holdfast.internal.v1.SeekSource.positions:type_name -> holdfast.v1.Position
-	58, // 70: holdfast.internal.v1.Restore.from:type_name -> holdfast.v1.RestoreFrom
-	34, // 71: holdfast.internal.v1.Restore.positions:type_name -> holdfast.internal.v1.RestorePositions
-	59, // 72: holdfast.internal.v1.Restore.sinks:type_name -> holdfast.v1.SinkSnapshot
-	51, // 73: holdfast.internal.v1.Restore.key_types:type_name -> holdfast.v1.KeyType
-	33, // 74: holdfast.internal.v1.Restore.times:type_name -> holdfast.internal.v1.RestoredTime
-	47, // 75: holdfast.internal.v1.RestorePositions.positions:type_name -> holdfast.v1.Position
-	60, // 76: holdfast.internal.v1.RecordSplits.splits:type_name -> holdfast.v1.Split
-	50, // 77: holdfast.internal.v1.RecordSplits.error:type_name -> holdfast.v1.Error
-	61, // 78: holdfast.internal.v1.FailSubtask.failure_class:type_name -> holdfast.v1.FailureClass
-	50, // 79: holdfast.internal.v1.FailSubtask.error:type_name -> holdfast.v1.Error
-	62, // 80: holdfast.internal.v1.FailSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
-	50, // 81: holdfast.internal.v1.LoseSubtask.error:type_name -> holdfast.v1.Error
-	62, // 82: holdfast.internal.v1.LoseSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
-	40, // 83: holdfast.internal.v1.LoseSubtask.others:type_name -> holdfast.internal.v1.LostSubtask
-	62, // 84: holdfast.internal.v1.LostSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
-	50, // 85: holdfast.internal.v1.CommandResult.error:type_name -> holdfast.v1.Error
-	63, // 86: holdfast.internal.v1.CommandResult.job_status:type_name -> holdfast.v1.JobStatus
-	87, // [87:87] is the sub-list for method output_type
-	87, // [87:87] is the sub-list for method input_type
-	87, // [87:87] is the sub-list for extension type_name
-	87, // [87:87] is the sub-list for extension extendee
-	0,  // [0:87] is the sub-list for field type_name
+	46, // 37: holdfast.internal.v1.Command.set_rules:type_name -> holdfast.internal.v1.SetRules
+	47, // 38: holdfast.internal.v1.Flush.sections:type_name -> holdfast.v1.FlushSection
+	48, // 39: holdfast.internal.v1.Ready.positions:type_name -> holdfast.v1.Position
+	49, // 40: holdfast.internal.v1.Ready.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
+	50, // 41: holdfast.internal.v1.Ready.handles:type_name -> holdfast.v1.StateHandle
+	51, // 42: holdfast.internal.v1.Ready.declined:type_name -> holdfast.v1.Error
+	52, // 43: holdfast.internal.v1.Ready.key_types:type_name -> holdfast.v1.KeyType
+	48, // 44: holdfast.internal.v1.AckCheckpoint.positions:type_name -> holdfast.v1.Position
+	50, // 45: holdfast.internal.v1.AckCheckpoint.handles:type_name -> holdfast.v1.StateHandle
+	49, // 46: holdfast.internal.v1.AckCheckpoint.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
+	52, // 47: holdfast.internal.v1.AckCheckpoint.key_types:type_name -> holdfast.v1.KeyType
+	50, // 48: holdfast.internal.v1.AckPart.handles:type_name -> holdfast.v1.StateHandle
+	6,  // 49: holdfast.internal.v1.AckOutput.outputs:type_name -> holdfast.internal.v1.SinkOutputHandle
+	50, // 50: holdfast.internal.v1.SinkOutputHandle.content:type_name -> holdfast.v1.StateHandle
+	8,  // 51: holdfast.internal.v1.AssignPublishers.targets:type_name -> holdfast.internal.v1.PublisherTarget
+	51, // 52: holdfast.internal.v1.RecordSink.problem:type_name -> holdfast.v1.Error
+	53, // 53: holdfast.internal.v1.RedirectSink.spec:type_name -> holdfast.v1.SinkSpec
+	47, // 54: holdfast.internal.v1.LoadState.sections:type_name -> holdfast.v1.FlushSection
+	51, // 55: holdfast.internal.v1.RecordExport.error:type_name -> holdfast.v1.Error
+	51, // 56: holdfast.internal.v1.LoseHost.error:type_name -> holdfast.v1.Error
+	48, // 57: holdfast.internal.v1.Finish.positions:type_name -> holdfast.v1.Position
+	50, // 58: holdfast.internal.v1.Finish.handles:type_name -> holdfast.v1.StateHandle
+	19, // 59: holdfast.internal.v1.Assign.targets:type_name -> holdfast.internal.v1.AssignTarget
+	54, // 60: holdfast.internal.v1.BeginCheckpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
+	55, // 61: holdfast.internal.v1.BeginCheckpoint.kind:type_name -> holdfast.v1.CheckpointKind
+	56, // 62: holdfast.internal.v1.BeginCheckpoint.then:type_name -> holdfast.v1.BarrierThen
+	51, // 63: holdfast.internal.v1.AbortCheckpoint.reason:type_name -> holdfast.v1.Error
+	57, // 64: holdfast.internal.v1.SubmitJob.spec:type_name -> holdfast.v1.JobSpec
+	32, // 65: holdfast.internal.v1.SubmitJob.restore:type_name -> holdfast.internal.v1.Restore
+	51, // 66: holdfast.internal.v1.SubmitJob.unfit:type_name -> holdfast.v1.Error
+	51, // 67: holdfast.internal.v1.SubmitJob.no_take_over:type_name -> holdfast.v1.Error
+	51, // 68: holdfast.internal.v1.Rollback.reason:type_name -> holdfast.v1.Error
+	58, // 69: holdfast.internal.v1.RescaleJob.overrides:type_name -> holdfast.v1.ParallelismOverride
+	51, // 70: holdfast.internal.v1.GiveUpCandidate.reason:type_name -> holdfast.v1.Error
+	48, // 71: holdfast.internal.v1.SeekSource.positions:type_name -> holdfast.v1.Position
+	59, // 72: holdfast.internal.v1.Restore.from:type_name -> holdfast.v1.RestoreFrom
+	34, // 73: holdfast.internal.v1.Restore.positions:type_name -> holdfast.internal.v1.RestorePositions
+	60, // 74: holdfast.internal.v1.Restore.sinks:type_name -> holdfast.v1.SinkSnapshot
+	52, // 75: holdfast.internal.v1.Restore.key_types:type_name -> holdfast.v1.KeyType
+	33, // 76: holdfast.internal.v1.Restore.times:type_name -> holdfast.internal.v1.RestoredTime
+	48, // 77: holdfast.internal.v1.RestorePositions.positions:type_name -> holdfast.v1.Position
+	61, // 78: holdfast.internal.v1.RecordSplits.splits:type_name -> holdfast.v1.Split
+	51, // 79: holdfast.internal.v1.RecordSplits.error:type_name -> holdfast.v1.Error
+	62, // 80: holdfast.internal.v1.FailSubtask.failure_class:type_name -> holdfast.v1.FailureClass
+	51, // 81: holdfast.internal.v1.FailSubtask.error:type_name -> holdfast.v1.Error
+	63, // 82: holdfast.internal.v1.FailSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
+	51, // 83: holdfast.internal.v1.LoseSubtask.error:type_name -> holdfast.v1.Error
+	63, // 84: holdfast.internal.v1.LoseSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
+	40, // 85: holdfast.internal.v1.LoseSubtask.others:type_name -> holdfast.internal.v1.LostSubtask
+	63, // 86: holdfast.internal.v1.LostSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
+	51, // 87: holdfast.internal.v1.CommandResult.error:type_name -> holdfast.v1.Error
+	64, // 88: holdfast.internal.v1.CommandResult.job_status:type_name -> holdfast.v1.JobStatus
+	65, // 89: holdfast.internal.v1.SetRules.rules:type_name -> holdfast.v1.Rules
+	90, // [90:90] is the sub-list for method output_type
+	90, // [90:90] is the sub-list for method input_type
+	90, // [90:90] is the sub-list for extension type_name
+	90, // [90:90] is the sub-list for extension extendee
+	0,  // [0:90] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_internal_v1_command_proto_init() }
@@ -5169,6 +5260,7 @@ func file_holdfast_internal_v1_command_proto_init() {
 		(*Command_SeekSource)(nil),
 		(*Command_DropKeptState)(nil),
 		(*Command_RescaleJob)(nil),
+		(*Command_SetRules)(nil),
 	}
 	file_holdfast_internal_v1_command_proto_msgTypes[9].OneofWrappers = []any{
 		(*RecordSink_Opened)(nil),
@@ -5182,7 +5274,7 @@ func file_holdfast_internal_v1_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_internal_v1_command_proto_rawDesc), len(file_holdfast_internal_v1_command_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   46,
+			NumMessages:   47,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

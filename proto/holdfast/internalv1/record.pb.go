@@ -239,8 +239,10 @@ type Meta struct {
 	NextSubtaskId uint64                 `protobuf:"varint,1,opt,name=next_subtask_id,json=nextSubtaskId,proto3" json:"next_subtask_id,omitempty"`
 	// The committed cluster version; 0: none was committed yet, which counts as 1.
 	ClusterVersion uint32 `protobuf:"varint,2,opt,name=cluster_version,json=clusterVersion,proto3" json:"cluster_version,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// From cluster version 7 on; absent: there never were any.
+	Rules         *v1.Rules `protobuf:"bytes,3,opt,name=rules,proto3" json:"rules,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Meta) Reset() {
@@ -285,6 +287,13 @@ func (x *Meta) GetClusterVersion() uint32 {
 		return x.ClusterVersion
 	}
 	return 0
+}
+
+func (x *Meta) GetRules() *v1.Rules {
+	if x != nil {
+		return x.Rules
+	}
+	return nil
 }
 
 type Job struct {
@@ -2179,7 +2188,7 @@ var File_holdfast_internal_v1_record_proto protoreflect.FileDescriptor
 
 const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\n" +
-	"!holdfast/internal/v1/record.proto\x12\x14holdfast.internal.v1\x1a\"holdfast/internal/v1/command.proto\x1a\x17holdfast/v1/error.proto\x1a\x15holdfast/v1/job.proto\x1a\x1aholdfast/v1/metadata.proto\x1a\x1aholdfast/v1/operator.proto\"\xa2\x02\n" +
+	"!holdfast/internal/v1/record.proto\x12\x14holdfast.internal.v1\x1a\"holdfast/internal/v1/command.proto\x1a\x18holdfast/v1/access.proto\x1a\x17holdfast/v1/error.proto\x1a\x15holdfast/v1/job.proto\x1a\x1aholdfast/v1/metadata.proto\x1a\x1aholdfast/v1/operator.proto\"\xa2\x02\n" +
 	"\x06Record\x120\n" +
 	"\x04meta\x18\x01 \x01(\v2\x1a.holdfast.internal.v1.MetaH\x00R\x04meta\x12-\n" +
 	"\x03job\x18\x02 \x01(\v2\x19.holdfast.internal.v1.JobH\x00R\x03job\x120\n" +
@@ -2193,10 +2202,11 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\rsubmission_id\x18\x02 \x01(\tR\fsubmissionId\x12\x15\n" +
 	"\x06job_id\x18\x03 \x01(\tR\x05jobId\x12.\n" +
 	"\x06status\x18\x04 \x01(\x0e2\x16.holdfast.v1.JobStatusR\x06status\x12!\n" +
-	"\fleft_nothing\x18\x05 \x01(\bR\vleftNothing\"W\n" +
+	"\fleft_nothing\x18\x05 \x01(\bR\vleftNothing\"\x81\x01\n" +
 	"\x04Meta\x12&\n" +
 	"\x0fnext_subtask_id\x18\x01 \x01(\x04R\rnextSubtaskId\x12'\n" +
-	"\x0fcluster_version\x18\x02 \x01(\rR\x0eclusterVersion\"\xe4\x14\n" +
+	"\x0fcluster_version\x18\x02 \x01(\rR\x0eclusterVersion\x12(\n" +
+	"\x05rules\x18\x03 \x01(\v2\x12.holdfast.v1.RulesR\x05rules\"\xe4\x14\n" +
 	"\x03Job\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12(\n" +
 	"\x04spec\x18\x02 \x01(\v2\x14.holdfast.v1.JobSpecR\x04spec\x12#\n" +
@@ -2442,25 +2452,26 @@ var file_holdfast_internal_v1_record_proto_goTypes = []any{
 	(*Node)(nil),                   // 13: holdfast.internal.v1.Node
 	(*Request)(nil),                // 14: holdfast.internal.v1.Request
 	(v1.JobStatus)(0),              // 15: holdfast.v1.JobStatus
-	(*v1.JobSpec)(nil),             // 16: holdfast.v1.JobSpec
-	(*v1.Error)(nil),               // 17: holdfast.v1.Error
-	(*v1.Checkpoint)(nil),          // 18: holdfast.v1.Checkpoint
-	(*v1.CheckpointCounts)(nil),    // 19: holdfast.v1.CheckpointCounts
-	(*v1.ExceptionRecord)(nil),     // 20: holdfast.v1.ExceptionRecord
-	(*v1.Position)(nil),            // 21: holdfast.v1.Position
-	(*v1.CheckpointSummary)(nil),   // 22: holdfast.v1.CheckpointSummary
-	(*Restore)(nil),                // 23: holdfast.internal.v1.Restore
-	(*v1.ParallelismOverride)(nil), // 24: holdfast.v1.ParallelismOverride
-	(*v1.SinkSpec)(nil),            // 25: holdfast.v1.SinkSpec
-	(*v1.OutputUnit)(nil),          // 26: holdfast.v1.OutputUnit
-	(*SinkOutputHandle)(nil),       // 27: holdfast.internal.v1.SinkOutputHandle
-	(*v1.StateHandle)(nil),         // 28: holdfast.v1.StateHandle
-	(*v1.Split)(nil),               // 29: holdfast.v1.Split
-	(*v1.StateId)(nil),             // 30: holdfast.v1.StateId
-	(v1.Partitioning)(0),           // 31: holdfast.v1.Partitioning
-	(v1.SubtaskStatus)(0),          // 32: holdfast.v1.SubtaskStatus
-	(*v1.RecordPlace)(nil),         // 33: holdfast.v1.RecordPlace
-	(*CommandResult)(nil),          // 34: holdfast.internal.v1.CommandResult
+	(*v1.Rules)(nil),               // 16: holdfast.v1.Rules
+	(*v1.JobSpec)(nil),             // 17: holdfast.v1.JobSpec
+	(*v1.Error)(nil),               // 18: holdfast.v1.Error
+	(*v1.Checkpoint)(nil),          // 19: holdfast.v1.Checkpoint
+	(*v1.CheckpointCounts)(nil),    // 20: holdfast.v1.CheckpointCounts
+	(*v1.ExceptionRecord)(nil),     // 21: holdfast.v1.ExceptionRecord
+	(*v1.Position)(nil),            // 22: holdfast.v1.Position
+	(*v1.CheckpointSummary)(nil),   // 23: holdfast.v1.CheckpointSummary
+	(*Restore)(nil),                // 24: holdfast.internal.v1.Restore
+	(*v1.ParallelismOverride)(nil), // 25: holdfast.v1.ParallelismOverride
+	(*v1.SinkSpec)(nil),            // 26: holdfast.v1.SinkSpec
+	(*v1.OutputUnit)(nil),          // 27: holdfast.v1.OutputUnit
+	(*SinkOutputHandle)(nil),       // 28: holdfast.internal.v1.SinkOutputHandle
+	(*v1.StateHandle)(nil),         // 29: holdfast.v1.StateHandle
+	(*v1.Split)(nil),               // 30: holdfast.v1.Split
+	(*v1.StateId)(nil),             // 31: holdfast.v1.StateId
+	(v1.Partitioning)(0),           // 32: holdfast.v1.Partitioning
+	(v1.SubtaskStatus)(0),          // 33: holdfast.v1.SubtaskStatus
+	(*v1.RecordPlace)(nil),         // 34: holdfast.v1.RecordPlace
+	(*CommandResult)(nil),          // 35: holdfast.internal.v1.CommandResult
 }
 var file_holdfast_internal_v1_record_proto_depIdxs = []int32{
 	2,  // 0: holdfast.internal.v1.Record.meta:type_name -> holdfast.internal.v1.Meta
@@ -2469,49 +2480,50 @@ var file_holdfast_internal_v1_record_proto_depIdxs = []int32{
 	14, // 3: holdfast.internal.v1.Record.request:type_name -> holdfast.internal.v1.Request
 	1,  // 4: holdfast.internal.v1.Record.ended_name:type_name -> holdfast.internal.v1.EndedName
 	15, // 5: holdfast.internal.v1.EndedName.status:type_name -> holdfast.v1.JobStatus
-	16, // 6: holdfast.internal.v1.Job.spec:type_name -> holdfast.v1.JobSpec
-	15, // 7: holdfast.internal.v1.Job.status:type_name -> holdfast.v1.JobStatus
-	17, // 8: holdfast.internal.v1.Job.reason:type_name -> holdfast.v1.Error
-	9,  // 9: holdfast.internal.v1.Job.vertices:type_name -> holdfast.internal.v1.Vertex
-	18, // 10: holdfast.internal.v1.Job.pending:type_name -> holdfast.v1.Checkpoint
-	18, // 11: holdfast.internal.v1.Job.history:type_name -> holdfast.v1.Checkpoint
-	19, // 12: holdfast.internal.v1.Job.counts:type_name -> holdfast.v1.CheckpointCounts
-	20, // 13: holdfast.internal.v1.Job.exceptions:type_name -> holdfast.v1.ExceptionRecord
-	8,  // 14: holdfast.internal.v1.Job.restart:type_name -> holdfast.internal.v1.RestartState
-	21, // 15: holdfast.internal.v1.Job.accepted_gaps:type_name -> holdfast.v1.Position
-	22, // 16: holdfast.internal.v1.Job.summary:type_name -> holdfast.v1.CheckpointSummary
-	23, // 17: holdfast.internal.v1.Job.restore:type_name -> holdfast.internal.v1.Restore
-	7,  // 18: holdfast.internal.v1.Job.ack_parts:type_name -> holdfast.internal.v1.AckParts
-	4,  // 19: holdfast.internal.v1.Job.sinks:type_name -> holdfast.internal.v1.Sink
-	6,  // 20: holdfast.internal.v1.Job.acked_outputs:type_name -> holdfast.internal.v1.AckedOutput
-	21, // 21: holdfast.internal.v1.Job.sought:type_name -> holdfast.v1.Position
-	24, // 22: holdfast.internal.v1.Job.overrides:type_name -> holdfast.v1.ParallelismOverride
-	23, // 23: holdfast.internal.v1.Job.took_over:type_name -> holdfast.internal.v1.Restore
-	25, // 24: holdfast.internal.v1.Sink.spec:type_name -> holdfast.v1.SinkSpec
-	26, // 25: holdfast.internal.v1.Sink.units:type_name -> holdfast.v1.OutputUnit
-	5,  // 26: holdfast.internal.v1.Sink.kept:type_name -> holdfast.internal.v1.KeptOutput
-	17, // 27: holdfast.internal.v1.Sink.problem:type_name -> holdfast.v1.Error
-	25, // 28: holdfast.internal.v1.Sink.redirected:type_name -> holdfast.v1.SinkSpec
-	27, // 29: holdfast.internal.v1.AckedOutput.outputs:type_name -> holdfast.internal.v1.SinkOutputHandle
-	28, // 30: holdfast.internal.v1.AckParts.handles:type_name -> holdfast.v1.StateHandle
-	29, // 31: holdfast.internal.v1.Vertex.splits:type_name -> holdfast.v1.Split
-	11, // 32: holdfast.internal.v1.Vertex.subtasks:type_name -> holdfast.internal.v1.Subtask
-	30, // 33: holdfast.internal.v1.Vertex.state_ids:type_name -> holdfast.v1.StateId
-	10, // 34: holdfast.internal.v1.Vertex.inputs:type_name -> holdfast.internal.v1.Edge
-	31, // 35: holdfast.internal.v1.Edge.partitioning:type_name -> holdfast.v1.Partitioning
-	32, // 36: holdfast.internal.v1.Subtask.status:type_name -> holdfast.v1.SubtaskStatus
-	17, // 37: holdfast.internal.v1.Subtask.refusal:type_name -> holdfast.v1.Error
-	21, // 38: holdfast.internal.v1.Subtask.finished_positions:type_name -> holdfast.v1.Position
-	28, // 39: holdfast.internal.v1.Subtask.finished_handles:type_name -> holdfast.v1.StateHandle
-	12, // 40: holdfast.internal.v1.Subtask.suspected:type_name -> holdfast.internal.v1.SuspectedRecord
-	33, // 41: holdfast.internal.v1.Subtask.failed_records:type_name -> holdfast.v1.RecordPlace
-	33, // 42: holdfast.internal.v1.SuspectedRecord.record:type_name -> holdfast.v1.RecordPlace
-	34, // 43: holdfast.internal.v1.Request.result:type_name -> holdfast.internal.v1.CommandResult
-	44, // [44:44] is the sub-list for method output_type
-	44, // [44:44] is the sub-list for method input_type
-	44, // [44:44] is the sub-list for extension type_name
-	44, // [44:44] is the sub-list for extension extendee
-	0,  // [0:44] is the sub-list for field type_name
+	16, // 6: holdfast.internal.v1.Meta.rules:type_name -> holdfast.v1.Rules
+	17, // 7: holdfast.internal.v1.Job.spec:type_name -> holdfast.v1.JobSpec
+	15, // 8: holdfast.internal.v1.Job.status:type_name -> holdfast.v1.JobStatus
+	18, // 9: holdfast.internal.v1.Job.reason:type_name -> holdfast.v1.Error
+	9,  // 10: holdfast.internal.v1.Job.vertices:type_name -> holdfast.internal.v1.Vertex
+	19, // 11: holdfast.internal.v1.Job.pending:type_name -> holdfast.v1.Checkpoint
+	19, // 12: holdfast.internal.v1.Job.history:type_name -> holdfast.v1.Checkpoint
+	20, // 13: holdfast.internal.v1.Job.counts:type_name -> holdfast.v1.CheckpointCounts
+	21, // 14: holdfast.internal.v1.Job.exceptions:type_name -> holdfast.v1.ExceptionRecord
+	8,  // 15: holdfast.internal.v1.Job.restart:type_name -> holdfast.internal.v1.RestartState
+	22, // 16: holdfast.internal.v1.Job.accepted_gaps:type_name -> holdfast.v1.Position
+	23, // 17: holdfast.internal.v1.Job.summary:type_name -> holdfast.v1.CheckpointSummary
+	24, // 18: holdfast.internal.v1.Job.restore:type_name -> holdfast.internal.v1.Restore
+	7,  // 19: holdfast.internal.v1.Job.ack_parts:type_name -> holdfast.internal.v1.AckParts
+	4,  // 20: holdfast.internal.v1.Job.sinks:type_name -> holdfast.internal.v1.Sink
+	6,  // 21: holdfast.internal.v1.Job.acked_outputs:type_name -> holdfast.internal.v1.AckedOutput
+	22, // 22: holdfast.internal.v1.Job.sought:type_name -> holdfast.v1.Position
+	25, // 23: holdfast.internal.v1.Job.overrides:type_name -> holdfast.v1.ParallelismOverride
+	24, // 24: holdfast.internal.v1.Job.took_over:type_name -> holdfast.internal.v1.Restore
+	26, // 25: holdfast.internal.v1.Sink.spec:type_name -> holdfast.v1.SinkSpec
+	27, // 26: holdfast.internal.v1.Sink.units:type_name -> holdfast.v1.OutputUnit
+	5,  // 27: holdfast.internal.v1.Sink.kept:type_name -> holdfast.internal.v1.KeptOutput
+	18, // 28: holdfast.internal.v1.Sink.problem:type_name -> holdfast.v1.Error
+	26, // 29: holdfast.internal.v1.Sink.redirected:type_name -> holdfast.v1.SinkSpec
+	28, // 30: holdfast.internal.v1.AckedOutput.outputs:type_name -> holdfast.internal.v1.SinkOutputHandle
+	29, // 31: holdfast.internal.v1.AckParts.handles:type_name -> holdfast.v1.StateHandle
+	30, // 32: holdfast.internal.v1.Vertex.splits:type_name -> holdfast.v1.Split
+	11, // 33: holdfast.internal.v1.Vertex.subtasks:type_name -> holdfast.internal.v1.Subtask
+	31, // 34: holdfast.internal.v1.Vertex.state_ids:type_name -> holdfast.v1.StateId
+	10, // 35: holdfast.internal.v1.Vertex.inputs:type_name -> holdfast.internal.v1.Edge
+	32, // 36: holdfast.internal.v1.Edge.partitioning:type_name -> holdfast.v1.Partitioning
+	33, // 37: holdfast.internal.v1.Subtask.status:type_name -> holdfast.v1.SubtaskStatus
+	18, // 38: holdfast.internal.v1.Subtask.refusal:type_name -> holdfast.v1.Error
+	22, // 39: holdfast.internal.v1.Subtask.finished_positions:type_name -> holdfast.v1.Position
+	29, // 40: holdfast.internal.v1.Subtask.finished_handles:type_name -> holdfast.v1.StateHandle
+	12, // 41: holdfast.internal.v1.Subtask.suspected:type_name -> holdfast.internal.v1.SuspectedRecord
+	34, // 42: holdfast.internal.v1.Subtask.failed_records:type_name -> holdfast.v1.RecordPlace
+	34, // 43: holdfast.internal.v1.SuspectedRecord.record:type_name -> holdfast.v1.RecordPlace
+	35, // 44: holdfast.internal.v1.Request.result:type_name -> holdfast.internal.v1.CommandResult
+	45, // [45:45] is the sub-list for method output_type
+	45, // [45:45] is the sub-list for method input_type
+	45, // [45:45] is the sub-list for extension type_name
+	45, // [45:45] is the sub-list for extension extendee
+	0,  // [0:45] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_internal_v1_record_proto_init() }

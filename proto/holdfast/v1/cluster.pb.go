@@ -1084,6 +1084,256 @@ func (x *SaveSnapshotResponse) GetTotalBytes() uint64 {
 	return 0
 }
 
+type ListBackupsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListBackupsRequest) Reset() {
+	*x = ListBackupsRequest{}
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListBackupsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListBackupsRequest) ProtoMessage() {}
+
+func (x *ListBackupsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListBackupsRequest.ProtoReflect.Descriptor instead.
+func (*ListBackupsRequest) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{15}
+}
+
+type ListBackupsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Where they go; empty: the leader has no schedule.
+	Directory  string `protobuf:"bytes,1,opt,name=directory,proto3" json:"directory,omitempty"`
+	IntervalMs uint64 `protobuf:"varint,2,opt,name=interval_ms,json=intervalMs,proto3" json:"interval_ms,omitempty"`
+	// When the next one is due, ms since 1970.
+	NextMs int64 `protobuf:"varint,3,opt,name=next_ms,json=nextMs,proto3" json:"next_ms,omitempty"`
+	// Why the schedule is not met; empty: it is.
+	Problem string `protobuf:"bytes,4,opt,name=problem,proto3" json:"problem,omitempty"`
+	// Complete ones of this cluster, newest first.
+	Backups       []*Backup `protobuf:"bytes,5,rep,name=backups,proto3" json:"backups,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListBackupsResponse) Reset() {
+	*x = ListBackupsResponse{}
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListBackupsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListBackupsResponse) ProtoMessage() {}
+
+func (x *ListBackupsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListBackupsResponse.ProtoReflect.Descriptor instead.
+func (*ListBackupsResponse) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *ListBackupsResponse) GetDirectory() string {
+	if x != nil {
+		return x.Directory
+	}
+	return ""
+}
+
+func (x *ListBackupsResponse) GetIntervalMs() uint64 {
+	if x != nil {
+		return x.IntervalMs
+	}
+	return 0
+}
+
+func (x *ListBackupsResponse) GetNextMs() int64 {
+	if x != nil {
+		return x.NextMs
+	}
+	return 0
+}
+
+func (x *ListBackupsResponse) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
+func (x *ListBackupsResponse) GetBackups() []*Backup {
+	if x != nil {
+		return x.Backups
+	}
+	return nil
+}
+
+// Backup is the replicated state as SaveSnapshot sends it, with savepoints of the jobs whose checkpoints are files.
+type Backup struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// URL of the file with the replicated state.
+	Path string `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	// When it began, ms since 1970.
+	TimeMs int64 `protobuf:"varint,2,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
+	// Of that file.
+	Bytes         uint64             `protobuf:"varint,3,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	Savepoints    []*BackupSavepoint `protobuf:"bytes,4,rep,name=savepoints,proto3" json:"savepoints,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Backup) Reset() {
+	*x = Backup{}
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Backup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Backup) ProtoMessage() {}
+
+func (x *Backup) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Backup.ProtoReflect.Descriptor instead.
+func (*Backup) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *Backup) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *Backup) GetTimeMs() int64 {
+	if x != nil {
+		return x.TimeMs
+	}
+	return 0
+}
+
+func (x *Backup) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *Backup) GetSavepoints() []*BackupSavepoint {
+	if x != nil {
+		return x.Savepoints
+	}
+	return nil
+}
+
+type BackupSavepoint struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the job.
+	Job string `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	// Empty if there is none; error says why.
+	Path          string `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`
+	Error         string `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BackupSavepoint) Reset() {
+	*x = BackupSavepoint{}
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BackupSavepoint) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BackupSavepoint) ProtoMessage() {}
+
+func (x *BackupSavepoint) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BackupSavepoint.ProtoReflect.Descriptor instead.
+func (*BackupSavepoint) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *BackupSavepoint) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *BackupSavepoint) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *BackupSavepoint) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
 var File_holdfast_v1_cluster_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_cluster_proto_rawDesc = "" +
@@ -1165,13 +1415,32 @@ const file_holdfast_v1_cluster_proto_rawDesc = "" +
 	"\x14SaveSnapshotResponse\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x1f\n" +
 	"\vtotal_bytes\x18\x02 \x01(\x04R\n" +
-	"totalBytes*o\n" +
+	"totalBytes\"\x14\n" +
+	"\x12ListBackupsRequest\"\xb6\x01\n" +
+	"\x13ListBackupsResponse\x12\x1c\n" +
+	"\tdirectory\x18\x01 \x01(\tR\tdirectory\x12\x1f\n" +
+	"\vinterval_ms\x18\x02 \x01(\x04R\n" +
+	"intervalMs\x12\x17\n" +
+	"\anext_ms\x18\x03 \x01(\x03R\x06nextMs\x12\x18\n" +
+	"\aproblem\x18\x04 \x01(\tR\aproblem\x12-\n" +
+	"\abackups\x18\x05 \x03(\v2\x13.holdfast.v1.BackupR\abackups\"\x89\x01\n" +
+	"\x06Backup\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\tR\x04path\x12\x17\n" +
+	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\x12\x14\n" +
+	"\x05bytes\x18\x03 \x01(\x04R\x05bytes\x12<\n" +
+	"\n" +
+	"savepoints\x18\x04 \x03(\v2\x1c.holdfast.v1.BackupSavepointR\n" +
+	"savepoints\"M\n" +
+	"\x0fBackupSavepoint\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
+	"\x04path\x18\x02 \x01(\tR\x04path\x12\x14\n" +
+	"\x05error\x18\x03 \x01(\tR\x05error*o\n" +
 	"\n" +
 	"Membership\x12\x1a\n" +
 	"\x16MEMBERSHIP_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11MEMBERSHIP_MEMBER\x10\x01\x12\x16\n" +
 	"\x12MEMBERSHIP_WAITING\x10\x02\x12\x16\n" +
-	"\x12MEMBERSHIP_REMOVED\x10\x032\xa3\x04\n" +
+	"\x12MEMBERSHIP_REMOVED\x10\x032\xf5\x04\n" +
 	"\x0eClusterService\x12c\n" +
 	"\bDescribe\x12*.holdfast.v1.ClusterServiceDescribeRequest\x1a+.holdfast.v1.ClusterServiceDescribeResponse\x12Y\n" +
 	"\x0eVerifyReplicas\x12\".holdfast.v1.VerifyReplicasRequest\x1a#.holdfast.v1.VerifyReplicasResponse\x12D\n" +
@@ -1179,7 +1448,8 @@ const file_holdfast_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"RemoveNode\x12\x1e.holdfast.v1.RemoveNodeRequest\x1a\x1f.holdfast.v1.RemoveNodeResponse\x12e\n" +
 	"\x12TransferLeadership\x12&.holdfast.v1.TransferLeadershipRequest\x1a'.holdfast.v1.TransferLeadershipResponse\x12U\n" +
-	"\fSaveSnapshot\x12 .holdfast.v1.SaveSnapshotRequest\x1a!.holdfast.v1.SaveSnapshotResponse0\x01B>Z<github.com/holdfast-io/holdfast/proto/holdfast/v1;holdfastv1b\x06proto3"
+	"\fSaveSnapshot\x12 .holdfast.v1.SaveSnapshotRequest\x1a!.holdfast.v1.SaveSnapshotResponse0\x01\x12P\n" +
+	"\vListBackups\x12\x1f.holdfast.v1.ListBackupsRequest\x1a .holdfast.v1.ListBackupsResponseB>Z<github.com/holdfast-io/holdfast/proto/holdfast/v1;holdfastv1b\x06proto3"
 
 var (
 	file_holdfast_v1_cluster_proto_rawDescOnce sync.Once
@@ -1194,7 +1464,7 @@ func file_holdfast_v1_cluster_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_holdfast_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_holdfast_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_holdfast_v1_cluster_proto_goTypes = []any{
 	(Membership)(0),                        // 0: holdfast.v1.Membership
 	(*ClusterServiceDescribeRequest)(nil),  // 1: holdfast.v1.ClusterServiceDescribeRequest
@@ -1212,6 +1482,10 @@ var file_holdfast_v1_cluster_proto_goTypes = []any{
 	(*TransferLeadershipResponse)(nil),     // 13: holdfast.v1.TransferLeadershipResponse
 	(*SaveSnapshotRequest)(nil),            // 14: holdfast.v1.SaveSnapshotRequest
 	(*SaveSnapshotResponse)(nil),           // 15: holdfast.v1.SaveSnapshotResponse
+	(*ListBackupsRequest)(nil),             // 16: holdfast.v1.ListBackupsRequest
+	(*ListBackupsResponse)(nil),            // 17: holdfast.v1.ListBackupsResponse
+	(*Backup)(nil),                         // 18: holdfast.v1.Backup
+	(*BackupSavepoint)(nil),                // 19: holdfast.v1.BackupSavepoint
 }
 var file_holdfast_v1_cluster_proto_depIdxs = []int32{
 	3,  // 0: holdfast.v1.ClusterServiceDescribeResponse.members:type_name -> holdfast.v1.Member
@@ -1221,23 +1495,27 @@ var file_holdfast_v1_cluster_proto_depIdxs = []int32{
 	3,  // 4: holdfast.v1.AddNodeResponse.member:type_name -> holdfast.v1.Member
 	3,  // 5: holdfast.v1.RemoveNodeResponse.member:type_name -> holdfast.v1.Member
 	3,  // 6: holdfast.v1.TransferLeadershipResponse.leader:type_name -> holdfast.v1.Member
-	1,  // 7: holdfast.v1.ClusterService.Describe:input_type -> holdfast.v1.ClusterServiceDescribeRequest
-	5,  // 8: holdfast.v1.ClusterService.VerifyReplicas:input_type -> holdfast.v1.VerifyReplicasRequest
-	8,  // 9: holdfast.v1.ClusterService.AddNode:input_type -> holdfast.v1.AddNodeRequest
-	10, // 10: holdfast.v1.ClusterService.RemoveNode:input_type -> holdfast.v1.RemoveNodeRequest
-	12, // 11: holdfast.v1.ClusterService.TransferLeadership:input_type -> holdfast.v1.TransferLeadershipRequest
-	14, // 12: holdfast.v1.ClusterService.SaveSnapshot:input_type -> holdfast.v1.SaveSnapshotRequest
-	2,  // 13: holdfast.v1.ClusterService.Describe:output_type -> holdfast.v1.ClusterServiceDescribeResponse
-	6,  // 14: holdfast.v1.ClusterService.VerifyReplicas:output_type -> holdfast.v1.VerifyReplicasResponse
-	9,  // 15: holdfast.v1.ClusterService.AddNode:output_type -> holdfast.v1.AddNodeResponse
-	11, // 16: holdfast.v1.ClusterService.RemoveNode:output_type -> holdfast.v1.RemoveNodeResponse
-	13, // 17: holdfast.v1.ClusterService.TransferLeadership:output_type -> holdfast.v1.TransferLeadershipResponse
-	15, // 18: holdfast.v1.ClusterService.SaveSnapshot:output_type -> holdfast.v1.SaveSnapshotResponse
-	13, // [13:19] is the sub-list for method output_type
-	7,  // [7:13] is the sub-list for method input_type
-	7,  // [7:7] is the sub-list for extension type_name
-	7,  // [7:7] is the sub-list for extension extendee
-	0,  // [0:7] is the sub-list for field type_name
+	18, // 7: holdfast.v1.ListBackupsResponse.backups:type_name -> holdfast.v1.Backup
+	19, // 8: holdfast.v1.Backup.savepoints:type_name -> holdfast.v1.BackupSavepoint
+	1,  // 9: holdfast.v1.ClusterService.Describe:input_type -> holdfast.v1.ClusterServiceDescribeRequest
+	5,  // 10: holdfast.v1.ClusterService.VerifyReplicas:input_type -> holdfast.v1.VerifyReplicasRequest
+	8,  // 11: holdfast.v1.ClusterService.AddNode:input_type -> holdfast.v1.AddNodeRequest
+	10, // 12: holdfast.v1.ClusterService.RemoveNode:input_type -> holdfast.v1.RemoveNodeRequest
+	12, // 13: holdfast.v1.ClusterService.TransferLeadership:input_type -> holdfast.v1.TransferLeadershipRequest
+	14, // 14: holdfast.v1.ClusterService.SaveSnapshot:input_type -> holdfast.v1.SaveSnapshotRequest
+	16, // 15: holdfast.v1.ClusterService.ListBackups:input_type -> holdfast.v1.ListBackupsRequest
+	2,  // 16: holdfast.v1.ClusterService.Describe:output_type -> holdfast.v1.ClusterServiceDescribeResponse
+	6,  // 17: holdfast.v1.ClusterService.VerifyReplicas:output_type -> holdfast.v1.VerifyReplicasResponse
+	9,  // 18: holdfast.v1.ClusterService.AddNode:output_type -> holdfast.v1.AddNodeResponse
+	11, // 19: holdfast.v1.ClusterService.RemoveNode:output_type -> holdfast.v1.RemoveNodeResponse
+	13, // 20: holdfast.v1.ClusterService.TransferLeadership:output_type -> holdfast.v1.TransferLeadershipResponse
+	15, // 21: holdfast.v1.ClusterService.SaveSnapshot:output_type -> holdfast.v1.SaveSnapshotResponse
+	17, // 22: holdfast.v1.ClusterService.ListBackups:output_type -> holdfast.v1.ListBackupsResponse
+	16, // [16:23] is the sub-list for method output_type
+	9,  // [9:16] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_cluster_proto_init() }
@@ -1251,7 +1529,7 @@ func file_holdfast_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_cluster_proto_rawDesc), len(file_holdfast_v1_cluster_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   15,
+			NumMessages:   19,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -136,6 +136,14 @@ const (
 	ErrorReason_ERROR_REASON_QUORUM_AT_RISK ErrorReason = 64
 	// Leadership stayed where it is, or the change of members was not done in time.
 	ErrorReason_ERROR_REASON_MEMBERSHIP_CHANGE_FAILED ErrorReason = 65
+	// The caller presented nothing where that is needed, or a token that is unknown or has expired.
+	ErrorReason_ERROR_REASON_UNAUTHENTICATED ErrorReason = 70
+	// The caller lacks a role, or the job may not use a secret. Metadata: role or secret, job.
+	ErrorReason_ERROR_REASON_PERMISSION_DENIED ErrorReason = 71
+	// Somebody else has changed the rules meanwhile: read them again.
+	ErrorReason_ERROR_REASON_RULES_CHANGED ErrorReason = 72
+	// The node cannot get the keys of the OIDC issuer, and so cannot judge a token. Another node may.
+	ErrorReason_ERROR_REASON_ISSUER_UNAVAILABLE ErrorReason = 73
 )
 
 // Enum value maps for ErrorReason.
@@ -192,6 +200,10 @@ var (
 		63: "ERROR_REASON_NODE_NOT_ADDABLE",
 		64: "ERROR_REASON_QUORUM_AT_RISK",
 		65: "ERROR_REASON_MEMBERSHIP_CHANGE_FAILED",
+		70: "ERROR_REASON_UNAUTHENTICATED",
+		71: "ERROR_REASON_PERMISSION_DENIED",
+		72: "ERROR_REASON_RULES_CHANGED",
+		73: "ERROR_REASON_ISSUER_UNAVAILABLE",
 	}
 	ErrorReason_value = map[string]int32{
 		"ERROR_REASON_UNSPECIFIED":              0,
@@ -245,6 +257,10 @@ var (
 		"ERROR_REASON_NODE_NOT_ADDABLE":         63,
 		"ERROR_REASON_QUORUM_AT_RISK":           64,
 		"ERROR_REASON_MEMBERSHIP_CHANGE_FAILED": 65,
+		"ERROR_REASON_UNAUTHENTICATED":          70,
+		"ERROR_REASON_PERMISSION_DENIED":        71,
+		"ERROR_REASON_RULES_CHANGED":            72,
+		"ERROR_REASON_ISSUER_UNAVAILABLE":       73,
 	}
 )
 
@@ -414,7 +430,7 @@ const file_holdfast_v1_error_proto_rawDesc = "" +
 	"\aoutcome\x18\x04 \x01(\x0e2\x14.holdfast.v1.OutcomeR\aoutcome\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01*\xcf\r\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01*\xda\x0e\n" +
 	"\vErrorReason\x12\x1c\n" +
 	"\x18ERROR_REASON_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16ERROR_REASON_NO_LEADER\x10\x01\x12!\n" +
@@ -467,7 +483,11 @@ const file_holdfast_v1_error_proto_rawDesc = "" +
 	"\x1dERROR_REASON_NODE_UNREACHABLE\x10>\x12!\n" +
 	"\x1dERROR_REASON_NODE_NOT_ADDABLE\x10?\x12\x1f\n" +
 	"\x1bERROR_REASON_QUORUM_AT_RISK\x10@\x12)\n" +
-	"%ERROR_REASON_MEMBERSHIP_CHANGE_FAILED\x10A*c\n" +
+	"%ERROR_REASON_MEMBERSHIP_CHANGE_FAILED\x10A\x12 \n" +
+	"\x1cERROR_REASON_UNAUTHENTICATED\x10F\x12\"\n" +
+	"\x1eERROR_REASON_PERMISSION_DENIED\x10G\x12\x1e\n" +
+	"\x1aERROR_REASON_RULES_CHANGED\x10H\x12#\n" +
+	"\x1fERROR_REASON_ISSUER_UNAVAILABLE\x10I*c\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13OUTCOME_NOT_APPLIED\x10\x01\x12\x13\n" +

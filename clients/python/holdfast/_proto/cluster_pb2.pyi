@@ -187,3 +187,43 @@ class SaveSnapshotResponse(_message.Message):
     data: bytes
     total_bytes: int
     def __init__(self, data: _Optional[bytes] = ..., total_bytes: _Optional[int] = ...) -> None: ...
+
+class ListBackupsRequest(_message.Message):
+    __slots__ = ()
+    def __init__(self) -> None: ...
+
+class ListBackupsResponse(_message.Message):
+    __slots__ = ("directory", "interval_ms", "next_ms", "problem", "backups")
+    DIRECTORY_FIELD_NUMBER: _ClassVar[int]
+    INTERVAL_MS_FIELD_NUMBER: _ClassVar[int]
+    NEXT_MS_FIELD_NUMBER: _ClassVar[int]
+    PROBLEM_FIELD_NUMBER: _ClassVar[int]
+    BACKUPS_FIELD_NUMBER: _ClassVar[int]
+    directory: str
+    interval_ms: int
+    next_ms: int
+    problem: str
+    backups: _containers.RepeatedCompositeFieldContainer[Backup]
+    def __init__(self, directory: _Optional[str] = ..., interval_ms: _Optional[int] = ..., next_ms: _Optional[int] = ..., problem: _Optional[str] = ..., backups: _Optional[_Iterable[_Union[Backup, _Mapping]]] = ...) -> None: ...
+
+class Backup(_message.Message):
+    __slots__ = ("path", "time_ms", "bytes", "savepoints")
+    PATH_FIELD_NUMBER: _ClassVar[int]
+    TIME_MS_FIELD_NUMBER: _ClassVar[int]
+    BYTES_FIELD_NUMBER: _ClassVar[int]
+    SAVEPOINTS_FIELD_NUMBER: _ClassVar[int]
+    path: str
+    time_ms: int
+    bytes: int
+    savepoints: _containers.RepeatedCompositeFieldContainer[BackupSavepoint]
+    def __init__(self, path: _Optional[str] = ..., time_ms: _Optional[int] = ..., bytes: _Optional[int] = ..., savepoints: _Optional[_Iterable[_Union[BackupSavepoint, _Mapping]]] = ...) -> None: ...
+
+class BackupSavepoint(_message.Message):
+    __slots__ = ("job", "path", "error")
+    JOB_FIELD_NUMBER: _ClassVar[int]
+    PATH_FIELD_NUMBER: _ClassVar[int]
+    ERROR_FIELD_NUMBER: _ClassVar[int]
+    job: str
+    path: str
+    error: str
+    def __init__(self, job: _Optional[str] = ..., path: _Optional[str] = ..., error: _Optional[str] = ...) -> None: ...

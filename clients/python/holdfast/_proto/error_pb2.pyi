@@ -60,6 +60,10 @@ class ErrorReason(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     ERROR_REASON_NODE_NOT_ADDABLE: _ClassVar[ErrorReason]
     ERROR_REASON_QUORUM_AT_RISK: _ClassVar[ErrorReason]
     ERROR_REASON_MEMBERSHIP_CHANGE_FAILED: _ClassVar[ErrorReason]
+    ERROR_REASON_UNAUTHENTICATED: _ClassVar[ErrorReason]
+    ERROR_REASON_PERMISSION_DENIED: _ClassVar[ErrorReason]
+    ERROR_REASON_RULES_CHANGED: _ClassVar[ErrorReason]
+    ERROR_REASON_ISSUER_UNAVAILABLE: _ClassVar[ErrorReason]
 
 class Outcome(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
@@ -118,6 +122,10 @@ ERROR_REASON_NODE_UNREACHABLE: ErrorReason
 ERROR_REASON_NODE_NOT_ADDABLE: ErrorReason
 ERROR_REASON_QUORUM_AT_RISK: ErrorReason
 ERROR_REASON_MEMBERSHIP_CHANGE_FAILED: ErrorReason
+ERROR_REASON_UNAUTHENTICATED: ErrorReason
+ERROR_REASON_PERMISSION_DENIED: ErrorReason
+ERROR_REASON_RULES_CHANGED: ErrorReason
+ERROR_REASON_ISSUER_UNAVAILABLE: ErrorReason
 OUTCOME_UNSPECIFIED: Outcome
 OUTCOME_NOT_APPLIED: Outcome
 OUTCOME_UNKNOWN: Outcome

@@ -1,0 +1,51 @@
+package coordinator
+
+import (
+	"fmt"
+
+	"google.golang.org/protobuf/proto"
+
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Rules are the rules of access, nil if there never were any. The machine keeps them and does not read them. They must
+// not be changed, and may be kept: a change makes another message.
+func (m *Machine) Rules() *holdfastv1.Rules { return m.rules }
+
+// applySetRules replaces the rules if they are still those that the proposer has judged.
+func (m *Machine) applySetRules(c *internalv1.SetRules) *internalv1.CommandResult {
+	key := requestKey("rules", "", c.RequestId)
+	if r := m.keptResult(key); r != nil {
+		return r
+	}
+	if now := m.rules.GetRevision(); c.Rules == nil || c.Rules.Revision != now {
+		return refusal(notApplied(holdfastv1.ErrorReason_ERROR_REASON_RULES_CHANGED,
+			fmt.Sprintf("revision %d of the rules was to be replaced, and the cluster has revision %d; read them again", c.Rules.GetRevision(), now)))
+	}
+	m.rules = proto.CloneOf(c.Rules)
+	m.rules.Revision++
+	res := &internalv1.CommandResult{}
+	m.keepResult(key, "", res)
+	return res
+}
+
+// NameOf is the name of the job with this id or name. Of an unknown one it is what was given.
+func (m *Machine) NameOf(job string) (name string, known bool) {
+	if j := m.byID[job]; j != nil {
+		return j.Spec.Name, true
+	}
+	return job, m.byName[job] != nil
+}
+
+// JobsOfProcess names the jobs of which a process holds a subtask, once for each subtask.
+func (m *Machine) JobsOfProcess(id string) (names []string) {
+	for _, j := range m.jobs {
+		forSubtasks(j, func(_ vertexState, st subtaskState) {
+			if st.ProcessId == id && !ended(j.Status) {
+				names = append(names, j.Spec.Name)
+			}
+		})
+	}
+	return names
+}
