@@ -42,7 +42,7 @@ BENCH_ARGS ?= -bench=. -benchmem
 LIBRDKAFKA := clients/go/kafka/librdkafka
 
 TOOLS := build/tools
-PROTO_TOOLS := $(TOOLS)/buf $(TOOLS)/protoc-gen-go $(TOOLS)/protoc-gen-go-grpc
+PROTO_TOOLS := $(TOOLS)/buf $(TOOLS)/protoc-gen-go $(TOOLS)/protoc-gen-go-grpc $(TOOLS)/protoc-gen-grpc-gateway $(TOOLS)/protoc-gen-openapiv2
 VENV := build/venv
 
 ##@ Build

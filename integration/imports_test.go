@@ -63,7 +63,8 @@ var serverRooms = map[string][]string{
 	"console":   {"access"},
 	"exchange":  {"failure", "link", "watermark"},
 	"stream":    {"failure", "link", "hosting", "output", "exchange", "watermark", "backend", "spool"},
-	"daemon":    {"", "output", "storage", "backend"},
+	"rest":      {"access", "failure"},
+	"daemon":    {"", "rest", "console", "output", "storage", "backend"},
 }
 
 // serverDirs have what is shipped: it is built with CGO_ENABLED=0, and has nothing that only cgo can do.

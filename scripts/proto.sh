@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # proto.sh generate | check | breaking - code from the protos, and what guards them.
 #
-#   generate  formats the protos and writes *.pb.go beside them; removes those whose proto is gone
+#   generate  formats the protos and writes *.pb.go beside them, and the REST gateway; removes those whose proto is gone
 #   check     lint, format, and a fresh generation compared with the checked-in code; changes nothing
 #   breaking  compares with an earlier state of the protos. The base is the first of:
 #             PROTO_BASE (a git revision, or 'none'), the newest tag v*, the first release, the point where HEAD left main
@@ -9,21 +9,26 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 buf=build/tools/buf
 
-fresh() { "$buf" generate --output "$1"; }
+fresh() {
+  "$buf" generate --output "$1"
+  "$buf" generate --output "$1" --template stateserver/rest/buf.gen.yaml
+  # The plugin names the package after that of the messages, and has no option for it.
+  perl -pi -e 's/^package holdfastv1$/package gateway/' "$1"/stateserver/rest/gateway/*.pb.gw.go
+}
 
-pb_files() { (cd "$1" && find . -name '*.pb.go' | sort); }
+generated() { (cd "$1" && find proto stateserver/rest/gateway -name '*.pb.go' -o -name '*.pb.gw.go' -o -name '*.swagger.json' | sort); }
 
 generate() {
   local tmp=$1 f
   "$buf" format -w
   fresh "$tmp"
   while read -r f; do
-    [ -f "$tmp/proto/$f" ] || { rm "proto/$f"; echo "removed proto/${f#./}"; }
-  done < <(pb_files proto)
+    [ -f "$tmp/$f" ] || { rm "$f"; echo "removed $f"; }
+  done < <(generated .)
   while read -r f; do
     # Unchanged files keep their time stamp.
-    cmp -s "$tmp/proto/$f" "proto/$f" || { cp "$tmp/proto/$f" "proto/$f"; echo "wrote proto/${f#./}"; }
-  done < <(pb_files "$tmp/proto")
+    cmp -s "$tmp/$f" "$f" || { cp "$tmp/$f" "$f"; echo "wrote $f"; }
+  done < <(generated "$tmp")
 }
 
 check() {
@@ -32,13 +37,13 @@ check() {
   "$buf" format --diff --exit-code || { echo "proto.sh: run 'make proto'" >&2; return 1; }
   fresh "$tmp/want"
   mkdir "$tmp/have"
-  find proto -name '*.pb.go' -exec cp --parents -t "$tmp/have" {} +
+  generated . | xargs cp --parents -t "$tmp/have"
   if ! diff -r -u "$tmp/have" "$tmp/want" >"$tmp/diff"; then
     head -60 "$tmp/diff" >&2
     echo "proto.sh: the checked-in code is not what the protos generate: run 'make proto'" >&2
     return 1
   fi
-  echo "proto: lint, format and $(pb_files proto | wc -l) generated files agree"
+  echo "proto: lint, format and $(generated . | wc -l) generated files agree"
 }
 
 base() {

@@ -100,6 +100,8 @@ func (n Node) addresses() []Conflict {
 		{"listen", n.Listen, false, false, n.TLS.Client, "tls.client.cert-file"}, {key: "advertise", address: n.Advertise, empty: true, advised: true},
 		{"peer-listen", n.PeerListen, false, false, TLSPort(n.TLS.Peer), "tls.peer.cert-file"}, {key: "peer-advertise", address: n.PeerAdvertise, empty: true, advised: true},
 		{key: "metrics-listen", address: n.MetricsListen, empty: true},
+		{"rest-listen", n.RESTListen, true, false, n.TLS.Client, "tls.client.cert-file"},
+		{"console-listen", n.ConsoleListen, true, false, n.TLS.Client, "tls.client.cert-file"},
 	} {
 		if a.address == "" && a.empty {
 			continue

@@ -52,6 +52,8 @@ type Node struct {
 	PeerListen     string `key:"peer-listen" default:"127.0.0.1:7080" own:"true" about:"Address for other nodes, host:port."`
 	PeerAdvertise  string `key:"peer-advertise" derived:"the address in initial-cluster, else of peer-listen; of an agent on 0.0.0.0, the address by which it reaches join" own:"true" about:"Address that other nodes connect to, host:port."`
 	MetricsListen  string `key:"metrics-listen" derived:"none" own:"true" about:"Address for metrics and health checks over HTTP, host:port. Serves /metrics, /healthz and /readyz, never with TLS. Port 0 picks a free one."`
+	RESTListen     string `key:"rest-listen" derived:"none" own:"true" about:"Address of the REST API, host:port: Holdfast's own below /api/, and Flink's. It has the TLS of listen, client certificates included. Port 0 picks a free one."`
+	ConsoleListen  string `key:"console-listen" derived:"none" own:"true" about:"Address of the web console, host:port. It has the certificate of listen, and never asks browsers for one. Port 0 picks a free one."`
 	InsecureListen bool   `key:"insecure-listen" default:"false" about:"Allow ports without TLS on addresses other than loopback. Only for networks where everybody may read and change all state."`
 	MaxStreams     uint32 `key:"max-streams" default:"4096" min:"1" about:"Client streams that the node accepts at a time. Each slot of a worker needs one, and so does each watched job. A client that is refused tries another node."`
 

@@ -49,6 +49,8 @@ type Config struct {
 	// MetricsListen is where /metrics, /healthz and /readyz are served, host:port;
 	// empty: nowhere.
 	MetricsListen string
+	// RESTListen and ConsoleListen are where the REST API and the web console are served, host:port; empty: nowhere.
+	RESTListen, ConsoleListen string
 	// Pprof serves /debug/pprof/ there too.
 	Pprof bool
 	// TLS has the files that secure the ports.
@@ -141,6 +143,7 @@ func FromSettings(n config.Node) Config {
 		PeerListen: n.PeerListen, PeerAdvertise: n.PeerAdvertise,
 		InitialCluster: n.InitialCluster, Join: n.Joins(), Agent: n.Agent, JoinAddresses: n.JoinAddresses(), AgentTimeout: n.AgentTimeout, InsecureListen: n.InsecureListen, TLS: n.TLS,
 		MetricsListen: n.MetricsListen, Pprof: n.Debug.Pprof,
+		RESTListen: n.RESTListen, ConsoleListen: n.ConsoleListen,
 		HeartbeatInterval: n.HeartbeatInterval, SessionTimeout: n.SessionTimeout,
 		ReconnectGrace: n.ReconnectGrace, TakeOverTimeout: n.TakeOverTimeout, StandByTime: n.StandByTime, ScaleUpDelay: n.ScaleUpDelay, ScaleDownDelay: n.ScaleDownDelay, StatusInterval: 500 * time.Millisecond,
 		StateDir: n.State.Directory, StateCacheBytes: int64(n.State.CacheSize), StateOption: stateOptions(n.State), KeepState: n.State.KeepEnded,
@@ -158,6 +161,7 @@ func (c Config) settings() config.Node {
 		DataDir: c.DataDir, Name: c.Name, Listen: c.Listen, ListenSocket: c.ListenSocket, Advertise: c.Advertise,
 		PeerListen: c.PeerListen, PeerAdvertise: c.PeerAdvertise,
 		InitialCluster: c.InitialCluster, Join: c.join(), Agent: c.Agent, AgentTimeout: c.AgentTimeout, InsecureListen: c.InsecureListen, TLS: c.TLS,
+		RESTListen: c.RESTListen, ConsoleListen: c.ConsoleListen,
 		MetricsListen:     c.MetricsListen,
 		State:             c.stateSettings(),
 		Sink:              config.Sink{SpoolMaxSize: flinkunits.Size(c.SpoolBytes), SecretsDirectory: c.SecretsDir},

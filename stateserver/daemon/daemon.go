@@ -32,6 +32,7 @@ type Daemon struct {
 	// metrics is nil where there is no port for them.
 	metrics  *httpPort
 	registry *prometheus.Registry
+	web      *webPorts
 }
 
 // daemonFile tells tools what runs on a data directory. It is not node.json, the
@@ -47,6 +48,9 @@ type nodeFile struct {
 	PeerAddress   string `json:"peer_address"`
 	// MetricsAddress is empty where there is none.
 	MetricsAddress string `json:"metrics_address,omitempty"`
+	// RESTAddress and ConsoleAddress are, too.
+	RESTAddress    string `json:"rest_address,omitempty"`
+	ConsoleAddress string `json:"console_address,omitempty"`
 }
 
 // Start brings a node up: its ports are bound first, so that a taken one is told
@@ -64,20 +68,26 @@ func Start(ctx context.Context, cfg Config) (*Daemon, error) {
 	if err != nil {
 		return nil, err
 	}
-	registry := newRegistry()
-	metrics, err := listenHTTP(cfg, registry)
+	web, err := listenWeb(cfg)
 	if err != nil {
 		return nil, errors.Join(err, closeAll(clients))
 	}
-	d, err := start(ctx, cfg, clients, metrics, registry, storages)
+	registry := newRegistry()
+	metrics, err := listenHTTP(cfg, registry)
 	if err != nil {
+		web.close()
+		return nil, errors.Join(err, closeAll(clients))
+	}
+	d, err := start(ctx, cfg, clients, web, metrics, registry, storages)
+	if err != nil {
+		web.close()
 		metrics.close()
 		return nil, errors.Join(err, closeAll(clients))
 	}
 	return d, nil
 }
 
-func start(ctx context.Context, cfg Config, clients []net.Listener, metrics *httpPort, registry *prometheus.Registry, storages *storage.Registry) (*Daemon, error) {
+func start(ctx context.Context, cfg Config, clients []net.Listener, web *webPorts, metrics *httpPort, registry *prometheus.Registry, storages *storage.Registry) (*Daemon, error) {
 	creds, err := clientCredentials(cfg)
 	if err != nil {
 		return nil, err
@@ -94,7 +104,7 @@ func start(ctx context.Context, cfg Config, clients []net.Listener, metrics *htt
 	if err != nil {
 		return nil, cfg.explain(err)
 	}
-	d := &Daemon{cfg: cfg, store: store, client: clients[0].Addr(), metrics: metrics, registry: registry}
+	d := &Daemon{cfg: cfg, store: store, client: clients[0].Addr(), metrics: metrics, registry: registry, web: web}
 	if cfg.Backends == nil {
 		if cfg.Backends, err = DefaultBackends(); err != nil {
 			return nil, errors.Join(err, store.Close())
@@ -115,6 +125,9 @@ func start(ctx context.Context, cfg Config, clients []net.Listener, metrics *htt
 		metrics.edge.Store(d.server)
 	}
 	if err := d.writeNodeFile(); err != nil {
+		return nil, errors.Join(err, d.Close())
+	}
+	if err := web.serve(cfg, d.server); err != nil {
 		return nil, errors.Join(err, d.Close())
 	}
 	return d, nil
@@ -156,6 +169,7 @@ func (d *Daemon) Close() error {
 	if d.cfg.Agent {
 		d.server.Leave(ctx)
 	}
+	d.web.close()
 	d.server.Close()
 	d.metrics.close()
 	return d.store.Close()
@@ -164,6 +178,7 @@ func (d *Daemon) Close() error {
 // Kill stops the node at once, as a crash would, within the process.
 func (d *Daemon) Kill() {
 	d.store.Kill()
+	d.web.close()
 	d.server.Close()
 	d.metrics.close()
 }
@@ -171,7 +186,7 @@ func (d *Daemon) Kill() {
 func (d *Daemon) writeNodeFile() error {
 	b, err := json.Marshal(nodeFile{
 		NodeID: d.NodeID(), Name: d.cfg.Name, PID: os.Getpid(), ClientAddress: d.ClientAddress(), PeerAddress: d.PeerAddress(),
-		MetricsAddress: d.MetricsAddress(),
+		MetricsAddress: d.MetricsAddress(), RESTAddress: d.RESTAddress(), ConsoleAddress: d.ConsoleAddress(),
 	})
 	if err != nil {
 		return err
@@ -202,6 +217,7 @@ func Run(ctx context.Context, cfg Config) error {
 	if a := d.MetricsAddress(); a != "" {
 		cfg.Logger.Info("metrics are at http://" + a + "/metrics")
 	}
+	d.tellWeb()
 	if cfg.Raft.NoFsync {
 		cfg.Logger.Warn("debug.no-fsync is set: what is acknowledged can be lost when the machine crashes; for tests and benchmarks only")
 	}

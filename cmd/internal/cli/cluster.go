@@ -52,7 +52,8 @@ machine: commands and programs use it without any address, see ` + "`holdfast he
 Without --dir the current cluster is started again, or else the one in
 ~/.local/share/holdfast/local. The first start chooses free ports and keeps them in
 DIR/cluster.json; with --base-port P node i has P+i-1 for clients and P+9+i for its
-peers.
+peers. Each node also serves the console and the REST API, on free ports; --output json
+shows those of all nodes.
 
 Savepoints may be written below DIR/savepoints, which is where ` + "`holdfast savepoint`" + ` and
 ` + "`holdfast stop`" + ` put them by default. --allowed-root allows another directory, and so does
@@ -125,6 +126,12 @@ func (a *app) tellCurrent(c *nodes.Cluster, notCurrent error) error {
 		return nil
 	}
 	_, err := fmt.Fprintf(a.stdout, "\nThe cluster is in %s.\nCommands and programs use it without any address, until `holdfast cluster stop`.\n", c.Dir())
+	for _, n := range c.Nodes() {
+		if rest, console := c.URLs(n); console != "" && err == nil {
+			_, err = fmt.Fprintf(a.stdout, "\nConsole:  %s\nREST API: %s\n", console, rest)
+			break
+		}
+	}
 	return err
 }
 
@@ -163,6 +170,8 @@ type nodeView struct {
 	Started       bool   `json:"started,omitempty"`
 	ClientAddress string `json:"client_address"`
 	PeerAddress   string `json:"peer_address"`
+	RESTURL       string `json:"rest_url,omitempty"`
+	ConsoleURL    string `json:"console_url,omitempty"`
 	Log           string `json:"log"`
 }
 
@@ -190,6 +199,7 @@ func viewNodes(c *nodes.Cluster, started []nodes.Node, names []string) []nodeVie
 		}
 		if v.Running {
 			v.Pid = n.Pid
+			v.RESTURL, v.ConsoleURL = c.URLs(n)
 		}
 		out = append(out, v)
 	}

@@ -50,7 +50,7 @@ func (c *Cluster) launch(binary string, n *Node) error {
 		return err
 	}
 	defer log.Close()
-	args := []string{"--data-dir", n.DataDir(), "--name", n.Name, "--listen", n.ClientAddress, "--peer-listen", n.PeerAddress, "--metrics-listen", "127.0.0.1:0"}
+	args := []string{"--data-dir", n.DataDir(), "--name", n.Name, "--listen", n.ClientAddress, "--peer-listen", n.PeerAddress, "--metrics-listen", anyPort}
 	if n.Joined {
 		args = append(args, "--join")
 	} else {
@@ -61,7 +61,7 @@ func (c *Cluster) launch(binary string, n *Node) error {
 		return err
 	}
 	p, err := procs.Start(procs.Spec{
-		Path: binary, Args: slices.Concat(args, c.tlsArgs(n.Name), roots, c.Flags),
+		Path: binary, Args: slices.Concat(args, n.webArgs(), c.tlsArgs(n.Name), roots, c.Flags),
 		Stdout: log, Stderr: log,
 		DieWithParent: c.Bound,
 	})

@@ -1,0 +1,64 @@
+package nodes
+
+import (
+	"encoding/json"
+	"net"
+	"os"
+	"path/filepath"
+)
+
+// anyPort lets a node take a free port.
+const anyPort = "127.0.0.1:0"
+
+// daemonFile is what a node writes into its data directory once it answers.
+type daemonFile struct {
+	PID            int    `json:"pid"`
+	RESTAddress    string `json:"rest_address"`
+	ConsoleAddress string `json:"console_address"`
+}
+
+// daemonFile is that of the node's last start; empty if there was none.
+func (n Node) daemonFile() (f daemonFile) {
+	raw, err := os.ReadFile(filepath.Join(n.DataDir(), "daemon.json"))
+	if err != nil || json.Unmarshal(raw, &f) != nil {
+		return daemonFile{}
+	}
+	return f
+}
+
+// webArgs open REST and the console where the node had them before, so that an open page finds it again.
+func (n Node) webArgs() []string {
+	before := n.daemonFile()
+	return []string{"--rest-listen", freeAgain(before.RESTAddress), "--console-listen", freeAgain(before.ConsoleAddress)}
+}
+
+// freeAgain is the address if it is a free loopback port, else any port.
+func freeAgain(address string) string {
+	if host, _, err := net.SplitHostPort(address); err != nil || host != "127.0.0.1" {
+		return anyPort
+	}
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		return anyPort
+	}
+	_ = l.Close() // only tried
+	return address
+}
+
+// URLs are where a node has its REST API and its console; empty if it does not run, or has none.
+func (c *Cluster) URLs(n Node) (rest, console string) {
+	f := n.daemonFile()
+	if f.PID != n.Pid || !n.Running() {
+		return "", ""
+	}
+	url := func(address string) string {
+		switch {
+		case address == "":
+			return ""
+		case c.tlsDir != "":
+			return "https://" + address
+		}
+		return "http://" + address
+	}
+	return url(f.RESTAddress), url(f.ConsoleAddress)
+}

@@ -1,0 +1,36 @@
+package nodes
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+)
+
+func TestWebArgs_KeepPortsThatAreFree(t *testing.T) {
+	n := Node{Name: "n1", dir: t.TempDir()}
+	if got := n.webArgs(); !slices.Equal(got, []string{"--rest-listen", anyPort, "--console-listen", anyPort}) {
+		t.Errorf("at the first start: %q", got)
+	}
+	taken, err := net.Listen("tcp", anyPort)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Close()
+	free, _, err := freeAddresses(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Mkdir(n.DataDir(), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	before := fmt.Sprintf(`{"rest_address": %q, "console_address": %q}`, taken.Addr(), free[0])
+	if err := os.WriteFile(filepath.Join(n.DataDir(), "daemon.json"), []byte(before), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if got := n.webArgs(); !slices.Equal(got, []string{"--rest-listen", anyPort, "--console-listen", free[0]}) {
+		t.Errorf("after %s: %q", before, got)
+	}
+}

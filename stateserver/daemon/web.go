@@ -1,0 +1,184 @@
+package daemon
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"log/slog"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/tlsfiles"
+	"github.com/holdfast-io/holdfast/raftstore"
+	"github.com/holdfast-io/holdfast/stateserver"
+	"github.com/holdfast-io/holdfast/stateserver/console"
+	"github.com/holdfast-io/holdfast/stateserver/rest"
+)
+
+// Bounds of the ports for REST and the console. Their answers have none: some are streams without an end.
+const (
+	webIdleTimeout = 2 * time.Minute
+	webHeaderBytes = 64 << 10
+	// webGrace is how long a closing node lets requests finish.
+	webGrace = 100 * time.Millisecond
+)
+
+// webPorts are those of rest-listen and console-listen; each is nil where its key is not set.
+type webPorts struct{ rest, console *webPort }
+
+// listenWeb binds the ports. Connections wait until serve is called.
+func listenWeb(cfg Config) (*webPorts, error) {
+	var w webPorts
+	var err error
+	files := clientFiles(cfg.TLS.Client)
+	if w.rest, err = listenWebPort("rest-listen", cfg.RESTListen, files, cfg.Logger.With("component", "restport")); err != nil {
+		return nil, err
+	}
+	files.CA.Name = "" // without authorities, no certificate is asked for
+	if w.console, err = listenWebPort("console-listen", cfg.ConsoleListen, files, cfg.Logger.With("component", "consoleport")); err != nil {
+		w.close()
+		return nil, err
+	}
+	return &w, nil
+}
+
+func (w *webPorts) serve(cfg Config, s *stateserver.Server) error {
+	if w.rest != nil {
+		api, err := rest.New(s.Local())
+		if err != nil {
+			return err
+		}
+		w.rest.serve(api)
+	}
+	if w.console != nil {
+		pages, err := console.New(console.Config{Conn: s.Local(), NodeName: cfg.Name, TLS: w.console.tls != nil, Logger: cfg.Logger})
+		if err != nil {
+			return err
+		}
+		w.console.closing = pages.Close
+		w.console.serve(pages)
+	}
+	return nil
+}
+
+// close may be called again.
+func (w *webPorts) close() {
+	w.rest.close()
+	w.console.close()
+}
+
+// RESTAddress is where the REST API is served, host:port; empty: nowhere.
+func (d *Daemon) RESTAddress() string { return reachable(d.web.rest.address(), d.ClientAddress) }
+
+// ConsoleAddress is where the web console is served, host:port; empty: nowhere.
+func (d *Daemon) ConsoleAddress() string { return reachable(d.web.console.address(), d.ClientAddress) }
+
+// tellWeb logs where the ports are.
+func (d *Daemon) tellWeb() {
+	scheme := "http://"
+	if d.cfg.TLS.Client.CertFile != "" {
+		scheme = "https://"
+	}
+	if a := d.RESTAddress(); a != "" {
+		d.cfg.Logger.Info("the REST API is at " + scheme + a + "/")
+	}
+	if a := d.ConsoleAddress(); a != "" {
+		d.cfg.Logger.Info("the console is at " + scheme + a + "/")
+	}
+}
+
+// webPort is one HTTP port.
+type webPort struct {
+	key, listen string
+	lis         net.Listener
+	// tls is nil where the port has none.
+	tls *tls.Config
+	log *slog.Logger
+	// server is nil until the port is served.
+	server *http.Server
+	done   chan struct{}
+	// closing, if set, ends the streams of the handler.
+	closing func()
+}
+
+func listenWebPort(key, address string, files tlsfiles.Files, log *slog.Logger) (*webPort, error) {
+	if address == "" {
+		return nil, nil
+	}
+	p := &webPort{key: key, listen: address, log: log, done: make(chan struct{})}
+	if files.Cert.Name != "" {
+		source, err := tlsfiles.Open(files, nil, log)
+		if err != nil {
+			return nil, err
+		}
+		p.tls = source.Server("h2", "http/1.1")
+	}
+	var err error
+	if p.lis, err = net.Listen("tcp", address); err != nil {
+		return nil, raftstore.ListenError(key, address, err)
+	}
+	return p, nil
+}
+
+func (p *webPort) serve(h http.Handler) {
+	lis := p.lis
+	if p.tls != nil {
+		lis = tls.NewListener(lis, p.tls)
+	} else if a, ok := lis.Addr().(*net.TCPAddr); ok && a.IP.IsLoopback() {
+		h = localNamesOnly(h)
+	}
+	p.server = &http.Server{
+		Handler: h, ReadHeaderTimeout: httpHeaderTimeout, IdleTimeout: webIdleTimeout, MaxHeaderBytes: webHeaderBytes,
+		ErrorLog: slog.NewLogLogger(p.log.Handler(), slog.LevelInfo),
+	}
+	go func() {
+		defer close(p.done)
+		if err := p.server.Serve(lis); !errors.Is(err, http.ErrServerClosed) {
+			p.log.Error("a port stopped serving", "port", p.key, "err", err)
+		}
+	}()
+}
+
+// localNamesOnly keeps out a foreign web page whose host name was made to resolve to this machine: to the browser that
+// is the page's own origin. With TLS the certificate prevents it.
+func localNamesOnly(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		host, _, err := net.SplitHostPort(r.Host)
+		if err != nil {
+			host = strings.Trim(r.Host, "[]")
+		}
+		if !strings.EqualFold(host, "localhost") && net.ParseIP(host) == nil {
+			http.Error(w, "this port has no TLS and is for this machine only: call it by localhost or by its IP address", http.StatusMisdirectedRequest)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+func (p *webPort) address() string {
+	if p == nil {
+		return ""
+	}
+	return raftstore.BoundAddress(p.listen, p.lis.Addr())
+}
+
+func (p *webPort) close() {
+	if p == nil {
+		return
+	}
+	if p.server == nil {
+		_ = p.lis.Close() // nothing was accepted
+		return
+	}
+	if p.closing != nil {
+		p.closing()
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), webGrace)
+	defer cancel()
+	if p.server.Shutdown(ctx) != nil {
+		_ = p.server.Close() // streams are cut off
+	}
+	<-p.done
+}

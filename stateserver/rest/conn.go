@@ -1,0 +1,103 @@
+package rest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/holdfast-io/holdfast/stateserver/failure"
+)
+
+// checkedConn is the gateway's connection. It sees each request as a message, which generated handlers show nobody else.
+type checkedConn struct{ grpc.ClientConnInterface }
+
+// Invoke implements [grpc.ClientConnInterface].
+func (c checkedConn) Invoke(ctx context.Context, method string, in, out any, opts ...grpc.CallOption) error {
+	if err := checkQuery(ctx, in); err != nil {
+		return err
+	}
+	return c.ClientConnInterface.Invoke(ctx, method, in, out, opts...)
+}
+
+// NewStream implements [grpc.ClientConnInterface].
+func (c checkedConn) NewStream(ctx context.Context, d *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+	s, err := c.ClientConnInterface.NewStream(ctx, d, method, opts...)
+	if err != nil || d.ClientStreams {
+		return s, err
+	}
+	return answers{s}, nil
+}
+
+// answers is a stream with one request.
+type answers struct{ grpc.ClientStream }
+
+// SendMsg implements [grpc.ClientStream].
+func (s answers) SendMsg(m any) error {
+	if err := checkQuery(s.Context(), m); err != nil {
+		return err
+	}
+	return s.ClientStream.SendMsg(m)
+}
+
+// Header returns the error of a stream that ends before its first answer, so that it looks like that of any other call.
+func (s answers) Header() (metadata.MD, error) {
+	md, err := s.ClientStream.Header()
+	if md == nil && err == nil {
+		if err = s.RecvMsg(&emptypb.Empty{}); errors.Is(err, io.EOF) {
+			err = nil
+		}
+	}
+	return md, err
+}
+
+type queryKey struct{}
+
+func withQuery(ctx context.Context, query url.Values) context.Context {
+	return context.WithValue(ctx, queryKey{}, query)
+}
+
+// checkQuery refuses a parameter that is no field of the request. The gateway ignores it, and a misspelled
+// state.checkpoint_id would read live state.
+func checkQuery(ctx context.Context, request any) error {
+	query, _ := ctx.Value(queryKey{}).(url.Values)
+	m, ok := request.(proto.Message)
+	if !ok {
+		return nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		if !hasField(m.ProtoReflect().Descriptor(), name) {
+			name = failure.Cut(name, failure.MaxShownBytes)
+			return failure.InvalidRequest(name, fmt.Sprintf("this route has no parameter %q; %s lists those that it has", name, descriptionPath))
+		}
+	}
+	return nil
+}
+
+// hasField follows a path such as state.checkpoint_id.
+func hasField(m protoreflect.MessageDescriptor, path string) bool {
+	for name := range strings.SplitSeq(path, ".") {
+		if m == nil {
+			return false
+		}
+		f := m.Fields().ByTextName(name)
+		if f == nil {
+			f = m.Fields().ByJSONName(name)
+		}
+		if f == nil {
+			return false
+		}
+		m = f.Message()
+	}
+	return true
+}

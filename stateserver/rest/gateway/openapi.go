@@ -1,0 +1,10 @@
+// Package gateway is what `make proto` generates from the protos and ../routes.yaml: handlers that turn HTTP requests into
+// calls, and their description.
+package gateway
+
+import _ "embed" // for OpenAPI
+
+// OpenAPI describes the handlers, in OpenAPI 2.0 as JSON.
+//
+//go:embed holdfast.swagger.json
+var OpenAPI []byte
