@@ -2,15 +2,18 @@ package integration
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/clients/go/kafka"
@@ -24,6 +27,7 @@ import (
 type timed struct {
 	t        *testing.T
 	c        *harness.Cluster
+	kafka    *kfake.Cluster
 	client   *kgo.Client
 	servers  string
 	strategy holdfast.WatermarkStrategy[int64]
@@ -35,7 +39,7 @@ type timed struct {
 
 func newTimed(t *testing.T, partitions int32, strategy holdfast.WatermarkStrategy[int64]) *timed {
 	t.Helper()
-	k, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(partitions, "times"))
+	k, err := kfake.NewCluster(kfake.NumBrokers(2), kfake.SeedTopics(partitions, "times"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +49,7 @@ func newTimed(t *testing.T, partitions int32, strategy holdfast.WatermarkStrateg
 		t.Fatal(err)
 	}
 	t.Cleanup(client.Close)
-	return &timed{t: t, c: harness.InProcess(t, harness.Options{Size: 1}), client: client, servers: k.ListenAddrs()[0], strategy: strategy, out: &lines{}}
+	return &timed{t: t, c: harness.InProcess(t, harness.Options{Size: 1}), kafka: k, client: client, servers: k.ListenAddrs()[0], strategy: strategy, out: &lines{}}
 }
 
 // send writes times to a partition.
@@ -170,4 +174,48 @@ func TestTime_BackPressureIsNotIdleness(t *testing.T) {
 	p.send(1, 1200, 2200, 3200, 4200, 5200, 6200)
 	defer p.begin("")()
 	p.expect("1000:2", "2000:2", "3000:2", "4000:2", "5000:2")
+}
+
+// TestTime_SilentBrokerIsNotIdleness: nobody knows what is in a partition whose broker does not answer, so time waits for it.
+func TestTime_SilentBrokerIsNotIdleness(t *testing.T) {
+	p := newTimed(t, 2, strategy())
+	for partition := range int32(2) {
+		if err := p.kafka.MoveTopicPartition("times", partition, partition); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var silent atomic.Bool
+	for _, key := range []kmsg.Key{kmsg.Fetch, kmsg.ListOffsets} {
+		p.kafka.ControlKey(key.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			p.kafka.KeepControl()
+			return nil, errors.New("the connection is cut"), silent.Load() && p.kafka.CurrentNode() == 1
+		})
+	}
+	p.send(0, 100, 1500)
+	p.send(1, 200, 1600)
+	defer p.begin("")()
+	p.expect("0:2")
+	p.heldBackBy("", 1499) // both are idle
+	silent.Store(true)
+	p.heldBackBy("times-1", 1499)
+	p.send(1, 2100)
+	p.send(0, 2200, 5000)
+	silent.Store(false)
+	p.send(1, 5000)
+	p.expect("0:2", "1000:2", "2000:2")
+}
+
+// heldBackBy waits until time has come at least so far, and waits for a split.
+func (p *timed) heldBackBy(split string, from int64) {
+	p.t.Helper()
+	p.c.Until("time that waits for "+split, func() error {
+		d, err := p.c.Describe(p.job)
+		if err != nil {
+			return err
+		}
+		if flow := d.Subtasks[0].Flow; flow.GetHeldBackBy() != split || flow.GetWatermarkMs() < from {
+			return fmt.Errorf("time is at %d, held back by %q", flow.GetWatermarkMs(), flow.GetHeldBackBy())
+		}
+		return nil
+	})
 }

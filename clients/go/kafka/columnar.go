@@ -270,6 +270,9 @@ func (k *columnar) verdict(err error) verdict {
 	return again
 }
 
+// watch implements cluster.
+func (k *columnar) watch() *fetch.Ends { return fetch.NewEnds(k.kafka) }
+
 // columnarInput is package fetch, or what reads in its place, as an input.
 type columnarInput struct{ engine.Reader }
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/holdfast-io/holdfast/clients/go/internal/fetch"
 	"github.com/holdfast-io/holdfast/clients/go/kafka/internal/engine"
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/clients/go/source"
@@ -193,6 +194,8 @@ type cluster interface {
 	commit(splits []source.Split, positions []source.Position) error
 	// read begins to read nothing.
 	read() (input, error)
+	// watch is for the ends of splits. Any goroutine may use it.
+	watch() *fetch.Ends
 	// verdict says what an error of the others means.
 	verdict(err error) verdict
 	close() error

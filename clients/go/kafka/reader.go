@@ -20,6 +20,7 @@ const closeWithin = 2 * time.Second
 type reader struct {
 	client *client
 	input  input
+	recent *fetch.Ends
 	// mu guards splits, to which the goroutine of Poll adds.
 	mu         sync.Mutex
 	splits     []source.Split
@@ -40,7 +41,7 @@ func newReader(c *client, splits []source.Split, commits bool) (*reader, error) 
 	if err != nil {
 		return nil, err
 	}
-	r := &reader{client: c, input: in, comparedAt: time.Now()}
+	r := &reader{client: c, input: in, recent: c.cluster.watch(), comparedAt: time.Now()}
 	if _, follows := c.cluster.(*readByLibrdkafka); follows {
 		r.confirmed = &confirmed{}
 	}
@@ -63,6 +64,7 @@ func (r *reader) assign(splits []source.Split) error {
 	if r.confirmed != nil {
 		r.confirmed.take(r.input)
 	}
+	r.recent.Add(splits)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.splits = append(r.splits, splits...)
@@ -87,6 +89,18 @@ func (r *reader) AddSplits(ctx context.Context, splits []source.Split) error {
 
 // HighWatermarks implements source.HighWatermarker.
 func (r *reader) HighWatermarks(dst []int64) []int64 { return r.input.highWatermarks(dst) }
+
+// RecentEnds implements source.EndWatcher. What was fetched may be newer than what was asked for.
+func (r *reader) RecentEnds(dst []int64) []int64 {
+	n, fetched := len(dst), r.HighWatermarks(nil)
+	dst = r.recent.Recent(dst)
+	for i, end := range dst[n:] {
+		if end >= 0 && i < len(fetched) {
+			dst[n+i] = max(end, fetched[i])
+		}
+	}
+	return dst
+}
 
 // Positions implements source.Reader.
 func (r *reader) Positions(dst []source.Position) []source.Position {
@@ -230,6 +244,7 @@ func (r *reader) Close() error {
 }
 
 func (r *reader) end() {
+	r.recent.Close()
 	r.input.close()
 	r.client.close()
 }

@@ -46,7 +46,6 @@ class SourceTimes:
         self._newest: dict[tuple[str, int], int] = {}  # of each split, the highest time of a record that was processed
         self._told: dict[int, tuple[int | None, bool]] = {}
         self.last = self._told_last = False  # every record of the source is processed
-        self.changed = False  # something may be to be told
         self._told_at = 0.0
         self._loads = task.is_table  # nothing is told until the table is read, so that what is joined with it waits
 
@@ -61,18 +60,17 @@ class SourceTimes:
             _, topic, partition = splits[number]
             if newest != UNTIMED:
                 self._newest[topic, partition] = max(newest, self._newest.get((topic, partition), newest))
-        self.changed = True
 
-    def wait(self) -> float | None:
-        """The seconds until there is something to tell."""
-        return max(self._told_at + TELL_EVERY - time.monotonic(), 0) if self.changed else None
+    def wait(self) -> float:
+        """The seconds until there may be something to tell: a split may cease to be at its end although nothing comes."""
+        return max(self._told_at + TELL_EVERY - time.monotonic(), 0)
 
     def tell(self) -> None:
         """Tells what has changed."""
         if self._loads and not self.last:
             self._loads = not self._poller.positions.were_at_ends()
             if self._loads:
-                self.changed, self._told_at = False, time.monotonic()
+                self._told_at = time.monotonic()
                 return
         found = {i: (self._newest.get(name), at_end) for i, (name, at_end) in enumerate(self._poller.at_ends().items())}
         splits = [
@@ -81,7 +79,7 @@ class SourceTimes:
         ]
         if splits or self.last and not self._told_last:
             self._link.send(pb.OperatorMessage(source_times=pb.SourceTimes(splits=splits, last=self.last)))
-        self._told, self._told_last, self.changed, self._told_at = found, self.last, False, time.monotonic()
+        self._told, self._told_last, self._told_at = found, self.last, time.monotonic()
 
     def tell_again(self) -> None:
         """Another node may have the attempt."""
@@ -121,6 +119,8 @@ class EventTime:
         self._advancing = False
         self._let_out()
         self._task.published.send()
+        if self._source is not None and self._source.wait() == 0:
+            self._source.tell()  # the node must not take the time that this one was under way for a silence of the splits
         self._passed = pb.WatermarkPassed(time_ms=mark.time_ms, idle=mark.idle)
         self._link.send(pb.OperatorMessage(watermark_passed=self._passed))
 
@@ -131,10 +131,8 @@ class EventTime:
 
     def reach(self, batch: Batch) -> None:
         """A whole batch is processed. Behind the last one of a source time comes to its end."""
-        if self._source is not None:
-            self._source.changed = True  # it may have told of the ends of splits
-            if batch.last:
-                self.end()
+        if batch.last:
+            self.end()
 
     def end(self) -> None:
         """Lets time come to its end behind the last record of a source."""
@@ -161,10 +159,10 @@ class EventTime:
 
     def wait(self) -> float | None:
         """The seconds until something is to be done without a message."""
-        waits = [self._source.wait()] if self._source is not None else []
+        waits: list[float] = [self._source.wait()] if self._source is not None else []
         if (due := self._keeper.next()) <= END_OF_TIME:
             waits.append(max((due - self._task.copy.host_ms()) / 1000, 0.001))
-        return min((wait for wait in waits if wait is not None), default=None)
+        return min(waits, default=None)
 
     def ended(self) -> bool:
         """Whether time has come to its end, if any goes through the job."""

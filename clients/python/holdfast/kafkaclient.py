@@ -213,11 +213,11 @@ class Client:
             raise KafkaException(KafkaError(KafkaError._TIMED_OUT))  # of which the AdminClient makes no error
         return {name: Offset(a.offset, -1 if a.leader_epoch is None else a.leader_epoch) for name, a in found.items()}
 
-    def listed(self, names: Iterable[Split], spec: OffsetSpec, committed: bool = False) -> Futures:
+    def listed(self, names: Iterable[Split], spec: OffsetSpec, committed: bool = False, patience: float = 0.0) -> Futures:
         """The same as what is still to come."""
         isolated = committed and self.source.properties["isolation.level"] == "read_committed"
         answers = self._admin.list_offsets(
-            {TopicPartition(*name): spec for name in names}, request_timeout=self._patience,
+            {TopicPartition(*name): spec for name in names}, request_timeout=patience or self._patience,
             isolation_level=IsolationLevel.READ_COMMITTED if isolated else IsolationLevel.READ_UNCOMMITTED,
         )
         return {(p.topic, p.partition): answer for p, answer in answers.items()}

@@ -15,6 +15,7 @@ from ._proto import job_pb2 as job
 from ._proto import operator_pb2 as pb
 from .errors import Failure
 from .kafkaclient import Client, Futures, topic_id
+from .kafkaends import Ends
 from .kafkaoutage import UNKNOWN, connect
 from .poller import Batch
 from .positions import Split
@@ -47,6 +48,7 @@ class Reader:
         self._passed: dict[Split, int] = {}  # offsets before which everything was read, as far as it was told
         self._most = 64  # until it is known how large records are
         self.high_watermarks: dict[Split, int] = {}  # where the splits end, as far as the consumer knows
+        self.ends = Ends(client)
         try:
             self._assign(splits)
         except BaseException:
@@ -163,6 +165,7 @@ class Reader:
         one that was created again. In an outage, and while nothing is fetched, it also asks for the ends of the splits."""
         client = self._client
         client.outage.check()
+        self.ends.ask(self._open)
         if self._answers and all(answer.done() for answer in self._answers.values()):
             answers, self._answers = self._answers, {}
             try:

@@ -114,8 +114,8 @@ class Poller(threading.Thread):
         self.positions.reach(batch.ends)
 
     def at_ends(self) -> dict[Split, bool]:
-        """Whether everything that each split has is processed, in the order in which they were assigned."""
-        return self.positions.at_ends()
+        """Whether each split is known to have nothing that is not processed, in the order in which they were assigned."""
+        return self.positions.at_ends(self._reader.ends.recent() if self._opened else {})
 
     def place(self) -> dict[str, int]:
         """What a cut says of inputs, of which a source has none."""

@@ -55,19 +55,19 @@ class Positions:
             self._next[split] = max(self._next[split], offset)
         self._ends |= ends
 
-    def at_ends(self) -> dict[Split, bool]:
-        """Whether everything that each split has is processed."""
+    def at_ends(self, recent: dict[Split, int]) -> dict[Split, bool]:
+        """Whether everything that each split has is processed. `recent` are the ends that are known to be true still."""
         found = {}
         for name, split in self.splits.items():
             last, reached = self._last.get(name), self._next[name]
             position = reached if last is None else max(last.offset() + 1, reached)
             stopped = split.HasField("stop_offset") and position >= split.stop_offset
-            found[name] = stopped or position == self._ends.get(name)
+            found[name] = stopped or position == self._ends.get(name) and position >= recent.get(name, position + 1)
         return found
 
     def were_at_ends(self) -> bool:
         """Whether each split was read to its end at least once."""
-        stopped = self.at_ends()
+        stopped = self.at_ends({})
         return all(name in self._ends or stopped[name] for name in self.splits)
 
     def lag(self, high_watermarks: dict[Split, int]) -> int | None:

@@ -13,6 +13,7 @@ import holdfast as hf
 from holdfast import kafkaclient, kafkaoutage, kafkareader
 from holdfast._proto import operator_pb2 as pb
 from holdfast.errors import Failure
+from holdfast.poller import Poller
 from holdfast.session import Inbox
 
 GROUP_AUTHORIZATION_FAILED = 30
@@ -62,6 +63,31 @@ def test_log_has_a_line_at_the_start_one_a_minute_and_one_at_the_end(fake, tmp_p
         reader.poll(100)
     assert [line for line in said(caplog) if "answers again" in line] == said(caplog)[-1:]
     reader.close()
+
+
+def test_partition_whose_broker_hangs_is_not_at_its_end(fake):
+    broker = fake()
+    broker.create("t", 2)
+    for partition in (0, 1):
+        broker.do("lead", "t", partition, partition)
+    splits = [pb.Split(topic="t", partition=partition, start_offset=0) for partition in (0, 1)]
+    poller = Poller(hf.KafkaSource("t", {"bootstrap.servers": broker.address}), pb.Assign(splits=splits), Inbox())
+    poller.start()
+
+    def expect(*at_ends):
+        until = time.monotonic() + 20
+        while (found := tuple(poller.at_ends().values())) != at_ends:
+            assert time.monotonic() < until, f"at their ends: {found}"
+            if batch := poller.take():
+                poller.reach(batch)
+            threading.Event().wait(0.02)
+
+    try:
+        expect(True, True)
+        broker.do("hang", 1)
+        expect(True, False)
+    finally:
+        poller.stop()
 
 
 def test_answer_may_take_as_long_as_the_properties_say(fake, monkeypatch):

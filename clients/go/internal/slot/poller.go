@@ -172,6 +172,16 @@ func (p *poller) highWatermarks() []int64 {
 	return nil
 }
 
+// recentEnds is highWatermarks without those that may be out of date. watched: they may change although nothing is read.
+func (p *poller) recentEnds() (ends []int64, watched bool) {
+	if p != nil && p.usable {
+		if r, ok := p.reader.(source.EndWatcher); ok {
+			return r.RecentEnds([]int64{}), true
+		}
+	}
+	return p.highWatermarks(), false
+}
+
 func closeReader(r source.Reader, log *slog.Logger) {
 	defer func() {
 		if v := recover(); v != nil {

@@ -17,6 +17,8 @@ type sourceTimes struct {
 	toldAt time.Time
 	// last: every record is processed. starved: there is nothing at hand to be read.
 	last, starved bool
+	// watched: a split that is at its end may cease to be although nothing comes of it.
+	watched bool
 	// own: the program makes the timestamps.
 	own bool
 	// starvedAt is since when, of a table that does not know its end.
@@ -59,7 +61,9 @@ func (s *sourceTimes) note(r *Run, i, to int) {
 
 // lookAtEnds finds out which splits are read to their ends. It returns false if the source does not know, and this is a guess.
 func (a *attempt) lookAtEnds() (knows bool) {
-	s, ends := &a.time.source, a.poller.highWatermarks()
+	s := &a.time.source
+	var ends []int64
+	ends, s.watched = a.poller.recentEnds()
 	s.grow(len(a.splits))
 	for i := range s.splits {
 		next, sp := a.positions[i].NextOffset, &a.splits[i]
@@ -131,7 +135,7 @@ func (a *attempt) timesDue() (time.Time, bool) {
 	}
 	s := &a.time.source
 	for i := range s.splits {
-		if sp := &s.splits[i]; !sp.told || !sp.atEnd || sp.max != sp.toldMax {
+		if sp := &s.splits[i]; s.watched || !sp.told || !sp.atEnd || sp.max != sp.toldMax {
 			return s.toldAt.Add(timesEvery), true
 		}
 	}

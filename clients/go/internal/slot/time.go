@@ -161,6 +161,8 @@ func (a *attempt) passEventTime(ctx context.Context, next *holdfastv1.Watermark,
 	if err := a.endBatch(ctx); err != nil {
 		return err
 	}
+	// The host answers with the next watermark, and must not take the time that this one was under way for a silence of the splits.
+	a.tellTimes(false)
 	a.passWatermark()
 	return nil
 }

@@ -6,6 +6,8 @@
 //	fault KEY ERROR COUNT TOPLEVEL   the next COUNT requests of the key fail with the error (-1: all)
 //	sleep                            the coordinators of groups wait for a write when they are asked for stable offsets
 //	slow KEY MS                      requests of the key are answered so much later
+//	lead TOPIC PARTITION NODE        the broker of that number becomes the partition's leader
+//	hang NODE                        that broker never answers for records or offsets again
 //	cut TOPIC PARTITION OFFSET       the partition was truncated, and has another leader
 //	damage TOPIC                     a batch comes that says it is compressed, and is not
 //	count KEY                        how many requests of the key there were
@@ -103,6 +105,14 @@ func (b *broker) obey(line string) (answer string, err error) {
 				return nil, nil, false
 			})
 		}
+	case "lead":
+		if _, err = fmt.Sscan(rest, &topic, &partition, &number); err == nil {
+			err = b.MoveTopicPartition(topic, int32(partition), int32(number))
+		}
+	case "hang":
+		if _, err = fmt.Sscan(rest, &number); err == nil {
+			b.hang(int32(number))
+		}
 	case "cut":
 		if _, err = fmt.Sscan(rest, &topic, &partition, &number); err == nil {
 			err = b.cut(topic, int32(partition), number)
@@ -126,6 +136,18 @@ func keyOf(name string) kmsg.Key {
 	}
 	log.Fatalf("no requests are called %q", name)
 	return -1
+}
+
+// hang keeps the connections of a broker open, and answers nothing of its partitions.
+func (b *broker) hang(node int32) {
+	for _, key := range []kmsg.Key{kmsg.Fetch, kmsg.ListOffsets} {
+		b.ControlKey(key.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			if b.CurrentNode() == node {
+				b.SleepControl(func() { time.Sleep(time.Hour) })
+			}
+			return nil, nil, false
+		})
+	}
 }
 
 // cut lets every epoch so far end at an offset, and another leader say so.

@@ -1,0 +1,211 @@
+package fetch
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+)
+
+const (
+	// endsEvery is how often a leader is asked where its partitions end, and endsLast how long its answer counts.
+	endsEvery, endsLast = 500 * time.Millisecond, 2500 * time.Millisecond
+	// endsPatience is how long a question may take, and leadersLast how long leaders are believed that answer.
+	endsPatience, leadersLast = 10 * time.Second, 10 * time.Second
+	// anyBroker is who is asked for leaders, and the leader that is not known.
+	anyBroker = -1
+)
+
+// Ends keeps asking where partitions end, each broker by itself. What a fetch has said cannot tell that a partition has nothing:
+// nothing comes of a broker that is away either, and nothing is fetched while the program is behind. Any goroutine may use it.
+type Ends struct {
+	kafka   *kgo.Client
+	ctx     context.Context
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+
+	mu        sync.Mutex
+	begun     bool
+	ends      []*end
+	busy      map[int32]bool // brokers that have a question
+	leadersAt time.Time
+}
+
+// end is what is known of one partition.
+type end struct {
+	name
+	leader int32
+	offset int64
+	at     time.Time // of the answer; zero: there is none
+}
+
+// NewEnds uses the connections of a client, which stays the caller's. It asks nothing before the first call of Recent.
+func NewEnds(client *kgo.Client) *Ends {
+	e := &Ends{kafka: client, busy: map[int32]bool{}}
+	e.ctx, e.cancel = context.WithCancel(context.Background())
+	return e
+}
+
+// Add adds splits after those that are there.
+func (e *Ends) Add(splits []source.Split) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, sp := range splits {
+		e.ends = append(e.ends, &end{name: name{sp.Topic, int32(sp.Partition)}, leader: anyBroker})
+	}
+}
+
+// Recent appends the high watermark of each split, -1 where its leader has not said it a moment ago.
+func (e *Ends) Recent(dst []int64) []int64 {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if !e.begun && e.ctx.Err() == nil {
+		e.begun = true
+		e.running.Go(e.run)
+	}
+	now := time.Now()
+	for _, p := range e.ends {
+		offset := p.offset
+		if now.Sub(p.at) > endsLast {
+			offset = -1
+		}
+		dst = append(dst, offset)
+	}
+	return dst
+}
+
+// Close ends the questions, and waits for that.
+func (e *Ends) Close() {
+	e.mu.Lock()
+	e.cancel()
+	e.mu.Unlock()
+	e.running.Wait()
+}
+
+func (e *Ends) run() {
+	ticker := time.NewTicker(endsEvery)
+	defer ticker.Stop()
+	for {
+		e.mu.Lock()
+		doubtful := func(p *end) bool { return time.Since(p.at) > 2*endsEvery }
+		if ends := e.ends; len(ends) > 0 && (time.Since(e.leadersAt) > leadersLast || slices.ContainsFunc(ends, doubtful)) {
+			e.ask(anyBroker, func(ctx context.Context) { e.findLeaders(ctx, ends) })
+		}
+		e.askLeaders(e.ends)
+		e.mu.Unlock()
+		select {
+		case <-ticker.C:
+		case <-e.ctx.Done():
+			return
+		}
+	}
+}
+
+// ask puts a question to a broker that has none. The caller holds mu.
+func (e *Ends) ask(broker int32, question func(context.Context)) {
+	if e.busy[broker] {
+		return
+	}
+	e.busy[broker] = true
+	e.running.Go(func() {
+		ctx, cancel := context.WithTimeout(e.ctx, endsPatience)
+		defer cancel()
+		question(ctx)
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		delete(e.busy, broker)
+	})
+}
+
+// askLeaders asks for the partitions whose leaders are known. The caller holds mu.
+func (e *Ends) askLeaders(ends []*end) {
+	led := map[int32][]*end{}
+	for _, p := range ends {
+		if p.leader != anyBroker {
+			led[p.leader] = append(led[p.leader], p)
+		}
+	}
+	for broker, ends := range led {
+		e.ask(broker, func(ctx context.Context) { e.findEnds(ctx, broker, ends) })
+	}
+}
+
+func (e *Ends) findLeaders(ctx context.Context, ends []*end) {
+	req := kmsg.NewPtrMetadataRequest()
+	for topic := range byTopic(ends) {
+		t := kmsg.NewMetadataRequestTopic()
+		t.Topic = kmsg.StringPtr(topic)
+		req.Topics = append(req.Topics, t)
+	}
+	resp, err := req.RequestWith(ctx, e.kafka)
+	if err != nil {
+		return // whoever reads the partitions reports it
+	}
+	leaders := map[name]int32{}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if t.Topic != nil && p.Leader >= 0 {
+				leaders[name{*t.Topic, p.Partition}] = p.Leader
+			}
+		}
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.leadersAt = time.Now()
+	var moved []*end
+	for _, p := range ends {
+		if leader, known := leaders[p.name]; known && leader != p.leader {
+			p.leader, moved = leader, append(moved, p)
+		}
+	}
+	e.askLeaders(moved)
+}
+
+func (e *Ends) findEnds(ctx context.Context, broker int32, ends []*end) {
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.ReplicaID = -1
+	for topic, numbers := range byTopic(ends) {
+		t := kmsg.NewListOffsetsRequestTopic()
+		t.Topic = topic
+		for _, number := range numbers {
+			p := kmsg.NewListOffsetsRequestTopicPartition()
+			p.Partition, p.Timestamp = number, -1 // the latest, with what open transactions have written
+			t.Partitions = append(t.Partitions, p)
+		}
+		req.Topics = append(req.Topics, t)
+	}
+	found := map[name]int64{}
+	if resp, err := req.RequestWith(ctx, e.kafka.Broker(int(broker))); err == nil {
+		for _, t := range resp.Topics {
+			for _, p := range t.Partitions {
+				if p.ErrorCode == 0 && p.Offset >= 0 {
+					found[name{t.Topic, p.Partition}] = p.Offset
+				}
+			}
+		}
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, p := range ends {
+		switch offset, known := found[p.name]; {
+		case p.leader != broker: // another one has taken over meanwhile
+		case known:
+			p.offset, p.at = offset, time.Now()
+		default:
+			p.at = time.Time{}
+		}
+	}
+}
+
+func byTopic(ends []*end) map[string][]int32 {
+	numbers := map[string][]int32{}
+	for _, p := range ends {
+		numbers[p.topic] = append(numbers[p.topic], p.number)
+	}
+	return numbers
+}

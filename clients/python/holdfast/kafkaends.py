@@ -1,0 +1,50 @@
+"""Where partitions end, as their leaders have said a moment ago."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Collection
+from concurrent.futures import Future
+from functools import partial
+from typing import Any
+
+from confluent_kafka.admin import OffsetSpec
+
+from .kafkaclient import Client, Futures
+from .positions import Split
+
+ASK_EVERY = 0.5  # s
+PATIENCE = 2.0  # s; an AdminClient gives no answer before it has all of them, or this is over
+LASTS = 2.5  # s for which an answer counts
+
+
+class Ends:
+    """What a fetch has said cannot tell that a partition has nothing: nothing comes of a broker that is away either, and nothing
+    is fetched while the program is behind. So this asks, once somebody wants to know."""
+
+    def __init__(self, client: Client) -> None:
+        self._client = client
+        self._wanted = False
+        self._asked = 0.0
+        self._open: Futures = {}
+        self._known: dict[Split, tuple[int, float]] = {}  # with when it was said
+
+    def ask(self, names: Collection[Split]) -> None:
+        """Asks if it is time to, and does not wait. It is for the thread of the poller."""
+        if not self._wanted or not names or time.monotonic() - self._asked < ASK_EVERY:
+            return
+        if all(answer.done() for answer in self._open.values()):
+            self._asked, self._open = time.monotonic(), self._client.listed(names, OffsetSpec.latest(), patience=PATIENCE)
+            for name, answer in self._open.items():
+                answer.add_done_callback(partial(self._answered, name))
+
+    def _answered(self, name: Split, answer: Future[Any]) -> None:
+        if answer.exception() is None and answer.result().offset >= 0:
+            self._known[name] = answer.result().offset, time.monotonic()
+        else:
+            self._known.pop(name, None)
+
+    def recent(self) -> dict[Split, int]:
+        """The high watermarks that are known. Any thread may ask."""
+        self._wanted, now = True, time.monotonic()
+        return {name: end for name, (end, at) in self._known.copy().items() if now - at <= LASTS}
