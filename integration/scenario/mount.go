@@ -96,9 +96,16 @@ func PassesByItself(t *testing.T, c *harness.Cluster, backend, directory string,
 			t.Fatalf("%s has suspended the job: %v", f.Name, d.Reason)
 		}
 		end()
-		began := time.Now()
-		c.WaitCheckpoint(cfg.Job, c.Completed(cfg.Job)+1)
-		t.Logf("%s: a checkpoint %s later", f.Name, time.Since(began).Round(time.Millisecond))
+		// A checkpoint may come before the first record of an attempt. Attempts that are killed after such a one have ended without
+		// progress, and the last one would look for a record to blame, slowly, for a minute.
+		began, written := time.Now(), feed.Heads()[0]
+		harness.Until(t, "a checkpoint with the records that came during the fault", func() error {
+			if at := c.WaitCheckpoint(cfg.Job, 0).Acks[0].Positions[0].NextOffset; at < written {
+				return errorf("the newest is at %d of %d", at, written)
+			}
+			return nil
+		})
+		t.Logf("%s: caught up %s later", f.Name, time.Since(began).Round(time.Millisecond))
 	}
 	stop()
 	t.Logf("%d records counted exactly once", harness.Sum(feed.CheckFinal(c, cfg.Job, nil)))
