@@ -39,12 +39,12 @@ func (s *scoredPayments) startOwner() *harness.Process {
 	})
 }
 
-func (s *scoredPayments) startScorer() *harness.Process {
+func (s *scoredPayments) startScorer(env []string) *harness.Process {
 	s.t.Helper()
 	root := harness.ModuleRoot(s.t)
 	return startOrders(s.t, harness.Command{
 		Path: filepath.Join(root, "build", "venv-python", "bin", "python"), Args: []string{filepath.Join(root, "clients", "python", "examples", "scorer.py")},
-		Env: append(s.c.ClientEnv(), "PYTHONPATH="+pythonClient(root)),
+		Env: append(env, "PYTHONPATH="+pythonClient(root)),
 	})
 }
 
@@ -106,17 +106,60 @@ func (s *scoredPayments) running() *holdfastv1.JobDescription {
 func TestElsewhere_EachProcessAndEachNodeDies(t *testing.T) {
 	b := sharedBroker(t)
 	s := &scoredPayments{t: t, b: b, c: harness.Processes(t, harness.Options{SessionTimeout: hostedSession}), in: b.topic(1), out: b.topic(1), want: map[string]int{}}
-	scorer, owner := s.startScorer(), s.startOwner()
+	scorer, owner := s.startScorer(s.c.ClientEnv()), s.startOwner()
 	s.running()
 	s.produce(300)
 	s.waitScored()
 	kills := map[string]func(){
 		"the program of the job": func() { owner.Kill(); <-owner.Done(); s.produce(100); owner = s.startOwner() },
-		"the scorer":             func() { scorer.Kill(); <-scorer.Done(); s.produce(100); scorer = s.startScorer() },
+		"the scorer":             func() { scorer.Kill(); <-scorer.Done(); s.produce(100); scorer = s.startScorer(s.c.ClientEnv()) },
 	}
 	for i := range s.c.Size() {
 		kills[s.c.Node(i).Name] = func() { s.c.Kill(i); s.produce(100); s.c.Start(i); s.c.WaitForAllToKnow() }
 	}
+	s.survives(kills)
+}
+
+// TestElsewhere_ThreeProgramsBesideAgents has a third program, which numbers the scores in its state, and an agent beside each of them.
+func TestElsewhere_ThreeProgramsBesideAgents(t *testing.T) {
+	b := sharedBroker(t)
+	s := &scoredPayments{t: t, b: b, c: harness.Processes(t, harness.Options{SessionTimeout: hostedSession}), in: b.topic(1), out: b.topic(1), want: map[string]int{}}
+	inGo := func(args ...string) func([]string) *harness.Process {
+		return func(env []string) *harness.Process {
+			return startOrders(t, harness.Command{Path: harness.Binary(t, harness.PaymentsOperator), Args: args, Env: env})
+		}
+	}
+	kills, voters := map[string]func(){}, s.c.Size()
+	for name, start := range map[string]func([]string) *harness.Process{
+		"the program of the job": inGo("-bootstrap-servers", b.address, "-topic", s.in, "-output-topic", s.out),
+		"the scorer":             s.startScorer,
+		"the numberer":           inGo("-attach"),
+	} {
+		env := []string{"HOLDFAST_ADDRESS=" + s.c.Node(s.c.MustAddAgent()).ClientAddress}
+		p := start(env)
+		kills[name] = func() { p.Kill(); <-p.Done(); s.produce(100); p = start(env) }
+	}
+	s.c.WaitJob(paymentsJob, "subtasks on each agent", func(d *holdfastv1.JobDescription) error {
+		agents := map[int]bool{}
+		for _, st := range d.Subtasks {
+			if i := s.c.NodeIndex(st.NodeId); i >= voters {
+				agents[i] = true
+			}
+		}
+		if len(agents) != s.c.Size()-voters {
+			return fmt.Errorf("they are on %d agents", len(agents))
+		}
+		return nil
+	})
+	for i := range s.c.Size() {
+		kills[s.c.Node(i).Name] = func() { s.c.Kill(i); s.produce(100); s.c.Start(i); s.c.WaitCaughtUp(i) }
+	}
+	s.survives(kills)
+}
+
+// survives kills one after the other while payments are on their way.
+func (s *scoredPayments) survives(kills map[string]func()) {
+	s.t.Helper()
 	for name, kill := range kills {
 		s.produce(200)
 		s.c.WaitCheckpoint(paymentsJob, s.c.Completed(paymentsJob))
@@ -125,6 +168,6 @@ func TestElsewhere_EachProcessAndEachNodeDies(t *testing.T) {
 		kill()
 		s.running()
 		s.waitScored()
-		t.Logf("%s killed: %d payments, all scored after %s", name, s.written, time.Since(began).Round(time.Millisecond))
+		s.t.Logf("%s killed: %d payments, all scored after %s", name, s.written, time.Since(began).Round(time.Millisecond))
 	}
 }

@@ -263,6 +263,9 @@ const ChaosOperator = "holdfast-chaos-operator"
 // TimeOperator has the programs of integration/eventtime.
 const TimeOperator = "holdfast-time-operator"
 
+// PaymentsOperator has the two programs in Go of a job of three.
+const PaymentsOperator = "holdfast-payments-operator"
+
 // program is how a program that scenarios start is built. What is not shipped is
 // never in HOLDFAST_TEST_BIN.
 type program struct {
@@ -277,6 +280,7 @@ var programs = map[string]program{
 	CrashBuild:                    {pkg: "./cmd/holdfastd", tags: "crashpoints", unshipped: true},
 	ChaosOperator:                 {pkg: "./integration/chaos/operator", tags: "crashpoints", unshipped: true},
 	TimeOperator:                  {pkg: "./integration/eventtime/operator", unshipped: true},
+	PaymentsOperator:              {pkg: "./integration/e2e/payments", unshipped: true},
 	NextBuild:                     {pkg: "./cmd/holdfastd", patch: "next-release"},
 	CustomBuild:                   {pkg: "./stateserver/backend/example/holdfastd-bolt", unshipped: true},
 	"holdfast":                    {pkg: "./cmd/holdfast"},
