@@ -45,6 +45,7 @@ func (m *Machine) begin(index uint64, j jobState, c *internalv1.BeginCheckpoint,
 	absent := m.absentFrom(j, c)
 	id := m.beginPending(j, &holdfastv1.Checkpoint{Trigger: c.Trigger, TriggeredMs: c.TimeMs, Kind: c.Kind, Then: c.Then, SavepointDirectory: directory})
 	j.Stopping, j.StopCancels = stops(j.Pending), stops(j.Pending) && c.Cancel
+	m.markLeaving(j, c.StoppingNodeIds)
 	m.touch(j)
 	forSubtasks(j, func(v vertexState, st subtaskState) {
 		if st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED {
@@ -188,6 +189,9 @@ func (m *Machine) complete(j jobState, timeMs int64) {
 	m.endTrial(j, p)
 	if isCut(p) || seeks {
 		m.handsOver = append(m.handsOver, j)
+	}
+	if p.Trigger == holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_NODE_STOPS {
+		m.drained = append(m.drained, j)
 	}
 	if first {
 		m.settleOrigin(j)

@@ -68,7 +68,7 @@ type Driver struct {
 
 // some tells whether any report has an entry of a kind: hosts rarely have one, and each step would look for those of
 // every job.
-type some struct{ exited, full, atEnd bool }
+type some struct{ exited, full, atEnd, draining bool }
 
 type report struct {
 	at          time.Time
@@ -99,6 +99,7 @@ type jobTimers struct {
 	yieldAfter   uint64    // after this checkpoint a periodic one gives way
 	yieldSince   time.Time // zero: it is still pending, as far as seen
 	endBegin     time.Time // when a checkpoint began early for the end of the input
+	drainBegin   time.Time // and for a node that stops
 	fits         fit
 	waitsSince   time.Time // since when not every subtask runs; zero: all do
 }
@@ -142,6 +143,7 @@ func (d *Driver) Observe(now time.Time, r *internalv1.ReportStreamsRequest) {
 	d.some, d.lookAt = some{}, time.Time{}
 	for _, x := range d.reports {
 		d.some.exited, d.some.full, d.some.atEnd = d.some.exited || len(x.exited) > 0, d.some.full || len(x.full) > 0, d.some.atEnd || x.atEnd
+		d.some.draining = d.some.draining || x.draining
 	}
 }
 

@@ -31,6 +31,9 @@ func (d *Driver) checkpoint(now time.Time, m *Machine, j jobState, t *jobTimers)
 	if t.completed != j.LatestCompleted {
 		t.completed, t.completedAt = j.LatestCompleted, now
 	}
+	if c := d.drain(now, m, j, t); c != nil {
+		return c
+	}
 	due := (now.Sub(t.lastBegin) >= time.Duration(c.IntervalMs)*time.Millisecond || d.outputAsks(now, j) ||
 		now.Sub(t.lastBegin) >= reportedFor && anyReports(j)) &&
 		now.Sub(t.completedAt) >= time.Duration(c.MinPauseMs)*time.Millisecond

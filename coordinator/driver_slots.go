@@ -24,7 +24,7 @@ func (d *Driver) standbys(now time.Time, m *Machine, jobID string) []standby {
 		})
 	}
 	for node, r := range d.reports {
-		if now.Sub(r.at) > d.cfg.NodeSilence {
+		if now.Sub(r.at) > d.cfg.NodeSilence || r.draining {
 			continue
 		}
 		for _, s := range r.byJob[jobID] {

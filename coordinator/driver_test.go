@@ -19,6 +19,8 @@ type leader struct {
 	stopped []string
 	inHand  []*internalv1.RecordInHand
 	silent  map[string]bool
+	// draining is a node that stops.
+	draining string
 	// applied, where it is set, is called after each command of the driver.
 	applied func()
 	// incarnations are those of the processes that report.
@@ -44,7 +46,7 @@ func (l *leader) pass(d time.Duration) {
 		l.now = l.now.Add(100 * time.Millisecond)
 		for node, streams := range l.streams {
 			if !l.silent[node] {
-				l.d.Observe(l.now, &internalv1.ReportStreamsRequest{NodeId: node, Incarnation: l.incarnations[node], Streams: streams, ExitedProcessIds: l.exited, StoppedSessionIds: l.stopped, InHand: l.inHand})
+				l.d.Observe(l.now, &internalv1.ReportStreamsRequest{NodeId: node, Incarnation: l.incarnations[node], Streams: streams, ExitedProcessIds: l.exited, StoppedSessionIds: l.stopped, InHand: l.inHand, Draining: node == l.draining})
 			}
 		}
 		for i := 0; ; i++ {

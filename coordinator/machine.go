@@ -109,6 +109,8 @@ type Machine struct {
 	// handsOver are jobs that ended, or came to their cut, with the entry that is being applied: a candidate may follow, or
 	// the job continues from the cut. Empty between entries.
 	handsOver []jobState
+	// drained are the jobs of which the entry in hand has completed a checkpoint for a node that stops.
+	drained []jobState
 
 	// touched names the jobs that a command other than Flush changed since the
 	// last TakeTouched. Soft: it wakes readers up and is never part of the state.
@@ -133,6 +135,7 @@ func NewMachine(keyed KeyedState) *Machine {
 func (m *Machine) Apply(index uint64, cmd *internalv1.Command) (*internalv1.CommandResult, error) {
 	r, err := m.apply(index, cmd)
 	if err == nil {
+		m.endLeaving(index)
 		m.settleGenerations(index)
 		m.metrics.countApplied(cmd, r)
 	}

@@ -292,3 +292,10 @@ func TestRegion_DeathCountsAgainstSources(t *testing.T) {
 		}
 	}
 }
+
+// rule X14
+func TestRegion_IsNotResumedOnAnotherStream(t *testing.T) {
+	l := newLog(t)
+	token := l.runningWide(wideSpec(t))
+	l.refused(resume(3, token, token, "i-s3", "again"), holdfastv1.ErrorReason_ERROR_REASON_FENCED)
+}

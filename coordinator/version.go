@@ -37,7 +37,7 @@ const Version5 uint32 = 5
 // found behind edges, too.
 const Version6 uint32 = 6
 
-// Version7 is the cluster version from which on rules say who may do what.
+// Version7 is the cluster version from which on rules say who may do what, and subtasks leave a node that stops at a checkpoint.
 const Version7 uint32 = 7
 
 // ErrClusterVersion says that a node does not support the cluster's version.

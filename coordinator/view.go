@@ -37,6 +37,8 @@ type SubtaskView struct {
 	OnHost  bool
 	// Resumable: another stream may go on with the attempt.
 	Resumable bool
+	// LeavesAtCheckpoint: if its node stops, the leader ends the attempt with a checkpoint.
+	LeavesAtCheckpoint bool
 	// OutputPending is the pending checkpoint that waits for the output of this subtask,
 	// 0 for none.
 	OutputPending uint64
@@ -98,11 +100,11 @@ func (m *Machine) Subtask(id uint64) (SubtaskView, bool) {
 		LastSeq: st.LastSeq, Refusal: st.Refusal, SessionID: st.SessionId, InstanceID: st.InstanceId, NodeID: st.NodeId,
 		CheckpointsEnabled: checkpointsEnabled(j), AtLeastOnce: atLeastOnce(j), LatestCompleted: j.LatestCompleted, LastAborted: st.LastAborted,
 		Backend: j.Spec.StateBackend.GetName(), OnHost: onHost(j), RestoredCheckpoint: st.RestoredCheckpoint,
-		Loading: st.Loading, LoadedChunks: st.LoadedChunks, Resumable: resumable(ref),
+		Loading: st.Loading, LoadedChunks: st.LoadedChunks, Resumable: resumable(ref), LeavesAtCheckpoint: m.leavesAtCheckpoint(ref),
 		Home: Home{NodeID: st.HomeNodeId, Incarnation: st.HomeIncarnation, Origin: st.HomeOrigin, Lost: st.HomeLost},
 	}
 	if p := j.Pending; p != nil && !acked(p, st.Id) {
-		v.Pending = &PendingView{ID: p.Id, Base: j.LatestCompleted, TriggeredMs: p.TriggeredMs, Kind: p.Kind, Then: p.Then, InFlight: m.inFlightLimit(ref)}
+		v.Pending = &PendingView{ID: p.Id, Base: j.LatestCompleted, TriggeredMs: p.TriggeredMs, Kind: p.Kind, Then: thenOf(j, st), InFlight: m.inFlightLimit(ref)}
 	}
 	if p := j.Pending; p != nil && hasOutput(ref) && !outputOf(j, st.Id).GetComplete() {
 		v.OutputPending = p.Id

@@ -234,7 +234,29 @@ func (s *Server) serve(g *grpc.Server, lis net.Listener, port string) {
 	}
 }
 
-// Drain asks every operator stream to move to another node and waits until they
+// drainLeaderless is how long a node that stops waits for a checkpoint while it knows no leader.
+const drainLeaderless = 500 * time.Millisecond
+
+// MoveAtCheckpoints asks every operator stream to move to another node, and waits until they have: those whose attempts end with them
+// leave at a checkpoint, so that no record is processed again. It gives up when ctx ends, and without a leader.
+func (s *Server) MoveAtCheckpoints(ctx context.Context) {
+	s.sessions.Drain()
+	tick := time.NewTicker(10 * time.Millisecond)
+	defer tick.Stop()
+	for s.sessions.Count() > 0 {
+		if since := s.leaderless.Load(); since != nil && time.Since(*since) > drainLeaderless {
+			return
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			s.log.Warn("streams have not left within drain-timeout; their subtasks continue from the newest completed checkpoint", "streams", s.sessions.Count())
+			return
+		}
+	}
+}
+
+// Drain asks every operator stream to move to another node at once, and waits until they
 // have, or until ctx ends.
 func (s *Server) Drain(ctx context.Context) {
 	s.sessions.GoAway()

@@ -81,6 +81,28 @@ func (r *Run) roll() {
 	}
 }
 
+// Upgrade stops every node in order and starts it with another build. The job works before each one is stopped.
+func (r *Run) Upgrade(build string) {
+	r.T.Helper()
+	for i := range r.C.Size() {
+		r.WaitRunning(0)
+		written := r.Feed.Written()
+		harness.Until(r.T, "records to be counted that no checkpoint has", func() error {
+			got, err := r.counts(0)
+			if err == nil && harness.Sum(got) <= written+100 {
+				err = fmt.Errorf("%d are counted", harness.Sum(got))
+			}
+			return err
+		})
+		began := time.Now()
+		r.C.Stop(i)
+		r.T.Logf("%s has stopped after %s", r.C.Node(i).Name, time.Since(began).Round(time.Millisecond))
+		r.C.UseBuild(i, build)
+		r.C.Start(i)
+		r.C.WaitCaughtUp(i)
+	}
+}
+
 // StartAt starts three processes of a job whose records move between subtasks. Two have the slots that it needs.
 func (r *Run) StartAt(parallelism int) {
 	r.T.Helper()

@@ -69,6 +69,8 @@ type Config struct {
 	// TakeOverTimeout is how long a new version of a program waits for the cut of the one that works, and StandByTime how long
 	// an older one stands by after the last process of the newest is gone.
 	TakeOverTimeout, StandByTime time.Duration
+	// DrainTimeout is how long a closing node waits for the checkpoints at which its subtasks move.
+	DrainTimeout time.Duration
 	// ScaleUpDelay and ScaleDownDelay are how long a job whose parallelism is that of its slots waits before it gets another one.
 	ScaleUpDelay, ScaleDownDelay time.Duration
 	// AgentTimeout is how long nothing may be heard of an agent until the leader removes it, and how long one of an older
@@ -145,7 +147,7 @@ func FromSettings(n config.Node) Config {
 		MetricsListen: n.MetricsListen, Pprof: n.Debug.Pprof,
 		RESTListen: n.RESTListen, ConsoleListen: n.ConsoleListen,
 		HeartbeatInterval: n.HeartbeatInterval, SessionTimeout: n.SessionTimeout,
-		ReconnectGrace: n.ReconnectGrace, TakeOverTimeout: n.TakeOverTimeout, StandByTime: n.StandByTime, ScaleUpDelay: n.ScaleUpDelay, ScaleDownDelay: n.ScaleDownDelay, StatusInterval: 500 * time.Millisecond,
+		ReconnectGrace: n.ReconnectGrace, TakeOverTimeout: n.TakeOverTimeout, StandByTime: n.StandByTime, DrainTimeout: n.DrainTimeout, ScaleUpDelay: n.ScaleUpDelay, ScaleDownDelay: n.ScaleDownDelay, StatusInterval: 500 * time.Millisecond,
 		StateDir: n.State.Directory, StateCacheBytes: int64(n.State.CacheSize), StateOption: stateOptions(n.State), KeepState: n.State.KeepEnded,
 		SpoolBytes: int64(n.Sink.SpoolMaxSize), SecretsDir: n.Sink.SecretsDirectory,
 		MaxClusterVersion: n.MaxClusterVersion,
@@ -167,7 +169,7 @@ func (c Config) settings() config.Node {
 		Sink:              config.Sink{SpoolMaxSize: flinkunits.Size(c.SpoolBytes), SecretsDirectory: c.SecretsDir},
 		MaxClusterVersion: c.MaxClusterVersion,
 		Storage:           config.Storage{AllowedRoots: strings.Join(c.AllowedRoots, ",")}, S3: c.S3,
-		HeartbeatInterval: c.HeartbeatInterval, SessionTimeout: c.SessionTimeout, ReconnectGrace: c.ReconnectGrace, TakeOverTimeout: c.TakeOverTimeout, StandByTime: c.StandByTime, ScaleUpDelay: c.ScaleUpDelay, ScaleDownDelay: c.ScaleDownDelay, MaxStreams: c.MaxStreams,
+		HeartbeatInterval: c.HeartbeatInterval, SessionTimeout: c.SessionTimeout, ReconnectGrace: c.ReconnectGrace, TakeOverTimeout: c.TakeOverTimeout, StandByTime: c.StandByTime, DrainTimeout: c.DrainTimeout, ScaleUpDelay: c.ScaleUpDelay, ScaleDownDelay: c.ScaleDownDelay, MaxStreams: c.MaxStreams,
 		Raft: config.Raft{
 			HeartbeatTimeout: c.Raft.HeartbeatTimeout, ElectionTimeout: c.Raft.ElectionTimeout, LeaderLease: c.Raft.LeaderLease,
 		},

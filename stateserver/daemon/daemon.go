@@ -20,8 +20,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/schemes"
 )
 
-// drainTimeout bounds the wait for operator streams to leave a closing node.
-const drainTimeout = 5 * time.Second
+// stopStep bounds each step of a closing node that needs only an answer of others.
+const stopStep = 5 * time.Second
 
 // Daemon is a running node.
 type Daemon struct {
@@ -160,14 +160,18 @@ func (d *Daemon) Snapshot() error { return d.store.Snapshot() }
 // In this order the proposals of other nodes go to the next leader while this
 // node still answers, and operators resume with a leader that stays.
 func (d *Daemon) Close() error {
-	ctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
-	defer cancel()
+	within := func(limit time.Duration, step func(context.Context)) {
+		ctx, cancel := context.WithTimeout(context.Background(), limit)
+		defer cancel()
+		step(ctx)
+	}
 	if len(d.store.Members()) > 1 {
-		d.store.HandOff(ctx)
-		d.server.Drain(ctx)
+		within(stopStep, d.store.HandOff)
+		within(d.cfg.DrainTimeout, d.server.MoveAtCheckpoints)
+		within(stopStep, d.server.Drain)
 	}
 	if d.cfg.Agent {
-		d.server.Leave(ctx)
+		within(stopStep, d.server.Leave)
 	}
 	d.web.close()
 	d.server.Close()

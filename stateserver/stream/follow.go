@@ -164,6 +164,7 @@ func (x *session) look() {
 		return
 	}
 	x.follows(f)
+	x.leaveIfDraining(f)
 	if !f.holds && x.hold.subtask == 0 && x.resuming != 0 {
 		// The attempt was resumed and taken away again before anyone looked.
 		x.push(fencedMessage(0, 0))

@@ -75,6 +75,8 @@ type session struct {
 	tokens []uint64
 	// sentHome: the client was asked to go where the state of its job is.
 	sentHome bool
+	// drained: the client was told that the node stops.
+	drained bool
 	// standsSince is when it was first seen that it may have to leave as a standby.
 	standsSince time.Time
 	// agent is the name of the one to which the stream belongs, "" for none.

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
@@ -29,7 +30,7 @@ type Sessions struct {
 	records  map[sourceKey]recordCounts // processed on this host, of sources with a stream here
 	inHand   map[string]ended           // by session id: what streams had in hand when they ended
 	lately   map[string]time.Time       // instance id: when it was last seen to have a stream here
-	draining bool
+	draining atomic.Int32
 }
 
 type claim struct{ job, operator string }
@@ -52,12 +53,8 @@ func NewSessions() *Sessions {
 func (h *Sessions) add(s *session) {
 	h.mu.Lock()
 	h.byID[s.id] = s
-	draining := h.draining
 	h.mu.Unlock()
 	h.Notify()
-	if draining {
-		s.goAway()
-	}
 }
 
 // rank counts the streams of the same job here that come before a stream, in an order that all of them agree on.
@@ -150,9 +147,7 @@ func (h *Sessions) Notify() {
 
 // IsDraining tells whether the streams were asked to go to other nodes.
 func (h *Sessions) IsDraining() bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.draining
+	return draining(h.draining.Load()) != never
 }
 
 // Usage is what the streams of this host hold.
@@ -188,10 +183,10 @@ func (h *Sessions) Count() int {
 // Report is what the leader is told. A draining host offers no slots.
 func (h *Sessions) Report(node string) *internalv1.ReportStreamsRequest {
 	r := &internalv1.ReportStreamsRequest{NodeId: node}
+	leaving := h.IsDraining()
 	h.mu.Lock()
-	draining := h.draining
 	all := slices.Collect(maps.Values(h.byID))
-	r.ExitedProcessIds, r.StoppedSessionIds, r.Draining = recent(h.exited), recent(h.stopped), draining
+	r.ExitedProcessIds, r.StoppedSessionIds, r.Draining = recent(h.exited), recent(h.stopped), leaving
 	for id, e := range h.inHand {
 		if time.Since(e.at) > exitedKept {
 			delete(h.inHand, id)
@@ -201,7 +196,7 @@ func (h *Sessions) Report(node string) *internalv1.ReportStreamsRequest {
 	}
 	h.mu.Unlock()
 	for _, s := range all {
-		if !draining || s.holds() {
+		if !leaving || s.holds() {
 			r.Streams = append(r.Streams, s.describe())
 		}
 		if x := s.inHand(); x != nil {
@@ -223,14 +218,40 @@ func recent(since map[string]time.Time) (ids []string) {
 	return ids
 }
 
-// GoAway asks every stream, and every later one, to go to another node.
-func (h *Sessions) GoAway() {
+// Drain asks every stream, and every later one, to go to another node. One whose attempt would be lost with it is asked once the
+// leader has ended that at a checkpoint.
+func (h *Sessions) Drain() { h.drain(atCheckpoint) }
+
+// GoAway is Drain that waits for no checkpoint.
+func (h *Sessions) GoAway() { h.drain(atOnce) }
+
+// draining is when streams leave a node.
+type draining int32
+
+const (
+	never draining = iota
+	atCheckpoint
+	atOnce
+)
+
+func (h *Sessions) drain(when draining) {
+	h.draining.Store(int32(when))
 	h.mu.Lock()
-	h.draining = true
 	all := slices.Collect(maps.Values(h.byID))
 	h.mu.Unlock()
 	for _, s := range all {
-		s.goAway()
+		s.poke()
+	}
+	h.Notify()
+}
+
+// leaveIfDraining asks the client to go to another node, once, when its turn has come. The caller holds mu.
+func (x *session) leaveIfDraining(f facts) {
+	when := draining(x.s.sessions.draining.Load())
+	waits := when == atCheckpoint && f.holds && f.subtask.LeavesAtCheckpoint && !x.hold.opening
+	if when != never && !waits && !x.drained {
+		x.drained = true
+		x.goAway()
 	}
 }
 

@@ -29,6 +29,35 @@ func TestKeyBy_EachRoleKilled(t *testing.T) {
 	}
 }
 
+// TestKeyBy_RollingUpgrade upgrades the nodes under a job whose checkpoints are far apart. Its subtasks move at a checkpoint of their
+// own: with an at-least-once sink every record that was processed again would be seen twice.
+func TestKeyBy_RollingUpgrade(t *testing.T) {
+	for backend, guarantee := range map[string]string{"filesystem": job.AtLeastOnce, "memory": job.ExactlyOnce} {
+		t.Run(backend, func(t *testing.T) {
+			next := harness.Binary(t, harness.NextBuild)
+			r := chaos.NewRun(t, harness.Processes(t, harness.Options{}), kafka.Shared(t), harness.Seed(), 4, 100, guarantee)
+			r.Job.Interval, r.Job.Backend, r.Job.KeyBy, r.Job.Maps = 10*time.Second, backend, true, 1
+			if backend != "memory" {
+				r.Job.Directory = r.C.CheckpointDir(r.Job.Name)
+			}
+			r.StartAt(4)
+			stop := r.Feed.Flow(2, 20*time.Millisecond)
+			r.Upgrade(next)
+			stop()
+			_, v := r.Finish()
+			d := r.C.MustDescribe(r.Job.Name)
+			t.Logf("%+v; the region moved %d times", v, d.Summary.Restarts)
+			if err := v.Err(job.ExactlyOnce); err != nil {
+				t.Error(err)
+			}
+			if d.Summary.Restarts == 0 || len(d.Exceptions) > 0 {
+				t.Errorf("want moves, and no attempt that was lost: %v", d.Exceptions)
+			}
+			r.C.VerifyReplicas()
+		})
+	}
+}
+
 // keyBy starts a job of a source, a function without a state, and one that counts by key, on three nodes. One of its processes
 // is more than it needs.
 func keyBy(t *testing.T, backend string, parallelism int) *chaos.Run {

@@ -2511,9 +2511,12 @@ type BeginCheckpoint struct {
 	// Of a savepoint: the directory below which it gets one of its own.
 	SavepointDirectory string `protobuf:"bytes,7,opt,name=savepoint_directory,json=savepointDirectory,proto3" json:"savepoint_directory,omitempty"`
 	// With then: the job ends as CANCELED and not as FINISHED.
-	Cancel        bool `protobuf:"varint,8,opt,name=cancel,proto3" json:"cancel,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Cancel bool `protobuf:"varint,8,opt,name=cancel,proto3" json:"cancel,omitempty"`
+	// From cluster version 7 on: attempts on these nodes that end with their streams stand still at the cut, with their regions, and
+	// end when the checkpoint completes.
+	StoppingNodeIds []string `protobuf:"bytes,9,rep,name=stopping_node_ids,json=stoppingNodeIds,proto3" json:"stopping_node_ids,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *BeginCheckpoint) Reset() {
@@ -2600,6 +2603,13 @@ func (x *BeginCheckpoint) GetCancel() bool {
 		return x.Cancel
 	}
 	return false
+}
+
+func (x *BeginCheckpoint) GetStoppingNodeIds() []string {
+	if x != nil {
+		return x.StoppingNodeIds
+	}
+	return nil
 }
 
 type AbortCheckpoint struct {
@@ -4839,7 +4849,7 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"instanceId\x12\x17\n" +
 	"\anode_id\x18\x05 \x01(\tR\x06nodeId\x12\x1d\n" +
 	"\n" +
-	"session_id\x18\x06 \x01(\tR\tsessionId\"\xc2\x02\n" +
+	"session_id\x18\x06 \x01(\tR\tsessionId\"\xee\x02\n" +
 	"\x0fBeginCheckpoint\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x128\n" +
 	"\atrigger\x18\x02 \x01(\x0e2\x1e.holdfast.v1.CheckpointTriggerR\atrigger\x12\x17\n" +
@@ -4849,7 +4859,8 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\x04kind\x18\x05 \x01(\x0e2\x1b.holdfast.v1.CheckpointKindR\x04kind\x12,\n" +
 	"\x04then\x18\x06 \x01(\x0e2\x18.holdfast.v1.BarrierThenR\x04then\x12/\n" +
 	"\x13savepoint_directory\x18\a \x01(\tR\x12savepointDirectory\x12\x16\n" +
-	"\x06cancel\x18\b \x01(\bR\x06cancel\"\xaa\x01\n" +
+	"\x06cancel\x18\b \x01(\bR\x06cancel\x12*\n" +
+	"\x11stopping_node_ids\x18\t \x03(\tR\x0fstoppingNodeIds\"\xaa\x01\n" +
 	"\x0fAbortCheckpoint\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12#\n" +
 	"\rcheckpoint_id\x18\x02 \x01(\x04R\fcheckpointId\x12*\n" +

@@ -1699,7 +1699,9 @@ type Subtask struct {
 	// Records that ended attempts, and are treated as failed.
 	FailedRecords []*v1.RecordPlace `protobuf:"bytes,30,rep,name=failed_records,json=failedRecords,proto3" json:"failed_records,omitempty"`
 	// Without checkpoints: the next attempt reads on from the cut of this one, behind which nothing was processed.
-	StandsAt      uint64 `protobuf:"varint,31,opt,name=stands_at,json=standsAt,proto3" json:"stands_at,omitempty"`
+	StandsAt uint64 `protobuf:"varint,31,opt,name=stands_at,json=standsAt,proto3" json:"stands_at,omitempty"`
+	// From cluster version 7 on: the attempt ends when this checkpoint completes. See BeginCheckpoint.stopping_node_ids.
+	LeavesAt      uint64 `protobuf:"varint,32,opt,name=leaves_at,json=leavesAt,proto3" json:"leaves_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1947,6 +1949,13 @@ func (x *Subtask) GetFailedRecords() []*v1.RecordPlace {
 func (x *Subtask) GetStandsAt() uint64 {
 	if x != nil {
 		return x.StandsAt
+	}
+	return 0
+}
+
+func (x *Subtask) GetLeavesAt() uint64 {
+	if x != nil {
+		return x.LeavesAt
 	}
 	return 0
 }
@@ -2364,7 +2373,7 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\bfrom_uid\x18\x03 \x01(\tR\afromUid\x12!\n" +
 	"\foperator_uid\x18\x04 \x01(\tR\voperatorUid\x12\x14\n" +
 	"\x05input\x18\x05 \x01(\rR\x05input\x12=\n" +
-	"\fpartitioning\x18\x06 \x01(\x0e2\x19.holdfast.v1.PartitioningR\fpartitioning\"\xc5\t\n" +
+	"\fpartitioning\x18\x06 \x01(\x0e2\x19.holdfast.v1.PartitioningR\fpartitioning\"\xe2\t\n" +
 	"\aSubtask\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\rR\x05index\x12&\n" +
@@ -2402,7 +2411,8 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\x17ends_without_checkpoint\x18\x1c \x01(\rR\x15endsWithoutCheckpoint\x12C\n" +
 	"\tsuspected\x18\x1d \x03(\v2%.holdfast.internal.v1.SuspectedRecordR\tsuspected\x12?\n" +
 	"\x0efailed_records\x18\x1e \x03(\v2\x18.holdfast.v1.RecordPlaceR\rfailedRecords\x12\x1b\n" +
-	"\tstands_at\x18\x1f \x01(\x04R\bstandsAt\"r\n" +
+	"\tstands_at\x18\x1f \x01(\x04R\bstandsAt\x12\x1b\n" +
+	"\tleaves_at\x18  \x01(\x04R\bleavesAt\"r\n" +
 	"\x0fSuspectedRecord\x120\n" +
 	"\x06record\x18\x01 \x01(\v2\x18.holdfast.v1.RecordPlaceR\x06record\x12\x12\n" +
 	"\x04ends\x18\x02 \x01(\rR\x04ends\x12\x19\n" +

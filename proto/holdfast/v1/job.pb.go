@@ -1042,6 +1042,8 @@ const (
 	CheckpointTrigger_CHECKPOINT_TRIGGER_MANUAL      CheckpointTrigger = 2
 	// A new version of the program takes over from here.
 	CheckpointTrigger_CHECKPOINT_TRIGGER_TAKE_OVER CheckpointTrigger = 3
+	// A node is about to stop, and its subtasks continue from here on other nodes.
+	CheckpointTrigger_CHECKPOINT_TRIGGER_NODE_STOPS CheckpointTrigger = 4
 )
 
 // Enum value maps for CheckpointTrigger.
@@ -1051,12 +1053,14 @@ var (
 		1: "CHECKPOINT_TRIGGER_PERIODIC",
 		2: "CHECKPOINT_TRIGGER_MANUAL",
 		3: "CHECKPOINT_TRIGGER_TAKE_OVER",
+		4: "CHECKPOINT_TRIGGER_NODE_STOPS",
 	}
 	CheckpointTrigger_value = map[string]int32{
 		"CHECKPOINT_TRIGGER_UNSPECIFIED": 0,
 		"CHECKPOINT_TRIGGER_PERIODIC":    1,
 		"CHECKPOINT_TRIGGER_MANUAL":      2,
 		"CHECKPOINT_TRIGGER_TAKE_OVER":   3,
+		"CHECKPOINT_TRIGGER_NODE_STOPS":  4,
 	}
 )
 
@@ -8644,12 +8648,13 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x1dCHECKPOINT_STATUS_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19CHECKPOINT_STATUS_PENDING\x10\x01\x12\x1f\n" +
 	"\x1bCHECKPOINT_STATUS_COMPLETED\x10\x02\x12\x1d\n" +
-	"\x19CHECKPOINT_STATUS_ABORTED\x10\x03*\x99\x01\n" +
+	"\x19CHECKPOINT_STATUS_ABORTED\x10\x03*\xbc\x01\n" +
 	"\x11CheckpointTrigger\x12\"\n" +
 	"\x1eCHECKPOINT_TRIGGER_UNSPECIFIED\x10\x00\x12\x1f\n" +
 	"\x1bCHECKPOINT_TRIGGER_PERIODIC\x10\x01\x12\x1d\n" +
 	"\x19CHECKPOINT_TRIGGER_MANUAL\x10\x02\x12 \n" +
-	"\x1cCHECKPOINT_TRIGGER_TAKE_OVER\x10\x03*p\n" +
+	"\x1cCHECKPOINT_TRIGGER_TAKE_OVER\x10\x03\x12!\n" +
+	"\x1dCHECKPOINT_TRIGGER_NODE_STOPS\x10\x04*p\n" +
 	"\x0eCheckpointKind\x12\x1f\n" +
 	"\x1bCHECKPOINT_KIND_UNSPECIFIED\x10\x00\x12\x1e\n" +
 	"\x1aCHECKPOINT_KIND_CHECKPOINT\x10\x01\x12\x1d\n" +
