@@ -293,6 +293,7 @@ bench-exchange: build-bench ## counting a real Kafka by key where records move b
 	scripts/bench-kafka.sh count --peers chained,exchange $(EXCHANGE_ARGS)
 	scripts/bench-kafka.sh slow
 	scripts/bench-kafka.sh publish --records 100000 --rounds 1 --rate 20000 --exchanges 2
+	scripts/bench-kafka.sh recovery --parallelism 4
 
 # Flags of bench-windows, as COUNT_ARGS. Each peer has more than a minute of records in its measured half from 3,000,000 on.
 WINDOWS_ARGS ?= --records 3000000 --rounds 1

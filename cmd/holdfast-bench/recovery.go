@@ -28,13 +28,14 @@ before. In the end every count is compared with what was written.`,
 	cmd.Flags().IntVar(&f.Keys, "keys", 1_000_000, "in the state before the first kill")
 	cmd.Flags().IntVar(&f.Rate, "rate", 10_000, "records a second")
 	cmd.Flags().IntVar(&f.Kills, "kills", 5, "of the operator, and as many of leaders")
+	cmd.Flags().IntVar(&f.Parallelism, "parallelism", 1, "above 1: so many subtasks read and as many count, and all of them begin again together")
 	cmd.Flags().DurationVar(&f.Interval, "interval", time.Second, "time between checkpoints")
 	cmd.RunE = p.Do(func(ctx context.Context, _ []string) error {
 		if len(f.Servers) == 0 {
 			return exit.Errorf(exit.Usage, "--bootstrap-servers is needed: where Kafka is, as in --bootstrap-servers localhost:9092")
 		}
 		err := firstError(within("keys", f.Keys, 1, 10_000_000), within("rate", f.Rate, 100, 1_000_000), within("kills", f.Kills, 1, 1000),
-			within("interval", f.Interval, 10*time.Millisecond, time.Minute))
+			within("parallelism", f.Parallelism, 1, 4), within("interval", f.Interval, 10*time.Millisecond, time.Minute))
 		if err != nil {
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"sort"
+	"strconv"
 	"time"
 
 	"google.golang.org/grpc"
@@ -28,6 +29,8 @@ type RecoveryConfig struct {
 	Rate int
 	// Kills of the operator, and as many of a leader.
 	Kills int
+	// Parallelism above 1 lets records move between so many subtasks that read and as many that count.
+	Parallelism int
 	// Interval is that of the checkpoints.
 	Interval time.Duration
 }
@@ -40,6 +43,8 @@ type RecoveryReport struct {
 	Rate       int      `json:"records_per_second"`
 	Nodes      int      `json:"nodes"`
 	IntervalMs float64  `json:"interval_ms"`
+	// Parallelism is that of RecoveryConfig.
+	Parallelism int `json:"parallelism"`
 	// FirstRecord is the time from SIGKILL to the operator to the first record that the next
 	// process has processed, in milliseconds.
 	FirstRecord Spread `json:"operator_killed_first_record_ms"`
@@ -62,7 +67,7 @@ const steadyTime = 3 * time.Second
 
 // Recovery kills the operator of a job, and then leaders, under an even load.
 func Recovery(ctx context.Context, cfg Config, f RecoveryConfig) (r *RecoveryReport, err error) {
-	r = &RecoveryReport{Versions: TheseVersions(), Machine: ThisMachine(), Keys: f.Keys, Rate: f.Rate, Nodes: size,
+	r = &RecoveryReport{Versions: TheseVersions(), Machine: ThisMachine(), Keys: f.Keys, Rate: f.Rate, Nodes: size, Parallelism: f.Parallelism,
 		IntervalMs: float64(f.Interval) / float64(time.Millisecond)}
 	b, err := openBroker(f.Servers, recoveryPartitions)
 	if err != nil {
@@ -148,7 +153,11 @@ func (m *recovery) value(next func() int) func([]byte, int, time.Time) []byte {
 func (m *recovery) start(ctx context.Context) (err error) {
 	m.process = rand.Text()
 	m.c.operatorEnv = []string{"HOLDFAST_ADDRESS=" + m.host.address, "HOLDFAST_PROCESS_ID=" + m.process}
-	m.op, err = m.c.startOperator(ctx, m.job, m.f.Operator, "--count", jobPeer, "--bootstrap-servers", m.input.broker.servers(), "--input", m.input.topic,
+	count := jobPeer
+	if m.f.Parallelism > 1 {
+		count = pairsCount
+	}
+	m.op, err = m.c.startOperator(ctx, m.job, m.f.Operator, "--count", count, "--parallelism", strconv.Itoa(m.f.Parallelism), "--bootstrap-servers", m.input.broker.servers(), "--input", m.input.topic,
 		"--interval", m.f.Interval.String(), "--directory", "file://"+m.c.room(), "--progress", progressEvery.String())
 	return err
 }

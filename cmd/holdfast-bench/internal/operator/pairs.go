@@ -28,7 +28,8 @@ func (s *sharedSpan) add(n int64) error {
 type pairs struct {
 	state *holdfast.ValueState[int64]
 	all   *sharedSpan
-	seen  int
+	// seen counts records; they are added to all in blocks of so many.
+	seen, block int64
 }
 
 // Open implements holdfast.RichFunction.
@@ -47,8 +48,9 @@ func (p *pairs) FlatMap(record string, out holdfast.Collector[string]) error {
 		return err
 	}
 	out.Collect("(" + record + "," + strconv.FormatInt(n+1, 10) + ")")
-	if p.seen++; p.seen%pairsBlock == 0 {
-		return p.all.add(pairsBlock)
+	if p.seen++; p.seen == p.block {
+		p.seen = 0
+		return p.all.add(p.block)
 	}
 	return nil
 }
@@ -58,9 +60,13 @@ func (c *counting) runPairs(ctx context.Context, log *slog.Logger) error {
 	env := c.environment(log)
 	env.SetParallelism(c.parallelism)
 	c.span.to -= int64(c.parallelism * pairsBlock) // no subtask adds its last ones
+	block := int64(pairsBlock)
+	if c.span.progress > 0 {
+		block = 1
+	}
 	texts := holdfast.FromSource(env, "input", c.source(), holdfast.SimpleStringSchema)
 	keyed := holdfast.KeyBy(texts, func(v string) string { return v[:min(keyBytes, len(v))] })
-	counted := holdfast.FlatMap(keyed, "counter", &pairs{all: &sharedSpan{span: &c.span}})
+	counted := holdfast.FlatMap(keyed, "counter", &pairs{all: &sharedSpan{span: &c.span}, block: block})
 	holdfast.Filter(counted, "discard", holdfast.FilterFunc[string](func(string) (bool, error) { return false, nil })).Print()
 	return env.Execute(ctx, c.job)
 }
