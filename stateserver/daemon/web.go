@@ -53,7 +53,7 @@ func (w *webPorts) serve(cfg Config, s *stateserver.Server) error {
 		w.rest.serve(api)
 	}
 	if w.console != nil {
-		pages, err := console.New(console.Config{Conn: s.Local(), NodeName: cfg.Name, TLS: w.console.tls != nil, Logger: cfg.Logger})
+		pages, err := console.New(console.Config{Conn: s.Local(), Guard: s.Access(), NodeName: cfg.Name, TLS: w.console.tls != nil, Logger: cfg.Logger})
 		if err != nil {
 			return err
 		}

@@ -1,0 +1,225 @@
+package console
+
+import (
+	"cmp"
+	"crypto/rand"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/access"
+)
+
+// pendingPause is the time between two tries to begin a checkpoint while another one is pending.
+const pendingPause = 100 * time.Millisecond
+
+// action is something that a person does to a job. Its button leads to a question, and only the answer does it.
+type action struct {
+	name, button string
+	tone         tone
+	// offered tells whether the header of a job has the button.
+	offered  func(*job) bool
+	question func(*job) (block, error)
+	// do returns the id of an operation, if it has begun one. Else the person goes to the tab, and reads done.
+	do        func(j *job, request string) (operation string, err error)
+	tab, done string
+}
+
+var jobActions = []*action{resumeAction, checkpointAction, savepointAction, rescaleAction, stopAction, cancelAction}
+
+// actionNamed returns nil if there is none.
+func actionNamed(name string) *action {
+	for _, a := range slices.Concat(jobActions, []*action{resolveAction, redirectAction, discardAction}) {
+		if a.name == name {
+			return a
+		}
+	}
+	return nil
+}
+
+func actionPage(j *job, p *page) error {
+	if !j.may(access.Operate) {
+		p.Live = false
+		return refusal(http.StatusForbidden, "You may not change this job: that needs the role operate for it.")
+	}
+	return j.confirmation(p, rand.Text())
+}
+
+// confirmation asks. Its form names the request, so that it is done once however often it is sent, and the job, so that it is
+// not done to a generation that the person has not seen.
+func (j *job) confirmation(p *page, request string) error {
+	p.Live, p.Job.Actions, p.Tabs = false, nil, nil
+	a := actionNamed(j.r.PathValue("action"))
+	if a == nil {
+		return refusal(http.StatusNotFound, "The console has no such action.")
+	}
+	b, err := a.question(j)
+	if err != nil {
+		return err
+	}
+	f := b.Form
+	f.Post, f.Path, f.Back, f.Tone = true, j.r.URL.RequestURI(), j.path+a.tab, cmp.Or(a.tone, primary)
+	f.Hidden = map[string]string{formTokenField: j.sessions.formToken(j.browser), "request": request, "job": j.id()}
+	if j.r.Method == http.MethodPost {
+		for i := range f.Fields {
+			f.Fields[i].Value = j.posted(f.Fields[i].Name)
+		}
+	}
+	p.Narrow = true
+	p.add(b)
+	return nil
+}
+
+func act(j *job, p *page) error {
+	a, request := actionNamed(j.r.PathValue("action")), j.posted("request")
+	if a == nil {
+		return j.confirmation(p, "")
+	}
+	operation, err := "", refusal(http.StatusConflict, "Another generation of the job has taken over since this question was shown. Nothing was done: confirm again if you mean the new one.")
+	if j.posted("job") == j.id() {
+		operation, err = a.do(j, request)
+	}
+	if err != nil {
+		if explain(err).status != http.StatusServiceUnavailable { // else it may have been done
+			request = rand.Text()
+		}
+		return cmp.Or(j.confirmation(p, request), err)
+	}
+	to := j.path + a.tab + "?done=" + a.name
+	switch {
+	case operation != "":
+		to = j.path + "/operation?id=" + url.QueryEscape(operation)
+	case a.name == "rescale": // it has another id now
+		to = jobPath(j.name()) + "?done=" + a.name
+	}
+	http.Redirect(j.w, j.r, to, http.StatusSeeOther)
+	return errAnswered
+}
+
+// inTurn begins an operation when the checkpoint that is pending, mostly a periodic one, has ended.
+func inTurn(j *job, request string, begin func(request string) (interface{ GetOperationId() string }, error)) (string, error) {
+	for try, end := 0, time.Now().Add(longWait); ; try++ {
+		begun, err := begin(fmt.Sprintf("%s-%d", cmp.Or(request, rand.Text()), try))
+		if !hasReason(err, holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_PENDING) || time.Now().After(end) {
+			return begun.GetOperationId(), err
+		}
+		select {
+		case <-time.After(pendingPause):
+		case <-j.ctx.Done():
+			return "", err
+		}
+	}
+}
+
+func alive(j *job) bool { return !j.ended() }
+
+func checkpointed(j *job) bool { return alive(j) && j.GetSpec().GetCheckpoint().GetIntervalMs() > 0 }
+
+func directoryField(j *job) field {
+	return field{
+		Kind: "text", Name: "directory", Label: "Directory", Value: j.GetSpec().GetCheckpoint().GetSavepointDirectory(), Required: true,
+		Help: "file://, s3:// or hdfs://, below one of the allowed roots of the nodes. The savepoint gets a directory of its own in it.",
+	}
+}
+
+// directory is that of the form as a URL.
+func (j *job) directory() string {
+	dir := j.posted("directory")
+	if strings.HasPrefix(dir, "/") {
+		return "file://" + dir
+	}
+	return dir
+}
+
+var checkpointAction = &action{
+	name: "checkpoint", button: "Checkpoint", offered: checkpointed,
+	question: func(*job) (block, error) {
+		return block{Title: "Take a checkpoint now?", Text: "The job continues.", Form: &form{Submit: "Take the checkpoint"}}, nil
+	},
+	do: func(j *job, request string) (string, error) {
+		return inTurn(j, request, func(request string) (interface{ GetOperationId() string }, error) {
+			return askWithin(j.visit, longWait, j.jobs.TriggerCheckpoint, &holdfastv1.TriggerCheckpointRequest{Job: j.id(), RequestId: request})
+		})
+	},
+}
+
+var savepointAction = &action{
+	name: "savepoint", button: "Savepoint", offered: checkpointed,
+	question: func(j *job) (block, error) {
+		return block{Title: "Take a savepoint?", Text: "The job continues. The savepoint stays until you dispose of it.",
+			Form: &form{Submit: "Take the savepoint", Fields: []field{directoryField(j)}}}, nil
+	},
+	do: func(j *job, request string) (string, error) {
+		return inTurn(j, request, func(request string) (interface{ GetOperationId() string }, error) {
+			return askWithin(j.visit, longWait, j.jobs.TriggerSavepoint, &holdfastv1.TriggerSavepointRequest{Job: j.id(), RequestId: request, Directory: j.directory()})
+		})
+	},
+}
+
+var stopAction = &action{
+	name: "stop", button: "Stop", offered: checkpointed,
+	question: func(j *job) (block, error) {
+		return block{Title: "Stop the job with a savepoint?", Text: "It processes nothing after the savepoint, and is finished once that is written.",
+			Form: &form{Submit: "Stop the job", Fields: []field{directoryField(j),
+				{Kind: "checkbox", Name: "drain", Label: "Drain", Help: "Fire all windows and timers first. Such a savepoint is not for continuing."}}}}, nil
+	},
+	do: func(j *job, request string) (string, error) {
+		return inTurn(j, request, func(request string) (interface{ GetOperationId() string }, error) {
+			return askWithin(j.visit, longWait, j.jobs.Stop, &holdfastv1.StopRequest{Job: j.id(), RequestId: request, Directory: j.directory(), Drain: j.posted("drain") != ""})
+		})
+	},
+}
+
+var cancelAction = &action{
+	name: "cancel", button: "Cancel", tone: bad, offered: alive, done: "The job was canceled.",
+	question: func(*job) (block, error) {
+		return block{Title: "Cancel the job?", Text: "It ends at once, without a savepoint. Its state is kept for as long as the nodes keep that of ended jobs.",
+			Form: &form{Submit: "Cancel the job", Fields: []field{{Kind: "checkbox", Name: "purge", Label: "Delete its state at once", Help: "That cannot be undone."}}}}, nil
+	},
+	do: func(j *job, request string) (string, error) {
+		_, err := askWithin(j.visit, longWait, j.jobs.Cancel, &holdfastv1.CancelRequest{Job: j.id(), RequestId: request, Purge: j.posted("purge") != ""})
+		return "", err
+	},
+}
+
+var resumeAction = &action{
+	name: "resume", button: "Resume", tone: primary, done: "The job was resumed.",
+	offered: func(j *job) bool { return j.GetSummary().GetStatus() == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED },
+	question: func(*job) (block, error) {
+		return block{Title: "Resume the job?", Text: "It continues from its newest completed checkpoint.",
+			Form: &form{Submit: "Resume the job", Fields: []field{{Kind: "checkbox", Name: "gap", Label: "Accept a gap",
+				Help: "Continue although a source no longer has the records after the checkpoint. They are lost."}}}}, nil
+	},
+	do: func(j *job, request string) (string, error) {
+		_, err := askWithin(j.visit, longWait, j.jobs.Resume, &holdfastv1.ResumeRequest{Job: j.id(), RequestId: request, AcceptGap: j.posted("gap") != ""})
+		return "", err
+	},
+}
+
+var rescaleAction = &action{
+	name: "rescale", button: "Rescale", offered: alive, done: "The new parallelism was accepted.",
+	question: func(j *job) (block, error) {
+		operators := []option{{Text: "all that the program does not set itself"}}
+		for _, o := range j.GetSpec().GetOperators() {
+			operators = append(operators, option{Value: o.GetUid(), Text: fmt.Sprintf("%s (now %d)", plain(o.GetUid()), o.GetParallelism())})
+		}
+		return block{Title: "Rescale the job?", Text: "It stops at a checkpoint and continues with its state at the new parallelism. Its processes must have enough slots.",
+			Form: &form{Submit: "Rescale the job", Fields: []field{
+				{Kind: "select", Name: "operator", Label: "Operator", Options: operators},
+				{Kind: "number", Name: "parallelism", Label: "Parallelism", Required: true, Help: "0 goes back to what the program declares."},
+			}}}, nil
+	},
+	do: func(j *job, request string) (string, error) {
+		n, err := strconv.ParseUint(j.posted("parallelism"), 10, 32)
+		if err != nil {
+			return "", refusal(http.StatusBadRequest, "The parallelism is a whole number from 0, not “%s”.", plain(cut(j.posted("parallelism"), 40)))
+		}
+		_, err = askWithin(j.visit, longWait, j.jobs.Rescale, &holdfastv1.RescaleRequest{Job: j.id(), RequestId: request, OperatorUid: j.posted("operator"), Parallelism: uint32(n)})
+		return "", err
+	},
+}

@@ -1,0 +1,102 @@
+package console
+
+import (
+	"fmt"
+	"math"
+	"strings"
+)
+
+// The plot of a chart, in the units of its view box, which templates/drawings.html has too.
+const (
+	plotLeft, plotRight = 62, 412
+	plotTop, plotBottom = 10, 140
+)
+
+type chart struct {
+	Title string
+	// Summary says in words what is drawn.
+	Summary string
+	// Levels are the lines of the vertical axis, Marks the words below the other.
+	Levels []label
+	Marks  []mark
+	// Line and Area are paths.
+	Line, Area string
+	Bars       []bar
+}
+
+type mark struct {
+	X            int
+	Text, Anchor string
+}
+
+type bar struct {
+	X, Y, Width, Height int
+	Title               string
+	Tone                tone
+}
+
+// point is a value at a time, or of a checkpoint.
+type point struct {
+	at    int64
+	value float64
+	tone  tone
+}
+
+// scale gives the chart an axis from 0 to a round number above all points, and returns where a value is on it. Bytes are round
+// in powers of two.
+func (c *chart) scale(points []point, bytes bool, format func(float64) string) (y func(float64) int) {
+	most := 2.0
+	for _, p := range points {
+		most = max(most, p.value)
+	}
+	top := math.Exp2(math.Ceil(math.Log2(most)))
+	if !bytes {
+		unit := math.Pow10(int(math.Log10(most)))
+		top = math.Ceil(most/unit/2) * unit * 2
+	}
+	y = func(value float64) int { return plotBottom - int(math.Round(value/top*(plotBottom-plotTop))) }
+	for _, level := range []float64{0, top / 2, top} {
+		c.Levels = append(c.Levels, label{Y: y(level), Text: format(level)})
+	}
+	return y
+}
+
+// lineChart draws points from one time to another, in ms. The line is broken where two are further apart than gap.
+func lineChart(title string, points []point, from, to, gap int64) *chart {
+	c := &chart{Title: title, Summary: fmt.Sprintf("%s: %s at the end", title, short(points[len(points)-1].value))}
+	y := c.scale(points, false, short)
+	x := func(at int64) int { return plotLeft + int((at-from)*(plotRight-plotLeft)/max(to-from, 1)) }
+	var line, area strings.Builder
+	for i, p := range points {
+		if i == 0 || p.at-points[i-1].at > gap {
+			fmt.Fprintf(&line, "M%d %d", x(p.at), y(p.value))
+			fmt.Fprintf(&area, "M%d %d", x(p.at), plotBottom)
+		}
+		step := fmt.Sprintf("L%d %d", x(p.at), y(p.value))
+		line.WriteString(step)
+		area.WriteString(step)
+		if i == len(points)-1 || points[i+1].at-p.at > gap {
+			fmt.Fprintf(&area, "V%dZ", plotBottom)
+		}
+	}
+	c.Line, c.Area = line.String(), area.String()
+	c.Marks = []mark{{plotLeft, clock(from), "start"}, {(plotLeft + plotRight) / 2, clock((from + to) / 2), "middle"}, {plotRight, clock(to), "end"}}
+	return c
+}
+
+// barChart draws a bar for each checkpoint.
+func barChart(title string, points []point, bytes bool, format func(float64) string) *chart {
+	last := points[len(points)-1]
+	c := &chart{Title: title, Summary: fmt.Sprintf("%s: %s at checkpoint %d", title, format(last.value), last.at)}
+	y := c.scale(points, bytes, format)
+	step := (plotRight - plotLeft) / max(len(points), 10)
+	every := 1 + (len(fmt.Sprint(last.at))+1)*9/max(step, 1)
+	for i, p := range points {
+		x, top := plotLeft+i*step, min(y(p.value), plotBottom-1)
+		c.Bars = append(c.Bars, bar{x + step/6, top, step - step/3, plotBottom - top, fmt.Sprintf("checkpoint %d: %s", p.at, format(p.value)), p.tone})
+		if i%every == 0 {
+			c.Marks = append(c.Marks, mark{x + step/2, fmt.Sprint(p.at), "middle"})
+		}
+	}
+	return c
+}

@@ -1,0 +1,291 @@
+package console
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+// Sizes in the job graph, in pixels.
+const (
+	boxWidth = 188
+	// boxBase is the height of a box without its operators, each of which takes a line.
+	boxBase, lineHeight = 84, 17
+	// laneWidth is what an edge takes of a layer that it passes.
+	laneWidth = 16
+	margin    = 12
+	// namesShown and nameLength bound what a box lists.
+	namesShown, nameLength = 4, 21
+	// fitWidth is up to where a drawing is made smaller to fit; a wider one scrolls.
+	fitWidthAcross, fitWidthDown = 1300, 460
+)
+
+// graph is drawn twice: from left to right, and for narrow screens from top to bottom.
+type graph struct{ Drawings []drawing }
+
+type drawing struct {
+	Class         string
+	Width, Height int
+	Boxes         []box
+	Arrows        []arrow
+}
+
+type box struct {
+	X, Y, Width, Height int
+	// Class says whether it is idle, busy or back-pressured.
+	Class       string
+	Current     bool
+	Path, Title string
+	Names       []label
+	// Foot is where the figures begin.
+	Foot                 int
+	Subtasks, Load, Last string
+	Shares               *load
+}
+
+type label struct {
+	Y           int
+	Text, Class string
+}
+
+type arrow struct {
+	Line, Head string
+	Tone       tone
+	// X and Y are the middle of the upper edge of its tag, which begins at Left from there.
+	X, Y, Left, Width, Height int
+	Labels                    []label
+}
+
+// place is that of a chain in its layer, or of an edge that passes the layer.
+type place struct {
+	chain  *chain
+	before []*place
+	// along and across are its corner, in the direction of the flow and across it; length and breadth its extent.
+	along, across, length, breadth int
+}
+
+// route is the places that an edge connects, those that it passes included.
+type route struct {
+	*edge
+	places []*place
+}
+
+// layOut puts each chain into the layer after its inputs, and a source into the one before its first reader.
+func layOut(chains []*chain) (layers [][]*place, routes []route) {
+	depth, firstReader := map[*chain]int{}, map[*chain]int{}
+	for _, c := range chains {
+		for _, e := range c.inputs {
+			depth[c] = max(depth[c], depth[e.from]+1)
+		}
+		for _, e := range c.inputs {
+			firstReader[e.from] = min(cmp.Or(firstReader[e.from], depth[c]), depth[c])
+		}
+	}
+	put := func(layer int, p *place) *place {
+		for len(layers) <= layer {
+			layers = append(layers, nil)
+		}
+		layers[layer] = append(layers[layer], p)
+		return p
+	}
+	of := map[*chain]*place{}
+	for _, c := range chains {
+		if len(c.inputs) == 0 {
+			depth[c] = max(firstReader[c]-1, 0)
+		}
+		of[c] = put(depth[c], &place{chain: c})
+		for _, e := range c.inputs {
+			way := []*place{of[e.from]}
+			for layer := depth[e.from] + 1; layer < depth[c]; layer++ {
+				way = append(way, put(layer, &place{before: []*place{way[len(way)-1]}}))
+			}
+			of[c].before = append(of[c].before, way[len(way)-1])
+			routes = append(routes, route{e, append(way, of[c])})
+		}
+	}
+	// Each place goes where those before it are, so that few edges cross.
+	for i := 1; i < len(layers); i++ {
+		middle := func(p *place) float64 {
+			sum := 0
+			for _, b := range p.before {
+				sum += slices.Index(layers[i-1], b)
+			}
+			if len(p.before) == 0 {
+				return float64(len(layers[i-1]))
+			}
+			return float64(sum) / float64(len(p.before))
+		}
+		slices.SortStableFunc(layers[i], func(a, b *place) int { return cmp.Compare(middle(a), middle(b)) })
+	}
+	return layers, routes
+}
+
+// drawGraph draws the chains of a job; current may be one of them.
+func drawGraph(j *job, current *chain) *graph {
+	layers, routes := layOut(j.chains)
+	g := &graph{}
+	for _, dir := range []direction{{gap: 124, spacing: 28}, {down: true, gap: 100, spacing: 12}} {
+		d := drawing{Class: "across"}
+		d.Width, d.Height = dir.xy(dir.arrange(layers))
+		if dir.down {
+			d.Class = "down"
+		}
+		if d.Width <= fitWidthDown || !dir.down && d.Width <= fitWidthAcross {
+			d.Class += " fit"
+		}
+		for _, p := range slices.Concat(layers...) {
+			if p.chain != nil {
+				b := newBox(j, p.chain)
+				b.X, b.Y = dir.xy(p.along, p.across)
+				b.Current = p.chain == current
+				d.Boxes = append(d.Boxes, b)
+			}
+		}
+		for _, r := range routes {
+			d.Arrows = append(d.Arrows, dir.arrow(r))
+		}
+		g.Drawings = append(g.Drawings, d)
+	}
+	return g
+}
+
+// direction is that of the flow, with the room between layers and within one.
+type direction struct {
+	down         bool
+	gap, spacing int
+}
+
+// xy turns along and across into x and y, and back.
+func (d direction) xy(along, across int) (int, int) {
+	if d.down {
+		return across, along
+	}
+	return along, across
+}
+
+func (d direction) point(along, across int) string {
+	x, y := d.xy(along, across)
+	return fmt.Sprintf("%d %d", x, y)
+}
+
+// arrange gives each place its corner, and returns the extent of all.
+func (d direction) arrange(layers [][]*place) (length, breadth int) {
+	length = margin
+	breadths := make([]int, len(layers))
+	for i, layer := range layers {
+		longest := 0
+		for _, p := range layer {
+			p.length, p.breadth = 0, laneWidth
+			if p.chain != nil {
+				p.length, p.breadth = d.xy(boxWidth, boxHeight(p.chain))
+			}
+			p.along, p.across = length, breadths[i]
+			breadths[i] += p.breadth + d.spacing
+			longest = max(longest, p.length)
+		}
+		for _, p := range layer {
+			p.length = cmp.Or(p.length, longest)
+		}
+		length, breadth = length+longest+d.gap, max(breadth, breadths[i])
+	}
+	for i, layer := range layers {
+		for _, p := range layer {
+			p.across += margin + (breadth-breadths[i])/2
+		}
+	}
+	return length - d.gap + margin, breadth - d.spacing + 2*margin
+}
+
+func (d direction) arrow(r route) arrow {
+	const head = 8
+	var line strings.Builder
+	var a arrow
+	var end, at int
+	for i, to := range r.places[1:] {
+		from := r.places[i]
+		start, begin := from.along+from.length, from.across+from.breadth/2
+		end, at = to.along, to.across+to.breadth/2
+		if i == 0 {
+			line.WriteString("M" + d.point(start, begin))
+		}
+		if to.chain != nil { // edges arrive side by side
+			n := slices.Index(to.chain.inputs, r.edge)
+			end, at = end-head, to.across+to.breadth*(2*rank(to, n)+1)/(2*len(to.before))
+		}
+		half := (start + end) / 2
+		fmt.Fprintf(&line, "L%sC%s %s %s", d.point(start, begin), d.point(half, begin), d.point(half, at), d.point(end, at))
+		if i == 0 {
+			a = r.labelled(d.xy(half, (begin+at)/2))
+		}
+	}
+	a.Line, a.Head = line.String(), "M"+d.point(end, at-5)+"L"+d.point(end+head, at)+"L"+d.point(end, at+5)+"Z"
+	return a
+}
+
+// rank is where the input n of a chain is among its inputs, across the flow.
+func rank(p *place, n int) (before int) {
+	for i, b := range p.before {
+		if cmp.Or(cmp.Compare(b.across, p.before[n].across), cmp.Compare(i, n)) < 0 {
+			before++
+		}
+	}
+	return before
+}
+
+// labelled is an arrow with the words of the edge on a tag around a point.
+func (e *edge) labelled(x, y int) arrow {
+	const tagLine = 14
+	a := arrow{X: x, Labels: []label{{Text: word(e.partitioning, "PARTITIONING_"), Class: "kind"}}}
+	if rate := e.rate(); rate != "" {
+		a.Labels = append(a.Labels, label{Text: rate, Class: "rate"})
+	}
+	if _, a.Tone = e.from.pressure(); a.Tone != good {
+		a.Labels = append(a.Labels, label{Text: "waits " + percent(e.from.backpressured), Class: "waits"})
+	}
+	for i, l := range a.Labels {
+		a.Labels[i].Y, a.Width = (i+1)*tagLine, max(a.Width, min(utf8.RuneCountInString(l.Text)*7+12, 100))
+	}
+	a.Height = len(a.Labels)*tagLine + 7
+	a.Left, a.Y = -a.Width/2, y-a.Height/2
+	return a
+}
+
+func boxHeight(c *chain) int { return boxBase + lineHeight*min(len(c.operators), namesShown) }
+
+func newBox(j *job, c *chain) box {
+	b := box{Width: boxWidth, Height: boxHeight(c), Class: "unknown", Path: j.operatorLink(c.uid()).Path, Shares: c.load, Load: strings.ToLower(c.status().Text)}
+	b.Foot = b.Height - boxBase + 12
+	var names []string
+	for i, o := range c.operators {
+		name := label{Y: 23 + i*lineHeight, Text: "→ " + cut(plain(o.GetUid()), nameLength), Class: "next"}
+		switch {
+		case i == 0:
+			name.Text, name.Class = cut(plain(o.GetUid()), nameLength-2), "first"
+		case i == namesShown-1 && len(c.operators) > namesShown:
+			name.Text = fmt.Sprintf("→ %d more", len(c.operators)-i)
+		}
+		if names = append(names, plain(o.GetUid())); i < namesShown {
+			b.Names = append(b.Names, name)
+		}
+	}
+	b.Title, b.Subtasks = strings.Join(names, " → "), fmt.Sprintf("× %d", c.operators[0].GetParallelism())
+	if c.load != nil {
+		b.Class, b.Load = "idle", fmt.Sprintf("busy %s, waits %s", percent(c.load.Busy), percent(c.backpressured))
+		if c.backpressured >= lowPressure {
+			b.Class = "backpressured"
+		} else if c.load.Busy >= busy {
+			b.Class = "busy"
+		}
+	}
+	switch {
+	case c.lag != nil:
+		b.Last = "lag " + count(*c.lag)
+	case c.watermark != nil:
+		b.Last = "watermark " + behind(*c.watermark)
+	case c.in != nil:
+		b.Last = short(*c.in) + " records/s"
+	}
+	return b
+}

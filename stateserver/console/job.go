@@ -1,0 +1,199 @@
+package console
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/access"
+)
+
+// noTab is that of a page that belongs to a job and to none of its tabs.
+const noTab = "-"
+
+// job is the one that a visit is about.
+type job struct {
+	*visit
+	*holdfastv1.JobDescription
+	// path is its page: by the name, which goes on to the next generation, or by the id.
+	path   string
+	chains []*chain
+}
+
+func (j *job) id() string   { return j.GetSummary().GetJobId() }
+func (j *job) name() string { return j.GetSummary().GetName() }
+func (j *job) ended() bool  { return coordinator.Ended(j.GetSummary().GetStatus()) }
+
+func (j *job) may(role access.Role) bool { return j.cfg.Guard.Allows(j.who, role, j.name()) }
+
+func (j *job) operatorLink(uid string) cell {
+	return cell{Text: plain(uid), Path: j.path + "/operators/" + url.PathEscape(uid)}
+}
+
+func (j *job) subtaskLink(uid string, index uint32) cell {
+	c := j.operatorLink(uid)
+	c.Text = fmt.Sprintf("%s/%d", c.Text, index)
+	return c
+}
+
+// errAnswered is returned by what has answered a visit without a page.
+var errAnswered = errors.New("answered")
+
+// ofJob makes a page with the header and the tabs of a job.
+func ofJob(tab string, fill func(*job, *page) error) loader {
+	return func(v *visit) (*page, error) {
+		asked := v.r.PathValue("job")
+		answer, err := ask(v, v.jobs.Describe, &holdfastv1.DescribeRequest{Job: strings.ToValidUTF8(asked, "?")})
+		if hasReason(err, holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND) {
+			err = status.Errorf(codes.NotFound, "There is no job “%s”. It may have ended so long ago that the cluster has forgotten it.", plain(cut(asked, 200)))
+		}
+		if err != nil {
+			return nil, err
+		}
+		j := &job{visit: v, JobDescription: answer.GetJob(), path: jobPath(asked), chains: chainsOf(answer.GetJob())}
+		v.trends.note(j)
+		p := &page{Title: plain(j.name()), Section: "job", Live: true, Job: j.header(), Tabs: j.tabs(tab), Notices: j.notices()}
+		if err = fill(j, p); errors.Is(err, errAnswered) {
+			return nil, nil
+		}
+		return p, err
+	}
+}
+
+func (j *job) header() *jobHeader {
+	s := j.GetSummary()
+	h := &jobHeader{Status: jobStatus(s), Facts: []fact{{"Job id", code(s.GetJobId())}, {"Started", text(moment(s.GetCreatedMs()))}, {"Duration", jobDuration(s)}}}
+	if s.GetEndedMs() != 0 {
+		h.Facts = append(h.Facts, fact{"Ended", text(moment(s.GetEndedMs()))})
+	}
+	if s.GetGeneration() > 1 {
+		h.Facts = append(h.Facts, fact{"Generation", number(s.GetGeneration())})
+	}
+	for _, a := range jobActions {
+		if a.offered(j) && j.may(access.Operate) {
+			h.Actions = append(h.Actions, link{Text: a.button, Path: j.path + "/actions/" + a.name, Tone: a.tone})
+		}
+	}
+	return h
+}
+
+func (j *job) tabs(current string) []link {
+	problems := 0
+	for _, s := range j.GetSinks() {
+		if s.GetProblem() != nil {
+			problems++
+		}
+	}
+	return tabs(j.path, current, link{Text: "Overview"}, link{Text: "Checkpoints", Path: "checkpoints"},
+		link{Text: "Exceptions", Path: "exceptions", Count: len(j.GetExceptions())}, link{Text: "Sinks", Path: "sinks", Count: problems},
+		link{Text: "State", Path: "state"}, link{Text: "Configuration", Path: "configuration"})
+}
+
+// tabs puts links below a path, and marks the current one.
+func tabs(base, current string, links ...link) []link {
+	for i, l := range links {
+		links[i].Current, links[i].Path = l.Path == current, strings.TrimSuffix(base+"/"+l.Path, "/")
+	}
+	return links
+}
+
+// notices are what a person should know on every page of the job.
+func (j *job) notices() (out []notice) {
+	if a := actionNamed(j.query("done")); a != nil && a.done != "" {
+		out = append(out, notice{Tone: good, Text: a.done})
+	}
+	if reason := j.GetReason(); reason != nil {
+		out = append(out, notice{Tone: jobStatus(j.GetSummary()).Tone, Text: fmt.Sprintf("The job is %s: %s", lowerWord(j.GetSummary().GetStatus(), "JOB_STATUS_"), lines(reason.GetMessage()))})
+	}
+	if waits := j.GetWaitsFor(); waits != "" {
+		out = append(out, notice{Tone: warn, Text: "The job waits for: " + lines(waits)})
+	}
+	if held := j.GetSummary().GetCheckpointsHeld(); held != "" {
+		out = append(out, notice{Tone: warn, Text: sentence(held)})
+	}
+	if slices.ContainsFunc(j.GetSinks(), asks) {
+		out = append(out, notice{Tone: bad, Text: "A sink has stopped publishing and needs a manual decision.", Link: link{Text: "Show the sinks", Path: j.path + "/sinks"}})
+	}
+	return out
+}
+
+func jobPage(j *job, p *page) error {
+	p.add(block{Tiles: j.tiles()}, block{Title: "Job graph", Text: j.bottleneck(), Graph: drawGraph(j, nil)}, j.chainTable().card())
+	if charts := j.trends.charts(j.id()); len(charts) > 0 {
+		p.add(block{Title: "The last five minutes", Charts: charts, Note: "The node notes these figures while a page of the job is open."})
+	}
+	return nil
+}
+
+func (j *job) tiles() []fact {
+	s, all := j.GetSummary(), j.total()
+	checkpoint := text("").noted("checkpoints are disabled")
+	if every := j.GetSpec().GetCheckpoint().GetIntervalMs(); every > 0 {
+		checkpoint = id(s.GetLatestCompletedCheckpoint()).noted(fmt.Sprintf("every %s, %s failed", span(every), count(j.GetCheckpointCounts().GetAborted())))
+	}
+	tiles := []fact{
+		{"Records read", known(all.in, perSecond).noted("a second")},
+		{"Lag", known(all.lag, count).noted("records, at the last checkpoint")},
+		{"Latest checkpoint", checkpoint},
+		{"Subtasks", textf("%d / %d", s.GetSubtasksRunning(), s.GetSubtasks()).noted(fmt.Sprintf("%s, %d on standby", plural(s.GetRestarts(), "restart"), j.GetStandbySlots()))},
+	}
+	if all.watermark != nil {
+		tiles = append(tiles, fact{"Event time", text(behind(*all.watermark)).noted(j.heldBack(all.heldBackBy))})
+	}
+	return tiles
+}
+
+// heldBack follows what holds time back from subtask to subtask, up to a split.
+func (j *job) heldBack(what string) string {
+	by := map[string]string{}
+	for _, s := range j.GetSubtasks() {
+		by[fmt.Sprintf("%s (%d)", s.GetOperatorUid(), s.GetIndex())] = s.GetFlow().GetHeldBackBy()
+	}
+	for range j.chains {
+		what = cmp.Or(by[what], what)
+	}
+	if what == "" {
+		return "by the lowest watermark"
+	}
+	return "held back by " + plain(what)
+}
+
+// bottleneck names the operator that others wait for: the busiest that waits for no other one itself, where some do.
+func (j *job) bottleneck() string {
+	var found *chain
+	waits := false
+	for _, c := range j.chains {
+		switch {
+		case c.load == nil:
+		case c.backpressured >= lowPressure:
+			waits = true
+		case c.load.Busy >= busy && (found == nil || c.load.Busy > found.load.Busy):
+			found = c
+		}
+	}
+	if !waits || found == nil {
+		return ""
+	}
+	return fmt.Sprintf("The slowest operator is %s: its subtask %d is busy %s of the time, and others wait for it.", found.uid(), found.busiest, percent(found.load.Busy))
+}
+
+func (j *job) chainTable() *table {
+	t := newTable("Operators", "", "*Operator", "Status", "#Subtasks", "#Records in/s", "#Records out/s", "Busiest subtask", "Back-pressure", "Low watermark", "#Late", "#Lag")
+	for _, c := range j.chains {
+		name := j.operatorLink(c.uid())
+		for _, o := range c.operators[1:] {
+			name.Note = strings.TrimSpace(name.Note + " → " + plain(o.GetUid()))
+		}
+		t.add(name, c.status(), textf("%d / %d", c.running(), len(c.subtasks)), known(c.in, perSecond), known(c.out, perSecond),
+			c.loadCell(), c.pressureCell(), c.watermarkCell(), id(c.late), known(c.lag, count))
+	}
+	return t.compact()
+}

@@ -1,0 +1,159 @@
+package console
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// chainOf is the chain that has an operator, or nil.
+func (j *job) chainOf(uid string) *chain {
+	for _, c := range j.chains {
+		if slices.ContainsFunc(c.operators, func(o *holdfastv1.Operator) bool { return o.GetUid() == uid }) {
+			return c
+		}
+	}
+	return nil
+}
+
+func operatorPage(j *job, p *page) error {
+	c := j.chainOf(j.r.PathValue("uid"))
+	if c == nil {
+		return refusal(http.StatusNotFound, "The job has no operator “%s”.", plain(cut(j.r.PathValue("uid"), 200)))
+	}
+	p.add(block{Title: "Job graph", Graph: drawGraph(j, c)}, subtaskTable(c).card())
+	for _, t := range []*table{watermarkTable(c), hotKeyTable(c, j.keyType(c.uid())), splitTable(c), stateSizeTable(c)} {
+		if len(t.Rows) > 0 {
+			p.add(t.compact().card())
+		}
+	}
+	p.add(j.operatorTable(c.operators).card())
+	return nil
+}
+
+func subtaskTable(c *chain) *table {
+	t := newTable("Subtasks of "+plain(c.uid()), "It has no subtasks yet.",
+		"Subtask", "Status", "*Node and process", "#Records in/s", "#Records out/s", "#Bytes in/s", "#Queue", "Load", "Back-pressure", "#Restored from")
+	for _, s := range c.subtasks {
+		var f flow
+		f.add(s)
+		t.add(number(s.GetIndex()), badge(word(s.GetStatus(), "SUBTASK_STATUS_")), text(nodeName(s.GetNodeName(), s.GetNodeId())).noted(plain(s.GetProcessId())),
+			known(f.in, perSecond), known(f.out, perSecond), known(f.bytesIn, func(n float64) string { return size(uint64(n)) }), known(f.queue, percent),
+			f.loadCell(), f.pressureCell(), id(s.GetRestoredCheckpoint()))
+	}
+	return t.compact()
+}
+
+func watermarkTable(c *chain) *table {
+	t := newTable("Watermarks", "", "Subtask", "Watermark", "Against the clock", "*Held back by", "#Late records")
+	for _, s := range c.subtasks {
+		if f := s.GetFlow(); f != nil && f.WatermarkMs != nil {
+			t.add(number(s.GetIndex()), text(eventTime(f.GetWatermarkMs())), text(behind(f.GetWatermarkMs())), code(f.GetHeldBackBy()), number(f.GetLateRecords()))
+		}
+	}
+	return t
+}
+
+func hotKeyTable(c *chain, keyType string) *table {
+	t := newTable("Hot keys", "", "Subtask", "*Key", "#Share of its records")
+	for _, s := range c.subtasks {
+		for _, k := range s.GetFlow().GetHotKeys() {
+			t.add(number(s.GetIndex()), shown(decode(keyType, k.GetKey())), text(percent(k.GetPercent())))
+		}
+	}
+	return t
+}
+
+func splitTable(c *chain) *table {
+	type split struct {
+		*holdfastv1.Position
+		subtask uint32
+	}
+	var splits []split
+	for _, s := range c.subtasks {
+		for _, p := range s.GetPositions() {
+			splits = append(splits, split{p, s.GetIndex()})
+		}
+	}
+	slices.SortFunc(splits, func(a, b split) int {
+		byLag := 0
+		if len(splits) > maxRows { // those that matter are shown
+			byLag = cmp.Compare(b.GetHighWatermark()-b.GetNextOffset(), a.GetHighWatermark()-a.GetNextOffset())
+		}
+		return cmp.Or(byLag, cmp.Compare(a.GetTopic(), b.GetTopic()), cmp.Compare(a.GetPartition(), b.GetPartition()))
+	})
+	t := newTable("Splits at the last checkpoint", "", "*Topic", "#Partition", "#Subtask", "#Next offset", "#High watermark", "#Lag")
+	for _, s := range splits {
+		t.add(code(s.GetTopic()), number(s.GetPartition()), number(s.subtask), number(s.GetNextOffset()), known(s.HighWatermark, count), known(lagOf(s.Position), count))
+	}
+	return t
+}
+
+func stateSizeTable(c *chain) *table {
+	t := newTable("Size of state", "", "*State", "#Subtask", "#Entries", "#Size", "#Limit")
+	for _, s := range c.subtasks {
+		for _, z := range s.GetStates() {
+			if z.GetUnknown() {
+				continue
+			}
+			limit := text(size(z.GetLimitBytes()))
+			if z.GetLimitBytes() > 0 && z.GetBytes()*5 > z.GetLimitBytes()*4 {
+				limit = cell{Text: percent(z.GetBytes()*100/z.GetLimitBytes()) + " of " + limit.Text, Tone: warn}
+			}
+			t.add(code(z.GetName()), number(s.GetIndex()), number(z.GetEntries()), text(size(z.GetBytes())), limit)
+		}
+	}
+	return t
+}
+
+// operatorTable says what the program declares.
+func (j *job) operatorTable(operators []*holdfastv1.Operator) *table {
+	t := newTable("Operators", "", "*Operator", "#Parallelism", "#Key groups", "*Reads or writes", "*States")
+	for _, o := range operators {
+		name, parallelism, groups := j.operatorLink(o.GetUid()), number(o.GetParallelism()), text("")
+		if o.GetName() != o.GetUid() {
+			name.Note = plain(o.GetName())
+		}
+		for _, x := range j.GetParallelismOverrides() {
+			if x.GetOperatorUid() == o.GetUid() {
+				parallelism.Note = fmt.Sprintf("program: %d", x.GetDeclared())
+			}
+		}
+		var states []string
+		for _, s := range statesOf(o) {
+			states = append(states, s.name())
+		}
+		if len(o.GetStates()) > 0 {
+			groups = number(o.GetMaxParallelism())
+		}
+		t.add(name, parallelism, groups, outside(o), code(strings.Join(states, ", ")))
+	}
+	return t.compact()
+}
+
+// outside is what an operator reads or writes.
+func outside(o *holdfastv1.Operator) cell {
+	switch source, sink := o.GetSource(), o.GetSink(); {
+	case source.GetTopicPattern() != "":
+		return code(source.GetTopicPattern()).noted(plain(source.GetConnector()) + " source, topics by pattern")
+	case source != nil:
+		return topics(source.GetTopics()).noted(plain(source.GetConnector()) + " source")
+	case sink != nil:
+		return topics(sink.GetTopics()).noted(plain(sink.GetConnector()) + " sink, " + guarantee(sink))
+	case o.GetElsewhere() != nil:
+		return text("").noted("a function of another program")
+	}
+	return text("")
+}
+
+func topics(names []string) cell {
+	shown := make([]string, len(names))
+	for i, name := range names {
+		shown[i] = plain(name)
+	}
+	return code(strings.Join(shown, ", "))
+}

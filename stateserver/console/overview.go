@@ -1,0 +1,73 @@
+package console
+
+import (
+	"cmp"
+	"fmt"
+	"net/url"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+func overviewPage(v *visit) (*page, error) {
+	p := &page{Title: "Overview", Section: "overview", Live: true}
+	list, err := ask(v, v.jobs.List, &holdfastv1.ListRequest{})
+	if err != nil {
+		return p, err
+	}
+	jobs := list.GetJobs()
+	slices.SortStableFunc(jobs, func(a, b *holdfastv1.JobSummary) int {
+		return cmp.Or(cmp.Compare(b.GetEndedMs(), a.GetEndedMs()), cmp.Compare(a.GetName(), b.GetName()))
+	})
+	running := newTable("Running jobs", "No job is running. Start one with: holdfast run -- PROGRAM", "*Job", "Status", "#Subtasks", "Started", "#Duration", "#Checkpoint", "#Restarts")
+	ended := newTable("Completed jobs", "No job has ended.", "*Job", "Status", "Started", "Ended", "#Duration", "#Restarts")
+	for _, j := range jobs {
+		name := cell{Text: plain(j.GetName()), Path: jobPath(j.GetName())}
+		if coordinator.Ended(j.GetStatus()) {
+			name.Path = jobPath(j.GetJobId()) // its name may be another job's by now
+			ended.add(name, jobStatus(j), text(moment(j.GetCreatedMs())), text(moment(j.GetEndedMs())), jobDuration(j), number(j.GetRestarts()))
+			continue
+		}
+		running.add(name, jobStatus(j), textf("%d / %d", j.GetSubtasksRunning(), j.GetSubtasks()), text(moment(j.GetCreatedMs())), jobDuration(j),
+			id(j.GetLatestCompletedCheckpoint()), number(j.GetRestarts()))
+	}
+	tiles := jobTiles(jobs)
+	// Who may look at some jobs only may not be allowed to look at the cluster.
+	if c, err := v.describeCluster(); err == nil {
+		p.Notices = c.notices()
+		tiles = append(tiles, fact{"Nodes", cell{Text: fmt.Sprintf("%d / %d", len(c.GetMembers())-len(c.away), len(c.GetMembers())), Path: "/nodes", Note: "leader: " + c.leader()}})
+	}
+	p.add(block{Tiles: tiles}, running.card(), ended.card())
+	return p, nil
+}
+
+func jobTiles(jobs []*holdfastv1.JobSummary) []fact {
+	by := map[holdfastv1.JobStatus]int{}
+	var subtasks, running uint32
+	for _, j := range jobs {
+		by[j.GetStatus()]++
+		if !coordinator.Ended(j.GetStatus()) {
+			subtasks, running = subtasks+j.GetSubtasks(), running+j.GetSubtasksRunning()
+		}
+	}
+	finished, canceled, failed := by[holdfastv1.JobStatus_JOB_STATUS_FINISHED], by[holdfastv1.JobStatus_JOB_STATUS_CANCELED], by[holdfastv1.JobStatus_JOB_STATUS_FAILED]
+	return []fact{
+		{"Running jobs", number(by[holdfastv1.JobStatus_JOB_STATUS_RUNNING]).noted(fmt.Sprintf("%d created, %d restarting, %d suspended",
+			by[holdfastv1.JobStatus_JOB_STATUS_CREATED], by[holdfastv1.JobStatus_JOB_STATUS_RESTARTING], by[holdfastv1.JobStatus_JOB_STATUS_SUSPENDED]))},
+		{"Completed jobs", number(finished + canceled + failed).noted(fmt.Sprintf("%d finished, %d canceled, %d failed", finished, canceled, failed))},
+		{"Running subtasks", number(running).noted("of " + count(subtasks))},
+	}
+}
+
+// jobPath is the page of a job by its name or id.
+func jobPath(job string) string { return "/jobs/" + url.PathEscape(job) }
+
+func jobStatus(j *holdfastv1.JobSummary) cell { return badge(word(j.GetStatus(), "JOB_STATUS_")) }
+
+func jobDuration(j *holdfastv1.JobSummary) cell {
+	if j.GetEndedMs() != 0 {
+		return text(span(j.GetEndedMs() - j.GetCreatedMs()))
+	}
+	return text(since(j.GetCreatedMs()))
+}

@@ -1,0 +1,186 @@
+package console
+
+import "slices"
+
+// A page is data, and templates/ renders all pages alike. Every field is a plain string or number, so html/template escapes
+// all of it.
+
+// maxRows bounds a table.
+const maxRows = 500
+
+// tone is a class of the style sheet that says how things are.
+type tone string
+
+const (
+	good    tone = "good"
+	warn    tone = "warn"
+	bad     tone = "bad"
+	quiet   tone = "quiet"
+	primary tone = "primary"
+)
+
+type page struct {
+	Title string
+	// Section is the entry of the navigation that the page belongs to.
+	Section string
+	// Job is set on the pages of one.
+	Job           *jobHeader
+	Notices       []notice
+	Tabs, SubTabs []link
+	Blocks        []block
+	// Live pages are kept up to date. Narrow ones are a single form.
+	Live, Narrow bool
+
+	status int // of HTTP; 0 is 200
+}
+
+func (p *page) add(blocks ...block) { p.Blocks = append(p.Blocks, blocks...) }
+
+func (p *page) say(t tone, text string) { p.Notices = append(p.Notices, notice{Tone: t, Text: text}) }
+
+type jobHeader struct {
+	Status  cell
+	Facts   []fact
+	Actions []link
+}
+
+type notice struct {
+	Tone tone
+	Text string
+	Link link
+}
+
+type link struct {
+	Text, Path string
+	Tone       tone
+	Current    bool
+	// Count is shown beside the text, unless it is 0.
+	Count int
+}
+
+// block is a card. What it has is shown in the order of the fields.
+type block struct {
+	Title string
+	Badge cell
+	Text  string
+	Tiles []fact
+	Graph *graph
+	// Charts stand side by side.
+	Charts []*chart
+	Code   string
+	Facts  []fact
+	Form   *form
+	Table  *table
+	Stack  string
+	Links  []link
+	Note   string
+}
+
+type fact struct {
+	Name  string
+	Value cell
+}
+
+type cell struct {
+	Text string
+	// Path makes it a link, Tone a badge.
+	Path string
+	Tone tone
+	// Code says that the text is a user's, or an id.
+	Code bool
+	// Note stands below the text.
+	Note string
+	Load *load
+}
+
+// load is what time goes into, in percent.
+type load struct{ Busy, Backpressured, Idle int }
+
+type table struct {
+	Name    string
+	Columns []column
+	Rows    [][]placed
+	// Empty is said in place of a table without rows.
+	Empty string
+	// Omitted counts the rows beyond maxRows.
+	Omitted int
+}
+
+type column struct {
+	Name string
+	// Class is "number", "wide" or empty.
+	Class string
+}
+
+// placed is a cell in its column.
+type placed struct {
+	Column column
+	Cell   cell
+}
+
+// newTable takes the names of columns. One of numbers begins with #, and one that needs room with *.
+func newTable(name, empty string, columns ...string) *table {
+	t := &table{Name: name, Empty: empty}
+	for _, c := range columns {
+		switch c[0] {
+		case '#':
+			t.Columns = append(t.Columns, column{c[1:], "number"})
+		case '*':
+			t.Columns = append(t.Columns, column{c[1:], "wide"})
+		default:
+			t.Columns = append(t.Columns, column{Name: c})
+		}
+	}
+	return t
+}
+
+func (t *table) add(cells ...cell) {
+	if len(t.Rows) == maxRows {
+		t.Omitted++
+		return
+	}
+	row := make([]placed, len(cells))
+	for i, c := range cells {
+		row[i] = placed{t.Columns[i], c}
+	}
+	t.Rows = append(t.Rows, row)
+}
+
+// compact leaves out the columns in which no row has anything.
+func (t *table) compact() *table {
+	for i := len(t.Columns) - 1; i > 0 && len(t.Rows) > 0; i-- {
+		if slices.ContainsFunc(t.Rows, func(row []placed) bool { return row[i].Cell != text(absent) }) {
+			continue
+		}
+		t.Columns = slices.Delete(t.Columns, i, i+1)
+		for r, row := range t.Rows {
+			t.Rows[r] = slices.Delete(row, i, i+1)
+		}
+	}
+	return t
+}
+
+// card is a block of the table alone.
+func (t *table) card() block { return block{Title: t.Name, Table: t} }
+
+type form struct {
+	Post   bool
+	Path   string
+	Hidden map[string]string
+	Fields []field
+	Submit string
+	Tone   tone
+	// Back is where those go who think better of it.
+	Back string
+}
+
+type field struct {
+	// Kind is text, password, number, checkbox, select or radio.
+	Kind              string
+	Name, Label, Help string
+	Value             string
+	Required          bool
+	Options           []option
+}
+
+type option struct{ Value, Text, Help string }

@@ -1,0 +1,153 @@
+package console
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/hex"
+	"maps"
+	"net/http"
+	"sync"
+	"time"
+)
+
+const (
+	// sessionLife is how long a sign-in lasts at most.
+	sessionLife = 12 * time.Hour
+	// maxSessions bounds those of a node; the oldest one ends for a new one.
+	maxSessions = 4096
+	// renewBefore is how long before it expires a token is renewed.
+	renewBefore = 30 * time.Second
+	// formTokenField is the field of a form that shows that the console has made it.
+	formTokenField = "form_token"
+)
+
+// session is a sign-in. The token stays on the node: cookies go to every port of a host.
+type session struct {
+	began time.Time
+
+	mu    sync.Mutex
+	token string
+	// renew gets the next token before expires; nil: there is none.
+	renew   func(context.Context) (token string, expires time.Time, err error)
+	expires time.Time
+}
+
+// current is the token of the session, "" of none. One that cannot be renewed is left to expire, so that the guard says so.
+func (s *session) current(ctx context.Context) string {
+	if s == nil {
+		return ""
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.renew != nil && time.Until(s.expires) < renewBefore {
+		// A browser that leaves must not lose the answer: an issuer may accept each refresh token once.
+		if token, expires, err := s.renew(context.WithoutCancel(ctx)); err == nil {
+			s.token, s.expires = token, expires
+		} else if time.Now().After(s.expires) {
+			s.renew = nil
+		}
+	}
+	return s.token
+}
+
+// sessions are those of one node, by the cookie of their browser.
+type sessions struct {
+	secret []byte
+
+	mu  sync.Mutex
+	all map[string]*session
+}
+
+func newSessions() *sessions {
+	return &sessions{secret: []byte(rand.Text()), all: map[string]*session{}}
+}
+
+// find returns nil for a browser that is not signed in.
+func (s *sessions) find(browser string) *session {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if found := s.all[browser]; found != nil && time.Since(found.began) < sessionLife {
+		return found
+	}
+	delete(s.all, browser)
+	return nil
+}
+
+func (s *sessions) add(browser string, added *session) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.all, func(_ string, old *session) bool { return time.Since(old.began) >= sessionLife })
+	if len(s.all) >= maxSessions {
+		oldest := ""
+		for b, old := range s.all {
+			if oldest == "" || old.began.Before(s.all[oldest].began) {
+				oldest = b
+			}
+		}
+		delete(s.all, oldest)
+	}
+	added.began = time.Now()
+	s.all[browser] = added
+}
+
+func (s *sessions) remove(browser string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.all, browser)
+}
+
+// sign makes what only this node can make of a text, for one purpose.
+func (s *sessions) sign(purpose, text string) string {
+	mac := hmac.New(sha256.New, s.secret)
+	mac.Write([]byte(purpose + "\x00" + text))
+	return base64.RawURLEncoding.EncodeToString(mac.Sum(nil))
+}
+
+// formToken is in every form that is sent to a browser.
+func (s *sessions) formToken(browser string) string { return s.sign("form", browser) }
+
+// issued tells whether a form was made for this browser.
+func (s *sessions) issued(browser, token string) bool {
+	return hmac.Equal([]byte(token), []byte(s.formToken(browser)))
+}
+
+// secure tells whether the browser speaks HTTPS, with the node or with a proxy before it.
+func (v *visit) secure() bool { return v.cfg.TLS || v.r.Header.Get("X-Forwarded-Proto") == "https" }
+
+// cookieName differs from node to node: browsers do not tell the ports of one host apart.
+func (v *visit) cookieName() string {
+	sum := sha256.Sum256([]byte(v.r.Host))
+	name := "holdfast-" + hex.EncodeToString(sum[:4])
+	if v.secure() {
+		return "__Host-" + name
+	}
+	return name
+}
+
+// recognize reads the cookie of the browser, or gives it one.
+func (v *visit) recognize() {
+	if cookie, err := v.r.Cookie(v.cookieName()); err == nil && cookie.Value != "" {
+		v.browser = cookie.Value
+		return
+	}
+	v.browser = rand.Text()
+	// A request of another site comes without the cookie, and must not replace it.
+	if v.r.Method == http.MethodGet {
+		v.setCookie()
+	}
+}
+
+func (v *visit) setCookie() {
+	http.SetCookie(v.w, &http.Cookie{Name: v.cookieName(), Value: v.browser, Path: "/", HttpOnly: true, Secure: v.secure(), SameSite: http.SameSiteLaxMode})
+}
+
+// begin signs the browser in, under a cookie that nobody has seen before.
+func (v *visit) begin(s *session) {
+	v.sessions.remove(v.browser)
+	v.browser = rand.Text()
+	v.sessions.add(v.browser, s)
+	v.setCookie()
+}

@@ -1,0 +1,83 @@
+package console
+
+import (
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/stateserver/access"
+)
+
+// signInPath leads to the sign-in, and from there back to this page.
+func (v *visit) signInPath() string {
+	if strings.HasPrefix(v.r.URL.Path, "/sign-") {
+		return "/sign-in"
+	}
+	return "/sign-in?next=" + url.QueryEscape(v.r.URL.RequestURI())
+}
+
+// ownPath is a path if it is one of a page of the console, else that of the overview.
+func ownPath(path string) string {
+	u, err := url.Parse(path)
+	if err != nil || u.Scheme != "" || u.Host != "" || u.Path != "/nodes" && !strings.HasPrefix(u.Path, "/jobs/") || strings.Contains(u.Path, `\`) {
+		return "/"
+	}
+	return u.RequestURI()
+}
+
+func signInPage(v *visit) (*page, error) {
+	p := v.signInForm(v.query("next"))
+	if v.sessions.find(v.browser) != nil {
+		if err := v.identify(); err != nil {
+			p.Notices = append(p.Notices, notice{Tone: warn, Text: explain(err).sentence})
+		}
+	}
+	return p, nil
+}
+
+func (v *visit) signInForm(next string) *page {
+	p, next := &page{Title: "Sign in", Narrow: true}, ownPath(next)
+	if issuer, ok := v.cfg.Guard.OIDC(); ok {
+		name := issuer.Issuer
+		if u, err := url.Parse(name); err == nil {
+			name = u.Host
+		}
+		p.add(block{Title: "With your account", Links: []link{{Text: "Sign in at " + name, Path: "/sign-in/oidc?next=" + url.QueryEscape(next), Tone: primary}}})
+	}
+	p.add(block{Title: "With a token", Form: &form{
+		Post: true, Path: "/sign-in", Submit: "Sign in", Tone: primary,
+		Hidden: map[string]string{formTokenField: v.sessions.formToken(v.browser), "next": next},
+		Fields: []field{{Kind: "password", Name: "token", Label: "Token", Required: true, Help: "The same one as for the command line. It is not stored in the browser."}},
+	}})
+	return p
+}
+
+func signInWithToken(v *visit) (*page, error) {
+	token := strings.TrimSpace(strings.TrimPrefix(v.posted("token"), "Bearer "))
+	if token == "" {
+		return v.signInFailed(v.posted("next"), refusal(http.StatusBadRequest, "Enter a token."))
+	}
+	return v.signIn(&session{token: token}, v.posted("next"))
+}
+
+// signIn begins a session if the guard knows its token.
+func (v *visit) signIn(s *session, next string) (*page, error) {
+	who, err := v.cfg.Guard.Identify(v.ctx, access.Credentials{Token: s.token, Address: v.r.RemoteAddr})
+	if err != nil {
+		return v.signInFailed(next, err)
+	}
+	s.expires = who.Expires
+	v.begin(s)
+	return v.redirect(ownPath(next))
+}
+
+func (v *visit) signInFailed(next string, err error) (*page, error) {
+	p, why := v.signInForm(next), explain(err)
+	p.status, p.Notices = why.status, []notice{{Tone: bad, Text: why.sentence}}
+	return p, nil
+}
+
+func signOut(v *visit) (*page, error) {
+	v.sessions.remove(v.browser)
+	return v.redirect("/sign-in")
+}

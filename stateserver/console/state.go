@@ -1,0 +1,162 @@
+package console
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/access"
+)
+
+// pageEntries is how many entries a page of the state browser has.
+const pageEntries = 50
+
+// ofState makes a page about the state that the address names, or else about the job's first one.
+func ofState(tab string, fill func(*reader, *page) error) loader {
+	return ofJob("state", func(j *job, p *page) error {
+		p.Live = false
+		states := j.states()
+		if len(states) == 0 {
+			p.add(block{Title: "State", Note: "The job has no state."})
+			return nil
+		}
+		if !j.may(access.ReadState) {
+			return refusal(http.StatusForbidden, "You may not read the state of this job: that needs the role read-state for it.")
+		}
+		i := slices.IndexFunc(states, func(s state) bool { return s.id() == j.query("state") || j.query("state") == "" && !s.timers() })
+		if i < 0 && j.query("state") != "" {
+			return refusal(http.StatusNotFound, "The job has no state “%s”.", plain(cut(j.query("state"), 300)))
+		}
+		r := &reader{job: j, declared: states[max(i, 0)], keys: j.query("type")}
+		if !slices.Contains(keyTypes, r.keys) {
+			r.keys = cmp.Or(r.declared.operator.GetMapKeyType(), j.keyType(r.declared.uid), "string")
+		}
+		if !slices.Contains(keyTypes, r.keys) {
+			r.keys = "bytes"
+		}
+		p.SubTabs = tabs(j.path+"/state", tab, link{Text: "Browse"}, link{Text: "Compare", Path: "diff"})
+		for i := range p.SubTabs {
+			p.SubTabs[i].Path += "?state=" + url.QueryEscape(r.declared.id())
+		}
+		return fill(r, p)
+	})
+}
+
+func (j *job) states() (all []state) {
+	for _, o := range j.GetSpec().GetOperators() {
+		all = append(all, statesOf(o)...)
+	}
+	return all
+}
+
+// from is the origin that the address names. Operator state is never live: it is in the memory of its process.
+func (r *reader) from() string {
+	from := cmp.Or(r.query("directory"), r.query("from"), fromLive)
+	if from == fromLive && r.declared.operator != nil {
+		return fromLatest
+	}
+	return from
+}
+
+// origins are those that a person can choose from, the newest first.
+func (r *reader) origins(chosen ...string) ([]option, error) {
+	list, err := ask(r.visit, r.jobs.ListCheckpoints, &holdfastv1.ListCheckpointsRequest{Job: r.id()})
+	options := []option{{Value: fromLive, Text: "live"}, {Value: fromLatest, Text: "latest checkpoint"}}
+	for _, c := range list.GetCheckpoints() {
+		if c.GetRetained() {
+			options = append(options, option{Value: fmt.Sprint(c.GetId()), Text: fmt.Sprintf("checkpoint %d, %s", c.GetId(), clock(c.GetTriggeredMs()))})
+		}
+		if path := c.GetSavepointPath(); path != "" {
+			options = append(options, option{Value: path, Text: fmt.Sprintf("savepoint %d, %s", c.GetId(), clock(c.GetTriggeredMs()))})
+		}
+	}
+	for _, c := range chosen {
+		if c != "" && !slices.ContainsFunc(options, func(o option) bool { return o.Value == c }) {
+			options = append(options, option{Value: c, Text: plain(cut(c, 60))})
+		}
+	}
+	return options, err
+}
+
+func (r *reader) stateField() field {
+	f := field{Kind: "select", Name: "state", Label: "State", Value: r.declared.id()}
+	for _, s := range r.states() {
+		f.Options = append(f.Options, option{Value: s.id(), Text: plain(s.uid) + " / " + plain(s.name())})
+	}
+	return f
+}
+
+func (r *reader) typeField() field {
+	f := field{Kind: "select", Name: "type", Label: "Key type", Value: r.query("type"), Options: []option{{Text: "as declared"}}}
+	for _, t := range keyTypes {
+		f.Options = append(f.Options, option{Value: t, Text: t})
+	}
+	return f
+}
+
+// address is that of a page about the same state and origin, with these names and values besides.
+func (r *reader) address(below string, more ...string) string {
+	q := url.Values{"state": {r.declared.id()}, "from": {r.from()}, "type": {r.query("type")}}
+	for pair := range slices.Chunk(more, 2) {
+		q.Set(pair[0], pair[1])
+	}
+	return r.path + "/state" + below + "?" + q.Encode()
+}
+
+func statePage(r *reader, p *page) error {
+	origins, err := r.origins(r.query("from"))
+	if err != nil {
+		return err
+	}
+	key := r.query("key")
+	p.add(block{Title: "State browser", Form: &form{Path: r.path + "/state", Submit: "Show", Tone: primary, Fields: []field{
+		r.stateField(), {Kind: "select", Name: "from", Label: "From", Value: r.query("from"), Options: origins},
+		{Kind: "text", Name: "directory", Label: "Or from a directory", Value: r.query("directory")},
+		{Kind: "text", Name: "key", Label: "Key", Value: key}, r.typeField(),
+	}}})
+	var entries []*holdfastv1.StateEntry
+	var next string
+	p.Live = r.from() == fromLive
+	o, err := r.at(r.from(), func(o origin) (err error) {
+		if key != "" {
+			entries, err = r.get(o, key)
+			return err
+		}
+		return r.scan(o, r.query("page"), pageEntries, func(page []*holdfastv1.StateEntry, after string) bool {
+			entries, next = page, after
+			return false
+		})
+	})
+	if err != nil {
+		return err
+	}
+	b := block{Title: plain(r.declared.name()), Text: fmt.Sprintf("From %s: %s.", o, r.declared.declaration()), Table: r.entryTable(entries)}
+	if key != "" {
+		b.Table.Empty = fmt.Sprintf("The key “%s”, read as %s, has no value.", plain(cut(key, 200)), r.keys)
+	}
+	if key != "" || r.query("page") != "" {
+		b.Links = append(b.Links, link{Text: "First page", Path: r.address("")})
+	}
+	if next != "" {
+		b.Links = append(b.Links, link{Text: "Next page", Path: r.address("", "page", next)})
+	}
+	b.Links = append(b.Links, link{Text: "Export as CSV", Path: r.address("/export", "format", "csv")}, link{Text: "Export as JSON", Path: r.address("/export", "format", "json")})
+	p.add(b)
+	return nil
+}
+
+func (r *reader) entryTable(entries []*holdfastv1.StateEntry) *table {
+	value := "*Value"
+	if r.declared.timers() {
+		value = "*Fires at"
+	}
+	t := newTable("Entries", "The state is empty.", "*Key", "Subtask", value, "Updated")
+	for _, raw := range entries {
+		e := r.decode(raw)
+		t.add(shown(e.Key), known(e.Subtask, count), shown(e.Value), text(e.Updated))
+	}
+	return t.compact()
+}

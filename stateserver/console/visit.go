@@ -1,0 +1,173 @@
+package console
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/stateserver/access"
+)
+
+const (
+	// callWait bounds one question to the node: longer than an election, shorter than a person's patience.
+	callWait = 5 * time.Second
+	// longWait bounds an action, a comparison, and a page of an export.
+	longWait = 30 * time.Second
+	// maxFormBytes bounds what a browser posts.
+	maxFormBytes = 64 << 10
+)
+
+// visit is one request of a browser.
+type visit struct {
+	*Console
+	w http.ResponseWriter
+	r *http.Request
+	// ctx has the credentials of the visitor.
+	ctx context.Context
+	// browser is the value of the cookie.
+	browser string
+	who     access.Identity
+}
+
+// loader makes the page for a visit. Without page and error it has answered by itself. A page beside an error is the frame
+// in which the error is shown.
+type loader func(*visit) (*page, error)
+
+// public serves a page to everybody.
+func (c *Console) public(load loader) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		v := &visit{Console: c, w: w, r: r, ctx: r.Context(), who: access.Identity{Anonymous: true}}
+		if err := v.admit(); err != nil {
+			v.show(nil, err)
+			return
+		}
+		v.show(load(v))
+	}
+}
+
+// signedIn serves a page, or its event stream, to those whom the guard knows.
+func (c *Console) signedIn(load loader) http.HandlerFunc {
+	known := func(v *visit) (*page, error) {
+		if err := v.identify(); err != nil {
+			return nil, err
+		}
+		return load(v)
+	}
+	return c.public(func(v *visit) (*page, error) {
+		if v.r.Method == http.MethodGet && v.r.Header.Get("Accept") == eventStream {
+			v.follow(known)
+			return nil, nil
+		}
+		p, err := known(v)
+		if err != nil && explain(err).status == http.StatusUnauthorized && v.r.Method == http.MethodGet {
+			return v.redirect(v.signInPath())
+		}
+		return p, err
+	})
+}
+
+// admit refuses a form that the console has not made.
+func (v *visit) admit() error {
+	v.recognize()
+	if v.r.Method != http.MethodPost {
+		return nil
+	}
+	v.r.Body = http.MaxBytesReader(v.w, v.r.Body, maxFormBytes)
+	if err := v.r.ParseForm(); err != nil {
+		return refusal(http.StatusBadRequest, "The form cannot be read, or is larger than %s. Nothing was done.", size(maxFormBytes))
+	}
+	if !v.sessions.issued(v.browser, v.r.PostForm.Get(formTokenField)) {
+		return refusal(http.StatusForbidden, "This form is out of date, or did not come from the console. Nothing was done: open it again. The console needs cookies.")
+	}
+	return nil
+}
+
+// identify finds out who the visitor is. It is asked again for each update of a page, since tokens expire and rules change.
+func (v *visit) identify() (err error) {
+	credentials := access.Credentials{Token: v.sessions.find(v.browser).current(v.r.Context()), Address: v.r.RemoteAddr}
+	v.ctx = access.WithCredentials(v.r.Context(), credentials)
+	if v.who, err = v.cfg.Guard.Identify(v.ctx, credentials); err != nil {
+		v.who = access.Identity{Anonymous: true}
+	}
+	return err
+}
+
+// ask makes one call for the visitor.
+func ask[Q, A, O any](v *visit, call func(context.Context, Q, ...O) (A, error), request Q) (A, error) {
+	return askWithin(v, callWait, call, request)
+}
+
+func askWithin[Q, A, O any](v *visit, limit time.Duration, call func(context.Context, Q, ...O) (A, error), request Q) (A, error) {
+	ctx, cancel := context.WithTimeout(v.ctx, limit)
+	defer cancel()
+	return call(ctx, request)
+}
+
+// query is a parameter of the address.
+func (v *visit) query(name string) string { return v.r.URL.Query().Get(name) }
+
+// posted is a field of the form, without the blanks that come with pasting.
+func (v *visit) posted(name string) string {
+	return strings.ToValidUTF8(strings.TrimSpace(v.r.PostForm.Get(name)), "\uFFFD")
+}
+
+func (v *visit) redirect(to string) (*page, error) {
+	http.Redirect(v.w, v.r, to, http.StatusSeeOther)
+	return nil, nil
+}
+
+// frame is a page with what all pages have.
+type frame struct {
+	*page
+	Node, User, FormToken string
+	// SignIn is where an anonymous visitor can become somebody.
+	SignIn string
+}
+
+func (v *visit) show(p *page, err error) {
+	if err != nil {
+		p = v.failed(p, err)
+	}
+	if p == nil {
+		return
+	}
+	f := frame{page: p, Node: v.cfg.NodeName}
+	if !v.who.Anonymous {
+		f.User, f.FormToken = plain(v.who.Name), v.sessions.formToken(v.browser)
+	} else if p.Section != "" && !v.cfg.Guard.Allows(v.who, access.Administer, "") {
+		f.SignIn = v.signInPath()
+	}
+	var b bytes.Buffer
+	if err := templates().ExecuteTemplate(&b, "document", f); err != nil {
+		v.cfg.Logger.Error("a page of the console cannot be rendered", "path", v.r.URL.Path, "err", err)
+		http.Error(v.w, "This page cannot be rendered. The log of the node says why.", http.StatusInternalServerError)
+		return
+	}
+	v.w.Header().Set("Content-Type", "text/html; charset=utf-8")
+	if p.status != 0 {
+		v.w.WriteHeader(p.status)
+	}
+	_, _ = b.WriteTo(v.w) // the browser has left
+}
+
+// failed puts an error into what there is of a page.
+func (v *visit) failed(p *page, err error) *page {
+	why := explain(err)
+	n := notice{Tone: bad, Text: why.sentence}
+	if p == nil {
+		p = &page{Title: why.title()}
+		n.Link = link{Text: "Go to the overview", Path: "/"}
+	}
+	if why.status == http.StatusUnauthorized {
+		n.Link = link{Text: "Sign in", Path: v.signInPath()}
+	}
+	var own *problem
+	// A page that the cluster cannot give at the moment comes by itself when it can.
+	p.Live = v.r.Method == http.MethodGet && !errors.As(err, &own) && (p.Live || p.Job == nil) &&
+		(why.status == http.StatusServiceUnavailable || why.status == http.StatusNotFound)
+	p.status, p.Notices = why.status, append(p.Notices, n)
+	return p
+}
