@@ -18,7 +18,7 @@ import (
 // WriteSnapshot implements holdfastv1.StateService.
 func (t *stateService) WriteSnapshot(in grpc.ClientStreamingServer[holdfastv1.WriteSnapshotRequest, holdfastv1.WriteSnapshotResponse]) error {
 	first, err := in.Recv()
-	if err != nil {
+	if err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
 	if first.GetBegin() == nil {
