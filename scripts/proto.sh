@@ -12,8 +12,10 @@ buf=build/tools/buf
 fresh() {
   "$buf" generate --output "$1"
   "$buf" generate --output "$1" --template stateserver/rest/buf.gen.yaml
-  # The plugin names the package after that of the messages, and has no option for it.
-  perl -pi -e 's/^package holdfastv1$/package gateway/' "$1"/stateserver/rest/gateway/*.pb.gw.go
+  # What the plugins have no option for: the name of the package; no line on stderr for a caller's mistake; and parameters of
+  # paths without a dot, which tools take for a field of an object.
+  perl -pi -e 's/^package holdfastv1$/package gateway/; s/grpclog\.Errorf/grpclog.Infof/' "$1"/stateserver/rest/gateway/*.pb.gw.go
+  perl -0pi -e 's/\{state\.(\w+)\}/{$1}/g; s/"name": "state\.(?=\w+",\s*("description": .*\s*)?"in": "path")/"name": "/g' "$1"/stateserver/rest/gateway/*.swagger.json
 }
 
 generated() { (cd "$1" && find proto stateserver/rest/gateway -name '*.pb.go' -o -name '*.pb.gw.go' -o -name '*.swagger.json' | sort); }

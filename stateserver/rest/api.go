@@ -14,6 +14,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 	"github.com/holdfast-io/holdfast/stateserver/rest/gateway"
+	"github.com/holdfast-io/holdfast/stateserver/rest/httpstatus"
 )
 
 const (
@@ -45,9 +46,9 @@ func newAPI(conn grpc.ClientConnInterface) (*ownAPI, error) {
 		gateway.RegisterJobServiceHandlerClient(ctx, a.mux, holdfastv1.NewJobServiceClient(conn)),
 		gateway.RegisterStateServiceHandlerClient(ctx, a.mux, holdfastv1.NewStateServiceClient(conn)),
 		gateway.RegisterClusterServiceHandlerClient(ctx, a.mux, holdfastv1.NewClusterServiceClient(conn)),
+		gateway.RegisterAccessServiceHandlerClient(ctx, a.mux, holdfastv1.NewAccessServiceClient(conn)),
 		a.mux.HandlePath(http.MethodGet, descriptionPath, func(w http.ResponseWriter, _ *http.Request, _ map[string]string) {
-			w.Header().Set("Content-Type", jsonType)
-			_, _ = w.Write(gateway.OpenAPI) // the caller is gone
+			httpstatus.Write(w, http.StatusOK, gateway.OpenAPI)
 		}),
 	)
 }

@@ -3,6 +3,7 @@ version: v2
 inputs:
   - directory: .
     paths:
+      - proto/holdfast/v1/access.proto
       - proto/holdfast/v1/cluster.proto
       - proto/holdfast/v1/job.proto
       - proto/holdfast/v1/state.proto

@@ -4,12 +4,11 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
-	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-io/holdfast/stateserver/failure"
+	"github.com/holdfast-io/holdfast/stateserver/rest/httpstatus"
 )
 
 // Refuse implements api.
@@ -29,23 +28,7 @@ func (*ownAPI) Refuse(w http.ResponseWriter, httpStatus int, message string) {
 // writeError answers with the error of a call.
 func writeError(w http.ResponseWriter, err error) {
 	st := status.Convert(err)
-	code := runtime.HTTPStatusFromCode(st.Code())
-	switch {
-	case st.Code() == codes.FailedPrecondition: // the request is fine, and may work later
-		code = http.StatusConflict
-	case st.Code() == codes.ResourceExhausted && !mayRetry(st):
-		code = http.StatusRequestEntityTooLarge
-	}
-	writeStatus(w, code, st)
-}
-
-func mayRetry(st *status.Status) bool {
-	for _, d := range st.Details() {
-		if _, ok := d.(*errdetails.RetryInfo); ok {
-			return true
-		}
-	}
-	return false
+	writeStatus(w, httpstatus.Of(st), st)
 }
 
 func writeStatus(w http.ResponseWriter, httpStatus int, st *status.Status) {
@@ -57,13 +40,5 @@ func writeStatus(w http.ResponseWriter, httpStatus int, st *status.Status) {
 		http.Error(w, st.Message(), httpStatus)
 		return
 	}
-	switch httpStatus {
-	case http.StatusUnauthorized:
-		w.Header().Set("WWW-Authenticate", "Bearer")
-	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
-		w.Header().Set("Retry-After", "1")
-	}
-	w.Header().Set("Content-Type", jsonType)
-	w.WriteHeader(httpStatus)
-	_, _ = w.Write(body) // the caller is gone
+	httpstatus.Write(w, httpStatus, body)
 }

@@ -1,7 +1,7 @@
 # What the OpenAPI description says beyond the protos.
 openapiOptions:
   file:
-    - file: holdfast/v1/cluster.proto
+    - file: holdfast/v1/access.proto
       option:
         info:
           title: Holdfast

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/holdfast-io/holdfast/stateserver/access"
+	"github.com/holdfast-io/holdfast/stateserver/rest/flink"
 )
 
 // New makes the handler of the port. conn must make its calls for the caller of [access.WithCredentials].
@@ -20,7 +21,7 @@ func New(conn grpc.ClientConnInterface) (http.Handler, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &port{own: own}, nil
+	return &port{own: own, flink: flink.New(conn)}, nil
 }
 
 // api is one of the APIs of the port.
@@ -30,13 +31,19 @@ type api interface {
 	Refuse(w http.ResponseWriter, httpStatus int, message string)
 }
 
-type port struct{ own api }
+type port struct{ own, flink api }
 
 // ServeHTTP implements [http.Handler].
 func (p *port) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	to := p.own
+	to := p.flink
+	if r.URL.Path == "/api" || strings.HasPrefix(r.URL.Path, "/api/") {
+		to = p.own
+	}
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.Header().Set("Cache-Control", "no-store")
+	if flink.RefuseJAR(w, r) { // which is no JSON, and has a better reason than that
+		return
+	}
 	if code, why := refusal(r); code != 0 {
 		to.Refuse(w, code, why)
 		return

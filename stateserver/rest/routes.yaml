@@ -40,3 +40,8 @@ http:
     - {selector: holdfast.v1.ClusterService.RemoveNode, post: "/api/v1/cluster/nodes/{node}/remove", body: "*"}
     - {selector: holdfast.v1.ClusterService.TransferLeadership, post: "/api/v1/cluster/leader", body: "*"}
     - {selector: holdfast.v1.ClusterService.SaveSnapshot, get: "/api/v1/cluster/snapshot"}
+    - {selector: holdfast.v1.ClusterService.ListBackups, get: "/api/v1/cluster/backups"}
+
+    - {selector: holdfast.v1.AccessService.WhoAmI, get: "/api/v1/access/whoami"}
+    - {selector: holdfast.v1.AccessService.GetRules, get: "/api/v1/access/rules"}
+    - {selector: holdfast.v1.AccessService.SetRules, post: "/api/v1/access/rules", body: "*"}

@@ -1,0 +1,194 @@
+// Package flink serves the paths of Apache Flink's REST API that scripts, monitors and Flink's command line use, with
+// Flink's names, from what the public services of a node answer. ../DESIGN.md says where the two differ.
+package flink
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/failure"
+	"github.com/holdfast-io/holdfast/stateserver/rest/httpstatus"
+)
+
+// flinkVersion is the release whose API this is. Tools choose their requests by it.
+const flinkVersion = "2.2.1"
+
+const (
+	// maxBodyBytes bounds a request.
+	maxBodyBytes = 1 << 20
+	// maxJARBytes is how much of an upload is read and dropped, so that its sender gets to read the answer.
+	maxJARBytes = 256 << 20
+)
+
+// unknown is Flink's value for a time or a number that there is none of.
+const unknown = -1
+
+// object is a JSON object.
+type object = map[string]any
+
+// API is an [http.Handler]. It is safe for concurrent use.
+type API struct {
+	jobs     holdfastv1.JobServiceClient
+	cluster  holdfastv1.ClusterServiceClient
+	triggers triggers
+	mux      *http.ServeMux
+}
+
+// New makes the API over a connection to a node.
+func New(conn grpc.ClientConnInterface) *API {
+	a := &API{jobs: holdfastv1.NewJobServiceClient(conn), cluster: holdfastv1.NewClusterServiceClient(conn), mux: http.NewServeMux()}
+	const ofVertex = "GET /jobs/{job}/vertices/{vertex}"
+	for pattern, h := range map[string]handler{
+		"GET /config":                        a.config,
+		"GET /overview":                      a.overview,
+		"GET /jobs":                          a.jobIDs,
+		"GET /jobs/overview":                 a.jobsOverview,
+		"GET /jobs/{job}":                    a.ofJob(jobDetails),
+		"GET /jobs/{job}/status":             a.ofJob(jobStatus),
+		"GET /jobs/{job}/config":             a.ofJob(jobConfig),
+		"GET /jobs/{job}/plan":               a.ofJob(jobPlan),
+		"GET /jobs/{job}/exceptions":         a.ofJob(exceptions),
+		"GET /jobs/{job}/execution-result":   a.ofJob(executionResult),
+		"GET /jobs/{job}/metrics":            a.ofJob(a.jobMetrics),
+		"GET /jobs/{job}/checkpoints":        a.ofJob(a.checkpoints),
+		"GET /jobs/{job}/checkpoints/config": a.ofJob(checkpointConfig),
+
+		"GET /jobs/{job}/checkpoints/details/{checkpoint}":                   a.ofJob(a.checkpointDetails),
+		"GET /jobs/{job}/checkpoints/details/{checkpoint}/subtasks/{vertex}": a.ofVertex(a.checkpointSubtasks),
+
+		"GET /jobs/{job}/checkpoints/{trigger}": a.checkpointStatus,
+		"GET /jobs/{job}/savepoints/{trigger}":  a.savepointStatus,
+		"GET /savepoint-disposal/{trigger}":     disposalStatus,
+		"GET /jobs/{job}/resource-requirements": a.ofJob(requirements),
+		"PUT /jobs/{job}/resource-requirements": a.ofJob(a.setRequirements),
+
+		ofVertex:                                 a.ofVertex(vertexDetails),
+		ofVertex + "/backpressure":               a.ofVertex(backPressure),
+		ofVertex + "/watermarks":                 a.ofVertex(watermarks),
+		ofVertex + "/metrics":                    a.ofVertex(vertexMetrics),
+		ofVertex + "/subtasks/metrics":           a.ofVertex(aggregatedMetrics),
+		ofVertex + "/subtasks/{subtask}/metrics": a.ofVertex(subtaskMetrics),
+		"/":                                      notServed,
+	} {
+		a.handle(pattern, http.StatusOK, h)
+	}
+	for pattern, h := range map[string]handler{
+		"PATCH /jobs/{job}":            a.ofJob(a.cancel),
+		"POST /jobs/{job}/checkpoints": a.ofJob(a.triggerCheckpoint),
+		"POST /jobs/{job}/savepoints":  a.ofJob(a.triggerSavepoint),
+		"POST /jobs/{job}/stop":        a.ofJob(a.stop),
+		"POST /savepoint-disposal":     a.dispose,
+	} {
+		a.handle(pattern, http.StatusAccepted, h)
+	}
+	return a
+}
+
+// handler returns what is answered as JSON, or a gRPC status.
+type handler func(*http.Request) (any, error)
+
+func (a *API) handle(pattern string, code int, h handler) {
+	a.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+		answer, err := h(r)
+		var body []byte
+		if err == nil {
+			body, err = json.Marshal(answer)
+		}
+		if err != nil {
+			st := status.Convert(err)
+			refuse(w, httpstatus.Of(st), st.Message())
+			return
+		}
+		httpstatus.Write(w, code, body)
+	})
+}
+
+// ServeHTTP implements [http.Handler].
+func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	r = r.Clone(r.Context())
+	r.URL.Path, r.URL.RawPath = unversioned(r.URL.Path), ""
+	r.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
+	a.mux.ServeHTTP(w, r)
+}
+
+// unversioned is a path without /v1 and without a slash at its end: Flink takes it with and without.
+func unversioned(path string) string {
+	if rest, ok := strings.CutPrefix(path, "/v1/"); ok {
+		path = rest
+	}
+	return "/" + strings.Trim(path, "/")
+}
+
+// Refuse answers with an error as Flink does.
+func (*API) Refuse(w http.ResponseWriter, httpStatus int, message string) {
+	refuse(w, httpStatus, message)
+}
+
+func refuse(w http.ResponseWriter, httpStatus int, message string) {
+	body, _ := json.Marshal(object{"errors": []string{message}}) // strings cannot fail
+	httpstatus.Write(w, httpStatus, body)
+}
+
+// RefuseJAR answers a request that is about JARs or submits a job graph, and tells whether it was one.
+func RefuseJAR(w http.ResponseWriter, r *http.Request) bool {
+	path := unversioned(r.URL.Path)
+	if path != "/jars" && !strings.HasPrefix(path, "/jars/") && (path != "/jobs" || r.Method != http.MethodPost) {
+		return false
+	}
+	_, _ = io.CopyN(io.Discard, r.Body, maxJARBytes) // the answer is the same
+	refuse(w, http.StatusNotFound, "Holdfast runs no JARs: a job is a program of its own, which you start yourself or with `holdfast run`")
+	return true
+}
+
+func notServed(r *http.Request) (any, error) {
+	return nil, notFound("Holdfast does not have %s %s of Flink's REST API; docs/rest.md lists what it has, and /api/openapi.json describes its own API", r.Method, shown(r.URL.Path))
+}
+
+func notFound(format string, args ...any) error {
+	return status.Errorf(codes.NotFound, format, args...)
+}
+
+func invalid(format string, args ...any) error {
+	return status.Errorf(codes.InvalidArgument, format, args...)
+}
+
+// shown is what a message repeats of a request.
+func shown(text string) string { return failure.Cut(text, failure.MaxShownBytes) }
+
+// readBody decodes a request, which may be empty. As in Flink, an unknown field is an error.
+func readBody(r *http.Request, to any) error {
+	d := json.NewDecoder(r.Body)
+	d.DisallowUnknownFields()
+	err := d.Decode(to)
+	if tooLarge := (*http.MaxBytesError)(nil); errors.As(err, &tooLarge) {
+		return status.Error(codes.ResourceExhausted, fmt.Sprintf("the body has more than %d MiB", maxBodyBytes>>20))
+	}
+	if err != nil && !errors.Is(err, io.EOF) {
+		return invalid("the body cannot be read: %s", shown(err.Error()))
+	}
+	return nil
+}
+
+// hasReason tells whether a call failed for this reason.
+func hasReason(err error, reason holdfastv1.ErrorReason) bool {
+	for _, d := range status.Convert(err).Details() {
+		if info, ok := d.(*errdetails.ErrorInfo); ok && info.Reason == reasonName(reason) {
+			return true
+		}
+	}
+	return false
+}
+
+func reasonName(r holdfastv1.ErrorReason) string {
+	return strings.TrimPrefix(r.String(), "ERROR_REASON_")
+}

@@ -1,0 +1,165 @@
+package flink
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"html"
+	"net/http"
+	"strings"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// job is a description with its vertices.
+type job struct {
+	*holdfastv1.JobDescription
+	// vertices are in topological order.
+	vertices []*vertex
+	// vertexOf has the vertex of each operator, by uid.
+	vertexOf map[string]*vertex
+}
+
+// vertex is a chain of operators.
+type vertex struct {
+	id        string
+	operators []*holdfastv1.Operator
+	subtasks  []*holdfastv1.SubtaskDescription
+}
+
+// newJob finds the chains: subtasks bear the uid of the first operator of theirs.
+func newJob(d *holdfastv1.JobDescription) *job {
+	j := &job{JobDescription: d, vertexOf: map[string]*vertex{}}
+	subtasks := map[string][]*holdfastv1.SubtaskDescription{}
+	for _, s := range d.GetSubtasks() {
+		subtasks[s.OperatorUid] = append(subtasks[s.OperatorUid], s)
+	}
+	for _, o := range d.GetSpec().GetOperators() {
+		var v *vertex
+		if len(subtasks[o.Uid]) == 0 && len(o.Inputs) > 0 {
+			v = j.vertexOf[o.Inputs[0].OperatorUid]
+		}
+		if v == nil {
+			v = &vertex{id: hexID(o.Uid), subtasks: subtasks[o.Uid]}
+			j.vertices = append(j.vertices, v)
+		}
+		v.operators, j.vertexOf[o.Uid] = append(v.operators, o), v
+	}
+	return j
+}
+
+// hexID is an id as Flink has them, 16 bytes, that is the same for the same text.
+func hexID(text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return hex.EncodeToString(sum[:16])
+}
+
+func (j *job) id() string { return j.GetSummary().GetJobId() }
+
+func (v *vertex) head() *holdfastv1.Operator { return v.operators[0] }
+
+// name is as Flink names a chain.
+func (v *vertex) name() string {
+	names := make([]string, len(v.operators))
+	for i, o := range v.operators {
+		if names[i] = o.Name; o.Name == "" {
+			names[i] = o.Uid
+		}
+	}
+	if v.head().Source != nil {
+		names[0] = "Source: " + names[0]
+	}
+	return strings.Join(names, " -> ")
+}
+
+func (v *vertex) maxParallelism() uint32 {
+	most := v.head().MaxParallelism
+	for _, o := range v.operators {
+		most = min(most, o.MaxParallelism)
+	}
+	return most
+}
+
+func (a *API) describe(ctx context.Context, id string) (*job, error) {
+	r, err := a.jobs.Describe(ctx, &holdfastv1.DescribeRequest{Job: id})
+	if err != nil {
+		return nil, err
+	}
+	return newJob(r.Job), nil
+}
+
+// current describes the job that an id stands for. A rescale gives a job another id, and in Flink it does not.
+func (a *API) current(ctx context.Context, id string) (*job, error) {
+	j, err := a.describe(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	if g := j.generation(); g != nil && g.JobId != j.id() {
+		return a.describe(ctx, g.JobId)
+	}
+	return j, nil
+}
+
+// generation is that of the job, whatever parallelism it has come to; nil if it has not begun, or is forgotten.
+func (j *job) generation() *holdfastv1.Generation {
+	for _, g := range j.Generations {
+		if g.Number == j.Summary.GetGeneration() && g.SubmittedMs == j.Summary.GetCreatedMs() && g.BeganMs != 0 {
+			return g
+		}
+	}
+	return nil
+}
+
+// ofJob makes the handler of a path with {job}.
+func (a *API) ofJob(h func(*http.Request, *job) (any, error)) handler {
+	return func(r *http.Request) (any, error) {
+		j, err := a.current(r.Context(), r.PathValue("job"))
+		if err != nil {
+			return nil, err
+		}
+		return h(r, j)
+	}
+}
+
+// ofVertex makes the handler of a path with {job} and {vertex}.
+func (a *API) ofVertex(h func(*http.Request, *job, *vertex) (any, error)) handler {
+	return a.ofJob(func(r *http.Request, j *job) (any, error) {
+		for _, v := range j.vertices {
+			if strings.EqualFold(v.id, r.PathValue("vertex")) {
+				return h(r, j, v)
+			}
+		}
+		return nil, j.noVertex(r.PathValue("vertex"))
+	})
+}
+
+func (j *job) noVertex(id string) error {
+	return notFound("job %q has no vertex %q; /jobs/%s lists those that it has", j.Summary.GetName(), shown(id), j.id())
+}
+
+// plan is the graph of a job.
+func (j *job) plan() object {
+	nodes := []object{}
+	for _, v := range j.vertices {
+		node := object{
+			// Flink's descriptions are HTML.
+			"id": v.id, "parallelism": v.head().Parallelism, "operator": "", "operator_strategy": "", "description": html.EscapeString(v.name()), "optimizer_properties": object{},
+		}
+		var inputs []object
+		for i, in := range v.head().Inputs {
+			inputs = append(inputs, object{"num": i, "id": j.vertexOf[in.OperatorUid].id, "ship_strategy": shipStrategy(in.Partitioning), "exchange": "pipelined_bounded"})
+		}
+		if inputs != nil {
+			node["inputs"] = inputs
+		}
+		nodes = append(nodes, node)
+	}
+	return object{"jid": j.id(), "name": j.Summary.GetName(), "type": "STREAMING", "nodes": nodes}
+}
+
+func shipStrategy(p holdfastv1.Partitioning) string {
+	if p == holdfastv1.Partitioning_PARTITIONING_CO_PARTITIONED {
+		return "FORWARD"
+	}
+	return strings.TrimPrefix(p.String(), "PARTITIONING_")
+}

@@ -1,0 +1,235 @@
+package flink
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+const watermarkMetric = "currentInputWatermark"
+
+// metrics are values by Flink's names. What nobody has measured is absent.
+type metrics map[string]float64
+
+func set[N uint32 | int64 | float64](m metrics, name string, value *N) {
+	if value != nil {
+		m[name] = float64(*value)
+	}
+}
+
+func metricsOf(s *holdfastv1.SubtaskDescription) metrics {
+	m := metrics{}
+	for _, p := range s.Positions {
+		if p.HighWatermark != nil {
+			m["pendingRecords"] += float64(max(*p.HighWatermark-p.NextOffset, 0))
+		}
+	}
+	if f := s.Flow; f != nil {
+		m["numRecordsInPerSecond"], m["numLateRecordsDropped"] = f.RecordsInPerSecond, float64(f.LateRecords)
+		set(m, "numBytesInPerSecond", f.BytesInPerSecond)
+		set(m, "numRecordsOutPerSecond", f.RecordsOutPerSecond)
+		set(m, "numBytesOutPerSecond", f.BytesOutPerSecond)
+		set(m, "busyTimeMsPerSecond", f.BusyMsPerSecond)
+		set(m, "idleTimeMsPerSecond", f.IdleMsPerSecond)
+		set(m, "backPressuredTimeMsPerSecond", f.BackpressuredMsPerSecond)
+		set(m, watermarkMetric, f.WatermarkMs)
+	}
+	return m
+}
+
+// listed is a parameter whose values are separated by commas.
+func listed(r *http.Request, name string) []string {
+	return strings.FieldsFunc(strings.Join(r.URL.Query()[name], ","), func(c rune) bool { return c == ',' })
+}
+
+// answer has the values that the parameter get names, or without it the names that there are.
+func answer[V any](r *http.Request, all map[string]V, show func(V) object) []object {
+	out, asked := []object{}, listed(r, "get")
+	if len(asked) == 0 {
+		for _, name := range slices.Sorted(maps.Keys(all)) {
+			out = append(out, object{"id": name})
+		}
+	}
+	for _, name := range asked {
+		if value, ok := all[name]; ok {
+			o := show(value)
+			o["id"] = name
+			out = append(out, o)
+		}
+	}
+	return out
+}
+
+// asText is a value as Flink sends it.
+func asText(value float64) object { return object{"value": strconv.FormatFloat(value, 'f', -1, 64)} }
+
+func (a *API) jobMetrics(r *http.Request, j *job) (any, error) {
+	list, err := a.list(r, j)
+	if err != nil {
+		return nil, err
+	}
+	n := list.Counts
+	m := metrics{
+		"numRestarts": float64(j.Summary.Restarts), "totalNumberOfCheckpoints": float64(n.GetTriggered()), "numberOfCompletedCheckpoints": float64(n.GetCompleted()),
+		"numberOfFailedCheckpoints": float64(n.GetAborted()), "numberOfInProgressCheckpoints": float64(n.GetInProgress()),
+	}
+	for _, c := range list.Checkpoints {
+		if c.Status == holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED {
+			m["lastCompletedCheckpointId"], m["lastCheckpointDuration"] = float64(c.Id), float64(endToEndMs(c))
+			m["lastCheckpointSize"], m["lastCheckpointFullSize"] = float64(total(c.Acks, checkpointedBytes)), float64(total(c.Acks, (*ack).GetStateBytes))
+			break
+		}
+	}
+	return answer(r, m, asText), nil
+}
+
+// vertexMetrics has those of each subtask, after its index and a dot.
+func vertexMetrics(r *http.Request, _ *job, v *vertex) (any, error) {
+	all := metrics{}
+	for _, s := range v.subtasks {
+		for name, value := range metricsOf(s) {
+			all[fmt.Sprintf("%d.%s", s.Index, name)] = value
+		}
+	}
+	return answer(r, all, asText), nil
+}
+
+func subtaskMetrics(r *http.Request, _ *job, v *vertex) (any, error) {
+	for _, s := range v.subtasks {
+		if fmt.Sprint(s.Index) == r.PathValue("subtask") {
+			return answer(r, metricsOf(s), asText), nil
+		}
+	}
+	return nil, notFound("the vertex has the subtasks 0 to %d, not %q", len(v.subtasks)-1, shown(r.PathValue("subtask")))
+}
+
+// aggregations are those of the parameter agg. There is at least one value.
+var aggregations = map[string]func([]float64) float64{
+	"min": slices.Min[[]float64], "max": slices.Max[[]float64], "sum": sum, "avg": mean, "skew": skew,
+}
+
+func sum(values []float64) (s float64) {
+	for _, v := range values {
+		s += v
+	}
+	return s
+}
+
+func mean(values []float64) float64 { return sum(values) / float64(len(values)) }
+
+// skew is the mean distance from the mean, in percent of it and at most 100.
+func skew(values []float64) float64 {
+	m, distances := mean(values), make([]float64, len(values))
+	if m == 0 {
+		return 0
+	}
+	for i, v := range values {
+		distances[i] = math.Abs(v - m)
+	}
+	return min(mean(distances)/math.Abs(m)*100, 100)
+}
+
+func aggregatedMetrics(r *http.Request, _ *job, v *vertex) (any, error) {
+	known := slices.Sorted(maps.Keys(aggregations))
+	wanted := listed(r, "agg")
+	if len(wanted) == 0 {
+		wanted = known
+	}
+	for i, name := range wanted {
+		if wanted[i] = strings.ToLower(name); aggregations[wanted[i]] == nil {
+			return nil, invalid("agg has %q, and takes %s", shown(name), strings.Join(known, ", "))
+		}
+	}
+	chosen, err := v.chosen(listed(r, "subtasks"))
+	if err != nil {
+		return nil, err
+	}
+	all := map[string][]float64{}
+	for _, s := range chosen {
+		for name, value := range metricsOf(s) {
+			all[name] = append(all[name], value)
+		}
+	}
+	return answer(r, all, func(values []float64) object {
+		o := object{}
+		for _, name := range wanted {
+			o[name] = aggregations[name](values)
+		}
+		return o
+	}), nil
+}
+
+// chosen are the subtasks of ranges such as 2 and 4-6; all if there is none.
+func (v *vertex) chosen(ranges []string) ([]*holdfastv1.SubtaskDescription, error) {
+	if len(ranges) == 0 {
+		return v.subtasks, nil
+	}
+	left := slices.Clone(v.subtasks)
+	var out []*holdfastv1.SubtaskDescription
+	for _, text := range ranges {
+		first, last, _ := strings.Cut(text, "-")
+		from, err := strconv.ParseUint(first, 10, 32)
+		to, toErr := strconv.ParseUint(cmp.Or(last, first), 10, 32)
+		if err != nil || toErr != nil {
+			return nil, invalid("subtasks has %q, and takes indexes and ranges, as in 0,2-4", shown(text))
+		}
+		left = slices.DeleteFunc(left, func(s *holdfastv1.SubtaskDescription) bool {
+			within := from <= uint64(s.Index) && uint64(s.Index) <= to
+			if within {
+				out = append(out, s)
+			}
+			return within
+		})
+	}
+	return out, nil
+}
+
+func watermarks(_ *http.Request, _ *job, v *vertex) (any, error) {
+	out := []object{}
+	for _, s := range v.subtasks {
+		if f := s.Flow; f != nil && f.WatermarkMs != nil {
+			out = append(out, object{"id": fmt.Sprintf("%d.%s", s.Index, watermarkMetric), "value": strconv.FormatInt(*f.WatermarkMs, 10)})
+		}
+	}
+	return out, nil
+}
+
+// withLevel adds Flink's word for a share of time spent waiting for other subtasks, under its old name and its new one.
+func withLevel(ratio float64, to object) object {
+	level := "high"
+	switch {
+	case ratio <= 0.1:
+		level = "ok"
+	case ratio <= 0.5:
+		level = "low"
+	}
+	to["backpressureLevel"], to["backpressure-level"] = level, level
+	return to
+}
+
+func backPressure(_ *http.Request, _ *job, v *vertex) (any, error) {
+	var subtasks []object
+	worst := 0.0
+	for _, s := range v.subtasks {
+		f := s.Flow
+		if f == nil || f.BackpressuredMsPerSecond == nil {
+			continue
+		}
+		ratio := float64(f.GetBackpressuredMsPerSecond()) / 1000
+		worst = max(worst, ratio)
+		subtasks = append(subtasks, withLevel(ratio, object{
+			"subtask": s.Index, "ratio": ratio, "idleRatio": float64(f.GetIdleMsPerSecond()) / 1000, "busyRatio": float64(f.GetBusyMsPerSecond()) / 1000,
+		}))
+	}
+	if subtasks == nil {
+		return object{"status": "deprecated"}, nil // Flink's word for "not measured yet"
+	}
+	return withLevel(worst, object{"status": "ok", "end-timestamp": now(), "subtasks": subtasks}), nil
+}
