@@ -55,6 +55,11 @@ func SplitTimer(key []byte) (t Timer, ok bool) {
 	return Timer{int64(binary.BigEndian.Uint64(key[len(timerMagic):]) ^ 1<<63), key[timerKeyAt:n], key[n:]}, true
 }
 
+// TimerTime is the time in the key of a timer, in ms since 1970.
+func TimerTime(key string) int64 {
+	return int64(binary.BigEndian.Uint64([]byte(key[len(timerMagic):TimerTimeEnd])) ^ 1<<63)
+}
+
 // CheckTimers checks the operations on a state of timers: each sets a timer, without a value, or deletes one. Errors: ErrMalformed.
 func CheckTimers(ops []byte, keyLengths []uint32, keys []byte, values int) error {
 	if values > 0 {

@@ -250,7 +250,10 @@ func (k *keyedStage[IN]) process(n, to int) (int, error) {
 			i := k.next
 			k.next++
 			if i%warmValues == 0 {
-				k.warmed += workingcopy.Warm(k.entries[i*width : min((i+warmValues)*width, len(k.entries))])
+				next := k.entries[i*width : min((i+warmValues)*width, len(k.entries))]
+				if k.warmed += workingcopy.Warm(next); timed { // a key with several open windows has a longer value
+					k.warmed += workingcopy.WarmValues(next)
+				}
 			}
 			if k.batch != nil { // of records that may fail it gets one at a time
 				if err := k.run(k.values[i], k.entries[i*width:(i+1)*width]); err != nil {

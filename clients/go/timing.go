@@ -3,6 +3,7 @@ package holdfast
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/clients/go/internal/slot"
@@ -17,11 +18,15 @@ type timing struct {
 	call func(firing) error
 	// timer is the one that fires.
 	timer workingcopy.Timer
+	// found are the entries of timers that were looked up and have not fired, of which warm are in the processor's cache.
+	found []workingcopy.Entry
+	warm  int
 	// What follows is used again.
-	keys    []byte
-	ends    []int
-	groups  []uint32
-	entries []workingcopy.Entry
+	keys          []byte
+	ends          []int
+	groups        []uint32
+	entries, room []workingcopy.Entry
+	warmed        uint32
 }
 
 var errNoTimerService = errors.New("a function gets its TimerService in Open")
@@ -58,7 +63,7 @@ func (t *timing) setTimer(domain TimeDomain, time int64, name string, set bool) 
 	if t.op.rt.CoPartitioned() {
 		group = t.task.partition()
 	}
-	timer := workingcopy.NewTimer(group, time, t.op.key, name)
+	timer := t.op.rt.NewTimer(group, time, t.op.key, name)
 	if err := t.op.rt.CheckTimer(timer); err != nil {
 		return err
 	}
@@ -78,20 +83,39 @@ func (t *timing) lookUp(timers []workingcopy.Timer) error {
 	if !t.op.rt.CoPartitioned() {
 		groups = nil
 	}
-	found := make([]workingcopy.Entry, len(timers))
-	for _, table := range t.op.tables {
-		table.Entries(groups, t.keys, t.ends, found, 1)
+	width := len(t.op.tables)
+	t.room = slices.Grow(t.room[:0], width*len(timers))[:width*len(timers)]
+	for i, table := range t.op.tables {
+		table.Entries(groups, t.keys, t.ends, t.room[i:], width)
 	}
+	t.found, t.warm = t.room, 0
 	return nil
+}
+
+// findEntries finds those of the key in keys. Mostly its timer is the next one that was looked up.
+func (t *timing) findEntries(group uint32) {
+	width := len(t.op.tables)
+	if width > 0 && len(t.found) > 0 {
+		if t.warm == 0 {
+			next := t.found[:min(warmValues*width, len(t.found))]
+			t.warm, t.warmed = len(next), t.warmed+workingcopy.Warm(next)+workingcopy.WarmValues(next)
+		}
+		if !slices.ContainsFunc(t.found[:width], func(e workingcopy.Entry) bool { return !e.Is(group, t.keys) }) {
+			t.entries, t.found, t.warm = append(t.entries[:0], t.found[:width]...), t.found[width:], t.warm-width
+			return
+		}
+	}
+	t.entries = t.entries[:0]
+	for _, table := range t.op.tables {
+		t.entries = append(t.entries, table.Entry(group, t.keys))
+	}
 }
 
 // fire calls the function for a timer, with the state of its key.
 func (t *timing) fire(timer workingcopy.Timer, processing bool) error {
 	op := t.op
-	t.keys, t.entries = append(t.keys[:0], timer.Key()...), t.entries[:0]
-	for _, table := range op.tables {
-		t.entries = append(t.entries, table.Entry(timer.Group, t.keys))
-	}
+	t.keys = append(t.keys[:0], timer.Key()...)
+	t.findEntries(timer.Group)
 	for _, e := range t.entries {
 		if !e.Loading() {
 			continue

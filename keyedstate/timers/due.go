@@ -1,11 +1,6 @@
 package timers
 
-import (
-	"cmp"
-	"encoding/binary"
-
-	"github.com/holdfast-io/holdfast/keyedstate"
-)
+import "github.com/holdfast-io/holdfast/keyedstate"
 
 // Query asks for timers.
 type Query struct {
@@ -26,45 +21,12 @@ type Due struct {
 	NextMs *int64
 }
 
-// timer is a timer in its place.
-type timer struct {
-	// time and start are what comes first in the key behind what all have, as numbers with the same order: most comparisons need no more.
-	time, start uint64
-	key         string
-	group       uint32
-}
-
-// newTimer returns false for a key that is no timer's.
-func newTimer(key []byte, group uint32) (timer, bool) {
-	at, ok := keyedstate.SplitTimer(key)
-	if !ok {
-		return timer{}, false
-	}
-	t := timer{time: uint64(at.TimeMs) ^ 1<<63, key: string(key), group: group}
-	var start [8]byte
-	copy(start[:], key[keyedstate.TimerTimeEnd:])
-	t.start = binary.BigEndian.Uint64(start[:])
-	return t, true
-}
-
-func compare(a, b timer) int {
-	switch {
-	case a.time != b.time:
-		return cmp.Compare(a.time, b.time)
-	case a.start != b.start:
-		return cmp.Compare(a.start, b.start)
-	case a.key != b.key:
-		return cmp.Compare(a.key, b.key)
-	}
-	return cmp.Compare(a.group, b.group)
-}
-
 // add adds the next timer, or notes when it is; then there is no more to add.
 func (d *Due) add(t *timer, q *Query) bool {
-	at := int64(t.time ^ 1<<63)
+	at := keyedstate.TimerTime(t.key)
 	full := len(d.Lengths) >= q.Limit || len(d.Lengths) > 0 && len(d.Keys)+len(t.key) > q.MaxBytes
 	if at > q.UntilMs || full && !d.endsWith(t.key) {
-		d.NextMs = &at
+		d.NextMs = new(at)
 		return false
 	}
 	d.Lengths, d.Keys = append(d.Lengths, uint32(len(t.key))), append(d.Keys, t.key...)

@@ -2,11 +2,9 @@ package timers
 
 import (
 	"fmt"
-	"math"
 	"slices"
+	"strings"
 	"sync"
-
-	"github.com/RaduBerinde/btreemap"
 
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
@@ -32,8 +30,6 @@ const (
 
 	// everything is behind the keys of all timers.
 	everything = "\xff\xff"
-
-	degree = 32
 )
 
 // Index has the next timers of one state in their order. It reads them from the store, key group by key group, when somebody
@@ -44,8 +40,10 @@ type Index struct {
 	stateID uint32
 
 	mu sync.Mutex
-	// next has of each key group the timers up to a key, and no others.
-	next *btreemap.BTreeMap[timer, struct{}]
+	// next has of each key group the timers after floor and up to a key, and no others; nil: nothing is known.
+	next *runs
+	// floor is "", or what after was when there were too many. after is where the newest question began.
+	floor, after string
 	// through are these keys, by key group - Start; "" where nothing was read, everything where all was.
 	through []string
 	// least is the least of them: up to it next is complete.
@@ -65,28 +63,23 @@ func New(cfg *keyedstate.SpaceConfig, stateID uint32) *Index {
 func (x *Index) Read(st Store, q Query) (*Due, error) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.next == nil {
-		x.next, x.through, x.least = btreemap.New[timer, struct{}](degree, compare), make([]string, x.cfg.End-x.cfg.Start), ""
+	if _, ok := keyedstate.SplitTimer(q.After); !ok && len(q.After) > 0 {
+		return nil, fmt.Errorf("%w: what is to come after %x, which is no timer", keyedstate.ErrMalformed, q.After)
 	}
-	x.unasked = 0
-	out, from := &Due{}, btreemap.Min[timer]()
-	if len(q.After) > 0 {
-		t, ok := newTimer(q.After, math.MaxUint32)
-		if !ok {
-			return nil, fmt.Errorf("%w: what is to come after %x, which is no timer", keyedstate.ErrMalformed, q.After)
-		}
-		from = btreemap.GT(t)
+	x.unasked, x.after = 0, string(q.After)
+	if x.next == nil || x.after < x.floor {
+		x.next, x.through, x.least, x.floor = &runs{}, make([]string, x.cfg.End-x.cfg.Start), "", ""
 	}
-	for {
-		for t := range x.next.Ascend(from, btreemap.Max[timer]()) {
-			if t.key > x.least {
-				break
-			}
-			if !out.add(&t, &q) {
+	x.next.dropGone()
+	out := &Due{}
+	for from := x.after; ; {
+		c := x.next.after(from)
+		for t := c.next(); t != nil && t.key <= x.least; t = c.next() {
+			if !t.gone && !out.add(t, &q) {
 				return out, nil
 			}
-			from = btreemap.GT(t)
 		}
+		from = max(from, x.least)
 		if x.least == everything || len(x.through) == 0 {
 			return out, nil
 		}
@@ -103,6 +96,9 @@ func (x *Index) readOn(st Store) error {
 	if t, ok := st.(Table); ok {
 		x.kept = max(keptTimers, int(t.Entries(x.stateID)/keptPart))
 	}
+	if x.next.len() > x.kept {
+		x.dropAsked()
+	}
 	limit := max(leastRead, x.kept/len(x.through))
 	for i, through := range x.through {
 		if through != x.least {
@@ -113,13 +109,16 @@ func (x *Index) readOn(st Store) error {
 		if err != nil {
 			return err
 		}
-		keys := page.Keys
+		keys, at := string(page.Keys), 0
 		for j, n := range page.KeyLengths {
 			if page.KeyGroups[j] != group {
 				break
 			}
-			x.put(keys[:n], group)
-			keys = keys[n:]
+			// There are no other keys, but for those that somebody wrote into a savepoint.
+			if _, ok := keyedstate.SplitTimer(page.Keys[at : at+int(n)]); ok {
+				x.take(timer{key: keys[at : at+int(n)], group: group})
+			}
+			at += int(n)
 		}
 		x.through[i] = everything
 		if !done && next.KeyGroup == group {
@@ -130,10 +129,9 @@ func (x *Index) readOn(st Store) error {
 	return nil
 }
 
-// put takes a timer in. There are no other keys, but for those that somebody wrote into a savepoint.
-func (x *Index) put(key []byte, group uint32) {
-	if t, ok := newTimer(key, group); ok {
-		x.next.ReplaceOrInsert(t, struct{}{})
+func (x *Index) take(t timer) {
+	if t.key > x.floor {
+		x.next.fresh = append(x.next.fresh, t)
 	}
 }
 
@@ -144,42 +142,47 @@ func (x *Index) Apply(sec *keyedstate.Section) {
 	if x.next == nil || sec.StateID != x.stateID {
 		return
 	}
-	keys := sec.Keys
+	keys, at := string(sec.Keys), 0
 	for i, n := range sec.KeyLengths {
-		key, group := keys[:n], uint32(sec.KeyGroup)
-		keys = keys[n:]
-		if sec.KeyGroup == keyedstate.ByHash {
-			group = keyedstate.KeyGroup(key, x.cfg.NumGroups)
+		t := timer{keys[at : at+int(n)], uint32(sec.KeyGroup), sec.Ops[i] == keyedstate.OpDelete}
+		raw := sec.Keys[at : at+int(n)]
+		at += int(n)
+		if _, ok := keyedstate.SplitTimer(raw); !ok || t.key <= x.floor {
+			continue
 		}
-		switch {
-		case string(key) > x.through[group-x.cfg.Start]:
-		case sec.Ops[i] == keyedstate.OpDelete:
-			t, _ := newTimer(key, group)
-			x.next.Delete(t)
-		default:
-			x.put(key, group)
+		if sec.KeyGroup == keyedstate.ByHash {
+			t.group = keyedstate.KeyGroup(raw, x.cfg.NumGroups)
+		}
+		if t.key <= x.through[t.group-x.cfg.Start] {
+			x.take(t)
 		}
 	}
-	if x.unasked += len(sec.Ops); x.unasked > x.next.Len()+2*x.kept {
+	if x.unasked += len(sec.Ops); x.unasked > x.next.len()+2*x.kept {
 		x.next = nil // who asked is gone, or far from the next timer
-	} else if x.next.Len() > 2*x.kept {
+	} else if x.next.len() > 3*x.kept {
 		x.cut()
 	}
 }
 
+// dropAsked forgets the timers before the newest question. Who asks has fired them, and their deletions are on their way.
+func (x *Index) dropAsked() {
+	x.floor = x.after
+	x.next.sorted = x.next.after(x.floor)
+}
+
 // cut forgets all but the next timers.
 func (x *Index) cut() {
-	var last timer
-	for x.next.Len() > x.kept {
-		last, _, _ = x.next.DeleteMax()
+	x.dropAsked()
+	x.next.sort(true)
+	all := x.next.sorted[0]
+	if len(all) <= 2*x.kept {
+		return
 	}
-	// Timers of this key in other key groups may be left: they are forgotten, too.
-	for t, _, ok := x.next.Max(); ok && t.key == last.key; t, _, ok = x.next.Max() {
-		x.next.DeleteMax()
-	}
-	end, _, _ := x.next.Max()
+	end := strings.Clone(all[x.kept].key)
+	x.next.sorted[0] = slices.Clone(all[:above(all, end)])
+	pack(x.next.sorted[0])
 	for i, through := range x.through {
-		x.through[i] = min(through, end.key)
+		x.through[i] = min(through, end)
 	}
 	x.least = slices.Min(x.through)
 }

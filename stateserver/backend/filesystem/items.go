@@ -2,10 +2,9 @@ package filesystem
 
 import (
 	"bytes"
-	"cmp"
-	"encoding/binary"
 	"runtime"
-	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/keysort"
 )
 
 // lookBytes is how much of a log the goroutine of a snapshot looks at before it
@@ -15,14 +14,14 @@ const lookBytes = 128 << 10
 // items is what one table gives to a snapshot.
 type items struct {
 	list []item
+	room keysort.Room
 	data [][]byte // of the chunks, as they were
 }
 
-// item is an entry with the beginning of its key, by which most are ordered.
+// item is an entry, or a tombstone.
 type item struct {
-	prefix uint64
-	r      ref
-	tomb   bool
+	r    ref
+	tomb bool
 }
 
 func (it *items) reset() {
@@ -69,68 +68,28 @@ func (it *items) add(e entry, r ref, from, gen uint32, full bool) {
 	if full && tomb || !full && e.changed() <= from || !e.at(gen) {
 		return
 	}
-	it.list = append(it.list, item{prefix: prefixOf(e.key()), r: r, tomb: tomb})
+	it.list = append(it.list, item{r: r, tomb: tomb})
 }
 
-// prefixOf returns the first bytes of a key so that numbers compare as keys do;
-// equal ones say nothing.
-func prefixOf(key []byte) uint64 {
-	if len(key) >= 8 {
-		return binary.BigEndian.Uint64(key)
-	}
-	var b [8]byte
-	copy(b[:], key)
-	return binary.BigEndian.Uint64(b[:])
-}
-
-// compare orders by key; of one key that was deleted and set again, what it is
-// comes before its deletion.
-func (it *items) compare(a, b item) int {
-	if c := cmp.Compare(a.prefix, b.prefix); c != 0 {
-		return c
-	}
-	if c := bytes.Compare(it.entry(a.r).key(), it.entry(b.r).key()); c != 0 {
-		return c
-	}
-	switch {
-	case a.tomb == b.tomb:
-		return 0
-	case a.tomb:
-		return 1
-	}
-	return -1
-}
-
-// sort puts the items in the order of their keys. Where all keys begin alike, what comes behind
-// that is their prefix.
-func (it *items) sort() {
-	if len(it.list) == 0 {
-		return
-	}
-	alike := it.entry(it.list[0].r).key()
-	for _, x := range it.list {
-		key := it.entry(x.r).key()
-		n := 0
-		for n < len(alike) && n < len(key) && alike[n] == key[n] {
-			n++
+// order is that of the keys; of one key that was deleted and set again, what it is comes before its deletion.
+func (it *items) order() []keysort.Place {
+	tombLast := func(i, j uint32) int {
+		switch a, b := it.list[i], it.list[j]; {
+		case a.tomb == b.tomb:
+			return 0
+		case a.tomb:
+			return 1
 		}
-		if alike = alike[:n]; n == 0 {
-			break
-		}
+		return -1
 	}
-	if n := len(alike); n > 0 {
-		for i, x := range it.list {
-			it.list[i].prefix = prefixOf(it.entry(x.r).key()[n:])
-		}
-	}
-	slices.SortFunc(it.list, it.compare)
+	return keysort.Order(&it.room, len(it.list), func(i uint32) []byte { return it.entry(it.list[i].r).key() }, tombLast)
 }
 
 // write writes the items in the order of their keys.
 func (it *items) write(w *fileWriter, state, group uint32) {
-	it.sort()
 	var last []byte
-	for i, x := range it.list {
+	for i, p := range it.order() {
+		x := it.list[p.Index]
 		e := it.entry(x.r)
 		if x.tomb && i > 0 && bytes.Equal(e.key(), last) {
 			continue

@@ -3,8 +3,8 @@ package filesystem
 import (
 	"bytes"
 	"fmt"
-	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/keysort"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 )
@@ -44,13 +44,18 @@ func (s *state) Scan(stateID uint32, after keyedstate.Cursor, limit, maxBytes in
 }
 
 // smallestKeys returns the n smallest keys above low, or of all keys if
-// fromStart, sorted. It holds 2n references at most.
+// fromStart, sorted. It holds 2n keys in order at most.
 func smallestKeys(t *table, fromStart bool, low []byte, n int) []ref {
-	var picked []ref
+	var picked, smallest []ref
+	var room keysort.Room
 	key := func(r ref) []byte { return t.entry(r).key() }
 	cut := func() {
-		slices.SortFunc(picked, func(a, b ref) int { return bytes.Compare(key(a), key(b)) })
-		picked = picked[:min(n, len(picked))]
+		order := keysort.Order(&room, len(picked), func(i uint32) []byte { return key(picked[i]) }, nil)
+		smallest = smallest[:0]
+		for _, p := range order[:min(n, len(order))] {
+			smallest = append(smallest, picked[p.Index])
+		}
+		picked, smallest = smallest, picked
 	}
 	var top []byte // once n are known: the largest that can still matter
 	t.each(func(r ref, e entry) bool {

@@ -14,8 +14,8 @@ type openGet struct {
 	id      uint64
 	request *workingcopy.Request
 	// timers are set in place of request where it is for those that are due.
-	timers               *workingcopy.Timers
-	processing, answered bool
+	timers                *workingcopy.Timers
+	byHostClock, answered bool
 }
 
 // fetch asks for every key that is missing and waits for the answers. No record
@@ -63,7 +63,7 @@ func (g *openGet) sections() []*holdfastv1.KeySection {
 		return g.request.Sections()
 	}
 	q := g.timers.Question()
-	if g.processing {
+	if g.byHostClock {
 		q.Due.UntilMs = nil
 	}
 	return []*holdfastv1.KeySection{q}

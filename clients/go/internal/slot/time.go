@@ -29,6 +29,8 @@ type timing struct {
 	alarmAt int64
 	rang    atomic.Bool
 	source  sourceTimes
+	// upcoming is room for the timers that fire next.
+	upcoming []workingcopy.Timer
 }
 
 // beginTime is called once the task is made.
@@ -216,34 +218,22 @@ func (a *attempt) passProcessingTime(ctx context.Context, inRun bool) error {
 
 // fire runs the timers that are due, between two records. A cut may come between two of them.
 func (a *attempt) fire(ctx context.Context, o *Timed, timers *workingcopy.Timers, inRun bool) error {
-	known := 0 // how many of the next timers have their state in the working copy
 	for timers != nil && timers.Firing() {
 		if timers.Question() != nil {
-			if err := a.askDue(ctx, timers, timers == o.processing); err != nil {
+			if err := a.askDue(ctx, timers, timers == o.processing && timers.Reached() == math.MinInt64); err != nil {
 				return err
 			}
 			continue
 		}
-		if next := timers.Upcoming(longRun); known == 0 && len(next) > 0 {
-			if !inRun {
-				if err := a.makeRoom(ctx); err != nil {
-					return err
-				}
-			}
-			if err := o.LookUp(next); err != nil {
-				return internalFailure(err)
-			}
-			if err := a.fetch(ctx, a.wait); err != nil {
+		if a.time.upcoming = timers.Upcoming(a.time.upcoming[:0], longRun); len(a.time.upcoming) > 0 {
+			if err := a.lookUpTimers(ctx, o, inRun); err != nil {
 				return err
 			}
-			known = len(next)
 		}
 		if err := a.betweenRecords(ctx); err != nil {
 			return err
 		}
-		before := timers.Waiting()
 		timer, ok := timers.PopDue()
-		known -= before - timers.Waiting()
 		if !ok {
 			continue
 		}
@@ -255,6 +245,19 @@ func (a *attempt) fire(ctx context.Context, o *Timed, timers *workingcopy.Timers
 		}
 	}
 	return nil
+}
+
+// lookUpTimers brings the state of the upcoming timers into the working copy.
+func (a *attempt) lookUpTimers(ctx context.Context, o *Timed, inRun bool) error {
+	if !inRun {
+		if err := a.makeRoom(ctx); err != nil {
+			return err
+		}
+	}
+	if err := o.LookUp(a.time.upcoming); err != nil {
+		return internalFailure(err)
+	}
+	return a.fetch(ctx, a.wait)
 }
 
 // makeRoom does between many timers what is done between two batches.
@@ -272,9 +275,9 @@ func (a *attempt) makeRoom(ctx context.Context) error {
 	return nil
 }
 
-// askDue asks for timers that are due, and waits for the answer.
-func (a *attempt) askDue(ctx context.Context, timers *workingcopy.Timers, processing bool) error {
-	g := &openGet{timers: timers, processing: processing}
+// askDue asks for timers that are due, and waits for the answer. byHostClock: the attempt does not know that clock yet.
+func (a *attempt) askDue(ctx context.Context, timers *workingcopy.Timers, byHostClock bool) error {
+	g := &openGet{timers: timers, byHostClock: byHostClock}
 	a.get = g
 	a.ask()
 	for !g.answered {
@@ -292,7 +295,7 @@ var errNoTimers = errors.New("the host answers a question for timers without any
 func (g *openGet) dueTimers(v *holdfastv1.Values, now int64) error {
 	for _, sec := range v.GetSections() {
 		until := g.timers.Reached()
-		if g.processing {
+		if g.byHostClock {
 			until = now
 		}
 		if err := g.timers.Answer(sec.GetTimers(), until); err != nil {

@@ -64,3 +64,8 @@ func (o *Timed) SetTimer(processing bool, timer workingcopy.Timer, set bool) {
 
 // ProcessingTime is the clock of the host.
 func (rt *Runtime) ProcessingTime() int64 { return rt.a.store.Now() }
+
+// NewTimer makes one for a time in ms since 1970 and an encoded key.
+func (rt *Runtime) NewTimer(group uint32, time int64, key []byte, name string) workingcopy.Timer {
+	return rt.a.store.NewTimer(group, time, key, name)
+}

@@ -12,6 +12,11 @@ func (e Entry) Loading() bool { return e.loading }
 // Key is the encoded key.
 func (e Entry) Key() string { return string(e.keyBytes()) }
 
+// Is tells whether the entry is that of a key. It may be asked after Evict, too.
+func (e Entry) Is(group uint32, key []byte) bool {
+	return e.live && e.group == group && string(e.keyBytes()) == string(key)
+}
+
 // keyBytes is the key in place.
 func (e Entry) keyBytes() []byte {
 	if e.keyLen != beyond {
@@ -39,7 +44,7 @@ func (e Entry) valueBytes() []byte {
 
 // detail is nil where the table has no rules.
 func (e Entry) detail() *detail {
-	if e.overflow == 0 {
+	if e.overflow == 0 || e.table.rules == nil {
 		return nil
 	}
 	return e.table.overflows.at(e.overflow).detail

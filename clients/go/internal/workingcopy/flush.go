@@ -21,7 +21,7 @@ func (s *Store) Seal() {
 		t.dirty = clearList(t.dirty)
 	}
 	for _, t := range s.timers {
-		t.sealed = t.first + len(t.changes)
+		t.sealed = t.end()
 	}
 	s.dropOld()
 	s.sealedGen = s.gen
@@ -101,7 +101,7 @@ func (s *Store) NextFrame(seq uint64, maxBytes int) *Frame {
 		f.listed = len(*list)
 		for i, l := range *list {
 			if i%warmKeys == 0 {
-				t.touched += touch((*list)[i:min(i+warmKeys, len(*list))])
+				t.touchChanged((*list)[i:min(i+warmKeys, len(*list))])
 			}
 			if !f.take(Entry{l, t}) {
 				break

@@ -6,7 +6,12 @@
 // Nothing here is safe for concurrent use: one goroutine owns a store.
 package workingcopy
 
-import "time"
+import (
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/keysort"
+)
 
 // Store is the working copy of one attempt.
 type Store struct {
@@ -27,7 +32,11 @@ type Store struct {
 	hand         hand
 	pendingCount int // entries in dirty and sealed lists, some of them twice
 	scratch      []byte
-	journal      *journal // nil where nothing is ever taken back
+	// timerBytes has the newest timers, and dueTimers and timerOrder are room for those that are sorted.
+	timerBytes strings.Builder
+	dueTimers  []timerChange
+	timerOrder keysort.Room
+	journal    *journal // nil where nothing is ever taken back
 	// hostMs was the host's clock at hostAt; lastMs is the newest time that Now told.
 	hostMs, lastMs int64
 	hostAt         time.Time

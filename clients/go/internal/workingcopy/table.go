@@ -119,6 +119,50 @@ func Warm(entries []Entry) (sum uint32) {
 	return sum
 }
 
+// WarmValues is Warm for values that do not fit into their lines, after Warm.
+func WarmValues(entries []Entry) (sum uint32) {
+	var room [warmKeys]*overflow
+	for len(entries) > 0 {
+		some, apart := entries[:min(len(entries), warmKeys)], room[:0]
+		for _, e := range some {
+			if e.overflow != 0 {
+				apart = append(apart, e.table.overflows.at(e.overflow))
+			}
+		}
+		sum += touchValues(apart)
+		entries = entries[len(some):]
+	}
+	return sum
+}
+
+func touchValues(apart []*overflow) (sum uint32) {
+	for _, o := range apart {
+		sum += uint32(len(o.value))
+	}
+	for _, o := range apart {
+		if n := len(o.value); n > 0 {
+			sum += uint32(o.value[n-1])
+		}
+	}
+	return sum
+}
+
+// touchChanged brings lines and their values into the processor's cache, at most warmKeys of them.
+func (t *Table) touchChanged(lines []*line) {
+	t.touched += touch(lines)
+	if len(t.overflows.all) == 0 {
+		return
+	}
+	var room [warmKeys]*overflow
+	apart := room[:0]
+	for _, l := range lines {
+		if l.valueLen == beyond {
+			apart = append(apart, t.overflows.at(l.overflow))
+		}
+	}
+	t.touched += touchValues(apart)
+}
+
 func (t *Table) entry(group, hash uint32, key []byte) Entry {
 	x := t.of(group)
 	if e, ok := t.find(x, hash, key); ok {

@@ -3,6 +3,7 @@ package workingcopy
 import (
 	"cmp"
 	"encoding/binary"
+	"strings"
 )
 
 // timerMagic, a time, the length of the key, the key and a name are the key of a timer (docs/protocol.md, 15.6).
@@ -19,12 +20,25 @@ type Timer struct {
 	raw   string
 }
 
+// timerBlock is for how many bytes of timers memory is taken at a time.
+const timerBlock = 16 << 10
+
 // NewTimer makes one for a time in ms since 1970 and an encoded key.
-func NewTimer(group uint32, time int64, key []byte, name string) Timer {
-	b := make([]byte, 0, timerHead+len(key)+len(name))
-	b = binary.BigEndian.AppendUint64(append(b, timerMagic...), uint64(time)^1<<63)
-	b = binary.BigEndian.AppendUint16(b, uint16(len(key)))
-	return Timer{group, string(append(append(b, key...), name...))}
+func (s *Store) NewTimer(group uint32, time int64, key []byte, name string) Timer {
+	var head [timerHead]byte
+	copy(head[:], timerMagic)
+	binary.BigEndian.PutUint64(head[len(timerMagic):], uint64(time)^1<<63)
+	binary.BigEndian.PutUint16(head[timerLength:], uint16(len(key)))
+	b := &s.timerBytes
+	if size := timerHead + len(key) + len(name); b.Cap()-b.Len() < size {
+		b.Reset()
+		b.Grow(max(size, timerBlock))
+	}
+	from := b.Len()
+	b.Write(head[:])
+	b.Write(key)
+	b.WriteString(name)
+	return Timer{group, b.String()[from:]}
 }
 
 // readTimer is the timer with a key of the host.
@@ -35,11 +49,7 @@ func readTimer(group uint32, raw string) (t Timer, ok bool) {
 
 // Time is what it is set for, in ms since 1970.
 func (t Timer) Time() int64 {
-	var v uint64
-	for i := range 8 {
-		v = v<<8 | uint64(t.raw[len(timerMagic)+i])
-	}
-	return int64(v ^ 1<<63)
+	return int64(binary.BigEndian.Uint64([]byte(t.raw[len(timerMagic):timerLength])) ^ 1<<63)
 }
 
 func (t Timer) keyLength() int { return int(t.raw[timerLength])<<8 | int(t.raw[timerLength+1]) }
@@ -55,20 +65,8 @@ func (t Timer) Name() string { return t.raw[timerHead+t.keyLength():] }
 
 // compare is the order in which timers fire.
 func (t Timer) compare(u Timer) int {
-	return cmp.Or(cmp.Compare(t.raw, u.raw), cmp.Compare(t.Group, u.Group))
-}
-
-// timerHeap has the first timer at index 0.
-type timerHeap []Timer
-
-func (h timerHeap) Len() int           { return len(h) }
-func (h timerHeap) Less(i, j int) bool { return h[i].compare(h[j]) < 0 }
-func (h timerHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-func (h *timerHeap) Push(x any)        { *h = append(*h, x.(Timer)) }
-func (h *timerHeap) Pop() any {
-	old := *h
-	t := old[len(old)-1]
-	old[len(old)-1] = Timer{}
-	*h = old[:len(old)-1]
-	return t
+	if c := strings.Compare(t.raw, u.raw); c != 0 {
+		return c
+	}
+	return cmp.Compare(t.Group, u.Group)
 }

@@ -1,9 +1,9 @@
 package workingcopy
 
 import (
-	"container/heap"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -11,86 +11,73 @@ import (
 
 // Timers is a state of timers. The host has them, ordered by time; here are only the changes that it may not know of, and those
 // timers that are about to fire.
+//
+// Changes are written one after the other, and nobody looks for a timer among them: they are sorted when they leave, and when their
+// time has come. So memory is read in order, which is several times as fast as a table of them.
 type Timers struct {
 	store *Store
 	id    uint32
-	// changes have numbers, and first is that of the first one. Those before framed are in frames, those before sealed in a seal.
-	changes               []timerChange
-	first, framed, sealed int
-	// newest is the newest change of each timer that has one; repeated: a timer may have two.
-	newest   map[Timer]int
-	repeated bool
+	// changes have numbers, and first is that of the first one. Those before framed are in frames, those before taken in frames or in
+	// outgoing, and those before sealed in a seal.
+	changes                      []timerChange
+	first, framed, taken, sealed int
+	outgoing                     []timerChange
+	// sent says with which frames the host has the changes before framed.
+	sent []timersSent
 
-	// reached is how far the timers are run. Behind it, the host has none before hostNext that is not in changes, and there is none in
+	// reached is how far the timers are run. After it, the host has none before hostNext that is not in changes, and there is none in
 	// these before ownNext.
 	reached, hostNext, ownNext int64
-	// ready are timers from changes that are due, page those that the host named; asks: it may have more.
-	ready timerHeap
-	page  []Timer
-	asks  bool
+	// runs are what is due: changes, and page, which the host has named. asks: it may have more.
+	runs timerRuns
+	page *timerRun
+	asks bool
+	// fresh are changes of times that were reached already, which are in no run yet, and least is the first one of them to be due.
+	fresh []timerChange
+	least Timer
+	// after is the last timer that was due. Of those up to it the host has nothing to say.
 	after string
 }
 
-// timerChange sets or deletes a timer.
-type timerChange struct {
-	timer Timer
-	set   bool
-	seq   uint64 // of its frame
+// timersSent is a frame, and the number of the first change that is not in it or before it.
+type timersSent struct {
+	seq uint64
+	end int
 }
 
 // Timers adds a state of timers.
 func (s *Store) Timers(id uint32) *Timers {
-	t := &Timers{store: s, id: id, newest: map[Timer]int{}, reached: math.MinInt64, hostNext: math.MinInt64, ownNext: math.MaxInt64}
+	t := &Timers{store: s, id: id, reached: math.MinInt64, hostNext: math.MinInt64, ownNext: math.MaxInt64, page: &timerRun{}}
 	s.timers = append(s.timers, t)
 	return t
 }
 
-func (c timerChange) cost() int { return len(c.timer.raw) }
-
 // Set sets a timer, or deletes it.
 func (t *Timers) Set(timer Timer, set bool) {
-	if set {
-		t.noteSet(timer)
+	if j := t.store.journal; j != nil {
+		j.timers = append(j.timers, timerBefore{t, len(t.fresh)})
 	}
-	last, changed := t.newest[timer]
-	t.change(timer, set, last, changed)
-}
-
-// change is Set for a timer whose newest change is known.
-func (t *Timers) change(timer Timer, set bool, last int, changed bool) {
-	s, in := t.store, t.first+len(t.changes)
-	free := t.framed
-	if s.sealedGen != 0 {
-		free = max(free, t.sealed)
-	}
-	if changed && last >= free {
-		in = last
-	}
-	if j := s.journal; j != nil {
-		b := timerBefore{timers: t, timer: timer, in: in, before: last, had: changed}
-		if changed && in == last {
-			b.set = t.changes[last-t.first].set
-		}
-		j.timers = append(j.timers, b)
-	}
-	if changed && in == last {
-		t.changes[in-t.first].set = set
-		return
-	}
-	t.repeated = t.repeated || changed
-	t.changes = append(t.changes, timerChange{timer: timer, set: set})
-	t.newest[timer] = in
-	s.unflushed += len(timer.raw)
-	s.pendingCount++
-}
-
-func (t *Timers) noteSet(timer Timer) {
+	c := t.change(timer, set)
 	if at := timer.Time(); at > t.reached {
 		t.ownNext = min(t.ownNext, at)
-	} else {
-		heap.Push(&t.ready, timer)
+		return
 	}
+	if len(t.fresh) == 0 || timer.compare(t.least) < 0 {
+		t.least = timer
+	}
+	t.fresh = append(t.fresh, c)
 }
+
+func (t *Timers) change(timer Timer, set bool) timerChange {
+	c := timerChange{raw: timer.raw, group: timer.Group, set: set, number: t.end()}
+	t.changes = append(t.changes, c)
+	t.store.unflushed += len(c.raw)
+	t.store.pendingCount++
+	return c
+}
+
+// end is the number of the next change.
+func (t *Timers) end() int { return t.first + len(t.changes) }
 
 // Next is the earliest time for which there may be a timer.
 func (t *Timers) Next() int64 {
@@ -100,160 +87,153 @@ func (t *Timers) Next() int64 {
 	return min(t.hostNext, t.ownNext)
 }
 
-// Firing tells that timers are due which have not fired.
-func (t *Timers) Firing() bool { return len(t.ready) > 0 || len(t.page) > 0 || t.asks }
+// Firing tells that timers may be due which have not fired.
+func (t *Timers) Firing() bool { return len(t.runs) > 0 || len(t.fresh) > 0 || t.asks }
 
-// Reached is the time up to which timers are due.
+// Reached is the time up to which timers are due; math.MinInt64 at the beginning.
 func (t *Timers) Reached() int64 { return t.reached }
-
-// Waiting is how many timers are due that the host named.
-func (t *Timers) Waiting() int { return len(t.page) }
 
 // Reach makes every timer up to a time due.
 func (t *Timers) Reach(until int64) {
 	if until >= t.hostNext {
 		t.Ask()
 	}
-	if until <= t.reached {
-		return
-	}
+	t.collect(until)
+}
+
+// collect makes a run of the changes whose time has come.
+func (t *Timers) collect(until int64) {
 	from := t.reached
-	t.reached = until
-	if until < t.ownNext {
+	if t.reached = max(from, until); until <= from || until < t.ownNext {
 		return
 	}
 	t.ownNext = math.MaxInt64
-	for i, c := range t.changes {
-		if at := c.timer.Time(); c.set && at > from && (!t.repeated || t.newest[c.timer] == t.first+i) {
-			t.noteSet(c.timer)
+	due := t.store.dueTimers[:0]
+	for i := range t.changes {
+		c := &t.changes[i]
+		switch at := c.timer().Time(); {
+		case at <= from:
+		case at <= until:
+			due = append(due, *c)
+		default:
+			t.ownNext = min(t.ownNext, at)
 		}
 	}
+	t.runs.add(t.store.newTimerRun(due))
+	clear(due)
+	t.store.dueTimers = due
 }
 
 // Ask makes the timers due that the host knows to be.
 func (t *Timers) Ask() {
 	if !t.asks {
-		t.asks, t.after, t.hostNext = true, "", math.MaxInt64
+		t.asks, t.hostNext = true, math.MaxInt64
 	}
 }
 
+// waits tells that the next timer may be one that the host has yet to name.
+func (t *Timers) waits() bool { return t.asks && len(t.page.left) == 0 }
+
 // Question is what the host has to be asked before the next timer can fire, nil for nothing.
 func (t *Timers) Question() *holdfastv1.KeySection {
-	if !t.asks || len(t.page) > 0 {
+	if !t.waits() {
 		return nil
 	}
 	return &holdfastv1.KeySection{StateId: t.id, Due: &holdfastv1.DueTimers{UntilMs: new(t.reached), After: []byte(t.after)}}
 }
 
-// Answer takes what the host named in answer to Question: timers up to a time.
+// Answer takes what the host named in answer to Question: timers up to a time, which is not before Reached.
 func (t *Timers) Answer(a *holdfastv1.Timers, until int64) error {
-	if a == nil {
-		return fmt.Errorf("%w: no timers", ErrMalformed)
+	page, err := readTimers(a, t.store.coPartitioned)
+	if err != nil {
+		return err
 	}
-	all, groups := string(a.GetTimers()), a.GetKeyGroups()
-	if t.store.coPartitioned && len(groups) != len(a.GetLengths()) {
-		return fmt.Errorf("%w: timers without their key groups", ErrMalformed)
-	}
-	t.page = make([]Timer, 0, len(a.GetLengths()))
-	for i, n := range a.GetLengths() {
-		if int(n) > len(all) {
-			return fmt.Errorf("%w: timers are shorter than their lengths", ErrMalformed)
-		}
-		group := uint32(0)
-		if t.store.coPartitioned {
-			group = groups[i]
-		}
-		timer, ok := readTimer(group, all[:n])
-		if !ok {
-			return fmt.Errorf("%w: a key that is no timer", ErrMalformed)
-		}
-		t.page, all = append(t.page, timer), all[n:]
-	}
-	if t.asks = a.NextMs != nil && a.GetNextMs() <= until; !t.asks {
-		if a.NextMs != nil {
-			t.hostNext = min(t.hostNext, a.GetNextMs())
-		}
-		return nil
-	}
-	if len(t.page) == 0 {
+	t.collect(until)
+	t.page = &timerRun{left: page}
+	t.runs.add(t.page)
+	switch t.asks = a.NextMs != nil && a.GetNextMs() <= until; {
+	case t.asks && len(page) == 0:
 		return fmt.Errorf("%w: no timers up to %d, and one is due at %d", ErrMalformed, until, a.GetNextMs())
+	case !t.asks && a.NextMs != nil:
+		t.hostNext = min(t.hostNext, a.GetNextMs())
 	}
-	t.after = t.page[len(t.page)-1].raw
 	return nil
 }
 
-// Upcoming are timers that the host named and that fire next, at most so many.
-func (t *Timers) Upcoming(most int) []Timer { return t.page[:min(most, len(t.page))] }
+// front is the run with the next timer, nil where there is none or the host has to be asked.
+func (t *Timers) front() *timerRun {
+	if t.waits() {
+		return nil
+	}
+	if len(t.fresh) > 0 && (len(t.runs) == 0 || t.least.compare(t.runs[0].left[0].timer()) <= 0) {
+		t.runs.add(t.store.newTimerRun(t.fresh))
+		clear(t.fresh)
+		t.fresh = t.fresh[:0]
+	}
+	if len(t.runs) == 0 {
+		return nil
+	}
+	return t.runs[0]
+}
+
+// Upcoming appends timers that are likely to fire next, at most so many, if the next one was not among those of an earlier call.
+func (t *Timers) Upcoming(dst []Timer, most int) []Timer {
+	run := t.front()
+	if run == nil || run.known > 0 {
+		return dst
+	}
+	run.known = min(most, len(run.left))
+	for _, c := range run.left[:run.known] {
+		if c.set {
+			dst = append(dst, c.timer())
+		}
+	}
+	return dst
+}
 
 // PopDue deletes the first timer that is due and returns it. Where there is none it may be that there is a Question.
 func (t *Timers) PopDue() (timer Timer, ok bool) {
-	for {
-		own, host := len(t.ready) > 0, len(t.page) > 0
-		if !host && (!own || t.asks) {
-			if !own { // nobody looks at changes any more, and the next answer has those that are acknowledged
-				t.trim()
-			}
-			return Timer{}, false
+	for t.front() != nil {
+		c, alone := t.runs.pop()
+		t.after = max(t.after, c.raw)
+		switch {
+		case !c.set:
+			continue
+		case alone && c.number >= max(t.taken, t.sealed):
+			t.changes[c.number-t.first].void = true // the host never hears of it
+		default:
+			t.change(c.timer(), false)
 		}
-		if own = own && (!host || t.ready[0].compare(t.page[0]) <= 0); own {
-			timer = heap.Pop(&t.ready).(Timer)
-		} else {
-			timer, t.page = t.page[0], t.page[1:]
-		}
-		last, changed := t.newest[timer]
-		if changed && !t.changes[last-t.first].set || own && !changed {
-			continue // it was deleted, or has fired
-		}
-		t.change(timer, false, last, changed)
-		return timer, true
+		return c.timer(), true
 	}
+	return Timer{}, false
 }
 
-// forget drops changes that the host has. While timers are due they tell which ones have fired or were deleted.
+// forget drops changes that the host has.
 func (t *Timers) forget() {
-	if !t.Firing() {
-		t.trim()
+	end := t.first
+	for len(t.sent) > 0 && t.sent[0].seq <= t.store.acked {
+		end, t.sent = t.sent[0].end, t.sent[1:]
 	}
-}
-
-func (t *Timers) trim() {
-	n := 0
-	for ; n < t.framed-t.first && t.changes[n].seq <= t.store.acked; n++ {
-		c := &t.changes[n]
-		if t.newest[c.timer] == t.first+n {
-			delete(t.newest, c.timer)
-			if c.set {
-				t.hostNext = min(t.hostNext, c.timer.Time())
-			}
+	if end == t.first {
+		return
+	}
+	for _, c := range t.changes[:end-t.first] {
+		if at := c.timer().Time(); c.set && at > t.reached {
+			t.hostNext = min(t.hostNext, at)
 		}
-		*c = timerChange{}
 	}
-	t.changes = t.changes[n:]
-	if t.first += n; len(t.changes) == 0 {
-		t.changes, t.repeated = nil, false
-	}
+	t.changes, t.first = slices.Delete(t.changes, 0, end-t.first), end
 }
 
-// limit is the number of the first change that may not be in the next frame.
-func (t *Timers) limit() int {
-	if t.store.sealedGen != 0 {
-		return t.sealed
-	}
-	return t.first + len(t.changes)
-}
-
-// takeTimers adds changes of timers to a frame, and returns false where there is no room left.
+// takeTimers adds changes of timers to a frame, and returns false where there is no room left. They leave in their order, which
+// is what the host keeps them in.
 func (f *frameBuilder) takeTimers(t *Timers) bool {
-	limit := t.limit()
-	f.listed = limit - t.framed
-	for ; t.framed < limit; t.framed++ {
-		c := &t.changes[t.framed-t.first]
-		last := t.framed
-		if t.repeated {
-			last = t.newest[c.timer]
-		}
-		if last == t.framed || last >= limit {
-			size := c.cost() + opOverheadBytes
+	for {
+		f.listed = len(t.outgoing)
+		for ; len(t.outgoing) > 0; t.outgoing = t.outgoing[1:] {
+			c := &t.outgoing[0]
+			size := len(c.raw) + opOverheadBytes
 			if len(f.frame.Sections) > 0 && f.frame.Bytes+size > f.maxBytes {
 				return false
 			}
@@ -261,13 +241,53 @@ func (f *frameBuilder) takeTimers(t *Timers) bool {
 			if c.set {
 				op = statevalue.OpPut
 			}
-			f.addColumns(sectionKey{t.id, c.timer.Group}, op, []byte(c.timer.raw), nil)
+			f.addColumns(sectionKey{t.id, c.group}, op, []byte(c.raw), nil)
 			f.frame.Bytes += size
+			f.took(1, len(c.raw))
 		}
-		c.seq = f.seq
-		f.store.unflushed -= c.cost()
-		f.store.pendingCount--
-		f.frame.Taken++
+		if t.framed < t.taken {
+			sent := timersSent{end: t.taken} // where nothing was left of the changes there is no frame to wait for
+			if f.listed > 0 {
+				sent.seq = f.seq
+			}
+			t.outgoing, t.framed, t.sent = nil, t.taken, append(t.sent, sent)
+			t.forget()
+		}
+		if !f.takeMoreTimers(t) {
+			return true
+		}
 	}
+}
+
+// takeMoreTimers fills outgoing with the newest change of each timer, of those that may be in a frame; false: there are none.
+func (f *frameBuilder) takeMoreTimers(t *Timers) bool {
+	limit := t.end()
+	if t.store.sealedGen != 0 {
+		limit = t.sealed
+	}
+	if limit <= t.taken {
+		return false
+	}
+	changes := t.changes[t.taken-t.first : limit-t.first]
+	live, bytes := t.store.dueTimers[:0], 0
+	for _, c := range changes {
+		if bytes += len(c.raw); !c.void {
+			live = append(live, c)
+		}
+	}
+	t.outgoing, t.taken = t.store.newTimerRun(live).left, limit
+	for _, c := range t.outgoing {
+		bytes -= len(c.raw)
+	}
+	f.took(len(changes)-len(t.outgoing), bytes)
+	clear(live)
+	t.store.dueTimers = live
 	return true
+}
+
+// took counts changes of timers that are in a frame, or need to be in none.
+func (f *frameBuilder) took(changes, bytes int) {
+	f.store.unflushed -= bytes
+	f.store.pendingCount -= changes
+	f.frame.Taken += changes
 }

@@ -62,7 +62,7 @@ type timerModel struct {
 }
 
 func (m *timerModel) set(t *rapid.T) {
-	timer := NewTimer(0, rapid.Int64Range(-3, 20).Draw(t, "time"), []byte(rapid.SampledFrom([]string{"", "a", "bb"}).Draw(t, "key")), "")
+	timer := m.store.NewTimer(0, rapid.Int64Range(-3, 20).Draw(t, "time"), []byte(rapid.SampledFrom([]string{"", "a", "bb"}).Draw(t, "key")), "")
 	set := rapid.Bool().Draw(t, "set")
 	undone := rapid.Bool().Draw(t, "undone")
 	if undone {
@@ -86,6 +86,7 @@ func (m *timerModel) set(t *rapid.T) {
 
 func (m *timerModel) flush(t *rapid.T) {
 	f := m.store.NextFrame(uint64(len(m.host.frames)+1), rapid.IntRange(1, 200).Draw(t, "bytes"))
+	defer m.checkCut(t)
 	if f == nil {
 		return
 	}
@@ -101,6 +102,13 @@ func (m *timerModel) flush(t *rapid.T) {
 		}
 	}
 	m.host.frames = append(m.host.frames, frame)
+}
+
+// checkCut compares what the host has once the seal has left, and once everything has.
+func (m *timerModel) checkCut(t *rapid.T) {
+	if got := m.host.at(len(m.host.frames)); !m.store.Dirty() && (!maps.Equal(got, m.truth) || m.store.UnflushedBytes() != 0) {
+		t.Fatalf("the host has %v, and there are %v; %d bytes are to be flushed", got, m.truth, m.store.UnflushedBytes())
+	}
 	if m.cut != nil && m.store.SealDone() {
 		if got := m.host.at(len(m.host.frames)); !maps.Equal(got, m.cut) {
 			t.Fatalf("the checkpoint has %v, the cut had %v", got, m.cut)
@@ -177,8 +185,30 @@ func TestTimers_FireOnceAndInOrder(t *testing.T) {
 	})
 }
 
+// What has fired before a flush costs the host nothing, and a timer that is set again and again leaves once.
+func TestTimers_OnlyWhatIsLeftIsFlushed(t *testing.T) {
+	s := New(Options{MaxBytes: 1 << 20})
+	timers := s.Timers(1)
+	timers.Reach(0)
+	if err := timers.Answer(&holdfastv1.Timers{}, 0); err != nil {
+		t.Fatal(err)
+	}
+	for i := range 100 {
+		timers.Set(s.NewTimer(0, 5, fmt.Append(nil, i), ""), true)
+		timers.Set(s.NewTimer(0, 6, nil, ""), true)
+	}
+	timers.Reach(5)
+	fired := 0
+	for _, ok := timers.PopDue(); ok; _, ok = timers.PopDue() {
+		fired++
+	}
+	if f := s.NextFrame(1, 1<<20); fired != 100 || len(f.Sections[0].GetOps()) != 1 || s.Dirty() {
+		t.Errorf("%d timers have fired, and the flush has %v", fired, f.Sections)
+	}
+}
+
 func TestTimer_IsItsKey(t *testing.T) {
-	timer := NewTimer(0, -2, []byte("key"), "name")
+	timer := New(Options{}).NewTimer(0, -2, []byte("key"), "name")
 	const want = "\xff\xfeHFT\xcb\x2e\x91\x7f\xff\xff\xff\xff\xff\xff\xfe\x00\x03keyname"
 	if timer.raw != want || timer.Time() != -2 || timer.Key() != "key" || timer.Name() != "name" {
 		t.Errorf("%q %d %q %q", timer.raw, timer.Time(), timer.Key(), timer.Name())
@@ -193,12 +223,13 @@ func TestTimer_IsItsKey(t *testing.T) {
 // A million timers of a million keys fire, as they do at the end of an hour.
 func BenchmarkTimers(b *testing.B) {
 	const keys, page = 1 << 20, 1 << 16
+	maker := New(Options{})
 	var pages []*holdfastv1.Timers
 	for i := range keys {
 		if i%page == 0 {
 			pages = append(pages, &holdfastv1.Timers{NextMs: new(int64(7))})
 		}
-		p, timer := pages[i/page], NewTimer(0, 7, fmt.Appendf(nil, "key-%07d", i), "")
+		p, timer := pages[i/page], maker.NewTimer(0, 7, fmt.Appendf(nil, "key-%07d", i), "")
 		p.Lengths, p.Timers = append(p.Lengths, uint32(len(timer.raw))), append(p.Timers, timer.raw...)
 	}
 	pages[len(pages)-1].NextMs = nil

@@ -121,31 +121,15 @@ func putBack[V any](m map[string]V, key string, value V, had bool) {
 	}
 }
 
-// timerBefore is what a change of a timer has changed: the change that it was in, or, where it is a new one, the one before it.
+// timerBefore says that a change of a timer was added, and how many fresh ones there were before.
 type timerBefore struct {
-	timers     *Timers
-	timer      Timer
-	in, before int
-	set, had   bool
+	timers *Timers
+	fresh  int
 }
 
 func (b timerBefore) restore() {
-	t := b.timers
-	if b.had && b.before == b.in {
-		t.changes[b.in-t.first].set = b.set
-		return
-	}
-	t.changes[b.in-t.first] = timerChange{}
-	t.changes = t.changes[:b.in-t.first]
-	t.store.unflushed -= len(b.timer.raw)
+	t, last := b.timers, len(b.timers.changes)-1
+	t.store.unflushed -= len(t.changes[last].raw)
 	t.store.pendingCount--
-	switch {
-	case b.had && b.before >= t.first:
-		t.newest[b.timer] = b.before
-	case b.had: // the host has it by now
-		t.hostNext = min(t.hostNext, b.timer.Time())
-		fallthrough
-	default:
-		delete(t.newest, b.timer)
-	}
+	t.changes, t.fresh = t.changes[:last], t.fresh[:b.fresh]
 }

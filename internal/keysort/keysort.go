@@ -1,0 +1,128 @@
+// Package keysort orders many keys by their bytes. It sorts eight bytes of each at a time, as numbers that lie side by side, so that it
+// looks at a key a few times and not at each comparison: with keys all over the memory that is ten times as fast.
+package keysort
+
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+)
+
+// Place stands for one key.
+type Place struct {
+	word uint64
+	// Index is the number of the key.
+	Index uint32
+}
+
+// Room is memory that one Order after the other uses. The zero Room is ready.
+type Room struct{ places []Place }
+
+// few words are compared one with another.
+const few = 64
+
+// Order returns the places of n keys in the order of the keys. Keys that are equal are in the order of tie, if that is not nil, and
+// then in that of their numbers. The places are valid until the room is used again.
+func Order[K string | []byte](room *Room, n int, key func(i uint32) K, tie func(i, j uint32) int) []Place {
+	room.places = slices.Grow(room.places[:0], 2*n)
+	places := room.places[:2*n]
+	for i := range n {
+		places[i].Index = uint32(i)
+	}
+	s := sorter[K]{key, tie}
+	s.sort(places[:n], places[n:], 0)
+	return places[:n]
+}
+
+type sorter[K string | []byte] struct {
+	key func(i uint32) K
+	tie func(i, j uint32) int
+}
+
+// sort orders keys that are alike before a depth. spare is as long as places.
+func (s sorter[K]) sort(places, spare []Place, depth int) {
+	var differ uint64 // bits that are not the same in all words
+	for longer := true; differ == 0; depth += 8 {
+		if len(places) < 2 || !longer {
+			slices.SortStableFunc(places, s.compare)
+			return
+		}
+		longer = false
+		for i := range places {
+			key := s.key(places[i].Index)
+			places[i].word = wordAt(key, depth)
+			differ |= places[i].word ^ places[0].word
+			longer = longer || len(key) > depth+8
+		}
+	}
+	byWords(places, spare, differ)
+	for from, to := 0, 1; from < len(places); from, to = to, to+1 {
+		for to < len(places) && places[to].word == places[from].word {
+			to++
+		}
+		if to-from > 1 {
+			s.sort(places[from:to], spare[from:to], depth)
+		}
+	}
+}
+
+func (s sorter[K]) compare(a, b Place) int {
+	x, y := s.key(a.Index), s.key(b.Index)
+	switch {
+	case string(x) < string(y):
+		return -1
+	case string(x) != string(y):
+		return 1
+	case s.tie != nil:
+		return s.tie(a.Index, b.Index)
+	}
+	return cmp.Compare(a.Index, b.Index)
+}
+
+// wordAt is eight bytes of a key, with zeros after its end.
+func wordAt[K string | []byte](key K, at int) uint64 {
+	var word [8]byte
+	switch {
+	case at+8 <= len(key):
+		copy(word[:], key[at:at+8])
+	case at < len(key):
+		copy(word[:], key[at:])
+	}
+	return binary.BigEndian.Uint64(word[:])
+}
+
+// byWords sorts many words by one byte after the other, from the last one on, of those in which they differ.
+func byWords(places, spare []Place, differ uint64) {
+	if len(places) <= few {
+		for i, p := range places {
+			for ; i > 0 && places[i-1].word > p.word; i-- {
+				places[i] = places[i-1]
+			}
+			places[i] = p
+		}
+		return
+	}
+	from, to := places, spare
+	for shift := 0; shift < 64; shift += 8 {
+		if byte(differ>>shift) == 0 {
+			continue
+		}
+		var next [256]uint32
+		for i := range from {
+			next[byte(from[i].word>>shift)]++
+		}
+		sum := uint32(0)
+		for b, n := range next {
+			next[b], sum = sum, sum+n
+		}
+		for _, p := range from {
+			at := &next[byte(p.word>>shift)]
+			to[*at] = p
+			*at++
+		}
+		from, to = to, from
+	}
+	if &from[0] != &places[0] {
+		copy(places, from)
+	}
+}

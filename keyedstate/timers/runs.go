@@ -1,0 +1,155 @@
+package timers
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/keysort"
+)
+
+// timer is a timer in its place, or its deletion.
+type timer struct {
+	key   string
+	group uint32
+	gone  bool
+}
+
+func compare(a, b *timer) int {
+	if c := strings.Compare(a.key, b.key); c != 0 {
+		return c
+	}
+	return cmp.Compare(a.group, b.group)
+}
+
+// runs are timers in order. Changes are collected, sorted when somebody asks, and merged with older ones once these are not many more.
+// So memory is read and written in order, where a tree would miss the processor's cache several times for each timer.
+type runs struct {
+	// sorted have each timer once. The oldest is the first one, and the newest that has a timer says whether it is there.
+	sorted [][]timer
+	fresh  []timer
+}
+
+// len counts deletions too, and what they delete.
+func (r *runs) len() int {
+	n := len(r.fresh)
+	for _, run := range r.sorted {
+		n += len(run)
+	}
+	return n
+}
+
+// sort makes a run of the fresh changes; with all it leaves one run, without deletions.
+func (r *runs) sort(all bool) {
+	if fresh := r.fresh; len(fresh) > 0 {
+		order := keysort.Order(&keysort.Room{}, len(fresh), func(i uint32) string { return fresh[i].key },
+			func(i, j uint32) int { return cmp.Compare(fresh[i].group, fresh[j].group) })
+		run := make([]timer, len(fresh))
+		for i, p := range order {
+			run[i] = fresh[p.Index]
+		}
+		pack(run)
+		r.sorted, r.fresh = append(r.sorted, newest(run, len(r.sorted) == 0)), nil
+	}
+	for n := len(r.sorted); n > 1 && (all || len(r.sorted[n-2]) <= 2*len(r.sorted[n-1])); n-- {
+		r.sorted[n-2] = merge(r.sorted[n-2], r.sorted[n-1], n == 2)
+		r.sorted = slices.Delete(r.sorted, n-1, n)
+	}
+}
+
+// pack copies the keys, so that they lie in order and keep nothing else in memory.
+func pack(run []timer) {
+	size := 0
+	for i := range run {
+		size += len(run[i].key)
+	}
+	var keys strings.Builder
+	keys.Grow(size)
+	for i := range run {
+		keys.WriteString(run[i].key)
+	}
+	all := keys.String()
+	for i := range run {
+		n := len(run[i].key)
+		run[i].key, all = all[:n], all[n:]
+	}
+}
+
+// newest leaves the last change of each timer. The oldest run needs no deletions.
+func newest(run []timer, oldest bool) []timer {
+	out := run[:0]
+	for i := range run {
+		if (i+1 == len(run) || compare(&run[i], &run[i+1]) != 0) && !(oldest && run[i].gone) {
+			out = append(out, run[i])
+		}
+	}
+	return out
+}
+
+func merge(older, newer []timer, oldest bool) []timer {
+	out := make([]timer, 0, len(older)+len(newer))
+	for c := (cursor{older, newer}); ; {
+		t := c.next()
+		if t == nil {
+			pack(out)
+			return out
+		}
+		if !oldest || !t.gone {
+			out = append(out, *t)
+		}
+	}
+}
+
+// cursor is what is left of runs.
+type cursor [][]timer
+
+// after begins with the first timer whose key is greater.
+func (r *runs) after(key string) cursor {
+	r.sort(false)
+	c := slices.Clone(r.sorted)
+	for i, run := range c {
+		c[i] = run[above(run, key):]
+	}
+	return c
+}
+
+// above is the index of the first timer whose key is greater.
+func above(run []timer, key string) int {
+	at, _ := slices.BinarySearchFunc(run, key, func(t timer, key string) int { return cmp.Or(strings.Compare(t.key, key), -1) })
+	return at
+}
+
+// next is the newest change of the next timer, nil at the end.
+func (c cursor) next() (first *timer) {
+	var have uint64 // the runs that begin with it; each is more than twice as long as the next one
+	for i, run := range c {
+		if len(run) == 0 {
+			continue
+		}
+		order := -1
+		if first != nil {
+			order = compare(&run[0], first)
+		}
+		if order < 0 {
+			have = 0
+		}
+		if order <= 0 {
+			first, have = &run[0], have|1<<i
+		}
+	}
+	for i := range c {
+		if have&(1<<i) != 0 {
+			c[i] = c[i][1:]
+		}
+	}
+	return first
+}
+
+// dropGone forgets the deleted timers before the first one that is there, which every question would have to pass.
+func (r *runs) dropGone() {
+	for c := r.after(""); ; copy(r.sorted, c) {
+		if t := c.next(); t == nil || !t.gone {
+			return
+		}
+	}
+}
