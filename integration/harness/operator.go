@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // Operator is an operator process: the test binary itself, which its TestMain
@@ -135,6 +137,7 @@ func (f *Feed) Operator(job string) OperatorConfig {
 func (c *Cluster) WaitCounted(job string, n int64) {
 	c.t.Helper()
 	ref := StateRef{Job: job, Operator: OperatorUID, State: OperatorState}
+	c.WaitJob(job, "the submission", func(*holdfastv1.JobDescription) error { return nil })
 	begin := int64(-1)
 	Until(c.t, fmt.Sprintf("job %q to count %d more records", job, n), func() error {
 		now := Sum(c.Counts(ref))
