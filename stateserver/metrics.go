@@ -177,6 +177,7 @@ func newStatsHandler(m *metrics) statsHandler {
 	h := statsHandler{m: m, methods: map[string]string{}}
 	for _, s := range []grpc.ServiceDesc{
 		holdfastv1.OperatorService_ServiceDesc, holdfastv1.JobService_ServiceDesc, holdfastv1.StateService_ServiceDesc, holdfastv1.ClusterService_ServiceDesc,
+		holdfastv1.AccessService_ServiceDesc,
 	} {
 		short := strings.TrimPrefix(s.ServiceName, "holdfast.v1.")
 		for _, x := range s.Methods {

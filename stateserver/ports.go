@@ -1,6 +1,9 @@
 package stateserver
 
 import (
+	"context"
+	"slices"
+
 	"google.golang.org/grpc"
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/reflection"
@@ -10,6 +13,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/link"
+	"github.com/holdfast-io/holdfast/stateserver/output"
 )
 
 // Local is a connection to all public services of this node, within the process. Calls on it are judged like those on the port
@@ -21,6 +25,14 @@ func (s *Server) Access() *access.Guard { return s.access }
 
 // makePorts makes the gRPC servers: for clients, for this process, and for other nodes.
 func (s *Server) makePorts() (err error) {
+	s.access, err = access.New(s.node, access.Config{
+		Settings: s.cfg.Access, Certificates: s.cfg.ClientCertificates, CaughtUp: s.caughtUp, AwaitCaughtUp: s.awaitCaughtUp,
+		ClusterVersion: s.admin.SettledVersion, Logger: s.log,
+		SecretsOf: func(sink *holdfastv1.SinkSpec) []string { return output.SecretsOf(sink, s.cfg.SecretsDir) },
+	})
+	if err != nil {
+		return err
+	}
 	if s.localConn, err = access.NewLocal(); err != nil {
 		return err
 	}
@@ -28,20 +40,21 @@ func (s *Server) makePorts() (err error) {
 	if s.cfg.Credentials != nil {
 		secured = append(secured, grpc.Creds(s.cfg.Credentials))
 	}
-	s.public, s.local = s.newPublic(secured...), s.newPublic()
+	s.public, s.local = s.newPublic(access.FromConnection, secured...), s.newPublic(access.FromLocal)
 	s.internal = grpc.NewServer(grpc.MaxSendMsgSize(link.MaxMessageBytes), grpc.MaxRecvMsgSize(link.MaxMessageBytes),
-		grpc.ForceServerCodecV2(grpccodec.Codec{}), grpc.ChainUnaryInterceptor(s.node.ToLeader(false)))
+		grpc.ForceServerCodecV2(grpccodec.Codec{}), grpc.ChainUnaryInterceptor(s.node.ToLeader(false), s.access.Forwarded))
 	s.admin.Register(s.internal)
 	internalv1.RegisterPeerServiceServer(s.internal, &peerService{link.PeerService{Node: s.node}, s})
 	return nil
 }
 
 // newPublic makes a server for clients. It forwards to the leader what only the leader may answer.
-func (s *Server) newPublic(opts ...grpc.ServerOption) *grpc.Server {
-	opts = append(opts, s.guard()...)
+func (s *Server) newPublic(credentials func(context.Context) access.Credentials, opts ...grpc.ServerOption) *grpc.Server {
+	opts = slices.Concat(opts, s.guard(), []grpc.ServerOption{grpc.ChainUnaryInterceptor(s.membersOnly)}, s.access.Intercept(credentials))
 	g := grpc.NewServer(append(opts, grpc.MaxSendMsgSize(link.MaxMessageBytes), grpc.StatsHandler(newStatsHandler(s.metrics)),
-		grpc.ChainUnaryInterceptor(s.membersOnly, s.node.ToLeader(true)))...)
+		grpc.ChainUnaryInterceptor(s.node.ToLeader(true)))...)
 	s.admin.Register(g)
+	s.access.Register(g)
 	holdfastv1.RegisterOperatorServiceServer(g, s.operators)
 	healthv1.RegisterHealthServer(g, s.health)
 	reflection.Register(g)

@@ -16,11 +16,13 @@ import (
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/config"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/admin"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
+	"github.com/holdfast-io/holdfast/stateserver/backup"
 	"github.com/holdfast-io/holdfast/stateserver/exchange"
 	"github.com/holdfast-io/holdfast/stateserver/hosting"
 	"github.com/holdfast-io/holdfast/stateserver/jobfiles"
@@ -37,6 +39,12 @@ type Config struct {
 	ClientAddress string
 	// Credentials secure the port for clients; nil: it has no TLS.
 	Credentials credentials.TransportCredentials
+	// ClientCertificates: that port has authorities for the certificates of clients.
+	ClientCertificates bool
+	// Access says by what else the node knows its callers.
+	Access config.Access
+	// Backup is the schedule of backups.
+	Backup config.Backup
 	// HeartbeatInterval and SessionTimeout are told to operator processes.
 	HeartbeatInterval, SessionTimeout time.Duration
 	// ReconnectGrace is how long the process of a broken stream may take.
@@ -108,6 +116,7 @@ type Server struct {
 	exporter *leader.Exporter
 	admin    *admin.Services
 	access   *access.Guard
+	backups  *backup.Schedule
 
 	metrics  *metrics
 	progress progress
@@ -168,13 +177,14 @@ func New(store *raftstore.Store, cfg Config) (*Server, error) {
 		States: s.states, Storages: cfg.Storages, Limits: stream.Limits(), MetricsAddress: cfg.MetricsAddress,
 		StandbySlots: s.lead.StandbySlots, Missing: s.lead.Missing, ShortOf: s.lead.ShortOf, DescribeFlow: s.lead.DescribeFlow, ProcessExited: s.sessions.ProcessExited, FindOffsets: s.sessions.FindOffsets,
 		SilentAgents: s.lead.SilentAgents, Silence: s.lead.Silence,
-		KeepState: cfg.KeepState, Logger: cfg.Logger,
+		ListBackups: func(ctx context.Context) *holdfastv1.ListBackupsResponse { return s.backups.List(ctx) },
+		KeepState:   cfg.KeepState, Logger: cfg.Logger,
 	})
+	s.backups = backup.New(s.node, backup.Config{Settings: cfg.Backup, Storages: cfg.Storages, Jobs: s.admin.Jobs(), Leads: s.lead.Leads, Logger: cfg.Logger})
 	s.operators = stream.New(s.node, s.sessions, stream.Config{
 		HeartbeatInterval: cfg.HeartbeatInterval, SessionTimeout: cfg.SessionTimeout, States: s.states, Spools: s.spools, Exchange: s.exchange,
 		Unfit: s.unfit, AwaitCaughtUp: s.awaitCaughtUp, FindJob: s.admin.FindJob, Logger: cfg.Logger,
 	})
-	s.access = &access.Guard{}
 	if err := s.makePorts(); err != nil {
 		cancel()
 		return nil, err
@@ -192,7 +202,7 @@ func (s *Server) registerMetrics() error {
 	if s.cfg.Metrics == nil {
 		return nil
 	}
-	for _, c := range slices.Concat(s.metrics.all, s.operators.Collectors(), s.exporter.Collectors(), s.publishers.Collectors(), []prometheus.Collector{serverCollector{s}, flowCollector{s}, s.exchange}) {
+	for _, c := range slices.Concat(s.metrics.all, s.operators.Collectors(), s.exporter.Collectors(), s.publishers.Collectors(), s.backups.Collectors(), []prometheus.Collector{serverCollector{s}, flowCollector{s}, s.exchange}) {
 		if err := s.cfg.Metrics.Register(c); err != nil {
 			return fmt.Errorf("register metrics: %w", err)
 		}
@@ -204,6 +214,7 @@ func (s *Server) registerMetrics() error {
 func (s *Server) Serve(clients ...net.Listener) {
 	s.node.Go(s.node.Forward)
 	s.node.Go(s.node.ForgetStrangers)
+	s.node.Go(func() { s.access.Run(s.ctx) })
 	s.node.Go(func() { s.lead.Run(s.ctx) })
 	s.node.Go(func() { s.reportStreams(s.ctx) })
 	s.node.Go(func() { s.catchUp(s.ctx) })
@@ -221,6 +232,7 @@ func (s *Server) Serve(clients ...net.Listener) {
 	s.node.Go(func() { s.sweepExchange(s.ctx) })
 	s.node.Go(func() { s.exporter.Run(s.ctx) })
 	s.node.Go(func() { s.publishers.Run(s.ctx) })
+	s.node.Go(func() { s.backups.Run(s.ctx) })
 	s.node.Go(func() { s.serve(s.internal, s.node.PeerListener(), "peer") })
 	s.node.Go(func() { s.serve(s.local, s.localConn.Listener, "local") })
 	for _, lis := range clients {

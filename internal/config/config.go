@@ -58,10 +58,12 @@ type Node struct {
 	MaxStreams     uint32 `key:"max-streams" default:"4096" min:"1" about:"Client streams that the node accepts at a time. Each slot of a worker needs one, and so does each watched job. A client that is refused tries another node."`
 
 	TLS     TLS
+	Access  Access
 	State   State
 	Storage Storage
 	S3      S3
 	Sink    Sink
+	Backup  Backup
 
 	HeartbeatInterval time.Duration `key:"heartbeat-interval" group:"Timing" default:"3 s" min:"1 ms" about:"Interval of heartbeats from workers (processes of programs)."`
 	SessionTimeout    time.Duration `key:"session-timeout" default:"15 s" min:"1 ms" about:"Silence after which a process or host is given up. Its subtasks then move to others. At least twice heartbeat-interval."`
@@ -80,7 +82,9 @@ type Node struct {
 // TLS secures the ports of a node, see docs/security.md.
 type TLS struct {
 	Client TLSPort // tls.client.*: the port for clients
-	Peer   TLSPeer // tls.peer.*: the port for other nodes
+	// ClientOptional lets clients in who have a token in place of a certificate.
+	ClientOptional bool    `key:"tls.client.certificate-optional" default:"false" about:"Let clients connect without a certificate although tls.client.ca-file is set. They must then present a token."`
+	Peer           TLSPeer // tls.peer.*: the port for other nodes
 }
 
 // TLSPort is tls.client.*.
@@ -109,15 +113,15 @@ type State struct {
 // Storage says where the node lets checkpoints and savepoints live, see
 // stateserver/storage/DESIGN.md.
 type Storage struct {
-	AllowedRoots string `key:"storage.allowed-roots" derived:"execution.checkpointing.dir and savepoint-dir, if set" about:"Directories that may contain checkpoints and savepoints, comma-separated. For example file:///mnt/ckpt,s3://bucket/path,hdfs://host:8020/path. Every other directory is refused. Those of file:// must exist and be the same on every node."`
+	AllowedRoots string `key:"storage.allowed-roots" derived:"execution.checkpointing.dir, savepoint-dir and backup.directory, if set" about:"Directories that may contain checkpoints and savepoints, comma-separated. For example file:///mnt/ckpt,s3://bucket/path,hdfs://host:8020/path. Every other directory is refused. Those of file:// must exist and be the same on every node."`
 }
 
 // AllowedRoots are the URLs of the directories below which others may be named: those
-// of storage.allowed-roots, else those of execution.checkpointing.*.
+// of storage.allowed-roots, else those of execution.checkpointing.* and of backups.
 func (c Config) AllowedRoots() []string {
 	list := c.Node.Storage.AllowedRoots
 	if strings.TrimSpace(list) == "" {
-		list = c.Job.Checkpointing.Dir + "," + c.Job.Checkpointing.SavepointDir
+		list = c.Job.Checkpointing.Dir + "," + c.Job.Checkpointing.SavepointDir + "," + c.Node.Backup.Directory
 	}
 	var roots []string
 	for r := range strings.SplitSeq(list, ",") {
@@ -149,7 +153,7 @@ type S3 struct {
 // Sink is what the node does with output that it publishes for jobs, see
 // docs/exactly-once.md.
 type Sink struct {
-	SecretsDirectory string          `key:"sink.secrets.directory" derived:"none" about:"Directory of files that exactly-once sinks may refer to. A property of a sink names one as ${file:NAME}. Anyone who can submit a job can use every file in it."`
+	SecretsDirectory string          `key:"sink.secrets.directory" derived:"none" about:"Directory of files that exactly-once sinks may refer to. A property of a sink names one as ${file:NAME}. Rules say which jobs may use which file; without any, all may use all."`
 	SpoolMaxSize     flinkunits.Size `key:"sink.spool.max-size" default:"64 mb" min:"1 mb" max:"64 gb" about:"Exactly-once output that a subtask may write between checkpoints. It is buffered on the host's disk, in state.directory. At half of this size a checkpoint starts early; at the full size the subtask waits."`
 }
 

@@ -17,6 +17,9 @@ func (s *Source) server(protocols []string) *tls.Config {
 	c := &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: protocols, SessionTicketsDisabled: true, Certificates: []tls.Certificate{*m.Cert}}
 	if m.Roots != nil {
 		c.ClientAuth, c.ClientCAs = tls.RequireAndVerifyClientCert, m.Roots
+		if s.files.Optional {
+			c.ClientAuth = tls.VerifyClientCertIfGiven
+		}
 	}
 	return c
 }

@@ -32,6 +32,8 @@ type Files struct {
 	Cert, Key File
 	// CA has the authorities whose certificates are accepted, in PEM.
 	CA File
+	// Optional lets the other end of a server come without a certificate. One that it shows must still be of CA.
+	Optional bool
 }
 
 // Missing is the file that is not set although another one needs it.

@@ -3,18 +3,38 @@ package access
 import (
 	"context"
 	"crypto/x509"
+	"fmt"
+	"strings"
 	"time"
+
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
 )
 
 // Credentials is what a caller presented.
 type Credentials struct {
-	// Token is one of the file of tokens, or a JWT of the OIDC issuer.
+	// Token is one of the file of tokens, or a JWT of the OIDC issuer. It weighs more than a certificate.
 	Token string
 	// Certificate is a client certificate that TLS has verified.
 	Certificate *x509.Certificate
 	// Address is where the call came from, for the audit log.
 	Address string
+
+	// socket: the caller could open the node's Unix socket.
+	socket bool
 }
+
+// The sources of identities.
+const (
+	ByCertificate = "certificate"
+	ByToken       = "token"
+	ByOIDC        = "oidc"
+	BySocket      = "socket"
+)
+
+// SocketUser is who comes by the Unix socket and presents nothing.
+const SocketUser = "unix-socket"
 
 // Identity is who a caller is.
 type Identity struct {
@@ -24,6 +44,34 @@ type Identity struct {
 	Anonymous bool
 	// Expires is when what the caller presented is no longer valid; zero: never.
 	Expires time.Time
+	// Source is one of the By constants; empty if Anonymous.
+	Source string
+}
+
+// String names the caller in a sentence.
+func (id Identity) String() string {
+	if id.Anonymous {
+		return "an anonymous caller"
+	}
+	return fmt.Sprintf("user %q", id.Name)
+}
+
+// ofCertificate is the common name and the organizations, as in Kubernetes. Certificates of workloads often have only a URI
+// or a DNS name.
+func ofCertificate(c *x509.Certificate) Identity {
+	id := Identity{Name: c.Subject.CommonName, Groups: c.Subject.Organization, Expires: c.NotAfter, Source: ByCertificate}
+	switch {
+	case id.Name != "":
+	case len(c.URIs) > 0:
+		id.Name = c.URIs[0].String()
+	case len(c.DNSNames) > 0:
+		id.Name = c.DNSNames[0]
+	case len(c.EmailAddresses) > 0:
+		id.Name = c.EmailAddresses[0]
+	default:
+		id.Name = c.Subject.String()
+	}
+	return id
 }
 
 type credentialsKey struct{}
@@ -31,4 +79,31 @@ type credentialsKey struct{}
 // WithCredentials says for whom calls on a Local connection are made. No other connection looks at it.
 func WithCredentials(ctx context.Context, c Credentials) context.Context {
 	return context.WithValue(ctx, credentialsKey{}, c)
+}
+
+// FromConnection reads the credentials of a call on the port for clients.
+func FromConnection(ctx context.Context) (c Credentials) {
+	if scheme, token, _ := strings.Cut(header(ctx, "authorization"), " "); strings.EqualFold(scheme, "bearer") {
+		c.Token = token
+	}
+	p, ok := peer.FromContext(ctx)
+	if !ok {
+		return c
+	}
+	c.Address, c.socket = p.Addr.String(), p.LocalAddr != nil && p.LocalAddr.Network() == "unix"
+	if c.socket {
+		c.Address = "unix:" + p.LocalAddr.String()
+	}
+	if tls, ok := p.AuthInfo.(credentials.TLSInfo); ok && len(tls.State.VerifiedChains) > 0 {
+		c.Certificate = tls.State.VerifiedChains[0][0]
+	}
+	return c
+}
+
+// header is the first value of a header of a call.
+func header(ctx context.Context, name string) string {
+	if values := metadata.ValueFromIncomingContext(ctx, name); len(values) > 0 {
+		return values[0]
+	}
+	return ""
 }

@@ -1,26 +1,179 @@
 package access
 
-import "context"
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"time"
 
-// OIDC is the issuer whose ID tokens are valid tokens.
-type OIDC struct {
-	Issuer, ClientID, ClientSecret string
-	Scopes                         []string
+	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/config"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/raftstore/keyed"
+	"github.com/holdfast-io/holdfast/stateserver/access/rules"
+	"github.com/holdfast-io/holdfast/stateserver/failure"
+	"github.com/holdfast-io/holdfast/stateserver/link"
+)
+
+// Config holds what a Guard needs beside the log.
+type Config struct {
+	// Settings are the keys access.*.
+	Settings config.Access
+	// Certificates: the port for clients has authorities for their certificates.
+	Certificates bool
+	// CaughtUp is closed once this node has caught up with a leader since it started. AwaitCaughtUp waits for that as long as
+	// an operator's stream does, and tells if it was in vain.
+	CaughtUp      <-chan struct{}
+	AwaitCaughtUp func(ctx context.Context) *holdfastv1.Error
+	// ClusterVersion waits for a version that is about to be raised.
+	ClusterVersion func(ctx context.Context) (uint32, *holdfastv1.Error)
+	// SecretsOf names the secrets that a sink refers to, each as env:NAME or file:NAME.
+	SecretsOf func(*holdfastv1.SinkSpec) []string
+	Logger    *slog.Logger
 }
 
 // Guard judges the calls of one node. It is safe for concurrent use.
-type Guard struct{}
-
-// Identify finds out who has presented c. The error has the code Unauthenticated and a sentence for the caller.
-func (g *Guard) Identify(_ context.Context, c Credentials) (Identity, error) {
-	if c.Certificate == nil {
-		return Identity{Name: "anonymous", Anonymous: true}, nil
-	}
-	return Identity{Name: c.Certificate.Subject.CommonName, Expires: c.Certificate.NotAfter}, nil
+type Guard struct {
+	cfg  Config
+	node *link.Node
+	// administrators are those of this node's configuration.
+	administrators []*holdfastv1.Grant
+	// tokens and issuer are nil where the node has none.
+	tokens *tokenFile
+	issuer *issuer
+	audit  *auditLog
+	open   openStreams
 }
 
-// Allows tells whether id has a role for the job of this name.
-func (g *Guard) Allows(Identity, Role, string) bool { return true }
+// New reads the files that the settings name; an error names the key.
+func New(node *link.Node, cfg Config) (g *Guard, err error) {
+	g = &Guard{cfg: cfg, node: node}
+	if g.administrators, err = rules.Administrators(cfg.Settings.Administrators); err != nil {
+		return nil, fmt.Errorf("access.administrators: %w", err)
+	}
+	if g.tokens, err = openTokenFile(cfg.Settings.TokensFile, cfg.Logger); err != nil {
+		return nil, err
+	}
+	if g.issuer, err = newIssuer(cfg.Settings.OIDC); err != nil {
+		return nil, err
+	}
+	if g.audit, err = openAuditLog(cfg.Settings.AuditFile, cfg.Logger); err != nil {
+		return nil, err
+	}
+	return g, nil
+}
 
 // OIDC is the issuer that this node trusts, if there is one.
-func (g *Guard) OIDC() (OIDC, bool) { return OIDC{}, false }
+func (g *Guard) OIDC() (OIDC, bool) {
+	if g.issuer == nil {
+		return OIDC{}, false
+	}
+	c := g.issuer.cfg
+	return OIDC{Issuer: c.Issuer, ClientID: c.ClientID, ClientSecret: c.ClientSecret, Scopes: words(c.Scopes), Client: g.issuer.client}, true
+}
+
+// Identify finds out who has presented c. The error has a sentence for the caller, and the code Unauthenticated; or Unavailable,
+// where the OIDC issuer is needed and does not answer.
+func (g *Guard) Identify(ctx context.Context, c Credentials) (Identity, error) {
+	id, e := g.identify(ctx, c)
+	return id, failure.Status(e)
+}
+
+// takesTokens tells whether this node can know anybody by a token. One that cannot ignores them, as older releases do.
+func (g *Guard) takesTokens() bool { return g.tokens != nil || g.issuer != nil }
+
+func (g *Guard) identify(ctx context.Context, c Credentials) (Identity, *holdfastv1.Error) {
+	switch token := strings.TrimSpace(c.Token); {
+	case token != "" && g.takesTokens():
+		return g.ofToken(ctx, token)
+	case c.Certificate != nil:
+		return ofCertificate(c.Certificate), nil
+	case c.socket:
+		return Identity{Name: SocketUser, Source: BySocket}, nil
+	case !g.cfg.Certificates && !g.takesTokens() && !g.restricts(g.rules()):
+		return Identity{Name: "anonymous", Anonymous: true}, nil
+	}
+	return Identity{}, g.nobody()
+}
+
+// nobody is the answer to a caller who has presented nothing that this node takes.
+func (g *Guard) nobody() *holdfastv1.Error {
+	const certificate, token = "a client certificate (HOLDFAST_TLS_CERT_FILE)", "a token (HOLDFAST_TOKEN or HOLDFAST_TOKEN_FILE)"
+	switch {
+	case g.cfg.Certificates && g.takesTokens():
+		return unauthenticated("this cluster must know who calls: present %s or %s", certificate, token)
+	case g.cfg.Certificates:
+		return unauthenticated("this cluster must know who calls: present %s; this node has no tokens (access.tokens.file)", certificate)
+	case g.takesTokens():
+		return unauthenticated("this cluster must know who calls: present %s", token)
+	}
+	return unauthenticated("this cluster must know who calls, and this node has no means to: it needs tls.client.ca-file, access.tokens.file or access.oidc.issuer")
+}
+
+func (g *Guard) ofToken(ctx context.Context, token string) (Identity, *holdfastv1.Error) {
+	e, known := g.tokens.find(token)
+	switch {
+	case known && !e.Expires.IsZero() && time.Now().After(e.Expires):
+		return Identity{}, hasExpired(e.Expires)
+	case known:
+		return Identity{Name: e.Name, Groups: e.Groups, Expires: e.Expires, Source: ByToken}, nil
+	case g.issuer != nil && strings.Count(token, ".") == 2:
+		return g.issuer.identify(ctx, token)
+	}
+	return Identity{}, unauthenticated("node %s does not know this token: it is mistyped, revoked, or of another cluster", g.node.Name())
+}
+
+func unauthenticated(format string, args ...any) *holdfastv1.Error {
+	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_UNAUTHENTICATED, fmt.Sprintf(format, args...))
+}
+
+func hasExpired(at time.Time) *holdfastv1.Error {
+	return unauthenticated("the token expired at %s; get a new one", at.UTC().Format(time.RFC3339))
+}
+
+// Allows tells whether id has a role for the job of this name, by what this node has applied. Without a name: for some job.
+func (g *Guard) Allows(id Identity, role Role, job string) bool {
+	own := g.grantsOf(id)
+	return job == "" && rules.GiveSome(own, role) || rules.Give(own, role, job)
+}
+
+// rules are those that this node has applied.
+func (g *Guard) rules() (r *holdfastv1.Rules) {
+	g.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { r = m.Rules() })
+	return r
+}
+
+// restricts tells whether only what is granted is allowed.
+func (g *Guard) restricts(r *holdfastv1.Rules) bool {
+	return !rules.Empty(r) || len(g.administrators) > 0
+}
+
+// everything is what every caller has while there is no rule.
+var everything = []*holdfastv1.Grant{{User: rules.Any, Role: Administer, Jobs: rules.Any}}
+
+// grantsOf are those that apply to a caller now.
+func (g *Guard) grantsOf(id Identity) []*holdfastv1.Grant {
+	r := g.rules()
+	if !g.restricts(r) {
+		return everything
+	}
+	return g.grantsBy(r, id)
+}
+
+// grantsBy are those that a caller has by some rules, and by this node's configuration.
+func (g *Guard) grantsBy(r *holdfastv1.Rules, id Identity) []*holdfastv1.Grant {
+	if id.Anonymous {
+		return nil
+	}
+	return append(rules.Of(g.administrators, id.Name, id.Groups), rules.Of(r.GetGrants(), id.Name, id.Groups)...)
+}
+
+// catchUp waits until this node has applied all that is committed.
+func (g *Guard) catchUp(ctx context.Context) *holdfastv1.Error {
+	index, err := g.node.ReadIndex(ctx)
+	if err != nil || g.node.WaitApplied(ctx, index) != nil {
+		return failure.NoLeader()
+	}
+	return nil
+}

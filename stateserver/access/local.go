@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"crypto/x509"
 	"net"
 
 	"google.golang.org/grpc"
@@ -55,4 +56,13 @@ func localHeaders(ctx context.Context) context.Context {
 		md.Set(localCertificate, string(c.Certificate.Raw))
 	}
 	return metadata.NewOutgoingContext(ctx, md)
+}
+
+// FromLocal reads the credentials of a call that came by a Local connection.
+func FromLocal(ctx context.Context) Credentials {
+	c := Credentials{Token: header(ctx, localToken), Address: header(ctx, localAddress)}
+	if raw := header(ctx, localCertificate); raw != "" {
+		c.Certificate, _ = x509.ParseCertificate([]byte(raw)) // what is no certificate counts as none
+	}
+	return c
 }

@@ -1,18 +1,20 @@
 package access
 
-// Role is what a rule gives. The numbers are those of the API.
-type Role int32
+import holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+
+// Role is what a rule gives.
+type Role = holdfastv1.Role
 
 // The roles.
 const (
-	// Look shows jobs and the cluster, but no state.
-	Look Role = iota + 1
+	// Look shows jobs and the cluster, but no state. Every role includes it.
+	Look = holdfastv1.Role_ROLE_LOOK
 	// ReadState reads state, live and in checkpoints and savepoints.
-	ReadState
-	// RunJobs submits jobs and works for them.
-	RunJobs
+	ReadState = holdfastv1.Role_ROLE_READ_STATE
+	// RunJobs submits jobs and works for them. It includes ReadState.
+	RunJobs = holdfastv1.Role_ROLE_RUN_JOBS
 	// Operate changes jobs that run.
-	Operate
-	// Administer changes the cluster and the rules.
-	Administer
+	Operate = holdfastv1.Role_ROLE_OPERATE
+	// Administer includes all others, and changes the cluster and the rules.
+	Administer = holdfastv1.Role_ROLE_ADMINISTER
 )

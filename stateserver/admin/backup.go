@@ -51,6 +51,11 @@ func (c *clusterService) SaveSnapshot(r *holdfastv1.SaveSnapshotRequest, stream 
 	}
 }
 
+// ListBackups implements holdfastv1.ClusterService.
+func (c *clusterService) ListBackups(ctx context.Context, _ *holdfastv1.ListBackupsRequest) (*holdfastv1.ListBackupsResponse, error) {
+	return c.s.cfg.ListBackups(ctx), nil
+}
+
 // catchUp waits until this node has applied what is committed now.
 func (c *clusterService) catchUp(ctx context.Context) error {
 	index, err := c.s.node.ReadIndex(ctx)

@@ -12,6 +12,7 @@ import (
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
+	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 	"github.com/holdfast-io/holdfast/stateserver/link"
 	"github.com/holdfast-io/holdfast/stateserver/snapshots"
@@ -32,6 +33,7 @@ func (j *jobService) submitVersion(ctx context.Context, c *internalv1.SubmitJob,
 	}
 	c.Release, c.ReplacesGeneration, c.Fresh, c.DroppedStates = r.Release, r.ReplacesGeneration, r.Fresh, r.DroppedStates
 	c.StandsBy, c.OwnParallelism = r.StandsBy, r.OwnParallelism
+	c.NoTakeOver = access.NoTakeOver(ctx, c.Spec.Name)
 	for i := 1; ; i++ {
 		cur, err := j.ofLeader(ctx, c.Spec.Name)
 		if err != nil && status.Code(err) != codes.NotFound {

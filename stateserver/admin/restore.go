@@ -12,6 +12,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
+	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 	"github.com/holdfast-io/holdfast/stateserver/link"
 	"github.com/holdfast-io/holdfast/stateserver/snapshots"
@@ -28,6 +29,12 @@ func (s *Services) restore(ctx context.Context, spec *holdfastv1.JobSpec, from *
 		return nil, nil, failure.FromStorage(what, err)
 	}
 	defer r.Close()
+	m := r.Metadata()
+	takes := from.ClaimMode == holdfastv1.ClaimMode_CLAIM_MODE_CLAIM || len(m.Sinks) > 0 && from.OutputMode != holdfastv1.OutputMode_OUTPUT_MODE_FORK
+	if e := access.RequireRestore(ctx, spec.Name, m.JobName, takes); e != nil {
+		e.Message = what + ": " + e.Message
+		return nil, nil, e
+	}
 	if e := r.CheckFits(spec, from.AllowNonRestoredState, s.node.ClusterVersion()); e != nil {
 		e.Message = what + ": " + e.Message
 		return nil, nil, e
@@ -45,7 +52,6 @@ func (s *Services) restore(ctx context.Context, spec *holdfastv1.JobSpec, from *
 	for _, f := range flying {
 		coordinator.KeepEdges(spec, f.Records, s.node.ClusterVersion())
 	}
-	m := r.Metadata()
 	out = &internalv1.Restore{
 		From: from, MetadataSha256: r.SHA256(), CheckpointId: m.CheckpointId,
 		JobId: m.JobId, ClusterId: m.ClusterId, Sinks: m.Sinks, BaseUrl: r.BaseURL(),
@@ -98,6 +104,9 @@ func (s *Services) dispose(ctx context.Context, path string) (uint32, *holdfastv
 	}
 	m := r.Metadata()
 	_ = r.Close() // it was only read
+	if e := access.Require(ctx, access.Operate, m.JobName); e != nil {
+		return 0, e
+	}
 	owner := ""
 	if m.Kind == holdfastv1.SnapshotKind_SNAPSHOT_KIND_CHECKPOINT {
 		owner = m.JobId

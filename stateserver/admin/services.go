@@ -42,6 +42,8 @@ type Config struct {
 	SilentAgents func(members []string) []string
 	// Silence is since when nothing was heard of an agent, where this node leads.
 	Silence func(id string) time.Duration
+	// ListBackups tells of the schedule of backups, where this node leads.
+	ListBackups func(ctx context.Context) *holdfastv1.ListBackupsResponse
 	// ProcessExited takes the report that a process of operators is gone.
 	ProcessExited func(id string)
 	Logger        *slog.Logger
@@ -66,6 +68,9 @@ func (s *Services) Register(g *grpc.Server) {
 	holdfastv1.RegisterStateServiceServer(g, &stateService{s: s})
 	holdfastv1.RegisterClusterServiceServer(g, &clusterService{s: s})
 }
+
+// Jobs is the service for jobs, for what the leader does by itself.
+func (s *Services) Jobs() holdfastv1.JobServiceServer { return &jobService{s: s} }
 
 // FindJob resolves a job's name, or says that there is none. The leader is asked.
 func (s *Services) FindJob(ctx context.Context, job string) (string, error) {

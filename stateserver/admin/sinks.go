@@ -13,6 +13,7 @@ import (
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
+	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 	"github.com/holdfast-io/holdfast/stateserver/output"
 )
@@ -42,6 +43,11 @@ func (j *jobService) RedirectSink(ctx context.Context, r *holdfastv1.RedirectSin
 		return nil, err
 	}
 	spec, e := redirected(r, old, j.s.node.ClusterVersion())
+	if e == nil {
+		var name string
+		j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { name = m.JobName(id) })
+		e = access.RequireSecrets(ctx, name, spec)
+	}
 	if e != nil {
 		return nil, failure.Status(e)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate/byentry"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
+	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 	"github.com/holdfast-io/holdfast/stateserver/snapshots"
@@ -26,7 +27,7 @@ import (
 
 // DescribeSnapshot implements holdfastv1.StateService.
 func (t *stateService) DescribeSnapshot(ctx context.Context, r *holdfastv1.DescribeSnapshotRequest) (*holdfastv1.DescribeSnapshotResponse, error) {
-	s, err := t.open(ctx, r.Path)
+	s, err := t.open(ctx, r.Path, access.Look)
 	if err != nil {
 		return nil, err
 	}
@@ -38,8 +39,8 @@ func (t *stateService) DescribeSnapshot(ctx context.Context, r *holdfastv1.Descr
 	return &holdfastv1.DescribeSnapshotResponse{Snapshot: d}, nil
 }
 
-// open opens the snapshot that somebody names.
-func (t *stateService) open(ctx context.Context, path string) (*snapshots.Reader, error) {
+// open opens the snapshot that somebody names, who needs a role for the job that made it.
+func (t *stateService) open(ctx context.Context, path string, role access.Role) (*snapshots.Reader, error) {
 	path = strings.TrimSuffix(path, "/"+storage.MetadataName)
 	url, e := jobspec.Directory(path)
 	if e != nil {
@@ -48,6 +49,10 @@ func (t *stateService) open(ctx context.Context, path string) (*snapshots.Reader
 	s, err := t.s.states.OpenSnapshot(ctx, url)
 	if err != nil {
 		return nil, failure.Status(failure.FromStorage("the snapshot cannot be read", err))
+	}
+	if e := access.Require(ctx, role, s.Metadata().JobName); e != nil {
+		_ = s.Close() // it was only read
+		return nil, failure.Status(e)
 	}
 	return s, nil
 }
@@ -58,7 +63,7 @@ func (t *stateService) ReadSnapshot(r *holdfastv1.ReadSnapshotRequest, out grpc.
 		return failure.InvalidRequest("keys", fmt.Sprintf("%d keys, at most %d are allowed; read them in several calls", len(r.Keys), maxGetKeys))
 	}
 	ctx := out.Context()
-	s, err := t.open(ctx, r.Path)
+	s, err := t.open(ctx, r.Path, access.ReadState)
 	if err != nil {
 		return err
 	}
@@ -173,7 +178,7 @@ const maxReadBytes = 256 << 10
 
 // VerifySnapshot implements holdfastv1.StateService.
 func (t *stateService) VerifySnapshot(r *holdfastv1.VerifySnapshotRequest, out grpc.ServerStreamingServer[holdfastv1.VerifySnapshotResponse]) error {
-	s, err := t.open(out.Context(), r.Path)
+	s, err := t.open(out.Context(), r.Path, access.ReadState)
 	if err != nil {
 		return err
 	}

@@ -13,9 +13,9 @@ import (
 // raised.
 const versionPatience = 3 * time.Second
 
-// settledVersion is the cluster version. A node that has just started may not know it yet, and a cluster that was just made begins
+// SettledVersion is the cluster version. A node that has just started may not know it yet, and a cluster that was just made begins
 // at the lowest one: at either a job might be refused for good.
-func (s *Services) settledVersion(ctx context.Context) (uint32, *holdfastv1.Error) {
+func (s *Services) SettledVersion(ctx context.Context) (uint32, *holdfastv1.Error) {
 	if v := s.node.ClusterVersion(); v == coordinator.MaxVersion {
 		return v, nil
 	}

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -11,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 	"github.com/holdfast-io/holdfast/stateserver/snapshots"
 )
@@ -67,7 +69,7 @@ func (t *stateService) beginDraft(ctx context.Context, b *holdfastv1.BeginSnapsh
 		return nil, nil, notWritten(err)
 	}
 	if b.Base != "" {
-		if cfg.Base, err = t.open(ctx, b.Base); err != nil {
+		if cfg.Base, err = t.open(ctx, b.Base, access.ReadState); err != nil {
 			return nil, nil, err
 		}
 		if err := cfg.Base.CheckFormats(t.s.states.Names()); err != nil {
@@ -75,11 +77,16 @@ func (t *stateService) beginDraft(ctx context.Context, b *holdfastv1.BeginSnapsh
 			return nil, nil, failure.Status(coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED, err.Error()))
 		}
 	}
-	if cfg.Directory, err = t.s.cfg.Storages.Open(ctx, url); err != nil {
+	if err = failure.Status(mayWrite(ctx, b.JobName, cfg.Base)); err == nil {
+		if cfg.Directory, err = t.s.cfg.Storages.Open(ctx, url); err != nil {
+			err = notWritten(err)
+		}
+	}
+	if err != nil {
 		if cfg.Base != nil {
 			_ = cfg.Base.Close() // it was only read
 		}
-		return nil, nil, notWritten(err)
+		return nil, nil, err
 	}
 	d = snapshots.NewDraft(cfg)
 	return d, func() {
@@ -91,6 +98,19 @@ func (t *stateService) beginDraft(ctx context.Context, b *holdfastv1.BeginSnapsh
 			t.s.log.Warn("what a savepoint was made of could not be closed", "err", err)
 		}
 	}, nil
+}
+
+// mayWrite judges who writes a savepoint, which belongs to the job whose name it bears. With another name than its base it
+// would hand the sinks of that job to the new one.
+func mayWrite(ctx context.Context, job string, base *snapshots.Reader) *holdfastv1.Error {
+	if base != nil {
+		m := base.Metadata()
+		job = cmp.Or(job, m.JobName)
+		if e := access.RequireRestore(ctx, job, m.JobName, len(m.Sinks) > 0); e != nil {
+			return e
+		}
+	}
+	return access.Require(ctx, access.RunJobs, job)
 }
 
 // addToDraft takes one message after the first.

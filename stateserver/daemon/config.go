@@ -55,6 +55,10 @@ type Config struct {
 	Pprof bool
 	// TLS has the files that secure the ports.
 	TLS config.TLS
+	// Access says by what the node knows its callers.
+	Access config.Access
+	// Backup is the schedule of backups.
+	Backup config.Backup
 	// AllowedRoots are URLs of the directories below which checkpoints and
 	// savepoints may live.
 	AllowedRoots []string
@@ -143,7 +147,7 @@ func FromSettings(n config.Node) Config {
 	return Config{
 		DataDir: n.DataDir, Name: n.Name, Listen: n.Listen, ListenSocket: n.ListenSocket, Advertise: n.Advertise,
 		PeerListen: n.PeerListen, PeerAdvertise: n.PeerAdvertise,
-		InitialCluster: n.InitialCluster, Join: n.Joins(), Agent: n.Agent, JoinAddresses: n.JoinAddresses(), AgentTimeout: n.AgentTimeout, InsecureListen: n.InsecureListen, TLS: n.TLS,
+		InitialCluster: n.InitialCluster, Join: n.Joins(), Agent: n.Agent, JoinAddresses: n.JoinAddresses(), AgentTimeout: n.AgentTimeout, InsecureListen: n.InsecureListen, TLS: n.TLS, Access: n.Access, Backup: n.Backup,
 		MetricsListen: n.MetricsListen, Pprof: n.Debug.Pprof,
 		RESTListen: n.RESTListen, ConsoleListen: n.ConsoleListen,
 		HeartbeatInterval: n.HeartbeatInterval, SessionTimeout: n.SessionTimeout,
@@ -162,7 +166,7 @@ func (c Config) settings() config.Node {
 	return config.Node{
 		DataDir: c.DataDir, Name: c.Name, Listen: c.Listen, ListenSocket: c.ListenSocket, Advertise: c.Advertise,
 		PeerListen: c.PeerListen, PeerAdvertise: c.PeerAdvertise,
-		InitialCluster: c.InitialCluster, Join: c.join(), Agent: c.Agent, AgentTimeout: c.AgentTimeout, InsecureListen: c.InsecureListen, TLS: c.TLS,
+		InitialCluster: c.InitialCluster, Join: c.join(), Agent: c.Agent, AgentTimeout: c.AgentTimeout, InsecureListen: c.InsecureListen, TLS: c.TLS, Access: c.Access,
 		RESTListen: c.RESTListen, ConsoleListen: c.ConsoleListen,
 		MetricsListen:     c.MetricsListen,
 		State:             c.stateSettings(),
@@ -194,6 +198,9 @@ func (c Config) validate() error {
 	}
 	if c.HeartbeatInterval <= 0 {
 		errs = append(errs, errors.New("heartbeat-interval: it must be above 0"))
+	}
+	if c.Backup.Directory != "" && c.Backup.Interval <= 0 {
+		errs = append(errs, errors.New("backup.interval: it must be above 0"))
 	}
 	return errors.Join(errs...)
 }

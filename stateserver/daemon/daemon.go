@@ -115,6 +115,7 @@ func start(ctx context.Context, cfg Config, clients []net.Listener, web *webPort
 		ReconnectGrace: cfg.ReconnectGrace, TakeOverTimeout: cfg.TakeOverTimeout, StandByTime: cfg.StandByTime, ScaleUpDelay: cfg.ScaleUpDelay, ScaleDownDelay: cfg.ScaleDownDelay, AgentTimeout: cfg.AgentTimeout, JoinAddresses: cfg.JoinAddresses, Clock: cfg.Clock, StatusInterval: cfg.StatusInterval, MaxStreams: cfg.MaxStreams, Logger: cfg.Logger,
 		MetricsAddress: d.MetricsAddress(), Metrics: registry,
 		Backends: cfg.Backends, StateDir: cfg.stateDir(), StateCacheBytes: cfg.StateCacheBytes, StateOption: cfg.StateOption, Storages: storages, KeepState: cfg.KeepState,
+		Backup: cfg.Backup, Access: cfg.Access, ClientCertificates: cfg.TLS.Client.CAFile != "",
 		SpoolBytes: cfg.SpoolBytes, SecretsDir: cfg.SecretsDir, Publish: cfg.Publish,
 	})
 	if err != nil {

@@ -250,6 +250,7 @@ var subsystems = []struct{ name, title, about string }{
 	{"keyed", "State of the memory backend", "Replicated as well: the same on every node."},
 	{"stateserver", "Operator streams and output", "Each node reports about the streams that it hosts and the output that it publishes."},
 	{"exchange", "Records between subtasks", "Each node reports about the subtasks whose workers are connected to it."},
+	{"backup", "Backups", "The leader reports about the [schedule](operations.md#back-up)."},
 }
 
 func metricsPageText(t *testing.T, d *Daemon) string {

@@ -10,7 +10,7 @@ import (
 
 // clientCredentials reads the files of the client port, nil where it has no TLS.
 func clientCredentials(cfg Config) (credentials.TransportCredentials, error) {
-	files := clientFiles(cfg.TLS.Client)
+	files := clientFiles(cfg.TLS)
 	if files.Cert.Name == "" {
 		return nil, nil
 	}
@@ -21,8 +21,11 @@ func clientCredentials(cfg Config) (credentials.TransportCredentials, error) {
 	return grpctls.NewServer(src, cfg.Logger.With("component", "clientport")), nil
 }
 
-func clientFiles(p config.TLSPort) tlsfiles.Files {
+func clientFiles(t config.TLS) tlsfiles.Files {
+	p := t.Client
 	return tlsfiles.Files{
+		Optional: t.ClientOptional,
+
 		Cert: tlsfiles.File{Setting: "tls.client.cert-file", Name: p.CertFile},
 		Key:  tlsfiles.File{Setting: "tls.client.key-file", Name: p.KeyFile},
 		CA:   tlsfiles.File{Setting: "tls.client.ca-file", Name: p.CAFile},

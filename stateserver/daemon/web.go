@@ -32,7 +32,7 @@ type webPorts struct{ rest, console *webPort }
 func listenWeb(cfg Config) (*webPorts, error) {
 	var w webPorts
 	var err error
-	files := clientFiles(cfg.TLS.Client)
+	files := clientFiles(cfg.TLS)
 	if w.rest, err = listenWebPort("rest-listen", cfg.RESTListen, files, cfg.Logger.With("component", "restport")); err != nil {
 		return nil, err
 	}

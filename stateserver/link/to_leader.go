@@ -50,6 +50,7 @@ var leaderMethods = map[string]time.Duration{
 	holdfastv1.StateService_Get_FullMethodName:              tryTimeout,
 	holdfastv1.StateService_Scan_FullMethodName:             tryTimeout,
 
+	holdfastv1.ClusterService_ListBackups_FullMethodName:        commitTimeout,
 	holdfastv1.ClusterService_AddNode_FullMethodName:            memberTimeout,
 	holdfastv1.ClusterService_RemoveNode_FullMethodName:         memberTimeout,
 	holdfastv1.ClusterService_TransferLeadership_FullMethodName: memberTimeout,

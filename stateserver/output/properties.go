@@ -104,6 +104,22 @@ func (r resolver) file(name string) (string, error) {
 	return strings.TrimSuffix(strings.TrimSuffix(string(b), "\n"), "\r"), nil
 }
 
+// SecretsOf names the secrets that a host would read for a sink, each as env:NAME or file:NAME, with NAME relative to directory.
+func SecretsOf(k *holdfastv1.SinkSpec, directory string) (secrets []string) {
+	if !exactlyOnce(k) {
+		return nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(k.Properties)) {
+		for _, m := range reference.FindAllStringSubmatch(k.Properties[name], -1) {
+			if below, err := filepath.Rel(directory, m[2]); m[1] == "file" && filepath.IsAbs(m[2]) && err == nil {
+				m[2] = below
+			}
+			secrets = append(secrets, m[1]+":"+m[2])
+		}
+	}
+	return secrets
+}
+
 // CheckProperties refuses properties that no host could publish with, and takes those out of the specification that have
 // no effect: the warnings name them. version is that of the cluster, whose hosts of earlier builds know fewer.
 func CheckProperties(spec *holdfastv1.JobSpec, version uint32) (warnings []string, e *holdfastv1.Error) {

@@ -1,0 +1,56 @@
+package config
+
+import (
+	"net"
+	"net/url"
+)
+
+// Access says by what a node knows its callers, see docs/security.md. The rules are in the log.
+type Access struct {
+	Administrators string `key:"access.administrators" group:"Access" derived:"only the rules say who administers" about:"Users who administer through this node whatever the rules say, comma-separated. A group is group:NAME. If it is set, only what is granted is allowed, also before the first rule."`
+	TokensFile     string `key:"access.tokens.file" derived:"none" about:"File with the tokens that the node accepts. holdfast token create writes it. It is read again when it changes. If it is set, callers must present a token or a certificate."`
+	AuditFile      string `key:"access.audit.file" derived:"the log of the node" own:"true" about:"File to which the node appends who changed what, as lines of JSON. Move it to rotate it."`
+	OIDC           OIDC
+}
+
+// OIDC is access.oidc.*.
+type OIDC struct {
+	Issuer       string `key:"access.oidc.issuer" derived:"none" about:"URL of the OpenID Connect issuer whose tokens the node accepts. It must be exactly what tokens have as iss. If it is set, callers must present a token or a certificate."`
+	ClientID     string `key:"access.oidc.client-id" derived:"none" about:"Name of this cluster at the issuer. Tokens must have it as their audience."`
+	ClientSecret string `key:"access.oidc.client-secret" derived:"a public client" secret:"true" about:"Secret of access.oidc.client-id, with which the console signs people in."`
+	Scopes       string `key:"access.oidc.scopes" default:"openid,profile,email" about:"Scopes that the console asks the issuer for, comma-separated."`
+	Audiences    string `key:"access.oidc.audiences" derived:"only access.oidc.client-id" about:"Further audiences that tokens may have, comma-separated."`
+	UserClaim    string `key:"access.oidc.user-claim" derived:"email if the issuer has verified it, else sub" about:"Claim that names the user. Choose one that users cannot change themselves."`
+	GroupsClaim  string `key:"access.oidc.groups-claim" default:"groups" about:"Claim with the groups of the user. One within another is written with a dot, as in realm_access.roles."`
+	CAFile       string `key:"access.oidc.ca-file" derived:"the authorities of the system" about:"Authorities for the certificate of the issuer, in PEM."`
+}
+
+// SafeURL tells whether what comes from a URL cannot be changed on its way: it is https, or http on loopback.
+func SafeURL(text string) bool {
+	u, err := url.Parse(text)
+	if err != nil || u.Host == "" {
+		return false
+	}
+	return u.Scheme == "https" || u.Scheme == "http" && (u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback())
+}
+
+func (n Node) accessConflicts() (out []Conflict) {
+	const issuer, clientID = "access.oidc.issuer", "access.oidc.client-id"
+	o := n.Access.OIDC
+	switch {
+	case o.Issuer != "" && !SafeURL(o.Issuer):
+		out = append(out, Conflict{Key: issuer, Message: o.Issuer + " is no https URL; whoever can change what comes from there can pass for anybody"})
+	case o.Issuer != "" && o.ClientID == "":
+		out = append(out, Conflict{Key: clientID, With: issuer, Needs: clientID, Message: clientID + " is not set, and " + issuer + " is: without it tokens for any other service would be accepted"})
+	case o.Issuer == "" && o.ClientID != "":
+		out = append(out, Conflict{Key: issuer, With: clientID, Needs: issuer, Message: issuer + " is not set, and " + clientID + " is"})
+	}
+	if n.TLS.ClientOptional && n.TLS.Client.CAFile == "" {
+		out = append(out, Conflict{Key: "tls.client.certificate-optional", With: "tls.client.ca-file", Needs: "tls.client.ca-file", Message: "without tls.client.ca-file no client is asked for a certificate; remove one key or set the other"})
+	}
+	if n.Access.Administrators != "" && n.TLS.Client.CAFile == "" && n.Access.TokensFile == "" && o.Issuer == "" && n.ListenSocket == "" {
+		out = append(out, Conflict{Key: "access.administrators", With: "tls.client.ca-file", Needs: "tls.client.ca-file",
+			Message: "this node could not know anybody: set tls.client.ca-file, access.tokens.file or access.oidc.issuer"})
+	}
+	return out
+}

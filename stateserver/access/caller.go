@@ -1,0 +1,204 @@
+package access
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/raftstore/keyed"
+	"github.com/holdfast-io/holdfast/stateserver/access/rules"
+	"github.com/holdfast-io/holdfast/stateserver/failure"
+	"github.com/holdfast-io/holdfast/stateserver/link"
+)
+
+// secondLook bounds how long a refusal waits for rules that were committed a moment ago.
+const secondLook = time.Second
+
+// caller is one call, and who makes it.
+type caller struct {
+	guard       *Guard
+	credentials Credentials
+	// vouched: another node has forwarded the call, by whose configuration the caller administers.
+	vouched bool
+
+	mu sync.Mutex
+	id Identity
+	// relied is what the call was allowed by. A stream ends when one of them no longer holds.
+	relied []need
+	// detail is what the audit log says in place of the request.
+	detail string
+}
+
+// need is a role that a call depends on.
+type need struct {
+	role Role
+	// job is a name; an id, too, if byID. With some, the role for any job will do.
+	job        string
+	byID, some bool
+}
+
+type callerKey struct{}
+
+// callerOf is nil for what a node does by itself.
+func callerOf(ctx context.Context) *caller {
+	c, _ := ctx.Value(callerKey{}).(*caller)
+	return c
+}
+
+// Require refuses the call of ctx unless its caller has a role for the job of this name. It is for what only a handler
+// finds out, such as whose savepoint lies at a path. What a node does by itself needs no role.
+func Require(ctx context.Context, role Role, job string) *holdfastv1.Error {
+	if c := callerOf(ctx); c != nil {
+		return c.require(ctx, need{role: role, job: job})
+	}
+	return nil
+}
+
+// RequireSecrets refuses the call of ctx unless the job of this name may use every secret that a sink refers to.
+func RequireSecrets(ctx context.Context, job string, sink *holdfastv1.SinkSpec) *holdfastv1.Error {
+	if c := callerOf(ctx); c != nil {
+		return c.guard.forbiddenSecret(c.guard.rules(), job, sink)
+	}
+	return nil
+}
+
+// NoTakeOver is what the caller of ctx is told if a submission turns out to be a new version of the job; nil if that is allowed.
+func NoTakeOver(ctx context.Context, job string) *holdfastv1.Error {
+	c := callerOf(ctx)
+	if c == nil {
+		return nil
+	}
+	e := c.judge(need{role: Operate, job: job})
+	if e != nil {
+		e.Message = "this program is another version than the one that runs, and would take the job over: " + e.Message
+	}
+	return e
+}
+
+func (g *Guard) forbiddenSecret(r *holdfastv1.Rules, job string, sink *holdfastv1.SinkSpec) *holdfastv1.Error {
+	if !g.restricts(r) {
+		return nil
+	}
+	for _, secret := range g.cfg.SecretsOf(sink) {
+		if !rules.MayUse(r.GetSecrets(), job, secret) {
+			secret, job := failure.Cut(secret, failure.MaxShownBytes), failure.Cut(job, failure.MaxShownBytes)
+			return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_PERMISSION_DENIED,
+				fmt.Sprintf("job %q may not use the secret %q; an administrator allows it with `holdfast rules grant --secret %s --jobs %s`", job, secret, shellWord(secret), shellWord(job)),
+				"secret", secret, "job", job)
+		}
+	}
+	return nil
+}
+
+func (c *caller) identity() Identity {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.id
+}
+
+func (c *caller) grants() []*holdfastv1.Grant {
+	if c.vouched {
+		return everything
+	}
+	return c.guard.grantsOf(c.identity())
+}
+
+// require judges, and before it refuses, again by all that is committed: a refusal is final for the caller, and the
+// grant or the job may be a moment old.
+func (c *caller) require(ctx context.Context, n need) *holdfastv1.Error {
+	c.mu.Lock()
+	c.relied = append(c.relied, n)
+	c.mu.Unlock()
+	if n.byID && !rules.Give(c.grants(), n.role, "") { // only a grant for all jobs fits no name
+		// An id that this node does not know yet must not be judged as a name.
+		if _, _, e := c.guard.find(ctx, n.job); e != nil {
+			return e
+		}
+	}
+	if c.judge(n) == nil {
+		return nil
+	}
+	c.guard.lookAgain(ctx)
+	return c.judge(n)
+}
+
+// lookAgain catches up if that can be done at once. Else what this node knows decides.
+func (g *Guard) lookAgain(ctx context.Context) {
+	if g.node.LeaderID() != "" {
+		ctx, cancel := link.WithReserve(ctx, secondLook)
+		defer cancel()
+		g.catchUp(ctx)
+	}
+}
+
+// find is the name of the job with this id or name, by all that is committed if need be.
+func (g *Guard) find(ctx context.Context, job string) (name string, known bool, e *holdfastv1.Error) {
+	if name, known = g.nameOf(job); known || !jobID.MatchString(job) {
+		return name, known, nil
+	}
+	if e := g.catchUp(ctx); e != nil {
+		return "", false, e
+	}
+	name, known = g.nameOf(job)
+	return name, known, nil
+}
+
+func (g *Guard) nameOf(job string) (name string, known bool) {
+	g.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { name, known = m.NameOf(job) })
+	return name, known
+}
+
+var jobID = regexp.MustCompile(`^[0-9a-f]{32}$`)
+
+// judge decides by what this node has applied.
+func (c *caller) judge(n need) *holdfastv1.Error {
+	own, known := c.grants(), true
+	if n.byID {
+		n.job, known = c.guard.nameOf(n.job)
+	}
+	some := rules.GiveSome(own, n.role)
+	switch {
+	case some && n.some, rules.Give(own, n.role, n.job):
+		return nil
+	case some && !known && jobID.MatchString(n.job):
+		// Programs must hear that their job is gone, and not that they lack a role.
+		return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND, "no job "+coordinator.Quote(n.job)+"; `holdfast list` shows the jobs")
+	}
+	id := c.identity()
+	if id.Anonymous {
+		return c.guard.nobody()
+	}
+	return denied(id, n)
+}
+
+// denied says which role would do, and how it is given.
+func denied(id Identity, n need) *holdfastv1.Error {
+	role, job := rules.RoleName(n.role), failure.Cut(n.job, failure.MaxShownBytes)
+	what, jobs := fmt.Sprintf(" for job %q", job), " --jobs "+shellWord(job)
+	switch {
+	case n.role == Administer:
+		what, jobs = "", ""
+	case n.some:
+		what, jobs = " for at least one job", " --jobs JOB"
+	case job == "":
+		what, jobs = " for all jobs, since no job is named", " --jobs '*'"
+	}
+	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_PERMISSION_DENIED,
+		fmt.Sprintf("%s needs the role %s%s; an administrator gives it with `holdfast rules grant --user %s --role %s%s`", id, role, what, shellWord(id.Name), role, jobs),
+		"role", role, "job", job)
+}
+
+var plainWord = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.:@/-]*$`)
+
+// shellWord keeps a name one word in a command that an administrator may paste.
+func shellWord(s string) string {
+	if plainWord.MatchString(s) {
+		return s
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+}

@@ -1,0 +1,179 @@
+package access
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/raftstore/keyed"
+	"github.com/holdfast-io/holdfast/stateserver/access/rules"
+)
+
+// method says what a call needs.
+type method struct {
+	// role is needed for the job that the request names (jobOf), or for some job if it names none. 0: the caller must only be known.
+	role Role
+	// more judges what else the request asks for.
+	more func(ctx context.Context, c *caller, request any) *holdfastv1.Error
+	// audited calls change something, or give the whole state away.
+	audited bool
+	// alone says what a node does that has not caught up since it started.
+	alone alone
+}
+
+// alone is whether a node answers by the rules that it has on its disk.
+type alone int
+
+const (
+	// never: the call needs a leader anyway.
+	never alone = iota
+	// withoutLeader: while it knows no leader, from whom it could learn newer ones.
+	withoutLeader
+	// always: the call is about the node itself.
+	always
+)
+
+// methods has every call of the API. One that is missing is refused to everybody. Calls about a snapshot in a directory need their
+// role for the job that made it, which the handler finds out (Require).
+var methods = map[string]method{
+	holdfastv1.JobService_List_FullMethodName:               {role: Look},
+	holdfastv1.JobService_Describe_FullMethodName:           {role: Look},
+	holdfastv1.JobService_Watch_FullMethodName:              {role: Look},
+	holdfastv1.JobService_GetOperation_FullMethodName:       {role: Look},
+	holdfastv1.JobService_ListCheckpoints_FullMethodName:    {role: Look},
+	holdfastv1.JobService_DescribeCheckpoint_FullMethodName: {role: Look},
+	holdfastv1.JobService_Submit_FullMethodName:             {role: RunJobs, more: submission, audited: true},
+	holdfastv1.JobService_Attach_FullMethodName:             {role: RunJobs},
+	holdfastv1.JobService_ReportProcessExit_FullMethodName:  {role: RunJobs, more: processExit, alone: withoutLeader},
+	holdfastv1.JobService_Cancel_FullMethodName:             {role: Operate, audited: true},
+	holdfastv1.JobService_Resume_FullMethodName:             {role: Operate, audited: true},
+	holdfastv1.JobService_Stop_FullMethodName:               {role: Operate, audited: true},
+	holdfastv1.JobService_TriggerSavepoint_FullMethodName:   {role: Operate, audited: true},
+	holdfastv1.JobService_DisposeSavepoint_FullMethodName:   {role: Operate, audited: true},
+	holdfastv1.JobService_TriggerCheckpoint_FullMethodName:  {role: Operate, audited: true},
+	holdfastv1.JobService_ResolveSink_FullMethodName:        {role: Operate, audited: true},
+	holdfastv1.JobService_RedirectSink_FullMethodName:       {role: Operate, more: redirection, audited: true},
+	holdfastv1.JobService_DiscardOutput_FullMethodName:      {role: Operate, audited: true},
+	holdfastv1.JobService_Rollback_FullMethodName:           {role: Operate, audited: true},
+	holdfastv1.JobService_Lock_FullMethodName:               {role: Operate, audited: true},
+	holdfastv1.JobService_Seek_FullMethodName:               {role: Operate, audited: true},
+	holdfastv1.JobService_Rescale_FullMethodName:            {role: Operate, audited: true},
+
+	holdfastv1.OperatorService_Run_FullMethodName: {role: RunJobs},
+
+	holdfastv1.StateService_Get_FullMethodName:              {role: ReadState},
+	holdfastv1.StateService_Scan_FullMethodName:             {role: ReadState},
+	holdfastv1.StateService_DescribeSnapshot_FullMethodName: {role: Look, alone: withoutLeader},
+	holdfastv1.StateService_ReadSnapshot_FullMethodName:     {role: ReadState, alone: withoutLeader},
+	holdfastv1.StateService_VerifySnapshot_FullMethodName:   {role: ReadState, alone: withoutLeader},
+	holdfastv1.StateService_WriteSnapshot_FullMethodName:    {role: RunJobs, audited: true, alone: withoutLeader},
+
+	holdfastv1.ClusterService_Describe_FullMethodName:           {role: Look, alone: always},
+	holdfastv1.ClusterService_VerifyReplicas_FullMethodName:     {role: Administer},
+	holdfastv1.ClusterService_ListBackups_FullMethodName:        {role: Administer},
+	holdfastv1.ClusterService_AddNode_FullMethodName:            {role: Administer, audited: true},
+	holdfastv1.ClusterService_RemoveNode_FullMethodName:         {role: Administer, audited: true},
+	holdfastv1.ClusterService_TransferLeadership_FullMethodName: {role: Administer, audited: true},
+	holdfastv1.ClusterService_SaveSnapshot_FullMethodName:       {role: Administer, audited: true, alone: withoutLeader},
+
+	holdfastv1.AccessService_WhoAmI_FullMethodName:   {alone: always},
+	holdfastv1.AccessService_GetRules_FullMethodName: {role: Administer},
+	holdfastv1.AccessService_SetRules_FullMethodName: {role: Administer, audited: true},
+}
+
+// isOpen tells whether anybody may make a call: probes of health have no credentials, and reflection shows only the published protos.
+func isOpen(name string) bool {
+	return strings.HasPrefix(name, "/grpc.health.") || strings.HasPrefix(name, "/grpc.reflection.")
+}
+
+// jobOf is the id or name of the job that a request is about.
+func jobOf(request any) (job string, named bool) {
+	switch r := request.(type) {
+	case *holdfastv1.SubmitRequest:
+		return r.GetSpec().GetName(), true
+	case *holdfastv1.OperatorMessage:
+		return r.GetHello().GetJobId(), r.GetHello() != nil // any other first message ends the stream
+	case *holdfastv1.GetOperationRequest:
+		job, _, _ = strings.Cut(r.OperationId, "/")
+		return job, true
+	case interface {
+		GetState() *holdfastv1.StateSelector
+	}:
+		return r.GetState().GetJob(), true
+	case interface{ GetJob() string }:
+		return r.GetJob(), true
+	}
+	return "", false
+}
+
+// admit judges a request.
+func (c *caller) admit(ctx context.Context, m method, request any) *holdfastv1.Error {
+	if m.role == 0 {
+		return nil
+	}
+	job, named := jobOf(request)
+	if e := c.require(ctx, need{role: m.role, job: job, byID: named, some: !named}); e != nil || m.more == nil {
+		return e
+	}
+	return m.more(ctx, c, request)
+}
+
+// submission judges the secrets of a job, and the job that it continues. Whether it takes one over only the log knows (NoTakeOver).
+func submission(ctx context.Context, c *caller, request any) *holdfastv1.Error {
+	r := request.(*holdfastv1.SubmitRequest)
+	name := r.GetSpec().GetName()
+	if e := c.require(ctx, need{role: RunJobs, job: name}); e != nil { // it may be the id of another job, too
+		return e
+	}
+	for _, o := range r.GetSpec().GetOperators() {
+		if e := RequireSecrets(ctx, name, o.GetSink()); e != nil {
+			return e
+		}
+	}
+	if r.GetRestore().GetJob() == "" {
+		return nil
+	}
+	from, known, e := c.guard.find(ctx, r.Restore.Job)
+	if e != nil || !known && jobID.MatchString(from) { // what is gone matters only if there is no job to join
+		return e
+	}
+	return RequireRestore(ctx, name, from, r.Restore.OutputMode != holdfastv1.OutputMode_OUTPUT_MODE_FORK)
+}
+
+// RequireRestore refuses the call of ctx unless its caller may begin a job with the state of another, each by name. takes says
+// that the other one loses something by it: files, or its sinks.
+func RequireRestore(ctx context.Context, job, from string, takes bool) *holdfastv1.Error {
+	if e := Require(ctx, ReadState, from); e != nil || !takes || from == job {
+		return e
+	}
+	return Require(ctx, Operate, from)
+}
+
+// redirection judges who chooses the brokers of a sink: they get its output, as a program does.
+func redirection(ctx context.Context, c *caller, request any) *holdfastv1.Error {
+	return c.require(ctx, need{role: RunJobs, job: request.(*holdfastv1.RedirectSinkRequest).Job, byID: true})
+}
+
+// processExit keeps callers from ending the attempts of other people's jobs.
+func processExit(ctx context.Context, c *caller, request any) *holdfastv1.Error {
+	var jobs []string
+	if id := request.(*holdfastv1.ReportProcessExitRequest).ProcessId; id != "" {
+		c.guard.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { jobs = m.JobsOfProcess(id) })
+	}
+	for _, job := range slices.Compact(jobs) {
+		if e := c.require(ctx, need{role: RunJobs, job: job}); e != nil {
+			return e
+		}
+	}
+	return nil
+}
+
+// hide takes out of an answer what the caller may not look at.
+func (c *caller) hide(response any) {
+	if list, ok := response.(*holdfastv1.ListResponse); ok && list != nil {
+		own := c.grants()
+		list.Jobs = slices.DeleteFunc(list.Jobs, func(j *holdfastv1.JobSummary) bool { return !rules.Give(own, Look, j.Name) })
+	}
+}

@@ -1,0 +1,247 @@
+package access
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/coreos/go-oidc/v3/oidc"
+	"github.com/go-jose/go-jose/v4"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/config"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/failure"
+)
+
+// OIDC is the issuer whose ID tokens are valid tokens.
+type OIDC struct {
+	Issuer, ClientID, ClientSecret string
+	Scopes                         []string
+	// Client reaches the issuer, with the authorities of access.oidc.ca-file.
+	Client *http.Client
+}
+
+// OIDCPrefix begins the names of the issuer's users and groups, so that nobody there can pass for the holder of a certificate.
+const OIDCPrefix = "oidc:"
+
+const (
+	// issuerTimeout bounds one request to the issuer.
+	issuerTimeout = 4 * time.Second
+	// fetchPause is the least time between two fetches of the keys: anybody can send a token with an unknown one.
+	fetchPause = time.Second
+	// keysLast is how long a key stays valid that the issuer has withdrawn.
+	keysLast = 10 * time.Minute
+	// maxKeysBytes bounds the issuer's set of keys.
+	maxKeysBytes = 1 << 20
+)
+
+// algorithms are those with a public key.
+var algorithms = []string{oidc.RS256, oidc.RS384, oidc.RS512, oidc.PS256, oidc.PS384, oidc.PS512, oidc.ES256, oidc.ES384, oidc.ES512, oidc.EdDSA}
+
+// issuer verifies tokens. It is first asked when one comes, so that a node starts without it. The library's own set of
+// keys is not used: it asks the issuer at every bad signature, keeps withdrawn keys, and does not tell an outage from a forgery.
+type issuer struct {
+	cfg    config.OIDC
+	client *http.Client
+	keys   atomic.Pointer[oidc.StaticKeySet]
+
+	// turn is held by who fetches, and guards the rest.
+	turn    chan struct{}
+	tried   time.Time
+	problem error
+}
+
+func newIssuer(cfg config.OIDC) (*issuer, error) {
+	if cfg.Issuer == "" {
+		return nil, nil
+	}
+	transport := http.DefaultTransport.(*http.Transport).Clone()
+	if cfg.CAFile != "" {
+		pem, err := os.ReadFile(cfg.CAFile)
+		if err != nil {
+			return nil, fmt.Errorf("access.oidc.ca-file: %w", err)
+		}
+		transport.TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool(), MinVersion: tls.VersionTLS12}
+		if !transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, fmt.Errorf("access.oidc.ca-file: %s has no certificate in PEM", cfg.CAFile)
+		}
+	}
+	return &issuer{cfg: cfg, client: &http.Client{Transport: transport, Timeout: issuerTimeout}, turn: make(chan struct{}, 1)}, nil
+}
+
+// refresh makes sure that the keys were fetched after this call began. After an error those from before stay.
+func (i *issuer) refresh(ctx context.Context) error {
+	asked := time.Now()
+	select {
+	case i.turn <- struct{}{}:
+		defer func() { <-i.turn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if i.tried.After(asked) {
+		return i.problem
+	}
+	select {
+	case <-time.After(time.Until(i.tried.Add(fetchPause))):
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	i.tried = time.Now()
+	i.problem = i.fetch(context.WithoutCancel(ctx)) // others wait for the same answer
+	return i.problem
+}
+
+func (i *issuer) fetch(ctx context.Context) error {
+	provider, err := oidc.NewProvider(oidc.ClientContext(ctx, i.client), i.cfg.Issuer)
+	if err != nil {
+		return err
+	}
+	var where struct {
+		URL string `json:"jwks_uri"`
+	}
+	if err := provider.Claims(&where); err != nil {
+		return err
+	}
+	if !config.SafeURL(where.URL) {
+		return fmt.Errorf("its keys are at %q, which is not https", where.URL)
+	}
+	answer, err := i.client.Get(where.URL)
+	if err != nil {
+		return err
+	}
+	defer answer.Body.Close()
+	var set struct{ Keys []json.RawMessage }
+	if err := json.NewDecoder(io.LimitReader(answer.Body, maxKeysBytes)).Decode(&set); err != nil || len(set.Keys) == 0 {
+		return fmt.Errorf("%s answers %s without keys", where.URL, answer.Status)
+	}
+	keys := &oidc.StaticKeySet{}
+	for _, raw := range set.Keys {
+		var k jose.JSONWebKey
+		if json.Unmarshal(raw, &k) == nil && k.IsPublic() && k.Use != "enc" { // a set may have keys of other kinds, too
+			keys.PublicKeys = append(keys.PublicKeys, k.Key)
+		}
+	}
+	i.keys.Store(keys)
+	return nil
+}
+
+// keepFresh drops keys that the issuer has withdrawn, until ctx ends.
+func (i *issuer) keepFresh(ctx context.Context) {
+	tick := time.NewTicker(keysLast)
+	defer tick.Stop()
+	for {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+		if i.keys.Load() != nil {
+			_ = i.refresh(ctx) // the keys from before stay; a token with another one is told why
+		}
+	}
+}
+
+// signature verifies one, and keeps why it could not: the library passes on only the text of an error.
+type signature struct {
+	issuer *issuer
+	outage error
+	forged bool
+}
+
+// VerifySignature implements oidc.KeySet.
+func (s *signature) VerifySignature(ctx context.Context, jwt string) ([]byte, error) {
+	if keys := s.issuer.keys.Load(); keys != nil {
+		if payload, err := keys.VerifySignature(ctx, jwt); err == nil {
+			return payload, nil
+		}
+	}
+	if s.outage = s.issuer.refresh(ctx); s.outage != nil {
+		return nil, s.outage
+	}
+	payload, err := s.issuer.keys.Load().VerifySignature(ctx, jwt)
+	s.forged = err != nil
+	return payload, err
+}
+
+// identify verifies a token and reads its claims.
+func (i *issuer) identify(ctx context.Context, raw string) (Identity, *holdfastv1.Error) {
+	s := &signature{issuer: i}
+	token, err := oidc.NewVerifier(i.cfg.Issuer, s, &oidc.Config{SkipClientIDCheck: true, SupportedSigningAlgs: algorithms}).Verify(ctx, raw)
+	var expired *oidc.TokenExpiredError
+	switch {
+	case s.outage != nil:
+		e := coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_ISSUER_UNAVAILABLE,
+			fmt.Sprintf("the token cannot be checked, because this node does not get the keys of %s: %s", i.cfg.Issuer, failure.Cut(s.outage.Error(), failure.MaxShownBytes)))
+		e.Outcome = holdfastv1.Outcome_OUTCOME_NOT_APPLIED
+		return Identity{}, e
+	case s.forged:
+		return Identity{}, unauthenticated("the token is not signed by %s", i.cfg.Issuer)
+	case errors.As(err, &expired):
+		return Identity{}, hasExpired(expired.Expiry)
+	case err != nil:
+		return Identity{}, unauthenticated("the token is not valid: %s", failure.Cut(strings.TrimPrefix(err.Error(), "oidc: "), failure.MaxShownBytes))
+	}
+	accepted := append(words(i.cfg.Audiences), i.cfg.ClientID)
+	if !slices.ContainsFunc(token.Audience, func(a string) bool { return slices.Contains(accepted, a) }) {
+		return Identity{}, unauthenticated("the token is for the audience %.64q, and this cluster accepts %q", token.Audience, accepted)
+	}
+	var claims map[string]any
+	if err := token.Claims(&claims); err != nil {
+		return Identity{}, unauthenticated("the claims of the token cannot be read")
+	}
+	return i.ofClaims(claims, token.Expiry)
+}
+
+func (i *issuer) ofClaims(claims map[string]any, expires time.Time) (Identity, *holdfastv1.Error) {
+	// Some issuers write the truth value as a text.
+	verified, user := fmt.Sprint(claims["email_verified"]), i.cfg.UserClaim
+	switch {
+	case user == "email" && verified == "false":
+		return Identity{}, unauthenticated("the issuer has not verified the email address in the token")
+	case user == "" && verified == "true" && claims["email"] != nil:
+		user = "email"
+	case user == "":
+		user = "sub"
+	}
+	name, _ := claim(claims, user).(string)
+	if name == "" {
+		return Identity{}, unauthenticated("the token has no claim %q, which names the user (access.oidc.user-claim)", user)
+	}
+	id := Identity{Name: OIDCPrefix + name, Expires: expires, Source: ByOIDC}
+	groups, isList := claim(claims, i.cfg.GroupsClaim).([]any)
+	if !isList {
+		groups = []any{claim(claims, i.cfg.GroupsClaim)}
+	}
+	for _, g := range groups {
+		if name, ok := g.(string); ok {
+			id.Groups = append(id.Groups, OIDCPrefix+name)
+		}
+	}
+	return id, nil
+}
+
+// claim is the one of this name, else that within others, as in realm_access.roles.
+func claim(claims map[string]any, name string) any {
+	if v, ok := claims[name]; ok {
+		return v
+	}
+	outer, inner, _ := strings.Cut(name, ".")
+	if within, ok := claims[outer].(map[string]any); ok {
+		return claim(within, inner)
+	}
+	return nil
+}
+
+// words splits a list at commas and spaces.
+func words(list string) []string { return strings.Fields(strings.ReplaceAll(list, ",", " ")) }

@@ -1,0 +1,182 @@
+// Package rules says what rules of access mean and which are valid. Nodes and the command line share it.
+package rules
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"google.golang.org/protobuf/proto"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Any is the pattern that matches everything.
+const Any = "*"
+
+// Bounds of rules: all of them are one entry of the log.
+const (
+	// MaxGrants counts those of roles and of secrets together.
+	MaxGrants = 2000
+	// MaxNameBytes bounds a name or a pattern.
+	MaxNameBytes = 256
+)
+
+// Match tells whether a name fits a pattern, in which * stands for any characters, or none.
+func Match(pattern, name string) bool {
+	part, pattern, more := strings.Cut(pattern, Any)
+	if !more {
+		return part == name
+	}
+	name, ok := strings.CutPrefix(name, part)
+	for ok {
+		if part, pattern, more = strings.Cut(pattern, Any); !more {
+			return strings.HasSuffix(name, part)
+		}
+		_, name, ok = strings.Cut(name, part)
+	}
+	return false
+}
+
+// Of returns the grants that apply to a user with these groups.
+func Of(grants []*holdfastv1.Grant, user string, groups []string) (own []*holdfastv1.Grant) {
+	for _, g := range grants {
+		inGroup := func(group string) bool { return Match(g.Group, group) }
+		if g.User != "" && Match(g.User, user) || g.Group != "" && slices.ContainsFunc(groups, inGroup) {
+			own = append(own, g)
+		}
+	}
+	return own
+}
+
+// Give tells whether one of the grants gives a role for the job of this name.
+func Give(grants []*holdfastv1.Grant, role holdfastv1.Role, job string) bool {
+	return slices.ContainsFunc(grants, func(g *holdfastv1.Grant) bool { return Includes(g.Role, role) && Match(g.Jobs, job) })
+}
+
+// GiveSome tells whether one of the grants gives a role, for whichever jobs.
+func GiveSome(grants []*holdfastv1.Grant, role holdfastv1.Role) bool {
+	return slices.ContainsFunc(grants, func(g *holdfastv1.Grant) bool { return Includes(g.Role, role) })
+}
+
+// Empty tells whether there is no rule at all.
+func Empty(r *holdfastv1.Rules) bool { return len(r.GetGrants())+len(r.GetSecrets()) == 0 }
+
+// Administrators are the grants of a comma-separated list of users and of groups, the latter as group:NAME.
+func Administrators(list string) (grants []*holdfastv1.Grant, err error) {
+	for who := range strings.SplitSeq(list, ",") {
+		if who = strings.TrimSpace(who); who == "" {
+			continue
+		}
+		g := &holdfastv1.Grant{User: who, Role: holdfastv1.Role_ROLE_ADMINISTER, Jobs: Any}
+		if group, ok := strings.CutPrefix(who, "group:"); ok {
+			g.User, g.Group = "", group
+		}
+		if err := checkGrant(g); err != nil {
+			return nil, err
+		}
+		grants = append(grants, g)
+	}
+	return grants, nil
+}
+
+// Normalize checks rules, and returns them in order and without repetitions.
+func Normalize(r *holdfastv1.Rules) (*holdfastv1.Rules, error) {
+	if n := len(r.GetGrants()) + len(r.GetSecrets()); n > MaxGrants {
+		return nil, fmt.Errorf("there are %d rules, at most %d are allowed; use groups and patterns", n, MaxGrants)
+	}
+	out := &holdfastv1.Rules{Revision: r.GetRevision()}
+	for _, g := range r.GetGrants() {
+		if err := checkGrant(g); err != nil {
+			return nil, err
+		}
+		out.Grants = append(out.Grants, &holdfastv1.Grant{User: g.User, Group: g.Group, Role: g.Role, Jobs: g.Jobs})
+	}
+	for _, s := range r.GetSecrets() {
+		if err := cmp.Or(checkSecret(s.GetSecret()), checkJobs(s.GetJobs())); err != nil {
+			return nil, err
+		}
+		out.Secrets = append(out.Secrets, &holdfastv1.SecretGrant{Secret: s.Secret, Jobs: s.Jobs})
+	}
+	slices.SortFunc(out.Grants, func(a, b *holdfastv1.Grant) int {
+		return cmp.Or(cmp.Compare(a.User, b.User), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Role, b.Role), cmp.Compare(a.Jobs, b.Jobs))
+	})
+	slices.SortFunc(out.Secrets, func(a, b *holdfastv1.SecretGrant) int {
+		return cmp.Or(cmp.Compare(a.Secret, b.Secret), cmp.Compare(a.Jobs, b.Jobs))
+	})
+	out.Grants, out.Secrets = slices.CompactFunc(out.Grants, equal), slices.CompactFunc(out.Secrets, equal)
+	return out, nil
+}
+
+func equal[T proto.Message](a, b T) bool { return proto.Equal(a, b) }
+
+func checkGrant(g *holdfastv1.Grant) error {
+	if (g.GetUser() == "") == (g.GetGroup() == "") {
+		return fmt.Errorf("a grant is for a user or for a group; this one has the user %.64q and the group %.64q", g.GetUser(), g.GetGroup())
+	}
+	if err := cmp.Or(CheckName(g.User+g.Group), checkJobs(g.Jobs)); err != nil {
+		return err
+	}
+	switch {
+	case RoleName(g.Role) == "":
+		return fmt.Errorf("the grant for %s has none of the roles %s", Subject(g), RoleNames)
+	case g.Role == holdfastv1.Role_ROLE_ADMINISTER && g.Jobs != Any:
+		return fmt.Errorf("the role administer is for the whole cluster, and cannot be given to %s for the jobs %q; give run-jobs and operate", Subject(g), g.Jobs)
+	}
+	return nil
+}
+
+// CheckName says what is wrong with the name of a user or a group.
+func CheckName(name string) error {
+	if name == "" || len(name) > MaxNameBytes || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) || name != strings.TrimSpace(name) {
+		return fmt.Errorf("the name %.64q is not 1 to %d bytes of text without control characters and without spaces at its ends", name, MaxNameBytes)
+	}
+	return nil
+}
+
+var jobPattern = regexp.MustCompile(`^[A-Za-z0-9._ *-]{1,128}$`)
+
+func checkJobs(pattern string) error {
+	if !jobPattern.MatchString(pattern) {
+		return fmt.Errorf("no job has a name like %.64q: a pattern is 1 to 128 of the characters A-Z a-z 0-9 . _ - and space, with * for any characters", pattern)
+	}
+	return nil
+}
+
+// Subject is for whom a grant is, for people.
+func Subject(g *holdfastv1.Grant) string {
+	if g.GetGroup() != "" {
+		return fmt.Sprintf("group %q", g.Group)
+	}
+	return fmt.Sprintf("user %q", g.GetUser())
+}
+
+// Changes says in words what is granted and what is revoked where rules are replaced.
+func Changes(before, after *holdfastv1.Rules) (out []string) {
+	was, is := lines(before), lines(after)
+	for _, l := range is {
+		if !slices.Contains(was, l) {
+			out = append(out, "granted "+l)
+		}
+	}
+	for _, l := range was {
+		if !slices.Contains(is, l) {
+			out = append(out, "revoked "+l)
+		}
+	}
+	return out
+}
+
+func lines(r *holdfastv1.Rules) (out []string) {
+	for _, g := range r.GetGrants() {
+		out = append(out, fmt.Sprintf("role %s of %s for the jobs %q", RoleName(g.Role), Subject(g), g.Jobs))
+	}
+	for _, s := range r.GetSecrets() {
+		out = append(out, fmt.Sprintf("secret %q for the jobs %q", s.Secret, s.Jobs))
+	}
+	return out
+}

@@ -1,0 +1,28 @@
+package rules
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+func checkSecret(pattern string) error {
+	kind, name, _ := strings.Cut(pattern, ":")
+	if pattern != Any && (kind != "env" && kind != "file" || name == "" || filepath.IsAbs(name)) || CheckName(pattern) != nil {
+		return fmt.Errorf("no secret has a name like %.64q: write env:VARIABLE or file:NAME, with NAME relative to sink.secrets.directory and * for any characters", pattern)
+	}
+	return nil
+}
+
+// MayUse tells whether a job may use a secret, which is env:NAME or file:NAME. A name that steps out of a directory is
+// matched only by a grant of all files: where it leads depends on links.
+func MayUse(grants []*holdfastv1.SecretGrant, job, secret string) bool {
+	_, name, _ := strings.Cut(secret, ":")
+	steps := slices.Contains(strings.Split(name, "/"), "..")
+	return slices.ContainsFunc(grants, func(s *holdfastv1.SecretGrant) bool {
+		return Match(s.Jobs, job) && Match(s.Secret, secret) && (!steps || s.Secret == Any || s.Secret == "file:*")
+	})
+}

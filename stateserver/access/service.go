@@ -1,0 +1,145 @@
+package access
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/raftstore/keyed"
+	"github.com/holdfast-io/holdfast/stateserver/access/rules"
+	"github.com/holdfast-io/holdfast/stateserver/failure"
+	"github.com/holdfast-io/holdfast/stateserver/link"
+)
+
+// proposalWait bounds a change of the rules that has no deadline of its own.
+const proposalWait = 30 * time.Second
+
+type service struct {
+	holdfastv1.UnimplementedAccessServiceServer
+	g *Guard
+}
+
+// Register adds AccessService to a server that has the options of Intercept.
+func (g *Guard) Register(server *grpc.Server) {
+	holdfastv1.RegisterAccessServiceServer(server, &service{g: g})
+}
+
+// WhoAmI implements holdfastv1.AccessService.
+func (s *service) WhoAmI(ctx context.Context, _ *holdfastv1.WhoAmIRequest) (*holdfastv1.WhoAmIResponse, error) {
+	s.g.lookAgain(ctx)
+	id, r := callerOf(ctx).identity(), s.g.rules()
+	out := &holdfastv1.WhoAmIResponse{Name: id.Name, Groups: id.Groups, Source: id.Source, Unrestricted: !s.g.restricts(r), Grants: s.g.grantsBy(r, id)}
+	if !id.Expires.IsZero() {
+		out.ExpiresMs = id.Expires.UnixMilli()
+	}
+	return out, nil
+}
+
+// GetRules implements holdfastv1.AccessService.
+func (s *service) GetRules(ctx context.Context, _ *holdfastv1.GetRulesRequest) (*holdfastv1.GetRulesResponse, error) {
+	r, e := s.committed(ctx)
+	if e != nil {
+		return nil, failure.Status(e)
+	}
+	return &holdfastv1.GetRulesResponse{Rules: r, NodeGrants: s.g.administrators}, nil
+}
+
+// committed are the newest rules, for a caller who administers by them.
+func (s *service) committed(ctx context.Context) (*holdfastv1.Rules, *holdfastv1.Error) {
+	if e := s.g.catchUp(ctx); e != nil {
+		return nil, e
+	}
+	r := s.g.rules()
+	if r == nil {
+		r = &holdfastv1.Rules{}
+	}
+	return r, callerOf(ctx).judge(need{role: Administer, some: true})
+}
+
+// SetRules implements holdfastv1.AccessService.
+func (s *service) SetRules(ctx context.Context, r *holdfastv1.SetRulesRequest) (*holdfastv1.SetRulesResponse, error) {
+	ctx, cancel := link.WithReserve(ctx, proposalWait)
+	defer cancel()
+	next, err := rules.Normalize(r.Rules)
+	if err != nil {
+		return nil, failure.InvalidRequest("rules", err.Error())
+	}
+	if e := s.checkVersion(ctx); e != nil {
+		return nil, failure.Status(e)
+	}
+	before, e := s.committed(ctx)
+	if e != nil {
+		return nil, failure.Status(e)
+	}
+	c := callerOf(ctx)
+	if next.Revision != before.Revision { // a later one would be rules that the caller was not judged by
+		e := coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_RULES_CHANGED,
+			fmt.Sprintf("revision %d of the rules was to be replaced, and the cluster has revision %d; read them again", next.Revision, before.Revision))
+		e.Outcome = holdfastv1.Outcome_OUTCOME_NOT_APPLIED
+		return nil, failure.Status(e)
+	}
+	c.detail = strings.Join(rules.Changes(before, next), "; ")
+	if why := s.locksOut(c.identity(), before, next, r.Force); why != "" {
+		return nil, failure.InvalidRequest("rules", why)
+	}
+	_, index, e := s.g.node.Do(ctx, &internalv1.Command{Command: &internalv1.Command_SetRules{SetRules: &internalv1.SetRules{Rules: next, RequestId: link.RandomID()}}})
+	if e == nil {
+		e = failure.FromStore(s.g.node.WaitApplied(ctx, index))
+	}
+	if e != nil {
+		return nil, failure.Status(e)
+	}
+	set := &holdfastv1.Rules{Revision: next.Revision + 1, Grants: next.Grants, Secrets: next.Secrets}
+	return &holdfastv1.SetRulesResponse{Rules: set, Warnings: s.secretsInUse(set)}, nil
+}
+
+// checkVersion refuses rules while a node might not know them, and so would let everybody in.
+func (s *service) checkVersion(ctx context.Context) *holdfastv1.Error {
+	v, e := s.g.cfg.ClusterVersion(ctx)
+	if e != nil || v >= coordinator.Version7 {
+		return e
+	}
+	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
+		fmt.Sprintf("rules need cluster version %d, and the cluster is at version %d until all of its nodes are upgraded", coordinator.Version7, v))
+}
+
+// locksOut says why rules are refused that are valid, "" if they are not.
+func (s *service) locksOut(id Identity, before, next *holdfastv1.Rules, force bool) string {
+	switch {
+	case !s.g.restricts(next) && !rules.Empty(before) && !force:
+		return "without any rule every client may do everything; --force accepts that"
+	case !s.g.restricts(next):
+		return ""
+	case !rules.GiveSome(next.Grants, Administer) && len(s.g.administrators) == 0:
+		return "nobody would administer the cluster by these rules, and with any rule only what is granted is allowed; grant the role administer first"
+	case !rules.GiveSome(s.g.grantsBy(next, id), Administer) && !force:
+		return fmt.Sprintf("%s, who sets these rules, would not administer by them and could not take them back; let another administrator set them, or use --force", id)
+	}
+	return ""
+}
+
+// secretsInUse warns of jobs whose programs will be refused when they start next.
+func (s *service) secretsInUse(r *holdfastv1.Rules) (warnings []string) {
+	var specs []*holdfastv1.JobSpec
+	s.g.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
+		for _, j := range m.Summaries() {
+			if !coordinator.Ended(j.Status) {
+				specs = append(specs, m.Describe(j.JobId).GetSpec())
+			}
+		}
+	})
+	for _, spec := range specs {
+		for _, o := range spec.GetOperators() {
+			if e := s.g.forbiddenSecret(r, spec.Name, o.GetSink()); e != nil {
+				warnings = append(warnings, e.Message+". It keeps publishing until it ends, but no process of its program can start")
+			}
+		}
+	}
+	return warnings
+}

@@ -1,0 +1,93 @@
+package access
+
+import (
+	"bytes"
+	"fmt"
+	"log/slog"
+	"os"
+	"sync"
+
+	"github.com/holdfast-io/holdfast/stateserver/access/tokens"
+)
+
+// tokenFile is the file of tokens as it was when it was last valid.
+type tokenFile struct {
+	path string
+	log  *slog.Logger
+
+	mu      sync.Mutex
+	content []byte
+	byHash  map[string]tokens.Entry
+	// changes counts the contents that were taken.
+	changes uint64
+	// problem is what was last said of the file.
+	problem string
+}
+
+// openTokenFile reads the file, which must be valid. Without a path there is none.
+func openTokenFile(path string, log *slog.Logger) (*tokenFile, error) {
+	if path == "" {
+		return nil, nil
+	}
+	f := &tokenFile{path: path, log: log}
+	return f, f.read()
+}
+
+// read takes the file if it has changed. The caller holds mu.
+func (f *tokenFile) read() error {
+	content, err := os.ReadFile(f.path)
+	if err != nil {
+		return fmt.Errorf("access.tokens.file: %w", err)
+	}
+	if f.byHash != nil && bytes.Equal(content, f.content) {
+		return nil
+	}
+	entries, err := tokens.Parse(content)
+	if err != nil {
+		return fmt.Errorf("access.tokens.file: %s: %w", f.path, err)
+	}
+	f.content, f.byHash = content, make(map[string]tokens.Entry, len(entries))
+	for _, e := range entries {
+		f.byHash[e.SHA256] = e
+	}
+	f.changes++
+	return nil
+}
+
+// refresh reads the file again, and returns a number that rises whenever the tokens have changed.
+func (f *tokenFile) refresh() uint64 {
+	if f == nil {
+		return 0
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	switch err := f.read(); {
+	case err == nil:
+		f.problem = ""
+	case err.Error() != f.problem:
+		f.problem = err.Error()
+		f.log.Warn("the changed file of tokens cannot be used; the tokens from before stay valid", "err", err)
+	}
+	return f.changes
+}
+
+// find looks a token up by its hash, so that the time it takes says nothing about tokens. One that is unknown may
+// have been added a moment ago.
+func (f *tokenFile) find(token string) (tokens.Entry, bool) {
+	if f == nil {
+		return tokens.Entry{}, false
+	}
+	hash := tokens.Hash(token)
+	if e, ok := f.known(hash); ok {
+		return e, true
+	}
+	f.refresh()
+	return f.known(hash)
+}
+
+func (f *tokenFile) known(hash string) (tokens.Entry, bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	e, ok := f.byHash[hash]
+	return e, ok
+}

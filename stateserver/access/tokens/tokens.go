@@ -1,0 +1,107 @@
+// Package tokens reads and writes the file of tokens that nodes accept (access.tokens.file).
+package tokens
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/holdfast-io/holdfast/stateserver/access/rules"
+)
+
+// minLength is that of a token that is written into the file as it is. Nothing slows down guessing.
+const minLength = 16
+
+// Entry is one token.
+type Entry struct {
+	// Name is the user's. Several tokens may have the same one, as while a token is replaced.
+	Name   string   `yaml:"name"`
+	Groups []string `yaml:"groups,omitempty,flow"`
+	// SHA256 is the hash of the token, hexadecimal. Token is the token itself, for files that are secret. One of them is set.
+	SHA256 string `yaml:"sha256,omitempty"`
+	Token  string `yaml:"token,omitempty"`
+	// Expires is zero for a token that does not.
+	Expires time.Time `yaml:"expires,omitempty"`
+}
+
+// New makes a token of 130 random bits.
+func New() string { return "hf_" + rand.Text() }
+
+// Hash is what the file has of a token.
+func Hash(token string) string {
+	sum := sha256.Sum256([]byte(token))
+	return hex.EncodeToString(sum[:])
+}
+
+// quoted is how the YAML library repeats a value, which may be a token.
+var quoted = regexp.MustCompile(" `[^`]*`")
+
+// Parse reads a file. Every entry that it returns has SHA256. No error has a token in it.
+func Parse(file []byte) ([]Entry, error) {
+	var entries []Entry
+	d := yaml.NewDecoder(bytes.NewReader(file))
+	d.KnownFields(true)
+	if err := d.Decode(&entries); err != nil && !errors.Is(err, io.EOF) {
+		why := strings.Join(strings.Fields(quoted.ReplaceAllString(err.Error(), "")), " ")
+		return nil, fmt.Errorf("it is no YAML list of entries with name, groups, sha256 or token, and expires (%s)", why)
+	}
+	seen := map[string]int{}
+	for i := range entries {
+		e := &entries[i]
+		if err := e.Check(); err != nil {
+			return nil, fmt.Errorf("entry %d: %w", i+1, err)
+		}
+		if e.SHA256 = strings.ToLower(e.SHA256); e.Token != "" {
+			e.SHA256 = Hash(strings.TrimSpace(e.Token))
+		}
+		if other, ok := seen[e.SHA256]; ok {
+			return nil, fmt.Errorf("entries %d and %d have the same token", other, i+1)
+		}
+		seen[e.SHA256] = i + 1
+	}
+	return entries, nil
+}
+
+// Check says what is wrong with an entry.
+func (e Entry) Check() error {
+	err := rules.CheckName(e.Name)
+	for _, g := range e.Groups {
+		err = cmp.Or(err, rules.CheckName(g))
+	}
+	switch sum, notHex := hex.DecodeString(e.SHA256); {
+	case err != nil:
+		return err
+	case (e.SHA256 == "") == (e.Token == ""):
+		return fmt.Errorf("%q needs either sha256 or token", e.Name)
+	case e.Token != "" && len(strings.TrimSpace(e.Token)) < minLength:
+		return fmt.Errorf("the token of %q has fewer than %d characters and could be guessed; `holdfast token create` makes one", e.Name, minLength)
+	case e.Token == "" && (notHex != nil || len(sum) != sha256.Size):
+		return fmt.Errorf("sha256 of %q is not 64 hexadecimal digits", e.Name)
+	}
+	return nil
+}
+
+// Format writes entries as Parse reads them.
+func Format(entries []Entry) ([]byte, error) {
+	if len(entries) == 0 {
+		return []byte("[]\n"), nil
+	}
+	out := make([]Entry, len(entries))
+	for i, e := range entries {
+		if e.Token != "" {
+			e.SHA256 = ""
+		}
+		out[i] = e
+	}
+	return yaml.Marshal(out)
+}

@@ -1,0 +1,135 @@
+package backup
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/coordinator/jobspec"
+	"github.com/holdfast-io/holdfast/stateserver/storage"
+)
+
+const (
+	// nameLayout is the name of a backup's directory, as a layout of time.
+	nameLayout   = "backup-20060102T150405.000Z"
+	snapshotFile = "cluster.snap"
+	manifestFile = "backup.json"
+	// maxManifestBytes is room for the savepoints of 50,000 jobs.
+	maxManifestBytes = 16 << 20
+)
+
+// backup is one directory. Its exported fields are its manifest.
+type backup struct {
+	name     string
+	began    time.Time
+	complete bool
+
+	// Bytes are those of the snapshot.
+	Bytes      int64       `json:"bytes"`
+	Savepoints []savepoint `json:"savepoints"`
+}
+
+// savepoint is that of a job, or why there is none.
+type savepoint struct {
+	Job   string `json:"job"`
+	Path  string `json:"path,omitempty"`
+	Error string `json:"error,omitempty"`
+}
+
+// lacks says which savepoints are missing, "" if none is.
+func (b *backup) lacks() string {
+	failed := slices.DeleteFunc(slices.Clone(b.Savepoints), func(s savepoint) bool { return s.Path != "" })
+	if len(failed) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("the newest backup lacks %d of %d savepoints; that of job %q: %s", len(failed), len(b.Savepoints), failed[0].Job, failed[0].Error)
+}
+
+func complete(all []*backup) []*backup {
+	return slices.DeleteFunc(slices.Clone(all), func(b *backup) bool { return !b.complete })
+}
+
+// directory has the backups of this cluster.
+type directory struct{ storage.Storage }
+
+func (s *Schedule) open(ctx context.Context) (directory, error) {
+	if s.cfg.Storages == nil {
+		return directory{}, errors.New("this node has no checkpoint storage")
+	}
+	url, e := jobspec.Directory(s.cfg.Settings.Directory)
+	if e != nil {
+		return directory{}, errors.New(e.Message)
+	}
+	dir, err := s.cfg.Storages.Open(ctx, url+"/"+s.node.ClusterID())
+	return directory{dir}, err
+}
+
+func (d directory) url(name string) string { return d.URL() + "/" + name }
+
+// list finds the backups, newest first. What has another name is not ours.
+func (d directory) list(ctx context.Context) ([]*backup, error) {
+	found := map[string]*backup{}
+	for f, err := range d.List(ctx, "") {
+		if err != nil {
+			return nil, err
+		}
+		name, file, _ := strings.Cut(f.Name, "/")
+		began, err := time.Parse(nameLayout, name)
+		if err != nil || file == "" {
+			continue
+		}
+		if found[name] == nil {
+			found[name] = &backup{name: name, began: began}
+		}
+		found[name].complete = found[name].complete || file == manifestFile
+	}
+	all := slices.SortedFunc(maps.Values(found), func(a, b *backup) int { return b.began.Compare(a.began) })
+	for _, b := range complete(all) {
+		if err := d.readManifest(ctx, b); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// readManifest fills b. With a manifest that is damaged, or gone meanwhile, it is not complete.
+func (d directory) readManifest(ctx context.Context, b *backup) error {
+	r, err := d.Open(ctx, b.name+"/"+manifestFile, 0, -1)
+	if errors.Is(err, storage.ErrNotFound) {
+		b.complete = false
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	manifest, err := io.ReadAll(io.LimitReader(r, maxManifestBytes))
+	b.complete = json.Unmarshal(manifest, b) == nil
+	return err
+}
+
+// put writes a file whole, or not at all.
+func (d directory) put(ctx context.Context, name string, fill func(io.Writer) error) error {
+	w, err := d.Create(ctx, name)
+	if err != nil {
+		return err
+	}
+	if err := fill(w); err != nil {
+		return errors.Join(err, w.Abort())
+	}
+	return w.Commit()
+}
+
+// remove deletes a backup, its manifest first: what is left of it is never taken for one.
+func (d directory) remove(ctx context.Context, b *backup) error {
+	if err := d.Delete(ctx, b.name+"/"+manifestFile); err != nil {
+		return err
+	}
+	return d.DeleteAll(ctx, b.name)
+}

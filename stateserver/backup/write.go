@@ -1,0 +1,171 @@
+package backup
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	grpcstatus "google.golang.org/grpc/status"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/raftstore"
+	"github.com/holdfast-io/holdfast/raftstore/keyed"
+)
+
+// savepointsAtOnce leaves the exporter room for checkpoints.
+const savepointsAtOnce = 4
+
+// write makes one backup. A job of which no savepoint can be had does not keep the others from having theirs.
+func (s *Schedule) write(ctx context.Context, dir directory, began time.Time) (b *backup, err error) {
+	b = &backup{name: began.UTC().Format(nameLayout), began: began, complete: true, Savepoints: []savepoint{}}
+	if b.Bytes, err = s.writeSnapshot(ctx, dir, b.name+"/"+snapshotFile); err != nil {
+		_ = dir.DeleteAll(ctx, b.name) // at most an empty directory, and the storage has just failed
+		return nil, err
+	}
+	jobs := s.jobsOnHosts()
+	for _, j := range jobs {
+		b.Savepoints = append(b.Savepoints, savepoint{Job: j.Name})
+	}
+	var group errgroup.Group
+	group.SetLimit(savepointsAtOnce)
+	for i, j := range jobs {
+		group.Go(func() error {
+			path, err := s.savepoint(ctx, j.Name, dir.url(b.name))
+			if b.Savepoints[i].Path = path; err != nil {
+				b.Savepoints[i].Error = grpcstatus.Convert(err).Message()
+			}
+			return ctx.Err()
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	return b, dir.put(ctx, b.name+"/"+manifestFile, func(w io.Writer) error {
+		e := json.NewEncoder(w)
+		e.SetIndent("", "  ")
+		return e.Encode(b)
+	})
+}
+
+// writeSnapshot copies the replicated state, and checks its checksums on the way: a damaged one must not push out a good one.
+func (s *Schedule) writeSnapshot(ctx context.Context, dir directory, name string) (size int64, err error) {
+	err = dir.put(ctx, name, func(w io.Writer) error {
+		var file io.ReadCloser
+		if file, size, err = s.node.OpenSnapshot(ctx); err != nil {
+			return err
+		}
+		defer file.Close()
+		copied := &firstError{Writer: w}
+		_, err := raftstore.InspectSnapshot(io.TeeReader(file, copied))
+		if err == nil {
+			_, err = io.Copy(w, file)
+		}
+		if copied.err != nil {
+			return copied.err // and not what the reader made of it
+		}
+		return err
+	})
+	return size, err
+}
+
+type firstError struct {
+	io.Writer
+	err error
+}
+
+// Write implements io.Writer.
+func (f *firstError) Write(b []byte) (n int, err error) {
+	if f.err == nil {
+		n, f.err = f.Writer.Write(b)
+	}
+	return n, f.err
+}
+
+// jobsOnHosts are those that are alive and whose state the log does not have, one for each name.
+func (s *Schedule) jobsOnHosts() (jobs []*holdfastv1.JobSummary) {
+	if !s.cfg.Settings.Savepoints {
+		return nil
+	}
+	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
+		for _, j := range m.Summaries() {
+			if id, _ := m.JobID(j.Name); id == j.JobId && !coordinator.Ended(j.Status) && m.Describe(id).GetSpec().GetStateBackend().GetName() != coordinator.MemoryBackend {
+				jobs = append(jobs, j)
+			}
+		}
+	})
+	return jobs
+}
+
+// savepoint takes one and waits for it, which the checkpoint timeout of the job bounds.
+func (s *Schedule) savepoint(ctx context.Context, job, directory string) (path string, err error) {
+	begun, err := s.cfg.Jobs.TriggerSavepoint(ctx, &holdfastv1.TriggerSavepointRequest{Job: job, Directory: directory})
+	if err != nil {
+		return "", err
+	}
+	var o *holdfastv1.GetOperationResponse
+	ended := until(ctx, func() bool {
+		o, err = s.cfg.Jobs.GetOperation(ctx, &holdfastv1.GetOperationRequest{OperationId: begun.OperationId})
+		return err != nil || o.Status != holdfastv1.OperationStatus_OPERATION_STATUS_IN_PROGRESS
+	})
+	switch {
+	case !ended:
+		return "", ctx.Err()
+	case err != nil:
+		return "", err
+	case o.GetCheckpoint().GetSavepointPath() == "":
+		return "", errors.New(o.GetError().GetMessage())
+	}
+	return o.Checkpoint.SavepointPath, nil
+}
+
+// prune deletes what is no longer wanted now that newest is complete.
+func (s *Schedule) prune(ctx context.Context, dir directory, newest *backup, others []*backup) error {
+	for _, b := range unwanted(newest, others, int(s.cfg.Settings.Retained)) {
+		if slices.ContainsFunc(b.Savepoints, s.needed) {
+			continue
+		}
+		if err := dir.remove(ctx, b); err != nil {
+			return fmt.Errorf("%s: %w", b.name, err)
+		}
+	}
+	return nil
+}
+
+// needed tells whether a job has begun from a savepoint and still depends on it.
+func (s *Schedule) needed(sp savepoint) (yes bool) {
+	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
+		yes = sp.Path != "" && m.SnapshotNeeded(sp.Path, "") != nil
+	})
+	return yes
+}
+
+// unwanted are those of others, newest first, that are incomplete or beyond the retained ones. The last savepoint of a job stays
+// for as long as newer backups fail to get one.
+func unwanted(newest *backup, others []*backup, retained int) (out []*backup) {
+	lacking := map[string]bool{}
+	for _, sp := range newest.Savepoints {
+		lacking[sp.Job] = sp.Path == ""
+	}
+	for _, b := range others {
+		last := false
+		for _, sp := range b.Savepoints {
+			if b.complete && sp.Path != "" && lacking[sp.Job] {
+				last, lacking[sp.Job] = true, false
+			}
+		}
+		switch {
+		case b.began.After(newest.began): // another leader's, perhaps unfinished
+		case b.complete && (retained > 1 || last):
+			retained--
+		default:
+			out = append(out, b)
+		}
+	}
+	return out
+}
