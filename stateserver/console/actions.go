@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"crypto/hmac"
 	"crypto/rand"
 	"fmt"
 	"net/http"
@@ -15,8 +16,12 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/access"
 )
 
-// pendingPause is the time between two tries to begin a checkpoint while another one is pending.
-const pendingPause = 100 * time.Millisecond
+const (
+	// pendingPause is the time between two tries to begin a checkpoint while another one is pending.
+	pendingPause = 100 * time.Millisecond
+	// receiptLife is how long a page says that an action was done.
+	receiptLife = time.Minute
+)
 
 // action is something that a person does to a job. Its button leads to a question, and only the answer does it.
 type action struct {
@@ -90,15 +95,35 @@ func act(j *job, p *page) error {
 		}
 		return cmp.Or(j.confirmation(p, request), err)
 	}
-	to := j.path + a.tab + "?done=" + a.name
+	to := j.path + a.tab + j.receipt(a)
 	switch {
 	case operation != "":
 		to = j.path + "/operation?id=" + url.QueryEscape(operation)
 	case a.name == "rescale": // it has another id now
-		to = jobPath(j.name()) + "?done=" + a.name
+		to = jobPath(j.name()) + j.receipt(a)
 	}
 	http.Redirect(j.w, j.r, to, http.StatusSeeOther)
 	return errAnswered
+}
+
+// receipt is the query by which the next page says that an action was done. It is signed, so that no link can claim that.
+func (j *job) receipt(a *action) string {
+	until := strconv.FormatInt(time.Now().Add(receiptLife).Unix(), 10)
+	return "?" + url.Values{"done": {a.name}, "until": {until}, "receipt": {j.signReceipt(a, until)}}.Encode()
+}
+
+func (j *job) signReceipt(a *action, until string) string {
+	return j.sessions.sign("receipt", j.name()+"/"+a.name+"/"+until)
+}
+
+// justDone is the action of which the address has a receipt, or nil.
+func (j *job) justDone() *action {
+	a := actionNamed(j.query("done"))
+	until, err := strconv.ParseInt(j.query("until"), 10, 64)
+	if a == nil || err != nil || time.Now().Unix() > until || !hmac.Equal([]byte(j.query("receipt")), []byte(j.signReceipt(a, j.query("until")))) {
+		return nil
+	}
+	return a
 }
 
 // inTurn begins an operation when the checkpoint that is pending, mostly a periodic one, has ended.
@@ -137,7 +162,10 @@ func (j *job) directory() string {
 }
 
 var checkpointAction = &action{
-	name: "checkpoint", button: "Checkpoint", offered: checkpointed,
+	name: "checkpoint", button: "Checkpoint",
+	offered: func(j *job) bool {
+		return checkpointed(j) && j.GetSummary().GetStatus() == holdfastv1.JobStatus_JOB_STATUS_RUNNING
+	},
 	question: func(*job) (block, error) {
 		return block{Title: "Take a checkpoint now?", Text: "The job continues.", Form: &form{Submit: "Take the checkpoint"}}, nil
 	},

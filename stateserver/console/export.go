@@ -28,8 +28,11 @@ var exporters = map[string]exporter{"csv": {"text/csv; charset=utf-8", writeCSV}
 func exportState(r *reader, _ *page) error {
 	format := r.query("format")
 	x, ok := exporters[format]
-	if !ok || r.r.Header.Get("Accept") == eventStream {
+	if !ok {
 		return refusal(http.StatusBadRequest, "A state is exported as csv or json.")
+	}
+	if r.r.Header.Get("Accept") == eventStream { // of a page that said why there is no file
+		return refusal(http.StatusNotAcceptable, "The export was not begun. Load this page again for another try.")
 	}
 	begun := false
 	_, err := r.at(r.from(), func(o origin) error {

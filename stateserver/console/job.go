@@ -107,7 +107,7 @@ func tabs(base, current string, links ...link) []link {
 
 // notices are what a person should know on every page of the job.
 func (j *job) notices() (out []notice) {
-	if a := actionNamed(j.query("done")); a != nil && a.done != "" {
+	if a := j.justDone(); a != nil {
 		out = append(out, notice{Tone: good, Text: a.done})
 	}
 	if reason := j.GetReason(); reason != nil {

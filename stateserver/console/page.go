@@ -116,6 +116,8 @@ type column struct {
 type placed struct {
 	Column column
 	Cell   cell
+	// Absent ones take no room on a narrow screen.
+	Absent bool
 }
 
 // newTable takes the names of columns. One of numbers begins with #, and one that needs room with *.
@@ -141,7 +143,7 @@ func (t *table) add(cells ...cell) {
 	}
 	row := make([]placed, len(cells))
 	for i, c := range cells {
-		row[i] = placed{t.Columns[i], c}
+		row[i] = placed{t.Columns[i], c, c == text(absent)}
 	}
 	t.Rows = append(t.Rows, row)
 }
@@ -149,7 +151,7 @@ func (t *table) add(cells ...cell) {
 // compact leaves out the columns in which no row has anything.
 func (t *table) compact() *table {
 	for i := len(t.Columns) - 1; i > 0 && len(t.Rows) > 0; i-- {
-		if slices.ContainsFunc(t.Rows, func(row []placed) bool { return row[i].Cell != text(absent) }) {
+		if slices.ContainsFunc(t.Rows, func(row []placed) bool { return !row[i].Absent }) {
 			continue
 		}
 		t.Columns = slices.Delete(t.Columns, i, i+1)

@@ -146,6 +146,9 @@ func TestActions_NeedTheFormOfThisBrowser(t *testing.T) {
 	again := r.post(path, form)
 	r.set("JobService/Cancel", nil)
 	r.want(r.post(path, again.form("purge", "on")), 200, "The job was canceled.")
+	if d := r.get("/jobs/j?done=cancel&until=99999999999"); strings.Contains(d.text, "was canceled") {
+		t.Error("a link makes the page say that it was done")
+	}
 	want := &holdfastv1.CancelRequest{Job: "1", RequestId: form.Get("request"), Purge: true}
 	if asked := r.requests("JobService/Cancel"); len(asked) != 2 || !proto.Equal(asked[0], want) || !proto.Equal(asked[1], want) {
 		t.Errorf("asked %v, want twice %v", asked, want)

@@ -63,7 +63,7 @@ func (t *trends) charts(job string) (out []*chart) {
 	draw := func(title string, points []point) {
 		if len(points) > 0 {
 			to := all[len(all)-1].at
-			from := min(all[0].at.UnixMilli(), to.Add(-time.Minute).UnixMilli())
+			from := min(all[0].at.UnixMilli(), to.Add(-mostPause).UnixMilli())
 			out = append(out, lineChart(title, points, from, to.UnixMilli(), (mostPause+callWait).Milliseconds()))
 		}
 	}

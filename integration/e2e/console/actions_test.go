@@ -128,17 +128,17 @@ func TestConsole_AnswersSinks(t *testing.T) {
 	b.shows("PUBLISHING")
 	published("other", 3)
 
-	// The next node that publishes does not find the marker.
+	// The marker expires while the cluster is down.
 	s := r.MustDescribe("words").GetSinks()[0]
+	r.KillAll()
 	if _, err := kafka.DeleteGroup(t.Context(), s.GetId()); err != nil {
 		t.Fatal(err)
 	}
-	publisher := r.NodeIndex(s.GetNodeId())
-	r.Kill(publisher)
+	r.StartAll()
 	r.produce("words", "d", "e", "f", "g")
-	b.open(r.console((publisher+1)%r.Size()) + "/jobs/words")
+	b.open(r.console(0) + "/jobs/words")
 	b.click("Show the sinks")
-	b.shows("NEEDS A DECISION")
+	b.shows("NEEDS A DECISION", "4 records")
 	b.inspect("sink-asks")
 	b.click("Decide")
 	b.inspect("resolve")
