@@ -84,6 +84,19 @@ func (op *operatorContext) dividedEntries(e workingcopy.Entry, ttl bool) iter.Se
 	}
 }
 
+// readWhole brings all of a divided map without a TTL into the working copy.
+func (op *operatorContext) readWhole(e workingcopy.Entry) error {
+	all := map[string][]byte{}
+	for en, err := range op.dividedEntries(e, false) {
+		if err != nil {
+			return err
+		}
+		all[string(en.Key)] = append([]byte{}, en.Value...)
+	}
+	e.MapWhole(all)
+	return nil
+}
+
 // dividedEntries are those of a MapState, decoded.
 func (s *MapState[K, V]) dividedEntries(e workingcopy.Entry) iter.Seq2[K, V] {
 	all := s.op.dividedEntries(e, s.ttl)

@@ -1,7 +1,9 @@
 package holdfast_test
 
 import (
+	"encoding/json"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -163,5 +165,49 @@ func TestTableJoinAsOf(t *testing.T) {
 	test.expect(t, "35 a35+a3", "39 a39+a3")
 	if rows := holdfasttest.Map[string, []string](test.Test, "join", "right-values", "a"); len(rows) > 0 {
 		t.Errorf("%v is left of a row that was deleted", rows)
+	}
+}
+
+// decoded counts how often values of the type are read.
+var decoded atomic.Int64
+
+type countedWord struct{ Word string }
+
+func (w *countedWord) UnmarshalJSON(b []byte) error {
+	decoded.Add(1)
+	var plain struct{ Word string }
+	err := json.Unmarshal(b, &plain)
+	w.Word = plain.Word
+	return err
+}
+
+// While one stream is far ahead of the other a key keeps many values. A record reads those that it is joined with, and no others.
+func TestIntervalJoin_ReadsOnlyTheInterval(t *testing.T) {
+	const n = 3000
+	test := holdfasttest.New(t)
+	l, r := holdfasttest.NewInput[countedWord](test), holdfasttest.NewInput[countedWord](test)
+	one := func(countedWord) string { return "key" }
+	out := holdfasttest.NewOutput(test, holdfast.IntervalJoin(holdfast.KeyBy(l.Stream, one), holdfast.KeyBy(r.Stream, one), "join", holdfast.Interval{Upper: time.Millisecond},
+		holdfast.InnerJoin(func(l, r countedWord) (string, error) { return l.Word + "+" + r.Word, nil })))
+	decoded.Store(0)
+	for i := range int64(n) {
+		l.SendAt(10*(i*7%n), countedWord{fmt.Sprint(i * 7 % n)})
+	}
+	test.Restart()
+	for i := range int64(n) {
+		r.SendAt(10*i+1, countedWord{fmt.Sprint(i)})
+		if i%100 == 0 {
+			test.Watermark(10 * (i - 50))
+		}
+	}
+	test.End()
+	got := out.Take()
+	for i, pair := range got {
+		if pair != fmt.Sprintf("%d+%d", i, i) {
+			t.Fatalf("result %d is %s", i, pair)
+		}
+	}
+	if reads := decoded.Load(); len(got) != n || reads < n || reads > 10*n {
+		t.Errorf("%d results of %d, for which %d values were read", len(got), n, reads)
 	}
 }

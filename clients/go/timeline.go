@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+
+	"github.com/holdfast-io/holdfast/clients/go/internal/workingcopy"
 )
 
 // timeline keeps values of a key one by one, as entries of a map: by their times, and of one time by their numbers.
@@ -31,14 +33,37 @@ func (l *timeline[V]) remove(at int64, n uint64) error { return l.values.Remove(
 
 // append puts a value behind the others of its time, and returns its number.
 func (l *timeline[V]) append(at int64, v V) (n uint64, err error) {
-	of, err := l.between(at, at)
+	_, places, err := l.places(at, at)
+	if err == nil && len(places) > 0 {
+		_, n, err = l.parse(places[len(places)-1])
+		n++
+	}
 	if err != nil {
 		return 0, err
 	}
-	if len(of) > 0 {
-		n = of[len(of)-1].n + 1
-	}
 	return n, l.put(at, n, v)
+}
+
+// places are the keys of the values from one time to another, both included. All values of the key come into the working copy, and stay
+// there in order: a record costs what it reads, however many others wait.
+func (l *timeline[V]) places(from, to int64) (workingcopy.Entry, []string, error) {
+	op := l.values.op
+	e, err := op.known(l.values.index)
+	if err == nil && e.Divided() {
+		err = l.values.wrap("read", op.readWhole(e))
+	}
+	if err != nil {
+		return e, nil, err
+	}
+	first := string(l.key(from, 0)) // before key uses its bytes again
+	return e, e.MapRange(first, string(l.key(to, math.MaxUint64))), nil
+}
+
+func (l *timeline[V]) parse(place string) (at int64, n uint64, err error) {
+	if len(place) != 2*numberBytes {
+		return 0, 0, l.values.wrap("read", fmt.Errorf("%w: a key has %d bytes", errWindowState, len(place)))
+	}
+	return int64(binary.BigEndian.Uint64([]byte(place)) ^ 1<<63), binary.BigEndian.Uint64([]byte(place[numberBytes:])), nil
 }
 
 // timed is a value of a timeline.
@@ -49,21 +74,20 @@ type timed[V any] struct {
 }
 
 // between are the values from one time to another, both included.
-func (l *timeline[V]) between(from, to int64) (found []timed[V], err error) {
-	all, err := l.values.Entries()
+func (l *timeline[V]) between(from, to int64) ([]timed[V], error) {
+	e, places, err := l.places(from, to)
 	if err != nil {
 		return nil, err
 	}
-	for key, v := range all {
-		if len(key) != 2*numberBytes {
-			return nil, l.values.wrap("read", fmt.Errorf("%w: a key has %d bytes", errWindowState, len(key)))
+	found := make([]timed[V], len(places))
+	for i, place := range places {
+		f := &found[i]
+		if f.at, f.n, err = l.parse(place); err != nil {
+			return nil, err
 		}
-		at := int64(binary.BigEndian.Uint64(key) ^ 1<<63)
-		if at > to {
-			break
-		}
-		if at >= from {
-			found = append(found, timed[V]{at, binary.BigEndian.Uint64(key[numberBytes:]), v})
+		value, _ := e.MapGet(place)
+		if f.v, err = l.values.values.Decode(value); err != nil {
+			return nil, l.values.wrap("read", err)
 		}
 	}
 	return found, nil

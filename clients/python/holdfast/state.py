@@ -9,6 +9,7 @@ from .codec import Codec
 from .divided import DividedList, DividedMap
 from .errors import StateError
 from .keys import refused_key
+from .orderedmap import OrderedMap
 from .ttl import StateTtlConfig, StateVisibility, UpdateType
 from .workingcopy import Entry, Table, WorkingCopy
 
@@ -336,9 +337,17 @@ class MapState(State, Generic[K, V]):
 
     def between(self, first: K, end: K) -> list[tuple[K, V]]:
         """The entries with keys from one on and before another, in the order of the encoded keys."""
-        first_key, end_key = self._keys.encode(first), self._keys.encode(end)
-        keys = sorted(key for key in self._held() if first_key <= key < end_key)
+        keys = self._ordered().between(self._keys.encode(first), self._keys.encode(end))
         return [(key, value) for key in map(self._keys.decode, keys) if (value := self.get(key)) is not None]
+
+    def _ordered(self) -> OrderedMap:
+        """All entries, which stay in order from here on: a range costs what is in it."""
+        held = self._held()
+        if type(held) is not OrderedMap:
+            held = OrderedMap(held)
+            if held:
+                self._table.current.value = held
+        return held
 
     def _held(self) -> Mapping[bytes, Any]:
         """All entries as they are held, by the encoded keys."""

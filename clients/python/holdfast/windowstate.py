@@ -111,9 +111,8 @@ class Values:
 
     def append(self, time: int, value: Any) -> int:
         """Adds one behind those of the same time, and returns its number."""
-        entries, number = self._map._held(), 0
-        while _place(time, number) in entries:
-            number += 1
+        last = self._map._ordered().last(_place(time), _place(time, 2 * SIGN - 1))
+        number = 0 if last is None else _time_and_number(last)[1] + 1
         self.add(time, number, value)
         return number
 

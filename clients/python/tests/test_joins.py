@@ -6,6 +6,7 @@ from datetime import timedelta
 import pytest
 
 import holdfast as hf
+from holdfast.orderedmap import OrderedMap
 from holdfast.testing import StreamTest
 
 MINUTE = 60_000
@@ -126,3 +127,33 @@ def test_joins_that_cannot_be_are_refused():
     }.items():
         with pytest.raises(hf.JobProgramError, match=told):
             StreamTest(build)
+
+
+def test_a_record_looks_only_at_its_interval(monkeypatch):
+    """While one stream is far ahead of the other a key keeps many values: they are sorted once, and not for each record."""
+    sorts, sort = [], OrderedMap.__init__
+    monkeypatch.setattr(OrderedMap, "__init__", lambda self, entries: (sorts.append(len(entries)), sort(self, entries))[1])
+    test, n = StreamTest(lambda a, b: a.key_by(first).interval_join(b.key_by(first)).between(0, 1).process(both)), 3000
+    for i in range(n):
+        test.send(("x", i * 7 % n), at=10 * (i * 7 % n), to="a")
+    test.restart()
+    for i in range(n):
+        test.send(("x", i), at=10 * i + 1, to="b")
+        if i % 100 == 0:
+            test.watermark(10 * (i - 50))
+    test.end()
+    assert test.output() == [(("x", i), ("x", i)) for i in range(n)]
+    assert n <= sum(sorts) <= 3 * n
+
+
+def test_ordered_map_follows_its_changes():
+    rng, plain = random.Random(1), {}
+    ordered = OrderedMap(plain)
+    for step in range(2000):
+        key, first_key, end = (bytes([rng.randrange(40)]) for _ in range(3))
+        if rng.random() < 0.5:
+            plain[key] = ordered[key] = step
+        else:
+            assert ordered.pop(key) == plain.pop(key, None)
+        wanted = sorted(key for key in plain if first_key <= key < end)
+        assert (ordered.between(first_key, end), ordered.last(first_key, end)) == (wanted, wanted[-1] if wanted else None)

@@ -200,6 +200,9 @@ func (m *kindModel) read(t *rapid.T, e Entry) {
 			t.Fatal(err)
 		}
 	case statevalue.Map:
+		if kindRules[e.table.id].State.TTLMs == 0 && !slices.Equal(e.MapRange("", "\xff"), e.MapKeys()) {
+			t.Fatalf("in order are %q of %q", e.MapRange("", "\xff"), e.MapKeys())
+		}
 		for _, key := range e.MapKeys() {
 			value, _ := e.MapGet(key)
 			parts = append(parts, key+"="+string(value))

@@ -10,7 +10,7 @@ import (
 // fillMap makes the content of a map of what the host has and what happened since.
 func (e Entry) fillMap(value []byte, changes []*change) error {
 	d, timed := e.detail(), e.table.rules.State.TTLMs > 0
-	d.cells, d.size = map[string]cell{}, 0
+	d.noCells()
 	for len(value) > 0 {
 		en, rest, err := statevalue.NextEntry(value, timed)
 		if err != nil {
@@ -22,7 +22,7 @@ func (e Entry) fillMap(value []byte, changes []*change) error {
 	now := e.table.ttl().NowMs
 	for _, c := range changes {
 		if c.op == statevalue.OpPut {
-			d.cells, d.size = map[string]cell{}, 0
+			d.noCells()
 		}
 		for key, value := range c.cells {
 			if value == nil {
@@ -48,15 +48,23 @@ func (e Entry) cellSize(key string, value []byte) int {
 func (e Entry) CellBytes(key string, value []byte) int { return e.cellSize(key, value) }
 
 func (e Entry) setCell(key string, value []byte, timeMs int64) {
-	e.dropCell(key)
-	e.detail().cells[key] = cell{value: value, timeMs: timeMs}
-	e.detail().size += e.cellSize(key, value)
+	d := e.detail()
+	if old, ok := d.cells[key]; ok {
+		d.size -= e.cellSize(key, old.value)
+	} else if d.order != nil {
+		d.order.add(key)
+	}
+	d.cells[key] = cell{value: value, timeMs: timeMs}
+	d.size += e.cellSize(key, value)
 }
 
 func (e Entry) dropCell(key string) {
 	if c, ok := e.detail().cells[key]; ok {
 		e.detail().size -= e.cellSize(key, c.value)
 		delete(e.detail().cells, key)
+		if o := e.detail().order; o != nil {
+			o.remove(key)
+		}
 	}
 }
 
@@ -170,7 +178,8 @@ func (e Entry) MapClear() {
 	}
 	c.clear()
 	if d := e.detail(); e.Known() {
-		d.known, d.divided, d.cells, d.size = true, false, map[string]cell{}, 0
+		d.known, d.divided = true, false
+		d.noCells()
 	}
 	e.settle()
 }

@@ -78,7 +78,7 @@ func (e Entry) Divided() bool {
 func (e Entry) divide(changes []*change) {
 	d := e.detail()
 	e.loading, d.divided = false, true
-	d.cells, d.size = map[string]cell{}, 0
+	d.noCells()
 	if e.table.rules.State.Kind == statevalue.Map {
 		now := e.table.ttl().NowMs
 		for _, c := range changes {

@@ -40,6 +40,7 @@ type detail struct {
 	// cells is the content of a known map, and what is known of a divided one; its size is that of its encoding.
 	cells map[string]cell
 	size  int
+	order *order
 	// cost is what pending counts for in Store.unflushed.
 	cost int
 	// counted is what of Store.bytes the entry has beyond key and overhead.

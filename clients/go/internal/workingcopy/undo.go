@@ -102,6 +102,7 @@ func (j *journal) restore(b *before) {
 	}
 	b.entry.found = b.found
 	d.known, d.divided, d.value, d.cells, d.size, d.pending = old.known, old.divided, old.value, old.cells, old.size, old.pending
+	d.order = nil
 	if d.divided {
 		// What was read since is still there.
 		d.size = 0

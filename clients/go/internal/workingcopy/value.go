@@ -173,7 +173,7 @@ func (e Entry) DropExpired() {
 	}
 	if isMap {
 		all := d.cells
-		d.cells, d.size = map[string]cell{}, 0
+		d.noCells()
 		for key, c := range all {
 			if !ttl.Expired(c.timeMs) {
 				e.setCell(key, c.value, c.timeMs)

@@ -1,0 +1,56 @@
+package workingcopy
+
+import (
+	"maps"
+	"slices"
+)
+
+// order has the keys of a known map, sorted. It is made when a range is first read, and follows the changes from then on; whatever
+// replaces the cells drops it. Keys that come at one end and go at the other cost no more in a long map than in a short one.
+type order struct{ keys []string }
+
+func (o *order) add(key string) {
+	if i, found := slices.BinarySearch(o.keys, key); !found {
+		o.keys = slices.Insert(o.keys, i, key)
+	}
+}
+
+func (o *order) remove(key string) {
+	switch i, found := slices.BinarySearch(o.keys, key); {
+	case !found:
+	case i < len(o.keys)/2:
+		copy(o.keys[1:], o.keys[:i])
+		o.keys[0], o.keys = "", o.keys[1:]
+	default:
+		o.keys = slices.Delete(o.keys, i, i+1)
+	}
+}
+
+// MapRange are the keys from first to last, both included, of a map without a TTL that is known and not divided. They must not be
+// changed, and hold until the map changes.
+func (e Entry) MapRange(first, last string) []string {
+	d := e.detail()
+	if d.order == nil {
+		d.order = &order{slices.Sorted(maps.Keys(d.cells))}
+	}
+	from, _ := slices.BinarySearch(d.order.keys, first)
+	to, found := slices.BinarySearch(d.order.keys, last)
+	if found {
+		to++
+	}
+	return d.order.keys[from:max(from, to)]
+}
+
+// MapWhole takes all that a divided map without a TTL has, with the changes of this process: from here on it is known.
+func (e Entry) MapWhole(entries map[string][]byte) {
+	d := e.detail()
+	d.known, d.divided = true, false
+	d.noCells()
+	for key, value := range entries {
+		e.setCell(key, value, 0)
+	}
+	e.settle()
+}
+
+// noCells gives the entry new, empty cells. The old ones stay as they are, for Undo.
+func (d *detail) noCells() { d.cells, d.order, d.size = map[string]cell{}, nil, 0 }
