@@ -5,15 +5,13 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
-	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 
 	"github.com/holdfast-io/holdfast/stateserver/access"
@@ -24,14 +22,12 @@ const (
 	callbackPath = "/sign-in/callback"
 	// issuerWait bounds an exchange with the issuer.
 	issuerWait = 10 * time.Second
-	// maxDiscoveryBytes bounds what the issuer says about itself.
-	maxDiscoveryBytes = 1 << 20
 )
 
 // beginOIDC sends the browser to the issuer: the authorization code flow with PKCE (RFC 7636). The node remembers nothing
 // meanwhile. The state is signed for this browser, and the verifier follows from the state.
 func beginOIDC(v *visit) (*page, error) {
-	ctx, cancel := context.WithTimeout(v.ctx, issuerWait)
+	ctx, cancel := toIssuer(v.ctx, v.cfg.Guard)
 	defer cancel()
 	client, err := v.oauthClient(ctx)
 	if err != nil {
@@ -55,7 +51,7 @@ func finishOIDC(v *visit) (*page, error) {
 	if code := v.query("error"); code != "" {
 		return v.signInFailed(next, refusal(http.StatusForbidden, "The issuer has refused the sign-in: %s.", plain(strings.TrimSpace(code+" "+v.query("error_description")))))
 	}
-	ctx, cancel := context.WithTimeout(v.ctx, issuerWait)
+	ctx, cancel := toIssuer(v.ctx, v.cfg.Guard)
 	defer cancel()
 	client, err := v.oauthClient(ctx)
 	if err != nil {
@@ -64,7 +60,7 @@ func finishOIDC(v *visit) (*page, error) {
 	answer, err := client.Exchange(ctx, v.query("code"), oauth2.VerifierOption(v.sessions.sign("verifier", state)))
 	token, err := idToken(answer, err)
 	if err != nil {
-		return v.signInFailed(next, refusal(http.StatusBadGateway, "The issuer gave no token: %s.", plain(err.Error())))
+		return v.signInFailed(next, refusal(http.StatusBadGateway, "The issuer gave no token: %s.", lines(cut(strings.TrimSpace(err.Error()), 500))))
 	}
 	s := &session{token: token}
 	if answer.RefreshToken != "" {
@@ -76,7 +72,7 @@ func finishOIDC(v *visit) (*page, error) {
 // renewal gets ID tokens by a refresh token: many issuers make them for minutes only.
 func renewal(client *oauth2.Config, refresh string, guard Guard) func(context.Context) (string, time.Time, error) {
 	return func(ctx context.Context) (string, time.Time, error) {
-		ctx, cancel := context.WithTimeout(ctx, issuerWait)
+		ctx, cancel := toIssuer(ctx, guard)
 		defer cancel()
 		answer, err := client.TokenSource(ctx, &oauth2.Token{RefreshToken: refresh}).Token()
 		token, err := idToken(answer, err)
@@ -99,15 +95,23 @@ func idToken(answer *oauth2.Token, err error) (string, error) {
 	return "", errors.New("its answer has no ID token")
 }
 
+// toIssuer bounds requests to the issuer, and makes them trust the authorities that the guard trusts.
+func toIssuer(ctx context.Context, guard Guard) (context.Context, context.CancelFunc) {
+	if issuer, _ := guard.OIDC(); issuer.Client != nil {
+		ctx = oidc.ClientContext(ctx, issuer.Client)
+	}
+	return context.WithTimeout(ctx, issuerWait)
+}
+
 // oauthClient is the console as a client of the issuer.
 func (v *visit) oauthClient(ctx context.Context) (*oauth2.Config, error) {
 	issuer, ok := v.cfg.Guard.OIDC()
 	if !ok {
 		return nil, refusal(http.StatusNotFound, "This node has no OIDC issuer.")
 	}
-	endpoint, err := discover(ctx, issuer.Issuer)
+	provider, err := oidc.NewProvider(ctx, issuer.Issuer)
 	if err != nil {
-		return nil, refusal(http.StatusBadGateway, "The issuer %s cannot be asked: %s.", issuer.Issuer, plain(err.Error()))
+		return nil, refusal(http.StatusBadGateway, "The issuer %s cannot be asked: %s.", issuer.Issuer, lines(cut(strings.TrimSpace(err.Error()), 500)))
 	}
 	scheme, scopes := "http://", issuer.Scopes
 	if v.secure() {
@@ -116,26 +120,5 @@ func (v *visit) oauthClient(ctx context.Context) (*oauth2.Config, error) {
 	if !slices.Contains(scopes, "openid") {
 		scopes = append([]string{"openid"}, scopes...)
 	}
-	return &oauth2.Config{ClientID: issuer.ClientID, ClientSecret: issuer.ClientSecret, Endpoint: endpoint, Scopes: scopes, RedirectURL: scheme + v.r.Host + callbackPath}, nil
-}
-
-// discover asks an issuer where its endpoints are (OpenID Connect Discovery 1.0, section 4).
-func discover(ctx context.Context, issuer string) (none oauth2.Endpoint, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(issuer, "/")+"/.well-known/openid-configuration", nil)
-	if err != nil {
-		return none, err
-	}
-	answer, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return none, err
-	}
-	defer answer.Body.Close()
-	var found struct {
-		Authorization string `json:"authorization_endpoint"`
-		Token         string `json:"token_endpoint"`
-	}
-	if err := json.NewDecoder(io.LimitReader(answer.Body, maxDiscoveryBytes)).Decode(&found); err != nil || found.Authorization == "" || found.Token == "" {
-		return none, fmt.Errorf("%s answers %s, and names no endpoints", request.URL, answer.Status)
-	}
-	return oauth2.Endpoint{AuthURL: found.Authorization, TokenURL: found.Token}, nil
+	return &oauth2.Config{ClientID: issuer.ClientID, ClientSecret: issuer.ClientSecret, Endpoint: provider.Endpoint(), Scopes: scopes, RedirectURL: scheme + v.r.Host + callbackPath}, nil
 }

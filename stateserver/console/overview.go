@@ -33,8 +33,7 @@ func overviewPage(v *visit) (*page, error) {
 			id(j.GetLatestCompletedCheckpoint()), number(j.GetRestarts()))
 	}
 	tiles := jobTiles(jobs)
-	// Who may look at some jobs only may not be allowed to look at the cluster.
-	if c, err := v.describeCluster(); err == nil {
+	if c, err := v.describeCluster(); err == nil { // the jobs are worth showing without it
 		p.Notices = c.notices()
 		tiles = append(tiles, fact{"Nodes", cell{Text: fmt.Sprintf("%d / %d", len(c.GetMembers())-len(c.away), len(c.GetMembers())), Path: "/nodes", Note: "leader: " + c.leader()}})
 	}

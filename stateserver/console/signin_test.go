@@ -91,7 +91,7 @@ func (r *rig) startIssuer() {
 		_ = json.NewEncoder(w).Encode(fields) // the console says what it lacks
 	}
 	mux.HandleFunc("/.well-known/openid-configuration", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, map[string]string{"authorization_endpoint": server.URL + "/authorize", "token_endpoint": server.URL + "/token"})
+		answer(w, map[string]string{"issuer": server.URL, "authorization_endpoint": server.URL + "/authorize", "token_endpoint": server.URL + "/token"})
 	})
 	mux.HandleFunc("/authorize", func(w http.ResponseWriter, q *http.Request) {
 		r.change(func() { challenge = q.FormValue("code_challenge") })

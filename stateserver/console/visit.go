@@ -123,8 +123,6 @@ func (v *visit) redirect(to string) (*page, error) {
 type frame struct {
 	*page
 	Node, User, FormToken string
-	// SignIn is where an anonymous visitor can become somebody.
-	SignIn string
 }
 
 func (v *visit) show(p *page, err error) {
@@ -137,8 +135,6 @@ func (v *visit) show(p *page, err error) {
 	f := frame{page: p, Node: v.cfg.NodeName}
 	if !v.who.Anonymous {
 		f.User, f.FormToken = plain(v.who.Name), v.sessions.formToken(v.browser)
-	} else if p.Section != "" && !v.cfg.Guard.Allows(v.who, access.Administer, "") {
-		f.SignIn = v.signInPath()
 	}
 	var b bytes.Buffer
 	if err := templates().ExecuteTemplate(&b, "document", f); err != nil {

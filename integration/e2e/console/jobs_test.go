@@ -92,7 +92,15 @@ func (r *rig) produce(topic string, values ...string) {
 // run runs a program until the test ends, and waits for the first checkpoint of its job.
 func (r *rig) run(name string, build func(*holdfast.StreamExecutionEnvironment)) {
 	r.t.Helper()
-	env := holdfast.GetExecutionEnvironment(holdfast.WithAddresses(r.Addresses()...), holdfast.WithTaskSlots(16), holdfast.WithLogger(slog.New(slog.DiscardHandler)))
+	options := []holdfast.Option{holdfast.WithAddresses(r.Addresses()...), holdfast.WithTaskSlots(16), holdfast.WithLogger(slog.New(slog.DiscardHandler))}
+	if r.Security() != nil {
+		client, err := r.Security().Settings().Open()
+		if err != nil {
+			r.t.Fatal(err)
+		}
+		options = append(options, holdfast.WithTransportCredentials(client.Credentials()))
+	}
+	env := holdfast.GetExecutionEnvironment(options...)
 	env.EnableCheckpointing(time.Second)
 	env.SetDefaultSavepointDirectory(r.CheckpointDir("savepoints"))
 	build(env)
