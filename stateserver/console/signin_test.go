@@ -45,6 +45,9 @@ func TestSignIn_WithAToken(t *testing.T) {
 	r.change(func() { r.people["secret"] = access.Identity{Name: "ada"} })
 	r.post("/sign-out", r.get("/").form())
 	r.want(r.get("/"), 200, "With a token")
+	if e := r.events("/")(); !strings.Contains(e, "your session has ended") {
+		t.Errorf("a page that was open: %q", e)
+	}
 }
 
 func TestSignIn_LeadsOnlyToTheConsole(t *testing.T) {

@@ -8,6 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/holdfast-io/holdfast/stateserver/access"
 )
 
@@ -91,6 +94,9 @@ func (v *visit) identify() (err error) {
 	v.ctx = access.WithCredentials(v.r.Context(), credentials)
 	if v.who, err = v.cfg.Guard.Identify(v.ctx, credentials); err != nil {
 		v.who = access.Identity{Anonymous: true}
+	}
+	if credentials.Token == "" && status.Code(err) == codes.Unauthenticated { // the guard speaks of what programs present
+		return refusal(http.StatusUnauthorized, "You are not signed in, or your session has ended.")
 	}
 	return err
 }

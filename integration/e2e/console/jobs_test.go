@@ -60,7 +60,9 @@ func startRig(t *testing.T, o harness.Options) *rig {
 		t.Fatal(err)
 	}
 	t.Cleanup(producer.Close)
-	o.Flags = append(o.Flags, "--console-listen", "127.0.0.1:0")
+	if o.Flags == nil {
+		o.Flags = []string{"--console-listen", "127.0.0.1:0"}
+	}
 	return &rig{Cluster: harness.Processes(t, o), t: t, producer: producer, brokers: kafka.Properties{"bootstrap.servers": broker.ListenAddrs()[0]}}
 }
 
@@ -160,7 +162,7 @@ func (r *rig) words(env *holdfast.StreamExecutionEnvironment) {
 	r.write(holdfast.FlatMap(holdfast.KeyBy(r.read(env, "words"), func(s string) string { return s }), "counter", &counter{}), "echoes")
 }
 
-// counter counts each key, and notes when it was seen last.
+// counter counts each key, and has the count in words in a map. Each subtask has a list of its own besides.
 type counter struct {
 	count *holdfast.ValueState[int64]
 	notes *holdfast.MapState[string, string]
@@ -170,8 +172,14 @@ func (c *counter) Open(ctx holdfast.RuntimeContext) (err error) {
 	if c.count, err = holdfast.GetState(ctx, holdfast.ValueStateDescriptor[int64]{Name: "count"}); err != nil {
 		return err
 	}
-	c.notes, err = holdfast.GetMapState(ctx, holdfast.MapStateDescriptor[string, string]{Name: "notes"})
-	return err
+	if c.notes, err = holdfast.GetMapState(ctx, holdfast.MapStateDescriptor[string, string]{Name: "notes"}); err != nil {
+		return err
+	}
+	own, err := holdfast.GetOperatorListState(ctx, holdfast.OperatorListStateDescriptor[string]{Name: "own"})
+	if err != nil {
+		return err
+	}
+	return own.Update([]string{"first", "second"})
 }
 
 func (c *counter) FlatMap(key string, out holdfast.Collector[string]) error {

@@ -13,6 +13,7 @@ import (
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/clients/go/datagen"
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/testport"
 )
 
 // TestConsole_PagesWhileTheLeaderIsKilled goes through the pages of a job at a follower. The leader is killed while the history of
@@ -170,6 +171,58 @@ func TestConsole_StateBrowser(t *testing.T) {
 	b.do("clickOn", "form.filter button")
 	b.shows(markup+"\tCHANGED\t1\t2", "Added\n70", "Unchanged\n4")
 	b.inspect("diff")
+}
+
+// TestConsole_PageOutlivesItsNode keeps a page open while its node restarts, and reads state that is not in the log.
+func TestConsole_PageOutlivesItsNode(t *testing.T) {
+	r, b := startRig(t, harness.Options{Size: 1, Flags: []string{"--console-listen", testport.Free(t, 1)[0]}}), startBrowser(t)
+	b.open(r.console(0) + "/jobs/words")
+	b.shows("There is no job “words”.")
+	for i := range 60 {
+		r.produce("words", fmt.Sprint("word-", i))
+	}
+	r.run("words", func(env *holdfast.StreamExecutionEnvironment) {
+		env.SetStateBackend(holdfast.RocksDBStateBackend{})
+		env.SetCheckpointStorage(r.CheckpointDir("words"))
+		r.words(env)
+	})
+	b.shows("Job graph")
+	r.counted(60)
+	savepoint := r.Savepoint("words", "")
+
+	b.click("State")
+	b.shows("word-")
+	b.do("choose", "From", "savepoint")
+	b.click("Show", "Next page")
+	b.shows("From " + savepoint)
+	if rows := strings.Count(b.text("tbody tr"), "word-"); rows != 10 {
+		t.Errorf("the second page of 60 keys has %d", rows)
+	}
+	for _, from := range []string{"savepoint", "live"} {
+		b.do("choose", "State", "counter / own")
+		b.do("choose", "From", from)
+		b.do("fill", "Key", "1")
+		b.click("Show")
+		b.until("tbody", "the second element of subtask 0", func(text string) bool { return text == "1\t0\tsecond" })
+	}
+
+	b.click("Nodes", "Live")
+	b.shows("Paused")
+	b.click("Paused")
+	r.Kill(0)
+	b.shows("The node n1 does not answer.")
+	term := b.text(".tiles")
+	r.Start(0)
+	b.until(".tiles", "the next term", func(text string) bool { return text != term })
+	b.until("#trouble, #live", "that all is well", func(text string) bool { return strings.TrimSpace(text) == "Live" })
+
+	var before, after string
+	b.ask(&before, "evaluate", "getComputedStyle(document.body).backgroundColor")
+	b.do("clickOn", "#theme")
+	b.click("Jobs")
+	if b.ask(&after, "evaluate", "getComputedStyle(document.body).backgroundColor"); after == before {
+		t.Errorf("the other theme has the same background on the next page: %s", after)
+	}
 }
 
 func exports(t *testing.T, b *browser, want map[string]int) {
