@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"runtime/debug"
+	"strings"
 )
 
 // Build is what a program was built from.
@@ -16,6 +17,10 @@ type Build struct {
 	// Modified is set where the checkout had changes that are in no commit.
 	Modified bool `json:"modified,omitempty"`
 }
+
+// packaged is the commit of a build of `make packages`, with +dirty after it if there were changes. The linker sets it:
+// what the go command stamps differs between a clone and a work tree, and packages must not.
+var packaged string
 
 // ThisBuild describes the running program.
 func ThisBuild() Build {
@@ -31,6 +36,7 @@ var pseudoVersion = regexp.MustCompile(`[-.]\d{14}-([0-9a-f]{12})(\+dirty)?$`)
 
 func buildOf(info *debug.BuildInfo) Build {
 	b := Build{Version: Version, Go: info.GoVersion}
+	b.Commit, b.Modified = strings.CutSuffix(packaged, "+dirty")
 	if m := pseudoVersion.FindStringSubmatch(info.Main.Version); m != nil {
 		b.Commit, b.Modified = m[1], m[2] != ""
 	}
