@@ -202,12 +202,15 @@ func (b *block) check(t *testing.T, page string) {
 var (
 	ourCommand = regexp.MustCompile(`(?:^|[\s(;&|])(?:bin/)?(holdfastd? [^;&|)\n]*)`)
 	comment    = regexp.MustCompile(`(?m)(^|\s)#.*$`)
+	// helmRelease is a name, not a command.
+	helmRelease = regexp.MustCompile(`\bhelm \w+ holdfast `)
 )
 
 // ourCommands are the command lines of holdfast and holdfastd in a text, up to the program that
 // they run.
 func ourCommands(text string) [][]string {
 	text = strings.ReplaceAll(comment.ReplaceAllString(text, ""), "\\\n", " ")
+	text = helmRelease.ReplaceAllString(text, "helm ")
 	var found [][]string
 	for _, m := range ourCommand.FindAllStringSubmatch(text, -1) {
 		args := strings.Fields(m[1])
@@ -220,7 +223,7 @@ func ourCommands(text string) [][]string {
 }
 
 func TestOurCommands(t *testing.T) {
-	got := ourCommands("# holdfast no\nholdfast run -p 2 -- ./x --help   # holdfast neither\nA=b holdfastd --join \\\n  --name n4 &\nx=$(holdfast list)\n")
+	got := ourCommands("# holdfast no\nholdfast run -p 2 -- ./x --help   # holdfast neither\nA=b holdfastd --join \\\n  --name n4 &\nx=$(holdfast list)\nhelm install holdfast chart\n")
 	if want := "[[holdfast run -p 2] [holdfastd --join --name n4] [holdfast list]]"; fmt.Sprint(got) != want {
 		t.Errorf("%v, want %s", got, want)
 	}
