@@ -336,9 +336,10 @@ proto-breaking: $(TOOLS)/buf ## compatible with the last release, or with main (
 	scripts/proto.sh breaking
 
 .PHONY: docs
-docs: ## write the reference pages of the configuration and of the metrics anew
+docs: ## write the reference pages of the configuration and of the metrics anew, and the dashboard
 	go generate ./internal/config
 	go test ./stateserver/daemon -run Metrics_PageIsTheRegistry -count=1 -update
+	go generate ./internal/dashboard
 
 .PHONY: fmt
 fmt: fix-fmt ## the same as fix-fmt
@@ -353,6 +354,8 @@ fix-lint: $(TOOLS)/golangci-lint ## what the linters can repair themselves
 
 .PHONY: fix-proto
 fix-proto: proto ## the same as proto
+
+-include packaging/packaging.mk
 
 ##@ Tools
 
