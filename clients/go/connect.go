@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/holdfast-io/holdfast/clients/go/internal/slot"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -33,6 +34,9 @@ func Connect(ctx context.Context, options ...Option) (*grpc.ClientConn, error) {
 		cancel()
 		if err == nil {
 			return conn, nil
+		}
+		if f := slot.NewFatal(err); forbidden(f.Reason) {
+			return nil, errors.Join(&StatusError{f.Reason, f.Message, f.Metadata}, conn.Close())
 		}
 		errs = append(errs, fmt.Errorf("%s: %w", address, err), conn.Close())
 	}

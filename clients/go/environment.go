@@ -35,6 +35,8 @@ type StreamExecutionEnvironment struct {
 	slots        int
 	log          *slog.Logger
 	credentials  func(address string) credentials.TransportCredentials
+	token        grpctls.Token
+	bearer       *grpctls.Bearer
 
 	checkpoint *holdfastv1.CheckpointConfig
 	backend    StateBackend
@@ -84,6 +86,16 @@ func WithTransportCredentials(c credentials.TransportCredentials) Option {
 	}
 }
 
+// WithToken sets the token by which nodes know this program, instead of HOLDFAST_TOKEN and HOLDFAST_TOKEN_FILE.
+func WithToken(token string) Option {
+	return func(e *StreamExecutionEnvironment) { e.token = grpctls.Token{Value: token, ValueSetting: "WithToken"} }
+}
+
+// WithTokenFile is WithToken for a file, which is read again for each call.
+func WithTokenFile(path string) Option {
+	return func(e *StreamExecutionEnvironment) { e.token = grpctls.Token{File: path, FileSetting: "WithTokenFile"} }
+}
+
 // WithTaskSlots sets how many subtasks this process offers to run, instead of
 // HOLDFAST_TASK_SLOTS; as many as the job has by default.
 func WithTaskSlots(n int) Option {
@@ -98,6 +110,8 @@ func WithTaskSlots(n int) Option {
 // connections have TLS, with HOLDFAST_TLS_CERT_FILE and HOLDFAST_TLS_KEY_FILE they
 // show a certificate, and HOLDFAST_TLS_SERVER_NAME is what the nodes' certificates
 // are for if it is not the host; the files are read again for each connection.
+// HOLDFAST_TOKEN or HOLDFAST_TOKEN_FILE gives the token by which nodes know the program; it is
+// sent only with TLS, on loopback or by a Unix socket.
 //
 // HOLDFAST_RELEASE names the version of the program, which is the commit that it was built from or a hash of the executable
 // by default: another one takes over the job. HOLDFAST_READY_FILE and HOLDFAST_READY_ADDRESS answer readiness probes.
@@ -110,6 +124,7 @@ func GetExecutionEnvironment(options ...Option) *StreamExecutionEnvironment {
 		submissionID: os.Getenv("HOLDFAST_SUBMISSION_ID"),
 		processID:    os.Getenv("HOLDFAST_PROCESS_ID"),
 		jobName:      os.Getenv("HOLDFAST_JOB_NAME"),
+		token:        grpctls.TokenFromEnvironment(os.Getenv),
 		checkpoint:   &holdfastv1.CheckpointConfig{},
 		writers:      map[io.Writer]*lineWriter{},
 	}
@@ -140,6 +155,8 @@ func GetExecutionEnvironment(options ...Option) *StreamExecutionEnvironment {
 		e.log = slog.New(slog.NewTextHandler(os.Stderr, nil))
 	}
 	e.findNodes()
+	e.bearer, err = e.token.Open()
+	e.problem(err)
 	if e.credentials == nil {
 		e.secure(grpctls.FromEnvironment(os.Getenv))
 	}

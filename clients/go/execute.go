@@ -136,6 +136,7 @@ func (e *StreamExecutionEnvironment) executeOnce(ctx context.Context, addresses 
 func (e *StreamExecutionEnvironment) dial(address string) (*grpc.ClientConn, error) {
 	return grpc.NewClient(address,
 		grpc.WithTransportCredentials(e.credentials(address)),
+		e.bearer.For(address),
 		grpc.WithDisableRetry(),
 		grpc.WithNoProxy(), // HTTPS_PROXY is for the web: few proxies let other ports through
 		grpc.WithInitialWindowSize(1<<20),

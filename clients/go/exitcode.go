@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // ExitRefused is the exit code of a program whose job is refused for good, EX_CONFIG
@@ -16,6 +18,7 @@ const ExitRefused = 78
 func ExitCode(err error) int {
 	var refused *submitError
 	var program *programError
+	var status *StatusError
 	switch {
 	case err == nil:
 		return 0
@@ -23,8 +26,15 @@ func ExitCode(err error) int {
 		return ExitRefused
 	case errors.As(err, &refused) && refused.err.Metadata["outcome"] == "final":
 		return ExitRefused
+	case errors.As(err, &status) && forbidden(status.Reason):
+		return ExitRefused
 	}
 	return 1
+}
+
+// forbidden tells whether a node refuses the caller, as every other would.
+func forbidden(r holdfastv1.ErrorReason) bool {
+	return r == holdfastv1.ErrorReason_ERROR_REASON_UNAUTHENTICATED || r == holdfastv1.ErrorReason_ERROR_REASON_PERMISSION_DENIED
 }
 
 // programError says that the program is not one that can run.

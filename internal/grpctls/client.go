@@ -1,6 +1,7 @@
 package grpctls
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -30,9 +31,11 @@ type Settings struct {
 	// ServerName is what the nodes' certificates must be for, instead of the host
 	// that is dialed; ServerNameSetting is where it came from.
 	ServerName, ServerNameSetting string
+	// Token is presented with or without TLS. Environment and Override leave it out: their lines are printed.
+	Token Token
 }
 
-// FromEnvironment are the settings of a process.
+// FromEnvironment are the settings of TLS of a process.
 func FromEnvironment(getenv func(string) string) Settings {
 	file := func(name string) tlsfiles.File { return tlsfiles.File{Setting: name, Name: getenv(name)} }
 	return Settings{
@@ -88,19 +91,29 @@ func (s Settings) check() error {
 type Client struct {
 	files      *tlsfiles.Source
 	serverName string
+	bearer     *Bearer
 }
 
 // Open reads the files. A file that cannot be used is an error that names it and
 // the setting.
 func (s Settings) Open() (*Client, error) {
-	if err := s.check(); err != nil || !s.On() {
-		return &Client{}, err
+	bearer, err := s.Token.Open()
+	if err = cmp.Or(s.check(), err); err != nil || !s.On() {
+		return &Client{bearer: bearer}, err
 	}
 	files, err := tlsfiles.Open(s.Files, nil, nil)
 	if err != nil {
 		return nil, err
 	}
-	return &Client{files: files, serverName: s.ServerName}, nil
+	return &Client{files: files, serverName: s.ServerName, bearer: bearer}, nil
+}
+
+// Bearer presents the token of the settings.
+func (c *Client) Bearer() *Bearer {
+	if c == nil {
+		return nil
+	}
+	return c.bearer
 }
 
 // Credentials are those of one connection to an address.

@@ -15,6 +15,7 @@ from typing import Any
 
 import grpc
 
+from .bearer import Bearer
 from .errors import JobProgramError
 
 DEFAULT_ADDRESS = "127.0.0.1:7070"
@@ -60,6 +61,12 @@ class Nodes:
         self._lock = threading.Lock()
         self._given = len(self.known)
         self._slots = 0  # that have had their turn
+        self._bearer = Bearer.from_environment()
+        if self._bearer and (plain := [address for address in known if not self._is_private(address)]):
+            raise JobProgramError(
+                f"the token is not sent to {plain[0]}, because the connection has no TLS and may leave this machine; "
+                "set HOLDFAST_TLS_CA_FILE"
+            )
 
     def turn(self, process: str) -> tuple[int, int]:
         """Where the next slot of a process opens its first stream, and in which direction it goes through the list from there.
@@ -78,7 +85,16 @@ class Nodes:
             self.known += [address for address in addresses if address and address not in self.known]
 
     def connect(self, address: str) -> grpc.Channel:
-        """A connection, which waits for nobody yet. A Unix socket needs no TLS: its file says who may use it."""
+        """A connection, which waits for nobody yet."""
+        channel = self._channel(address)
+        return grpc.intercept_channel(channel, self._bearer) if self._bearer and self._is_private(address) else channel
+
+    def _is_private(self, address: str) -> bool:
+        """Whether nobody on the way to a node can read a token."""
+        return bool(self._tls.ca) or address.startswith(("unix:", "localhost:")) or _is_loopback(address)
+
+    def _channel(self, address: str) -> grpc.Channel:
+        """A Unix socket needs no TLS: its file says who may use it."""
         tls = self._tls
         if not tls.ca or (address.startswith("unix:") and not tls.server_name):
             return grpc.insecure_channel(address, OPTIONS)

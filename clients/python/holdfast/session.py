@@ -23,7 +23,9 @@ SESSION_TIMEOUT = 15.0  # s, until Welcome names another one
 MIN_BACKOFF, MAX_BACKOFF = 0.05, 1.0
 MOVE_TIMEOUT = 5.0  # s, to connect to a node that is only better
 LOG_EVERY = 10.0  # s, or a long outage would fill the log
-FATAL = ("VERSION_NOT_SUPPORTED", "JOB_NOT_FOUND", "PROTOCOL_VIOLATION", "VALUE_TOO_LARGE", "SUPERSEDED")  # of this job id
+FORBIDDEN = ("UNAUTHENTICATED", "PERMISSION_DENIED")  # another start would end the same way
+# Of this job id:
+FATAL = ("VERSION_NOT_SUPPORTED", "JOB_NOT_FOUND", "PROTOCOL_VIOLATION", "VALUE_TOO_LARGE", "SUPERSEDED", *FORBIDDEN)
 class Held(NamedTuple):
     """The attempt that the slot has; 0: none. One that is bound ends with its stream (12.4, 14.3)."""
 
@@ -173,7 +175,7 @@ class Session:
                 details = Details(error)
                 if details.reason in FATAL or not details.reason and details.code is grpc.StatusCode.RESOURCE_EXHAUSTED:
                     details.reason = details.reason or "VALUE_TOO_LARGE"  # the transport refused a message by its size (3.2)
-                    self.notify(None, "fatal", details.error())
+                    self.notify(None, "fatal", details.error(refused=details.reason in FORBIDDEN))
                     return
                 pause = details.retry_after if len(self.nodes.known) == 1 else 0.0
                 self._log_failure(address, f"{details.reason or details.code.name}: {details.message}")

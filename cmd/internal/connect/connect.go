@@ -91,7 +91,7 @@ func Open(addresses []string, patience time.Duration, client *grpctls.Client) (*
 	for _, a := range addresses {
 		creds, d := client.For(a), &door{}
 		c.secured, c.doors = append(c.secured, creds), append(c.doors, d)
-		conn, err := dial(a, creds, d)
+		conn, err := dial(a, creds, client.Bearer(), d)
 		if err != nil {
 			c.Close()
 			return nil, exit.Errorf(exit.Usage, "the address %q is not valid: %w", a, err)
@@ -103,17 +103,17 @@ func Open(addresses []string, patience time.Duration, client *grpctls.Client) (*
 
 // Dial makes a connection to one node, lazily. A nil client has no TLS.
 func Dial(address string, client *grpctls.Client) (*grpc.ClientConn, error) {
-	return dial(address, client.For(address), &door{})
+	return dial(address, client.For(address), client.Bearer(), &door{})
 }
 
-func dial(address string, creds credentials.TransportCredentials, d *door) (*grpc.ClientConn, error) {
+func dial(address string, creds credentials.TransportCredentials, bearer *grpctls.Bearer, d *door) (*grpc.ClientConn, error) {
 	backoff := grpc.ConnectParams{MinConnectTimeout: 2 * time.Second}
 	backoff.Backoff.BaseDelay = 50 * time.Millisecond
 	backoff.Backoff.Multiplier = 1.5
 	backoff.Backoff.MaxDelay = 500 * time.Millisecond
 	// passthrough: a name is resolved by the dialer, without a proxy from the environment.
 	return grpc.NewClient("passthrough:///"+address,
-		grpc.WithTransportCredentials(creds),
+		grpc.WithTransportCredentials(creds), bearer.For(address),
 		grpc.WithConnectParams(backoff), grpc.WithContextDialer(d.dial))
 }
 

@@ -66,6 +66,8 @@ func streamError(ctx context.Context, err error) error {
 	case holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
 		holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED, // the job has another id, which the next submission gives
 		holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND,
+		holdfastv1.ErrorReason_ERROR_REASON_UNAUTHENTICATED,
+		holdfastv1.ErrorReason_ERROR_REASON_PERMISSION_DENIED,
 		holdfastv1.ErrorReason_ERROR_REASON_PROTOCOL_VIOLATION,
 		holdfastv1.ErrorReason_ERROR_REASON_VALUE_TOO_LARGE:
 		return NewFatal(err)
