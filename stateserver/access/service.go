@@ -3,10 +3,12 @@ package access
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
@@ -34,7 +36,12 @@ func (g *Guard) Register(server *grpc.Server) {
 func (s *service) WhoAmI(ctx context.Context, _ *holdfastv1.WhoAmIRequest) (*holdfastv1.WhoAmIResponse, error) {
 	s.g.lookAgain(ctx)
 	id, r := callerOf(ctx).identity(), s.g.rules()
-	out := &holdfastv1.WhoAmIResponse{Name: id.Name, Groups: id.Groups, Source: id.Source, Unrestricted: !s.g.restricts(r), Grants: s.g.grantsBy(r, id)}
+	out := &holdfastv1.WhoAmIResponse{Name: id.Name, Groups: id.Groups, Source: id.Source, Unrestricted: !s.g.restricts(r)}
+	for _, g := range s.g.grantsBy(r, id) { // a rule may repeat the node's configuration
+		if !slices.ContainsFunc(out.Grants, func(x *holdfastv1.Grant) bool { return proto.Equal(x, g) }) {
+			out.Grants = append(out.Grants, g)
+		}
+	}
 	if !id.Expires.IsZero() {
 		out.ExpiresMs = id.Expires.UnixMilli()
 	}

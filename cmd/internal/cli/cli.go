@@ -163,7 +163,7 @@ func (a *app) doJob(f action) func(*cobra.Command, []string) error {
 func (a *app) forJob(ctx context.Context, job string, f func(job string) error) error {
 	err := f(job)
 	var e *exit.Error
-	if !errors.As(err, &e) || e.Reason != "JOB_NOT_FOUND" {
+	if !errors.As(err, &e) || e.Reason != "JOB_NOT_FOUND" && e.Reason != "PERMISSION_DENIED" { // no rule names the beginning of an id
 		return err
 	}
 	c, _, openErr := a.open()
@@ -172,6 +172,8 @@ func (a *app) forJob(ctx context.Context, job string, f func(job string) error) 
 	}
 	defer c.Close()
 	switch id, better := jobs.Meant(ctx, c, job); {
+	case e.Reason == "PERMISSION_DENIED" && (id == job || !strings.HasPrefix(id, job)):
+		return err
 	case exit.CodeOf(better) == exit.NotFound:
 		return better
 	case id != "":

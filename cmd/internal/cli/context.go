@@ -16,7 +16,7 @@ import (
 func (a *app) contextCommand() *cobra.Command {
 	cmd := a.parent("context", groupOther, "Give names to the clusters that you work with",
 		"  holdfast context add prod --address n1:7070,n2:7070\n  holdfast context use prod\n  holdfast context list")
-	cmd.Long = `A context is a name for a cluster: its addresses, and its TLS files where it has some. They
+	cmd.Long = `A context is a name for a cluster: its addresses, and its files of TLS and of a token. They
 are kept in holdfast/contexts.yaml of your configuration directory.
 
 ` + clusterOrder
@@ -66,7 +66,7 @@ func (a *app) contextAddCommand() *cobra.Command {
 	var replace bool
 	cmd := &cobra.Command{
 		Use: "add NAME --address HOST:PORT,...", Short: "Add a context", Args: exactly("NAME"),
-		Long:    "The first context becomes the current one. --address and the --tls flags say what it has.",
+		Long:    "The first context becomes the current one. --address, --token-file and the --tls flags say what it has.",
 		Example: "  holdfast context add dev --address 127.0.0.1:7070\n  holdfast context add prod --address n1:7070,n2:7070,n3:7070 --tls-ca-file ca.crt --tls-cert-file me.crt --tls-key-file me.key",
 	}
 	cmd.Flags().BoolVar(&replace, "replace", false, "replace a context of that name")
@@ -77,11 +77,14 @@ func (a *app) contextAddCommand() *cobra.Command {
 		if _, err := named(a.addressList, ""); err != nil {
 			return err
 		}
-		c = contexts.Context{Address: a.addressList, TLSCA: a.tlsFlags.ca, TLSCert: a.tlsFlags.cert, TLSKey: a.tlsFlags.key, TLSServerName: a.tlsFlags.serverName}
+		if a.tlsFlags.token.value != "" {
+			return exit.Errorf(exit.Usage, "a context keeps no secret: write the token into a file, and name that with --token-file")
+		}
+		c = contexts.Context{Address: a.addressList, TLSCA: a.tlsFlags.ca, TLSCert: a.tlsFlags.cert, TLSKey: a.tlsFlags.key, TLSServerName: a.tlsFlags.serverName, TokenFile: a.tlsFlags.token.file}
 		if _, err := a.tlsFlags.settings(contexts.Context{}).Open(); err != nil {
 			return exit.Errorf(exit.Usage, "%w", err)
 		}
-		for _, file := range []*string{&c.TLSCA, &c.TLSCert, &c.TLSKey} {
+		for _, file := range []*string{&c.TLSCA, &c.TLSCert, &c.TLSKey, &c.TokenFile} {
 			if *file == "" {
 				continue
 			}
@@ -167,7 +170,7 @@ func (a *app) contextShowCommand() *cobra.Command {
 			return a.print(v, func(w io.Writer) error {
 				for _, line := range [][2]string{
 					{"context", orDash(t.context)}, {"origin", t.origin}, {"tls-ca", t.tls.TLSCA}, {"tls-cert", t.tls.TLSCert},
-					{"tls-key", t.tls.TLSKey}, {"tls-server-name", t.tls.TLSServerName}, {"file", path},
+					{"tls-key", t.tls.TLSKey}, {"tls-server-name", t.tls.TLSServerName}, {"token-file", t.tls.TokenFile}, {"file", path},
 				} {
 					if line[1] == "" {
 						continue

@@ -145,6 +145,8 @@ const environmentHelp = `A flag counts before a variable.
   HOLDFAST_TLS_CA_FILE, HOLDFAST_TLS_CERT_FILE, HOLDFAST_TLS_KEY_FILE,
   HOLDFAST_TLS_SERVER_NAME
                      as --tls-ca-file and so on
+  HOLDFAST_TOKEN, HOLDFAST_TOKEN_FILE
+                     as --token and --token-file
   HOLDFAST_CONFIG    configuration file of nodes and programs; as --config
   HOLDFAST_...       keys of that file, for ` + "`config show`" + `, nodes and
                      programs; see docs/configuration.md

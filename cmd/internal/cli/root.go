@@ -19,6 +19,7 @@ const (
 	groupCluster = "cluster"
 	groupJobs    = "jobs"
 	groupState   = "state"
+	groupAccess  = "access"
 	groupOther   = "other"
 )
 
@@ -41,15 +42,17 @@ func (a *app) root() *cobra.Command {
 		&cobra.Group{ID: groupCluster, Title: "Cluster:"},
 		&cobra.Group{ID: groupJobs, Title: "Jobs:"},
 		&cobra.Group{ID: groupState, Title: "State:"},
+		&cobra.Group{ID: groupAccess, Title: "Rights:"},
 		&cobra.Group{ID: groupOther, Title: "Other:"},
 	)
 	root.SetHelpCommandGroupID(groupOther)
-	root.AddCommand(a.demoCommand(), a.demoCheckCommand(), a.demoOperatorCommand(), a.clusterCommand(), a.nodeCommand(), a.snapshotCommand())
+	root.AddCommand(a.demoCommand(), a.demoCheckCommand(), a.demoOperatorCommand(), a.clusterCommand(), a.initCommand(), a.nodeCommand(), a.snapshotCommand())
 	status := a.clusterStatusCommand()
 	status.Hidden, status.Example = true, "  holdfast status"
 	root.AddCommand(status)
 	root.AddCommand(a.jobCommands()...)
 	root.AddCommand(a.stateCommand(), a.savepointCommand(), a.seekCommand(), a.diffCommand(), a.verifyCommand())
+	root.AddCommand(a.whoamiCommand(), a.rulesCommand(), a.tokenCommand(), a.certificateCommand())
 	root.AddCommand(a.configCommand(), a.contextCommand(), a.benchCommand(), a.completionCommand(), a.versionCommand())
 	addHelp(root)
 	return root

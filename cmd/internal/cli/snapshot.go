@@ -25,7 +25,7 @@ import (
 func (a *app) snapshotCommand() *cobra.Command {
 	cmd := a.parent("snapshot", groupCluster, "Back up the state of a cluster, or start one from a backup",
 		"  holdfast snapshot save backup.snap\n  holdfast snapshot inspect backup.snap\n  holdfast snapshot restore backup.snap --data-dir /var/lib/holdfast")
-	cmd.AddCommand(a.snapshotSaveCommand(), a.snapshotInspectCommand(), a.snapshotRestoreCommand())
+	cmd.AddCommand(a.snapshotSaveCommand(), a.snapshotListCommand(), a.snapshotInspectCommand(), a.snapshotRestoreCommand())
 	return cmd
 }
 
@@ -147,8 +147,16 @@ func (a *app) snapshotInspectCommand() *cobra.Command {
 }
 
 func openSnapshot(file string) (*os.File, error) {
+	file = strings.TrimPrefix(file, "file://") // as `snapshot list` shows it
 	info, err := os.Stat(file)
+	if err == nil && info.IsDir() {
+		if f, err := os.Open(filepath.Join(file, "cluster.snap")); err == nil { // of a backup of the schedule
+			return f, nil
+		}
+	}
 	switch {
+	case err != nil && strings.Contains(file, "://"):
+		return nil, exit.Errorf(exit.Usage, "%s is not on this machine; copy it here with the tools of its storage first", file)
 	case errors.Is(err, os.ErrNotExist):
 		return nil, exit.Errorf(exit.NotFound, "no file %s", file)
 	case err == nil && info.IsDir():

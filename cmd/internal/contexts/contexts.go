@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 )
 
-// Context is one cluster. The TLS fields are names of files, never their content.
+// Context is one cluster. It has names of files, never their content.
 type Context struct {
 	// Address has the client addresses of nodes, comma separated.
 	Address       string `yaml:"address" json:"address"`
@@ -27,6 +27,7 @@ type Context struct {
 	TLSCert       string `yaml:"tls-cert,omitempty" json:"tls_cert,omitempty"`
 	TLSKey        string `yaml:"tls-key,omitempty" json:"tls_key,omitempty"`
 	TLSServerName string `yaml:"tls-server-name,omitempty" json:"tls_server_name,omitempty"`
+	TokenFile     string `yaml:"token-file,omitempty" json:"token_file,omitempty"`
 }
 
 // File is what is kept.

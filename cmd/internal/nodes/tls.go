@@ -6,7 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/cmd/internal/authority"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/setup"
 	"github.com/holdfast-io/holdfast/internal/grpctls"
 	"github.com/holdfast-io/holdfast/internal/tlsfiles"
 )
@@ -32,12 +34,25 @@ func checkTLSDir(dir string, n int) (string, error) {
 	return abs, mustHave(abs, want)
 }
 
-// checkCertificate tells what a node that is added misses.
+// checkCertificate tells what a node that is added misses. Where the authority is at hand it is issued.
 func (c *Cluster) checkCertificate(node string) error {
 	if c.tlsDir == "" {
 		return nil
 	}
-	return mustHave(c.tlsDir, []string{node + ".crt", node + ".key"})
+	missing := mustHave(c.tlsDir, []string{node + ".crt", node + ".key"})
+	if missing == nil || !c.hasRights() {
+		return missing
+	}
+	ca, err := authority.Open(c.tlsDir, authority.OfNodes)
+	if err == nil {
+		_, err = ca.IssueNode(filepath.Join(c.tlsDir, node), node, nil, authority.Validity)
+	}
+	return err
+}
+
+// hasRights tells whether `holdfast init` has made the certificates.
+func (c *Cluster) hasRights() bool {
+	return mustHave(c.tlsDir, []string{authority.OfClients + ".crt", setup.TokensFile}) == nil
 }
 
 func mustHave(dir string, want []string) error {
@@ -59,10 +74,13 @@ func (c *Cluster) tlsArgs(node string) []string {
 		return nil
 	}
 	cert, key, ca := filepath.Join(c.tlsDir, node+".crt"), filepath.Join(c.tlsDir, node+".key"), filepath.Join(c.tlsDir, caFile)
-	return []string{
-		"--tls-client-cert-file", cert, "--tls-client-key-file", key, "--tls-client-ca-file", ca,
-		"--tls-peer-cert-file", cert, "--tls-peer-key-file", key, "--tls-peer-ca-file", ca,
+	args := []string{"--tls-client-cert-file", cert, "--tls-client-key-file", key, "--tls-peer-cert-file", cert, "--tls-peer-key-file", key, "--tls-peer-ca-file", ca}
+	if !c.hasRights() {
+		return append(args, "--tls-client-ca-file", ca)
 	}
+	return append(args, "--tls-client-ca-file", filepath.Join(c.tlsDir, authority.OfClients+".crt"), "--tls-client-certificate-optional",
+		"--access-administrators", "group:"+setup.Administrators, "--access-tokens-file", filepath.Join(c.tlsDir, setup.TokensFile),
+		"--access-audit-file", filepath.Join(c.dir, "logs", node+".audit"))
 }
 
 // ClientTLS is how clients speak to the cluster: the zero value without TLS.

@@ -1,0 +1,114 @@
+// Package setup writes what a cluster with TLS and rights needs before its first start.
+package setup
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/authority"
+	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/stateserver/access/tokens"
+)
+
+// Administrators is the group of the first user, which the nodes' configuration makes administer.
+const Administrators = "administrators"
+
+// What lies in the directory of a cluster.
+const (
+	// TLSDir has the authorities, and the following.
+	TLSDir = "tls"
+	// Client is the first user's certificate, without .crt and .key; TokenFile has the same user's token.
+	Client    = "client"
+	TokenFile = "client.token"
+	// TokensFile has the tokens that nodes accept.
+	TokensFile = "tokens.yaml"
+)
+
+// Begin makes dir, which must be new or empty, with the authorities and the credentials of the first administrator. It returns
+// the authority of the nodes.
+func Begin(dir, admin string) (*authority.Authority, error) {
+	if entries, err := os.ReadDir(dir); len(entries) > 0 {
+		return nil, exit.Errorf(exit.Refused, "%s is not empty, and an authority is never replaced; name another --dir, or start the cluster in it with `holdfast cluster start --dir %s`", dir, dir)
+	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	tls := filepath.Join(dir, TLSDir)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, err
+	}
+	if err := os.Mkdir(tls, 0o700); err != nil { // of two at a time one fails here
+		return nil, err
+	}
+	if err := os.WriteFile(filepath.Join(dir, ".gitignore"), []byte("# Private keys are in here.\n*\n"), 0o644); err != nil {
+		return nil, err
+	}
+	clients, err := authority.Create(tls, authority.OfClients)
+	if err != nil {
+		return nil, err
+	}
+	groups := []string{Administrators}
+	expires, err := clients.IssueClient(filepath.Join(tls, Client), admin, groups, authority.Validity)
+	if err != nil {
+		return nil, err
+	}
+	token, err := AddToken(filepath.Join(tls, TokensFile), tokens.Entry{Name: admin, Groups: groups, Expires: expires})
+	if err != nil {
+		return nil, err
+	}
+	if err := authority.Replace(filepath.Join(tls, TokenFile), []byte(token+"\n"), 0o600); err != nil {
+		return nil, err
+	}
+	return authority.Create(tls, authority.OfNodes)
+}
+
+// AddToken makes a token, and adds its hash to a file of tokens, which need not exist.
+func AddToken(file string, e tokens.Entry) (token string, err error) {
+	token = tokens.New()
+	e.SHA256, e.Expires = tokens.Hash(token), e.Expires.UTC().Truncate(time.Second)
+	if err := e.Check(); err != nil {
+		return "", exit.Errorf(exit.Usage, "%w", err)
+	}
+	return token, ChangeTokens(file, func(all []tokens.Entry) ([]tokens.Entry, error) { return append(all, e), nil })
+}
+
+// ReadTokens reads a file of tokens. The error matches fs.ErrNotExist where there is none.
+func ReadTokens(file string) ([]tokens.Entry, error) {
+	content, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	all, err := tokens.Parse(content)
+	if err != nil {
+		return nil, exit.Errorf(exit.Usage, "%s: %w", file, err)
+	}
+	return all, nil
+}
+
+// ChangeTokens rewrites a file of tokens. Others who do so wait, so that no revoked token comes back.
+func ChangeTokens(file string, change func([]tokens.Entry) ([]tokens.Entry, error)) error {
+	dir, err := os.Open(filepath.Dir(file))
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	if err := syscall.Flock(int(dir.Fd()), syscall.LOCK_EX); err != nil {
+		return fmt.Errorf("lock %s: %w", dir.Name(), err)
+	}
+	all, err := ReadTokens(file)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if all, err = change(all); err != nil {
+		return err
+	}
+	content, err := tokens.Format(all)
+	if err != nil {
+		return err
+	}
+	return authority.Replace(file, content, 0o600)
+}
