@@ -108,9 +108,71 @@ func continuedTimes(j jobState, c *holdfastv1.Checkpoint) (out []*internalv1.Res
 // forgetTime lets time begin anew after a checkpoint: its source was moved, and what is read again would be late.
 func forgetTime(c *holdfastv1.Checkpoint) {
 	for _, a := range c.Acks {
-		if a.Times != nil && a.Times.WatermarkMs != nil {
+		if a.Times != nil && (a.Times.WatermarkMs != nil || a.Times.PassedWatermarkMs != nil) {
 			a.Times = proto.CloneOf(a.Times)
-			a.Times.WatermarkMs = nil
+			a.Times.WatermarkMs, a.Times.PassedWatermarkMs = nil, nil
 		}
 	}
+}
+
+// FollowsSinks tells whether a source of a job has the time of one of its sinks. Then acks say which watermark was passed on.
+func (m *Machine) FollowsSinks(jobID string) bool {
+	return slices.ContainsFunc(m.byID[jobID].GetSpec().GetOperators(), func(o *holdfastv1.Operator) bool { return o.Watermarks.GetFollowsSink() != "" })
+}
+
+// SinkTime is how far event time has come for what one subtask of a sink has written.
+type SinkTime struct {
+	// Ms is math.MinInt64 where nothing is known, and math.MaxInt64 at the end.
+	Ms   int64
+	Idle bool
+}
+
+// WrittenTimes has one for each subtask of a sink: the watermark that it had passed on at the cut of the newest completed checkpoint
+// whose output is in its topics. What is written after that is not older, unless it is late. nil: there is no such checkpoint.
+func (m *Machine) WrittenTimes(jobID, sinkUID string) (times []SinkTime) {
+	j := m.byID[jobID]
+	if j == nil {
+		return nil
+	}
+	c, all := newestWritten(j, sinkUID)
+	for _, v := range j.Vertices {
+		if c == nil || !slices.Contains(v.Chain, sinkUID) {
+			continue
+		}
+		acks := map[uint64]*holdfastv1.SubtaskCheckpointTimes{}
+		for _, a := range c.Acks {
+			acks[a.SubtaskId] = a.Times
+		}
+		for _, st := range v.Subtasks {
+			switch t := acks[st.Id]; {
+			case t != nil && t.PassedWatermarkMs != nil:
+				times = append(times, SinkTime{*t.PassedWatermarkMs, t.PassedIdle})
+			case all && st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED:
+				times = append(times, SinkTime{Ms: math.MaxInt64})
+			default:
+				times = append(times, SinkTime{Ms: math.MinInt64})
+			}
+		}
+	}
+	return times
+}
+
+// newestWritten is the newest completed checkpoint of whose output to a sink nothing waits to be published. all: nothing at all does.
+func newestWritten(j jobState, sinkUID string) (newest *holdfastv1.Checkpoint, all bool) {
+	waits := uint64(math.MaxUint64)
+	for _, s := range j.Sinks {
+		switch {
+		case s.OperatorUid != sinkUID || len(s.Units) == 0:
+		case s.Spec != nil: // taken over from another job: it comes before every checkpoint of this one
+			return nil, false
+		default:
+			waits = min(waits, s.Units[0].CheckpointId)
+		}
+	}
+	for _, c := range slices.Backward(j.History) {
+		if c.Id < waits && c.Status == holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED {
+			return c, waits == math.MaxUint64
+		}
+	}
+	return nil, false
 }

@@ -58,7 +58,7 @@ var serverRooms = map[string][]string{
 	"jobfiles":  {"failure", "link", "storage", "backend"},
 	"hosting":   {"failure", "link", "jobfiles", "storage", "backend", "snapshots"},
 	"output":    {"failure", "link", "jobfiles", "storage", "spool", "publish"},
-	"leader":    {"failure", "link", "jobfiles", "storage", "snapshots"},
+	"leader":    {"failure", "link", "jobfiles", "storage", "snapshots", "watermark"},
 	"admin":     {"failure", "link", "access", "jobfiles", "hosting", "output", "storage", "backend", "snapshots"},
 	"watermark": {},
 	"console":   {"access"},

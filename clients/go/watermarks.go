@@ -22,8 +22,9 @@ const defaultOutOfOrderness = 5 * time.Second
 // WatermarkStrategy says how a source tells the time: what timestamps its values have, and how late they may come.
 // [ForBoundedOutOfOrderness] and [ForMonotonousTimestamps] make one.
 type WatermarkStrategy[T any] struct {
-	assigner                    TimestampAssigner[T]
-	outOfOrderness, idle, quiet time.Duration
+	assigner                           TimestampAssigner[T]
+	outOfOrderness, idle, quiet, drift time.Duration
+	group                              string
 }
 
 // ForBoundedOutOfOrderness is for values that may be older than those before them, by at most so much.
@@ -54,12 +55,20 @@ func (w WatermarkStrategy[T]) WithQuiet(after time.Duration) WatermarkStrategy[T
 	return w
 }
 
+// WithWatermarkAlignment lets the subtasks of all sources of a job with this group wait for each other: one whose watermark is ahead
+// of the slowest by more than maxDrift stops reading. That bounds what windows and joins keep while a backlog is read. Nobody waits
+// for a source that is idle, or whose time has not moved for 10 seconds.
+func (w WatermarkStrategy[T]) WithWatermarkAlignment(group string, maxDrift time.Duration) WatermarkStrategy[T] {
+	w.group, w.drift = group, maxDrift
+	return w
+}
+
 func (w WatermarkStrategy[T]) check() error {
 	var errs []error
 	for _, d := range []struct {
 		what string
 		d    time.Duration
-	}{{"the out-of-orderness", w.outOfOrderness}, {"the idleness", w.idle}, {"the time until it is quiet", w.quiet}} {
+	}{{"the out-of-orderness", w.outOfOrderness}, {"the idleness", w.idle}, {"the time until it is quiet", w.quiet}, {"the drift", w.drift}} {
 		if d.d < 0 || d.d != Never && d.d%time.Millisecond != 0 {
 			errs = append(errs, fmt.Errorf("%s must be whole milliseconds from 0 on, and is %s", d.what, d.d))
 		}
@@ -70,6 +79,7 @@ func (w WatermarkStrategy[T]) check() error {
 func (w WatermarkStrategy[T]) proto() *holdfastv1.WatermarkStrategy {
 	p := &holdfastv1.WatermarkStrategy{
 		MaxOutOfOrdernessMs: uint64(w.outOfOrderness.Milliseconds()), IdleMs: uint64(w.idle.Milliseconds()), OwnTimestamps: w.assigner != nil,
+		AlignmentGroup: w.group, MaxDriftMs: uint64(w.drift.Milliseconds()),
 	}
 	if p.NeverQuiet = w.quiet == Never; !p.NeverQuiet {
 		p.QuietMs = uint64(w.quiet.Milliseconds())
@@ -139,6 +149,11 @@ func (e *StreamExecutionEnvironment) addWatermarks(operators []*holdfastv1.Opera
 		}
 		if operators[i].Watermarks = n.watermarks; n.watermarks == nil {
 			operators[i].Watermarks = ForBoundedOutOfOrderness[any](defaultOutOfOrderness).proto()
+		}
+		for _, writes := range e.nodes {
+			if to, ok := writes.sink.(*throughSink); ok && to.source == n.uid {
+				operators[i].Watermarks.FollowsSink = writes.uid
+			}
 		}
 	}
 }

@@ -43,6 +43,13 @@ func Normalize(in *holdfastv1.JobSpec, version uint32) (*holdfastv1.JobSpec, *ho
 			}
 		}
 	}
+	if version < coordinator.Version7 {
+		for _, o := range s.Operators {
+			if o.GetWatermarks() != nil {
+				o.Watermarks.FollowsSink = "" // the same: time is made of the timestamps then
+			}
+		}
+	}
 	if e := checkSince(s, version); e != nil {
 		return nil, e
 	}

@@ -13,17 +13,19 @@ import (
 // since has the cluster version that a field of a specification, or a value of an enum in it, came with, by its
 // full name in the protos. All others came with version 1.
 var since = map[protoreflect.FullName]uint32{
-	"holdfast.v1.OperatorInput.key_type":           coordinator.Version4,
-	"holdfast.v1.StateDescriptor.migrates":         coordinator.Version4,
-	"holdfast.v1.OperatorStateDescriptor.migrates": coordinator.Version4,
-	"holdfast.v1.JobSpec.record_error_action":      coordinator.Version4,
-	"holdfast.v1.Operator.auto_parallelism":        coordinator.Version6,
-	"holdfast.v1.PARTITIONING_REBALANCE":           coordinator.Version5,
-	"holdfast.v1.PARTITIONING_BROADCAST":           coordinator.Version5,
-	"holdfast.v1.Operator.elsewhere":               coordinator.Version6,
-	"holdfast.v1.Operator.new_chain":               coordinator.Version6,
-	"holdfast.v1.Operator.watermarks":              coordinator.Version6,
-	"holdfast.v1.STATE_KIND_TIMERS":                coordinator.Version6,
+	"holdfast.v1.OperatorInput.key_type":            coordinator.Version4,
+	"holdfast.v1.StateDescriptor.migrates":          coordinator.Version4,
+	"holdfast.v1.OperatorStateDescriptor.migrates":  coordinator.Version4,
+	"holdfast.v1.JobSpec.record_error_action":       coordinator.Version4,
+	"holdfast.v1.Operator.auto_parallelism":         coordinator.Version6,
+	"holdfast.v1.PARTITIONING_REBALANCE":            coordinator.Version5,
+	"holdfast.v1.PARTITIONING_BROADCAST":            coordinator.Version5,
+	"holdfast.v1.Operator.elsewhere":                coordinator.Version6,
+	"holdfast.v1.Operator.new_chain":                coordinator.Version6,
+	"holdfast.v1.Operator.watermarks":               coordinator.Version6,
+	"holdfast.v1.WatermarkStrategy.alignment_group": coordinator.Version7,
+	"holdfast.v1.WatermarkStrategy.follows_sink":    coordinator.Version7,
+	"holdfast.v1.STATE_KIND_TIMERS":                 coordinator.Version6,
 }
 
 // discardUnknown is the cluster version from which on a job has no field that the node did not know which took its

@@ -2,6 +2,7 @@ package jobspec
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -9,6 +10,8 @@ import (
 
 // Defaults of how a source tells the time.
 const defaultIdleMs, defaultQuietMs = 5_000, 10_000
+
+const maxGroupBytes = 255
 
 // normalizeWatermarks checks how the sources of a job tell the time. Time is the least of all, so each has to say it or none.
 func normalizeWatermarks(s *holdfastv1.JobSpec) *holdfastv1.Error {
@@ -24,8 +27,14 @@ func normalizeWatermarks(s *holdfastv1.JobSpec) *holdfastv1.Error {
 			return invalid(field, fmt.Sprintf("source %q says nothing of watermarks, and other sources of the job do; time would wait for it for ever", o.Uid))
 		case o.Source == nil:
 			return invalid(field, fmt.Sprintf("operator %q has watermarks and is no source; only sources tell the time", o.Uid))
-		case w.AlignmentGroup != "" || w.MaxDriftMs > 0:
-			return invalid(field, fmt.Sprintf("source %q is to wait for others of an alignment group, which this release does not do; leave the group out: what is ahead waits in windows and joins", o.Uid))
+		case (w.AlignmentGroup == "") != (w.MaxDriftMs == 0):
+			return invalid(field, fmt.Sprintf("the watermark alignment of source %q needs both the name of a group and a drift of at least 1 ms", o.Uid))
+		case len(w.AlignmentGroup) > maxGroupBytes:
+			return invalid(field, fmt.Sprintf("the alignment group of source %q has a name of %d bytes, at most %d are allowed", o.Uid, len(w.AlignmentGroup), maxGroupBytes))
+		case w.FollowsSink != "" && !slices.ContainsFunc(s.Operators, func(x *holdfastv1.Operator) bool { return x.Uid == w.FollowsSink && x.Sink != nil }):
+			return invalid(field, fmt.Sprintf("source %q follows the sink %s, which the job does not have", o.Uid, coordinator.Quote(w.FollowsSink)))
+		case w.FollowsSink != "" && s.Checkpoint.GetIntervalMs() == 0:
+			return invalid(field, fmt.Sprintf("source %q follows a sink, whose time comes with checkpoints, and the job has none", o.Uid))
 		}
 		setDefault(&w.IdleMs, defaultIdleMs)
 		if w.NeverQuiet {
@@ -34,6 +43,7 @@ func normalizeWatermarks(s *holdfastv1.JobSpec) *holdfastv1.Error {
 			setDefault(&w.QuietMs, defaultQuietMs)
 		}
 		w.MaxOutOfOrdernessMs, w.IdleMs, w.QuietMs = min(w.MaxOutOfOrdernessMs, longestMs), min(w.IdleMs, longestMs), min(w.QuietMs, longestMs)
+		w.MaxDriftMs = min(w.MaxDriftMs, longestMs)
 	}
 	return nil
 }

@@ -37,7 +37,10 @@ func TestWatermarks_Refused(t *testing.T) {
 		want string
 	}{
 		{timedSpec(nil), `source "b" says nothing of watermarks`},
-		{timedSpec(&holdfastv1.WatermarkStrategy{AlignmentGroup: "a", MaxDriftMs: 5}), `source "b" is to wait for others of an alignment group`},
+		{timedSpec(&holdfastv1.WatermarkStrategy{AlignmentGroup: "a"}), `source "b" needs both the name of a group and a drift`},
+		{timedSpec(&holdfastv1.WatermarkStrategy{MaxDriftMs: 5}), `source "b" needs both the name of a group and a drift`},
+		{timedSpec(&holdfastv1.WatermarkStrategy{AlignmentGroup: strings.Repeat("a", 256), MaxDriftMs: 5}), `a name of 256 bytes`},
+		{timedSpec(&holdfastv1.WatermarkStrategy{FollowsSink: "c"}), `follows the sink "c", which the job does not have`},
 		{wrong, `operator "c" has watermarks and is no source`},
 	} {
 		if _, e := Normalize(c.spec, coordinator.MaxVersion); !strings.Contains(e.GetMessage(), c.want) {
@@ -46,5 +49,17 @@ func TestWatermarks_Refused(t *testing.T) {
 	}
 	if _, e := Normalize(timedSpec(&holdfastv1.WatermarkStrategy{}), coordinator.Version5); !strings.Contains(e.GetMessage(), "needs cluster version 6") {
 		t.Errorf("an older cluster says %q", e.GetMessage())
+	}
+}
+
+// A program cannot know the version of its cluster: what it can do without is left out, what it has asked for is refused.
+func TestWatermarks_BeforeVersion7(t *testing.T) {
+	s, e := Normalize(timedSpec(&holdfastv1.WatermarkStrategy{FollowsSink: "c"}), coordinator.Version6)
+	if e != nil || s.Operators[1].Watermarks.FollowsSink != "" {
+		t.Errorf("a source that follows a sink: %v, %v", s, e)
+	}
+	_, e = Normalize(timedSpec(&holdfastv1.WatermarkStrategy{AlignmentGroup: "a", MaxDriftMs: 5}), coordinator.Version6)
+	if !strings.Contains(e.GetMessage(), "needs cluster version 7") {
+		t.Errorf("an alignment group: %q", e.GetMessage())
 	}
 }

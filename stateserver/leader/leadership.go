@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/link"
+	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
 // leadTick bounds how late a timer of the coordinator may fire.
@@ -38,6 +39,7 @@ type Leadership struct {
 	mu     sync.Mutex
 	driver *coordinator.Driver // nil while this node does not lead
 	term   uint64              // in which the driver leads
+	groups watermark.Groups
 	wakeup chan struct{}
 }
 
@@ -55,6 +57,7 @@ func (l *Leadership) Observe(r *internalv1.ReportStreamsRequest) (answer *intern
 		if leads = l.driver != nil; leads {
 			l.driver.Observe(l.now(), r)
 			answer.Moves = append(l.driver.Returns(l.now(), m, r.NodeId), l.driver.Moves(l.now(), m, r.NodeId)...)
+			answer.Slowest = l.align(r)
 			answer.Agents = l.driver.Agents(r.NodeId)
 		}
 	})

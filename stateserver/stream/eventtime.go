@@ -14,7 +14,16 @@ import (
 // heldTime is how far event time has come for the attempt that a stream holds. session.mu guards it.
 type heldTime struct {
 	// source makes the watermarks of a chain that begins with one; nil: they come with the records.
-	source *watermark.Source
+	source   *watermark.Source
+	strategy *holdfastv1.WatermarkStrategy
+	// member is nil where the source is in no alignment group.
+	member *watermark.Member
+	// ordered is what came with told.
+	ordered sourceOrders
+	// passed is the newest watermark that the client has passed on. followed: acks are to have it. busy: one since the last cut
+	// was not idle.
+	passed         watermark.Mark
+	followed, busy bool
 	// told is the newest watermark that the client has, and underWay are those that it has not passed on: one at most of a source.
 	told     watermark.Mark
 	underWay []watermark.Mark
@@ -40,7 +49,8 @@ func (x *session) beginTime(f facts) {
 	if !f.assign.EventTime {
 		return
 	}
-	t := &heldTime{told: watermark.Start, resumed: x.hold.source.resumed, cutAt: f.time.Watermark}
+	t := &heldTime{told: watermark.Start, resumed: x.hold.source.resumed, cutAt: f.time.Watermark, strategy: f.watermarks}
+	t.ordered.atEnd, t.passed, t.followed = watermark.None, watermark.Start, f.followed
 	x.hold.time = t
 	if len(f.assign.Inputs) > 0 {
 		x.hold.edges.port.TimeFrom(f.time.Watermark)
@@ -49,6 +59,12 @@ func (x *session) beginTime(f facts) {
 	t.source = watermark.NewSource(strategyOf(f.watermarks), f.time.Watermark)
 	for _, newest := range f.time.Newest {
 		t.source.Add(newest)
+	}
+	if f.watermarks.GetFollowsSink() != "" {
+		t.source.Follow()
+	}
+	if drift := f.watermarks.GetMaxDriftMs(); drift > 0 {
+		t.member = watermark.NewMember(time.Duration(drift)*time.Millisecond, x.node.Now())
 	}
 }
 
@@ -108,6 +124,9 @@ func (x *session) onSourceTimes(f *holdfastv1.SourceTimes) {
 		}
 		t.source.Told(int(s.Split), newest, s.AtEnd, now)
 	}
+	if f.TimeAtEndMs != nil && t.strategy.GetFollowsSink() != "" {
+		t.source.Raise(min(*f.TimeAtEndMs, watermark.End-1))
+	}
 	if f.Last {
 		t.source.Last()
 	}
@@ -121,18 +140,31 @@ func (x *session) tellTime() {
 		return
 	}
 	now := x.node.Now()
-	if m := t.source.Mark(now); m != t.told {
+	m := t.source.Mark(now)
+	if t.member != nil && m != t.told {
+		x.s.sessions.Notify()
+	}
+	if o := t.orders(m, now); m != t.told || o != t.ordered {
+		t.ordered = o
 		x.pushWatermark(m)
 	}
 	t.close()
-	if wait := t.source.Next(now); wait > 0 {
+	wait := t.source.Next(now)
+	if t.ordered.pause {
+		wait = askEvery
+	}
+	if wait > 0 {
 		token := x.hold.token
 		t.look = time.AfterFunc(wait, func() {
 			x.mu.Lock()
 			defer x.mu.Unlock()
-			if x.has(token) {
-				x.tellTime()
+			if !x.has(token) {
+				return
 			}
+			if t.ordered.pause {
+				x.s.sessions.Notify()
+			}
+			x.tellTime()
 		})
 	}
 }
@@ -141,8 +173,11 @@ func (x *session) tellTime() {
 func (x *session) pushWatermark(m watermark.Mark) {
 	t := x.hold.time
 	t.told, t.underWay, t.cutAt = m, append(t.underWay, m), m.Before(t.cutAt)
-	x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Watermark{Watermark: &holdfastv1.Watermark{
-		FencingToken: x.hold.token, TimeMs: m.Time, Idle: m.Idle}}})
+	w := &holdfastv1.Watermark{FencingToken: x.hold.token, TimeMs: m.Time, Idle: m.Idle, Pause: t.ordered.pause}
+	if t.ordered.atEnd != watermark.None {
+		w.TimeAtEndMs = new(t.ordered.atEnd)
+	}
+	x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Watermark{Watermark: w}})
 }
 
 // onWatermarkPassed takes that everything that was due is done. The caller holds mu.
@@ -156,7 +191,7 @@ func (x *session) onWatermarkPassed(f *holdfastv1.WatermarkPassed) {
 		x.fail(failure.Violation("15.3", "WatermarkPassed: Assign.event_time is not set"))
 		return
 	case len(t.underWay) > 0 && t.underWay[0] == m:
-		t.underWay = t.underWay[1:]
+		t.underWay, t.passed, t.busy = t.underWay[1:], m, t.busy || !m.Idle
 	case t.resumed:
 		x.resumeTime(m)
 		return
@@ -175,7 +210,7 @@ func (x *session) onWatermarkPassed(f *holdfastv1.WatermarkPassed) {
 // resumeTime takes a watermark that the client had on a stream before this one. The caller holds mu.
 func (x *session) resumeTime(m watermark.Mark) {
 	if t := x.hold.time; m.Time > t.told.Time {
-		t.told, t.cutAt = m, m.Before(t.cutAt)
+		t.told, t.passed, t.cutAt = m, m, m.Before(t.cutAt)
 		t.source.Raise(m.Time)
 	}
 }
@@ -234,6 +269,12 @@ func (x *session) tellTimeOf(f *holdfastv1.SubtaskFlow) {
 		f.HeldBackBy = x.hold.edges.port.HeldBackBy()
 		return
 	}
+	if sink := t.strategy.GetFollowsSink(); sink != "" {
+		if !t.told.Idle && t.told.Time != watermark.End {
+			f.HeldBackBy = sink
+		}
+		return
+	}
 	by := t.source.HeldBackBy()
 	for id, i := range x.hold.shape.order {
 		if i == by && t.told.Time != watermark.End {
@@ -268,5 +309,9 @@ func markText(m watermark.Mark) string { return fmt.Sprintf("time %d (idle: %v)"
 func (f *facts) setWatermarks(m *coordinator.Machine) {
 	if f.assign.GetEventTime() {
 		f.watermarks, f.time = m.WatermarksOf(f.subtask.ID), m.RestoredTimeOf(f.subtask.ID)
+		f.followed = m.FollowsSinks(f.subtask.JobID)
+	}
+	if sink := f.watermarks.GetFollowsSink(); sink != "" {
+		f.written = m.WrittenTimes(f.subtask.JobID, sink)
 	}
 }

@@ -37,6 +37,9 @@ type facts struct {
 	watermarks *holdfastv1.WatermarkStrategy
 	// time is how far time had come in what its attempt begins from.
 	time coordinator.RestoredTime
+	// followed: a source of the job follows a sink. written is the time of the one that the source of the subtask follows.
+	followed bool
+	written  []coordinator.SinkTime
 	// inFlight is what was on its way between subtasks in the checkpoint that an attempt begins from.
 	inFlight []*holdfastv1.InFlight
 
@@ -186,6 +189,7 @@ func (x *session) look() {
 	}
 	x.tellSplits(f)
 	x.discoverMore(f)
+	x.followSink(f)
 	x.tellOutcomes(f.subtask)
 }
 

@@ -155,6 +155,7 @@ func (x *session) describe() *internalv1.OperatorStream {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	s.BeganToken, s.BeganMs, s.Flow, s.Agent = x.hold.token, x.hold.begunMs, x.takeFlow(), x.agent
+	s.Alignment = x.alignment()
 	if x.hold.atEnd {
 		s.EndOfInputToken, s.EndOfInputAfter = x.hold.token, x.hold.endAfter
 	}

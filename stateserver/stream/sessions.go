@@ -286,6 +286,11 @@ func (h *Sessions) Told(answer *internalv1.ReportStreamsResponse) {
 			s.mu.Unlock()
 		}
 	}
+	for _, a := range answer.GetSlowest() {
+		if s := find(a.SessionId); s != nil {
+			s.align(a.TimeMs)
+		}
+	}
 	for _, m := range answer.GetMoves() {
 		if s := find(m.SessionId); s != nil {
 			s.moveTo(m.Address)

@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
 // barrierTimes is what this host saw of the newest barrier of a stream.
@@ -17,6 +18,8 @@ type barrierTimes struct {
 	sent, passed time.Time
 	// watermarkMs is how far event time was at the cut.
 	watermarkMs *int64
+	// passedOn is the watermark that the client had passed on by then, where anybody needs that.
+	passedOn *watermark.Mark
 }
 
 // barrierSent notes that a barrier goes to the client, and when the first one of another subtask came; zero: there was none. The
@@ -32,9 +35,9 @@ func (t *barrierTimes) barrierSent(checkpoint uint64, triggeredMs int64, first, 
 }
 
 // barrierPassed notes the cut. One of another checkpoint says nothing.
-func (t *barrierTimes) barrierPassed(checkpoint uint64, now time.Time, watermarkMs *int64) {
+func (t *barrierTimes) barrierPassed(checkpoint uint64, now time.Time, watermarkMs *int64, passedOn *watermark.Mark) {
 	if checkpoint == t.checkpoint && t.passed.IsZero() {
-		t.passed, t.watermarkMs = now, watermarkMs
+		t.passed, t.watermarkMs, t.passedOn = now, watermarkMs, passedOn
 	}
 }
 
@@ -45,6 +48,9 @@ func (t *barrierTimes) ready(checkpoint uint64, now time.Time) *holdfastv1.Subta
 		return nil
 	}
 	out := &holdfastv1.SubtaskCheckpointTimes{StartDelayUs: uint64(t.startDelay.Microseconds()), AlignmentUs: t.alignment, WatermarkMs: t.watermarkMs}
+	if m := t.passedOn; m != nil {
+		out.PassedWatermarkMs, out.PassedIdle = new(m.Time), m.Idle
+	}
 	if !t.passed.IsZero() {
 		out.SyncUs = proto.Uint64(uint64(t.passed.Sub(t.sent).Microseconds()))
 		out.AsyncUs = proto.Uint64(uint64(now.Sub(t.passed).Microseconds()))

@@ -13,9 +13,9 @@ func TestBarrierTimes_WhatThisHostSaw(t *testing.T) {
 		t.Fatalf("no barrier was sent: %v", got)
 	}
 	b.barrierSent(7, trigger.UnixMilli(), time.Time{}, at(5))
-	b.barrierPassed(6, at(6), nil) // late, of an older checkpoint
-	b.barrierPassed(7, at(25), nil)
-	b.barrierPassed(7, at(29), nil) // the first counts
+	b.barrierPassed(6, at(6), nil, nil) // late, of an older checkpoint
+	b.barrierPassed(7, at(25), nil, nil)
+	b.barrierPassed(7, at(29), nil, nil) // the first counts
 	if got := b.ready(7, at(125)); got.GetStartDelayUs() != 5_000 || got.GetSyncUs() != 20_000 || got.GetAsyncUs() != 100_000 {
 		t.Fatalf("times: %v", got)
 	}

@@ -23,6 +23,8 @@ type Source struct {
 	last     bool
 	// woke is when the first record came after all splits had been idle.
 	woke time.Time
+	// follows is nil where time is made of timestamps.
+	follows *follower
 }
 
 type split struct {
@@ -86,6 +88,9 @@ func (s *Source) Last() { s.last = true }
 func (s *Source) Mark(now time.Time) Mark {
 	if s.last {
 		return Mark{Time: End}
+	}
+	if s.follows != nil {
+		return Mark{Time: s.least.now.Time, Idle: s.sinkIdle() && s.idle(now)}
 	}
 	for i := range s.splits { // all at once: none is idle before another one
 		// The clock's pace is taken back where a record comes that is older.

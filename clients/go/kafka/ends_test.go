@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -33,12 +34,15 @@ func TestReader_RecentEnds(t *testing.T) {
 	b.produce(1, "a")
 	r := open(t, b.source(nil), at(0, 0), at(1, 0))
 	read(t, r, 1)
-	ends := func() string { return fmt.Sprint(r.(source.EndWatcher).RecentEnds(nil)) }
+	ends := func() string { return fmt.Sprint(r.(source.EndWatcher).RecentEnds(nil, time.Time{})) }
 	expect := func(want string) {
 		t.Helper()
 		await.Until(t, patience, "the ends "+want, func() bool { return ends() == want }, ends)
 	}
 	expect("[0 1]")
+	if got := fmt.Sprint(r.(source.EndWatcher).RecentEnds(nil, time.Now().Add(time.Hour))); got != "[-1 -1]" {
+		t.Errorf("the ends of an hour from now are %s", got)
+	}
 	hangs.Store(true)
 	b.produce(0, "b", "c")
 	expect("[2 -1]")

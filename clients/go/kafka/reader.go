@@ -91,9 +91,9 @@ func (r *reader) AddSplits(ctx context.Context, splits []source.Split) error {
 func (r *reader) HighWatermarks(dst []int64) []int64 { return r.input.highWatermarks(dst) }
 
 // RecentEnds implements source.EndWatcher. What was fetched may be newer than what was asked for.
-func (r *reader) RecentEnds(dst []int64) []int64 {
+func (r *reader) RecentEnds(dst []int64, since time.Time) []int64 {
 	n, fetched := len(dst), r.HighWatermarks(nil)
-	dst = r.recent.Recent(dst)
+	dst = r.recent.Recent(dst, since)
 	for i, end := range dst[n:] {
 		if end >= 0 && i < len(fetched) {
 			dst[n+i] = max(end, fetched[i])

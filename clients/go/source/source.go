@@ -214,9 +214,9 @@ type HighWatermarker interface {
 // EndWatcher is a Reader that can lose touch with its splits. Event time goes on without a split only while that is known to have
 // nothing more, and the ends of a [HighWatermarker] alone are believed however old they are.
 type EndWatcher interface {
-	// RecentEnds is HighWatermarks with -1 for each split whose end was not confirmed within the last few seconds. It is
-	// called about ten times a second, and only in jobs with event time.
-	RecentEnds(dst []int64) []int64
+	// RecentEnds is HighWatermarks with -1 for each split whose end was not confirmed within the last few seconds, or
+	// may be older than since. It is called about ten times a second, and only in jobs with event time.
+	RecentEnds(dst []int64, since time.Time) []int64
 }
 
 // ErrSourceNotFound means that what the source names does not exist.

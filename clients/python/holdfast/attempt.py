@@ -221,7 +221,7 @@ class Attempt:
             self._settle()
             if not self._throttled():
                 self._attend_time()
-            batch = None if self._throttled() else self.poller.take()
+            batch = None if self._throttled() or self._paused() else self.poller.take()
             if batch is not None and batch.watermark is not None:
                 self.time.advance(batch.watermark)  # type: ignore[union-attr]
             elif batch is not None:
@@ -373,6 +373,10 @@ class Attempt:
         """No further record may be processed now."""
         return bool(self.checkpoints.halted) or self._full() or self.copy.dirty_bytes() >= DIRTY_BYTES
 
+    def _paused(self) -> bool:
+        """The source waits for others of its alignment group."""
+        return self.time is not None and self.time.paused()
+
     def _full(self) -> bool:
         """What was put out is not taken."""
         return self.task.published.full() or any(output.full() for output in self.task.outputs)
@@ -381,7 +385,7 @@ class Attempt:
         """What a wait between two records is: for room behind the output, for state, which is work, or for records."""
         if self.checkpoints.halted:
             return IDLE
-        if self._full():
+        if self._full() or self._paused():
             return BACKPRESSURED
         return BUSY if self.copy.dirty_bytes() >= DIRTY_BYTES else IDLE
 

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import heapq
 import struct
 from collections.abc import Callable, Iterator
+from operator import itemgetter
 from typing import Any, Protocol
 
 from .codec import chunks
@@ -115,6 +117,16 @@ class DividedMap(dict[bytes, Any]):
         cell = at, table.kind.codec.decode(held)
         super().__setitem__(key, cell)
         return cell
+
+    def cells(self) -> Iterator[tuple[bytes, Any]]:
+        """The entries as they are now, in the order of their keys. A page is read when its turn comes, and is not kept."""
+        own, hidden, kind = sorted(self.items(), key=itemgetter(0)), self.absent | self.keys(), self.pages.table.kind
+        stored = (cell for page in self.pages.read() for cell in kind.parts(page).items() if cell[0] not in hidden)
+        return heapq.merge(own, stored, key=itemgetter(0))
+
+    def unchanged(self, key: bytes, cell: Any) -> bool:
+        """Whether an entry that `cells` has named is there still."""
+        return key not in self.absent and super().get(key, cell) == cell
 
     def whole(self) -> dict[bytes, Any]:
         """All of it, as a dict that is small has it."""

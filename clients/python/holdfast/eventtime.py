@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import dataclasses
 import time
+from collections import deque
 from collections.abc import Callable
 from typing import Any
 
@@ -10,6 +12,7 @@ from ._proto import operator_pb2 as pb
 from .inputs import Inputs
 from .origins import UNTIMED
 from .poller import Batch, Poller
+from .positions import Split
 from .session import Inbox, Link
 from .task import Task
 from .timekeeper import Due, Timekeeper
@@ -17,6 +20,7 @@ from .timers import END_OF_TIME
 from .workingcopy import Request, Table
 
 TELL_EVERY = 0.1  # s between two SourceTimes, at least
+MOST_AHEAD = 4096  # times that are kept for a source that follows a sink and lags
 
 
 class DueRequest(Request):
@@ -38,6 +42,15 @@ class DueRequest(Request):
         self.done = answer.last
 
 
+@dataclasses.dataclass(slots=True)
+class Ahead:
+    """How far time has come once everything is processed that the splits had when the node said so (15.8)."""
+
+    ms: int
+    said: float
+    ends: dict[Split, int] | None = None
+
+
 class SourceTimes:
     """How far a source has come in time."""
 
@@ -48,6 +61,29 @@ class SourceTimes:
         self.last = self._told_last = False  # every record of the source is processed
         self._told_at = 0.0
         self._loads = task.is_table  # nothing is told until the table is read, so that what is joined with it waits
+        self.paused = False  # it is too far ahead of its alignment group (15.7)
+        self._ahead: deque[Ahead] = deque()
+
+    def take(self, mark: pb.Watermark) -> None:
+        """Takes what a watermark says beside the time."""
+        self.paused, ahead = mark.pause, self._ahead
+        if mark.HasField("time_at_end_ms") and (not ahead or mark.time_at_end_ms > ahead[-1].ms):
+            if len(ahead) == MOST_AHEAD:
+                ahead.pop()
+            ahead.append(Ahead(mark.time_at_end_ms, time.monotonic()))
+
+    def _time_at_end(self) -> int | None:
+        """Takes out the times that the source has come to, and returns the newest one."""
+        for ahead in self._ahead:
+            if ahead.ends is None:
+                ends = self._poller.ends(ahead.said)
+                if ends is None or len(ends) < len(self._poller.positions.splits):
+                    break
+                ahead.ends = ends
+        newest = None
+        while self._ahead and (ends := self._ahead[0].ends) is not None and self._poller.positions.passed(ends):
+            newest = self._ahead.popleft().ms
+        return newest
 
     def note(self, start: int, stop: int) -> None:
         """Takes records of the batch in hand that were processed."""
@@ -77,13 +113,15 @@ class SourceTimes:
             pb.SplitTime(split=i, max_timestamp_ms=newest, at_end=at_end) for i, (newest, at_end) in found.items()
             if self._told.get(i, (None, False)) != (newest, at_end)
         ]
-        if splits or self.last and not self._told_last:
-            self._link.send(pb.OperatorMessage(source_times=pb.SourceTimes(splits=splits, last=self.last)))
+        reached = self._time_at_end()
+        if splits or reached is not None or self.last and not self._told_last:
+            times = pb.SourceTimes(splits=splits, last=self.last, time_at_end_ms=reached)
+            self._link.send(pb.OperatorMessage(source_times=times))
         self._told, self._told_last, self._told_at = found, self.last, time.monotonic()
 
     def tell_again(self) -> None:
         """Another node may have the attempt."""
-        self._told, self._told_last = {}, False
+        self._told, self._told_last, self.paused = {}, False, False
         self.tell()
 
 
@@ -114,6 +152,8 @@ class EventTime:
         """Fires what a watermark makes due, and passes it on behind that."""
         if mark.fencing_token != self._link.token:
             return
+        if self._source is not None:
+            self._source.take(mark)
         self._advancing = True
         self._keeper.advance(mark.time_ms)
         self._advancing = False
@@ -163,6 +203,10 @@ class EventTime:
         if (due := self._keeper.next()) <= END_OF_TIME:
             waits.append(max((due - self._task.copy.host_ms()) / 1000, 0.001))
         return min(waits, default=None)
+
+    def paused(self) -> bool:
+        """Whether the source is to take no more records for now."""
+        return self._source is not None and self._source.paused
 
     def ended(self) -> bool:
         """Whether time has come to its end, if any goes through the job."""

@@ -27,7 +27,7 @@ class Ends:
         self._wanted = False
         self._asked = 0.0
         self._open: Futures = {}
-        self._known: dict[Split, tuple[int, float]] = {}  # with when it was said
+        self._known: dict[Split, tuple[int, float, float]] = {}  # with when it was asked for, and said
 
     def ask(self, names: Collection[Split]) -> None:
         """Asks if it is time to, and does not wait. It is for the thread of the poller."""
@@ -36,15 +36,15 @@ class Ends:
         if all(answer.done() for answer in self._open.values()):
             self._asked, self._open = time.monotonic(), self._client.listed(names, OffsetSpec.latest(), patience=PATIENCE)
             for name, answer in self._open.items():
-                answer.add_done_callback(partial(self._answered, name))
+                answer.add_done_callback(partial(self._answered, name, self._asked))
 
-    def _answered(self, name: Split, answer: Future[Any]) -> None:
+    def _answered(self, name: Split, asked: float, answer: Future[Any]) -> None:
         if answer.exception() is None and answer.result().offset >= 0:
-            self._known[name] = answer.result().offset, time.monotonic()
+            self._known[name] = answer.result().offset, asked, time.monotonic()
         else:
             self._known.pop(name, None)
 
-    def recent(self) -> dict[Split, int]:
-        """The high watermarks that are known. Any thread may ask."""
+    def recent(self, since: float = 0.0) -> dict[Split, int]:
+        """The high watermarks that are known, and not older than a time.monotonic(). Any thread may ask."""
         self._wanted, now = True, time.monotonic()
-        return {name: end for name, (end, at) in self._known.copy().items() if now - at <= LASTS}
+        return {name: end for name, (end, asked, at) in self._known.copy().items() if now - at <= LASTS and asked >= since}

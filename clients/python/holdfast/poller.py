@@ -115,7 +115,11 @@ class Poller(threading.Thread):
 
     def at_ends(self) -> dict[Split, bool]:
         """Whether each split is known to have nothing that is not processed, in the order in which they were assigned."""
-        return self.positions.at_ends(self._reader.ends.recent() if self._opened else {})
+        return self.positions.at_ends(self.ends() or {})
+
+    def ends(self, since: float = 0.0) -> dict[Split, int] | None:
+        """Where the splits end of which that is known, as of a time.monotonic() or later. None before the reader is open."""
+        return self._reader.ends.recent(since) if self._opened else None
 
     def place(self) -> dict[str, int]:
         """What a cut says of inputs, of which a source has none."""

@@ -59,11 +59,18 @@ class Positions:
         """Whether everything that each split has is processed. `recent` are the ends that are known to be true still."""
         found = {}
         for name, split in self.splits.items():
-            last, reached = self._last.get(name), self._next[name]
-            position = reached if last is None else max(last.offset() + 1, reached)
+            position = self._position(name)
             stopped = split.HasField("stop_offset") and position >= split.stop_offset
             found[name] = stopped or position == self._ends.get(name) and position >= recent.get(name, position + 1)
         return found
+
+    def _position(self, name: Split) -> int:
+        last, reached = self._last.get(name), self._next[name]
+        return reached if last is None else max(last.offset() + 1, reached)
+
+    def passed(self, ends: dict[Split, int]) -> bool:
+        """Whether everything before these offsets is processed."""
+        return all(self._position(name) >= end for name, end in ends.items())
 
     def were_at_ends(self) -> bool:
         """Whether each split was read to its end at least once."""

@@ -327,6 +327,8 @@ class MapState(State, Generic[K, V]):
 
     def items(self) -> list[tuple[K, V]]:
         """A copy of the entries, in the order of the encoded keys."""
+        if type(self._table.current.value) is DividedMap:
+            return list(self.iterator())
         found = []
         for entry in sorted(self._held()):
             key = self._keys.decode(entry)
@@ -334,6 +336,30 @@ class MapState(State, Generic[K, V]):
             if value is not None:
                 found.append((key, value))
         return found
+
+    def iterator(self) -> Iterator[tuple[K, V]]:
+        """The same one by one. A large map is read in pages, as the iteration comes to them: it must end with the record."""
+        current = self._table.current
+        if type(current.value) is DividedMap:
+            return self._paged(current, current.value, current.value.cells())
+        return iter(self.items())
+
+    def _paged(self, current: Entry, large: DividedMap, cells: Iterator[tuple[bytes, Any]]) -> Iterator[tuple[K, V]]:
+        while self._table.current is current:
+            if (found := next(cells, None)) is None:
+                return
+            entry, cell = found
+            at, held = cell
+            over = self._over(at, now := self._now())
+            if (over or self._refreshes() and at != now) and current.value is large and large.unchanged(entry, cell):
+                self._put(entry, None if over else held)
+            if self._visible(over):
+                try:
+                    value = self._give(held)
+                except StateError as error:
+                    raise self._at_key(error) from error.__cause__
+                yield self._keys.decode(entry), value
+        raise StateError(f"the iterator of the state {self._table.name!r} is used after its record; `items()` gives a copy")
 
     def between(self, first: K, end: K) -> list[tuple[K, V]]:
         """The entries with keys from one on and before another, in the order of the encoded keys."""
@@ -357,13 +383,13 @@ class MapState(State, Generic[K, V]):
         return current.value or {}
 
     def keys(self) -> list[K]:
-        return [key for key, _ in self.items()]
+        return [key for key, _ in self.iterator()]
 
     def values(self) -> list[V]:
-        return [value for _, value in self.items()]
+        return [value for _, value in self.iterator()]
 
     def is_empty(self) -> bool:
-        return not self.items()
+        return next(self.iterator(), None) is None
 
     def clear(self) -> None:
         self._table.current.value = None

@@ -205,15 +205,17 @@ def _before(node: Node, found: set[str]) -> set[str]:
 
 
 def strategies(nodes: Iterable[Node], interval_ms: int) -> dict[str, WatermarkStrategy]:
-    """How the sources of a job tell the time. Records that come through a topic are as far out of order as before it, and by what
-    several writers put there with one checkpoint."""
+    """How the sources of a job tell the time. A topic has the time of what writes it. A cluster before version 7 takes
+    timestamps: records are as far out of order as before the topic, and by what several writers put there with one checkpoint."""
     nodes = list(nodes)
     found = {node.uid: node.watermarks or WatermarkStrategy() for node in nodes if node.source is not None}
     for node in nodes:
         if isinstance(node.sink, ThroughSink):
             before = max((found[uid] for uid in sources(node)), key=lambda strategy: strategy.max_out_of_orderness)
             delay = before.max_out_of_orderness + 2 * timedelta(milliseconds=interval_ms)
-            found[node.sink.source] = replace(before, max_out_of_orderness=delay, timestamp_assigner=None)
+            found[node.sink.source] = replace(
+                before, max_out_of_orderness=delay, timestamp_assigner=None, alignment=None, _follows=node.uid
+            )
     return found
 
 

@@ -37,6 +37,8 @@ class WatermarkStrategy:
     timestamp_assigner: Any = None
     idleness: timedelta | None = None
     quiet: timedelta | None = None
+    alignment: tuple[str, timedelta] | None = None
+    _follows: str = ""  # the uid of the sink that writes what the source reads
 
     @staticmethod
     def for_bounded_out_of_orderness(max_out_of_orderness: timedelta) -> WatermarkStrategy:
@@ -63,12 +65,21 @@ class WatermarkStrategy:
         window closes too: 10 seconds by default. With `timedelta.max` it waits for the next record."""
         return dataclasses.replace(self, quiet=quiet)
 
+    def with_watermark_alignment(self, group: str, max_drift: timedelta) -> WatermarkStrategy:
+        """The subtasks of all sources of a job with this group wait for each other: one whose watermark is ahead of the slowest
+        by more than `max_drift` stops reading. Nobody waits for one that is idle, or whose time has not moved for 10 seconds."""
+        if not isinstance(group, str) or not group:
+            raise JobProgramError(f"an alignment group has a name, not {group!r}")
+        return dataclasses.replace(self, alignment=(group, max_drift))
+
     def proto(self) -> job.WatermarkStrategy:
         """Its part of the job's specification."""
         spec = job.WatermarkStrategy(
             max_out_of_orderness_ms=_ms("out-of-orderness", self.max_out_of_orderness, 0),
-            own_timestamps=self.timestamp_assigner is not None,
+            own_timestamps=self.timestamp_assigner is not None, follows_sink=self._follows,
         )
+        if self.alignment is not None:
+            spec.alignment_group, spec.max_drift_ms = self.alignment[0], _ms("drift", self.alignment[1])
         if self.idleness is not None:
             spec.idle_ms = _ms("idleness", self.idleness)
         if self.quiet == timedelta.max:

@@ -1,5 +1,6 @@
 """Lists and maps that a node keeps by entry: a program sees what it would see of small ones."""
 
+import itertools
 import random
 import struct
 
@@ -8,6 +9,7 @@ from keyedstate import Keys, flushed
 
 from holdfast import ListStateDescriptor, MapStateDescriptor
 from holdfast.codec import chunk
+from holdfast.errors import StateError
 from holdfast.workingcopy import DIVIDED, Table, WorkingCopy
 
 
@@ -115,3 +117,40 @@ def test_one_entry_is_read_once():
     node.take_in_hand()
     assert [node.state.get("7"), node.state.get("7"), node.state.get("none"), node.state.get("none")] == [7, 7, None, None]
     assert node.asked == 2
+
+
+def hundred():
+    node = Node(MapStateDescriptor("m", int, key_type=str))
+    node.take_in_hand()
+    node.state.put_all({f"{n:02}": n for n in range(100)})
+    node.flush()
+    node.take_in_hand()
+    return node
+
+
+def test_pages_are_read_when_their_turn_comes_and_not_kept():
+    node = hundred()
+    assert not node.state.is_empty()
+    assert (list(itertools.islice(node.state.iterator(), 2)), node.asked) == ([("00", 0), ("01", 1)], 2)
+    assert len(node.state.items()) == 100
+    assert len(node.table.current.value) == 0
+
+
+def test_iterator_has_the_map_as_it_was():
+    node = hundred()
+    node.state.put_all({"50": -1, "505": -2})
+    node.state.remove("51")
+    seen = []
+    for key, value in node.state.iterator():
+        node.state.remove("99")
+        node.state.put(key + "x", 0)
+        seen.append(value)
+    assert seen == [*range(50), -1, -2, *range(52, 100)]
+
+
+def test_iterator_ends_with_its_record():
+    node = hundred()
+    entries = node.state.iterator()
+    node.take_in_hand()
+    with pytest.raises(StateError, match="used after its record"):
+        next(entries)

@@ -115,7 +115,7 @@ def test_records_behind_the_topic_are_as_late_as_before_it():
     found = {operator.uid: operator.watermarks for operator in env.job_spec("job").operators if operator.HasField("source")}
     assert found == {
         "source": job.WatermarkStrategy(max_out_of_orderness_ms=60_000, own_timestamps=True),
-        "source-through": job.WatermarkStrategy(max_out_of_orderness_ms=62_000),
+        "source-through": job.WatermarkStrategy(max_out_of_orderness_ms=62_000, follows_sink="source-through-sink"),
     }
 
 

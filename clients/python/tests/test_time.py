@@ -57,11 +57,11 @@ def test_timers_of_the_clock_need_no_watermarks():
 def test_watermark_strategy_of_a_source():
     strategy = (
         hf.WatermarkStrategy.for_bounded_out_of_orderness(timedelta(seconds=2)).with_timestamp_assigner(lambda value, _: int(value))
-        .with_idleness(timedelta(seconds=3)).with_quiet(timedelta.max)
+        .with_idleness(timedelta(seconds=3)).with_quiet(timedelta.max).with_watermark_alignment("all", timedelta(minutes=1))
     )
     found = spec_of(lambda stream: stream.assign_timestamps_and_watermarks(strategy).print())
     assert found["source"].watermarks == job.WatermarkStrategy(
-        max_out_of_orderness_ms=2000, idle_ms=3000, never_quiet=True, own_timestamps=True,
+        max_out_of_orderness_ms=2000, idle_ms=3000, never_quiet=True, own_timestamps=True, alignment_group="all", max_drift_ms=60_000,
     )
 
 
@@ -145,6 +145,32 @@ def test_source_tells_how_far_it_has_come(begin):
     running = begin(echo, "a", "b")
     told = running.node.read()
     assert (told.splits[0].split, told.splits[0].max_timestamp_ms, told.last) == (0, 1000, False)
+
+
+def test_source_takes_no_records_while_it_is_to_pause(begin, kafka, request):
+    running = begin(echo, "a")
+    running.node.read()
+    running.node.watermark(999, pause=True)
+    kafka.write(request.node.name, "b", timestamp=2000)
+    behind = running.node.wait("source_times").splits[0]  # it learns that there is more, and has not processed it
+    assert (behind.at_end, behind.max_timestamp_ms) == (False, 1000)
+    running.node.watermark(999)
+    assert running.node.read().splits[0].max_timestamp_ms == 2000
+
+
+def test_source_has_the_time_of_a_sink_once_it_has_read_what_was_there(begin, kafka, request):
+    running = begin(echo, "a")
+    running.node.read()
+    running.node.watermark(0, pause=True)
+    kafka.write(request.node.name, "b", timestamp=2000)
+    running.node.watermark(0, pause=True, time_at_end_ms=5000)
+    running.node.wait("source_times")
+    running.node.watermark(0, time_at_end_ms=5000)
+    newest, told = 1000, pb.SourceTimes()
+    while not told.HasField("time_at_end_ms"):
+        told = running.node.wait("source_times")
+        newest = max([newest] + [split.max_timestamp_ms for split in told.splits])
+    assert (told.time_at_end_ms, newest) == (5000, 2000)
 
 
 def test_timestamp_assigner_gives_the_time(begin):

@@ -91,9 +91,9 @@ class TimeNode:
             told = self.wait("source_times")
         return told
 
-    def watermark(self, time, idle=False):
+    def watermark(self, time, idle=False, **more):
         """Tells that time has come this far, and returns once everything is done that was due."""
-        self.stream.send(watermark=dict(time_ms=time, idle=idle))
+        self.stream.send(watermark=dict(time_ms=time, idle=idle, **more))
         passed = self.wait("watermark_passed")
         assert (passed.time_ms, passed.idle) == (time, idle)
 

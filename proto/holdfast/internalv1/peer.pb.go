@@ -962,6 +962,8 @@ type OperatorStream struct {
 	Release string `protobuf:"bytes,21,opt,name=release,proto3" json:"release,omitempty"`
 	// Hello.accepts_time.
 	AcceptsTime bool `protobuf:"varint,22,opt,name=accepts_time,json=acceptsTime,proto3" json:"accepts_time,omitempty"`
+	// Of a source in an alignment group.
+	Alignment *StreamAlignment `protobuf:"bytes,40,opt,name=alignment,proto3" json:"alignment,omitempty"`
 	// StreamAgent.agent, as a leader has told it.
 	Agent         string `protobuf:"bytes,60,opt,name=agent,proto3" json:"agent,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1110,11 +1112,126 @@ func (x *OperatorStream) GetAcceptsTime() bool {
 	return false
 }
 
+func (x *OperatorStream) GetAlignment() *StreamAlignment {
+	if x != nil {
+		return x.Alignment
+	}
+	return nil
+}
+
 func (x *OperatorStream) GetAgent() string {
 	if x != nil {
 		return x.Agent
 	}
 	return ""
+}
+
+// StreamAlignment is how far a source of an alignment group has come.
+type StreamAlignment struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Group string                 `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
+	// Absent: nobody is to wait for it.
+	TimeMs        *int64 `protobuf:"zigzag64,2,opt,name=time_ms,json=timeMs,proto3,oneof" json:"time_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StreamAlignment) Reset() {
+	*x = StreamAlignment{}
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StreamAlignment) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StreamAlignment) ProtoMessage() {}
+
+func (x *StreamAlignment) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StreamAlignment.ProtoReflect.Descriptor instead.
+func (*StreamAlignment) Descriptor() ([]byte, []int) {
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *StreamAlignment) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *StreamAlignment) GetTimeMs() int64 {
+	if x != nil && x.TimeMs != nil {
+		return *x.TimeMs
+	}
+	return 0
+}
+
+// SlowestSource is how far the slowest source has come that those of a stream's alignment group wait for.
+type SlowestSource struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	SessionId string                 `protobuf:"bytes,1,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`
+	// The highest number: there is none.
+	TimeMs        int64 `protobuf:"zigzag64,2,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SlowestSource) Reset() {
+	*x = SlowestSource{}
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SlowestSource) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SlowestSource) ProtoMessage() {}
+
+func (x *SlowestSource) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SlowestSource.ProtoReflect.Descriptor instead.
+func (*SlowestSource) Descriptor() ([]byte, []int) {
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *SlowestSource) GetSessionId() string {
+	if x != nil {
+		return x.SessionId
+	}
+	return ""
+}
+
+func (x *SlowestSource) GetTimeMs() int64 {
+	if x != nil {
+		return x.TimeMs
+	}
+	return 0
 }
 
 // StreamFlow is what goes through the attempt of a stream.
@@ -1129,7 +1246,7 @@ type StreamFlow struct {
 
 func (x *StreamFlow) Reset() {
 	*x = StreamFlow{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[15]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1141,7 +1258,7 @@ func (x *StreamFlow) String() string {
 func (*StreamFlow) ProtoMessage() {}
 
 func (x *StreamFlow) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[15]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1154,7 +1271,7 @@ func (x *StreamFlow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamFlow.ProtoReflect.Descriptor instead.
 func (*StreamFlow) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *StreamFlow) GetSubtaskId() uint64 {
@@ -1185,6 +1302,8 @@ type ReportStreamsResponse struct {
 	AppliedIndex uint64 `protobuf:"varint,1,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
 	// Streams of the node that should be on another one.
 	Moves []*StreamMove `protobuf:"bytes,2,rep,name=moves,proto3" json:"moves,omitempty"`
+	// For the streams of the node that are in alignment groups.
+	Slowest []*SlowestSource `protobuf:"bytes,40,rep,name=slowest,proto3" json:"slowest,omitempty"`
 	// Streams of the node that belong to agents. It repeats that in its reports, for the next leader.
 	Agents        []*StreamAgent `protobuf:"bytes,60,rep,name=agents,proto3" json:"agents,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1193,7 +1312,7 @@ type ReportStreamsResponse struct {
 
 func (x *ReportStreamsResponse) Reset() {
 	*x = ReportStreamsResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[16]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1205,7 +1324,7 @@ func (x *ReportStreamsResponse) String() string {
 func (*ReportStreamsResponse) ProtoMessage() {}
 
 func (x *ReportStreamsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[16]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1218,7 +1337,7 @@ func (x *ReportStreamsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportStreamsResponse.ProtoReflect.Descriptor instead.
 func (*ReportStreamsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ReportStreamsResponse) GetAppliedIndex() uint64 {
@@ -1231,6 +1350,13 @@ func (x *ReportStreamsResponse) GetAppliedIndex() uint64 {
 func (x *ReportStreamsResponse) GetMoves() []*StreamMove {
 	if x != nil {
 		return x.Moves
+	}
+	return nil
+}
+
+func (x *ReportStreamsResponse) GetSlowest() []*SlowestSource {
+	if x != nil {
+		return x.Slowest
 	}
 	return nil
 }
@@ -1253,7 +1379,7 @@ type StreamAgent struct {
 
 func (x *StreamAgent) Reset() {
 	*x = StreamAgent{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[17]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1265,7 +1391,7 @@ func (x *StreamAgent) String() string {
 func (*StreamAgent) ProtoMessage() {}
 
 func (x *StreamAgent) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[17]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1278,7 +1404,7 @@ func (x *StreamAgent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamAgent.ProtoReflect.Descriptor instead.
 func (*StreamAgent) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *StreamAgent) GetSessionId() string {
@@ -1306,7 +1432,7 @@ type StreamMove struct {
 
 func (x *StreamMove) Reset() {
 	*x = StreamMove{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[18]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1318,7 +1444,7 @@ func (x *StreamMove) String() string {
 func (*StreamMove) ProtoMessage() {}
 
 func (x *StreamMove) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[18]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1331,7 +1457,7 @@ func (x *StreamMove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamMove.ProtoReflect.Descriptor instead.
 func (*StreamMove) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *StreamMove) GetSessionId() string {
@@ -1357,7 +1483,7 @@ type StateHashRequest struct {
 
 func (x *StateHashRequest) Reset() {
 	*x = StateHashRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[19]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1369,7 +1495,7 @@ func (x *StateHashRequest) String() string {
 func (*StateHashRequest) ProtoMessage() {}
 
 func (x *StateHashRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[19]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1382,7 +1508,7 @@ func (x *StateHashRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashRequest.ProtoReflect.Descriptor instead.
 func (*StateHashRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *StateHashRequest) GetIndex() uint64 {
@@ -1402,7 +1528,7 @@ type StateHashResponse struct {
 
 func (x *StateHashResponse) Reset() {
 	*x = StateHashResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[20]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1414,7 +1540,7 @@ func (x *StateHashResponse) String() string {
 func (*StateHashResponse) ProtoMessage() {}
 
 func (x *StateHashResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[20]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1427,7 +1553,7 @@ func (x *StateHashResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashResponse.ProtoReflect.Descriptor instead.
 func (*StateHashResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *StateHashResponse) GetHash() string {
@@ -1454,7 +1580,7 @@ type ReadIndexRequest struct {
 
 func (x *ReadIndexRequest) Reset() {
 	*x = ReadIndexRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[21]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1466,7 +1592,7 @@ func (x *ReadIndexRequest) String() string {
 func (*ReadIndexRequest) ProtoMessage() {}
 
 func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[21]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1479,7 +1605,7 @@ func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexRequest.ProtoReflect.Descriptor instead.
 func (*ReadIndexRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ReadIndexRequest) GetNodeId() string {
@@ -1500,7 +1626,7 @@ type ReadIndexResponse struct {
 
 func (x *ReadIndexResponse) Reset() {
 	*x = ReadIndexResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[22]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1512,7 +1638,7 @@ func (x *ReadIndexResponse) String() string {
 func (*ReadIndexResponse) ProtoMessage() {}
 
 func (x *ReadIndexResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[22]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1525,7 +1651,7 @@ func (x *ReadIndexResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexResponse.ProtoReflect.Descriptor instead.
 func (*ReadIndexResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ReadIndexResponse) GetIndex() uint64 {
@@ -1557,7 +1683,7 @@ type ReadStateRequest struct {
 
 func (x *ReadStateRequest) Reset() {
 	*x = ReadStateRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[23]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1569,7 +1695,7 @@ func (x *ReadStateRequest) String() string {
 func (*ReadStateRequest) ProtoMessage() {}
 
 func (x *ReadStateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[23]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1582,7 +1708,7 @@ func (x *ReadStateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadStateRequest.ProtoReflect.Descriptor instead.
 func (*ReadStateRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ReadStateRequest) GetSubtaskId() uint64 {
@@ -1633,7 +1759,7 @@ type StatePage struct {
 
 func (x *StatePage) Reset() {
 	*x = StatePage{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[24]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1645,7 +1771,7 @@ func (x *StatePage) String() string {
 func (*StatePage) ProtoMessage() {}
 
 func (x *StatePage) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[24]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1658,7 +1784,7 @@ func (x *StatePage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatePage.ProtoReflect.Descriptor instead.
 func (*StatePage) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *StatePage) GetKeyGroup() uint32 {
@@ -1703,7 +1829,7 @@ type ReadStateResponse struct {
 
 func (x *ReadStateResponse) Reset() {
 	*x = ReadStateResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[25]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1715,7 +1841,7 @@ func (x *ReadStateResponse) String() string {
 func (*ReadStateResponse) ProtoMessage() {}
 
 func (x *ReadStateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[25]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1728,7 +1854,7 @@ func (x *ReadStateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadStateResponse.ProtoReflect.Descriptor instead.
 func (*ReadStateResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ReadStateResponse) GetRows() []*StateRow {
@@ -1771,7 +1897,7 @@ type StateRow struct {
 
 func (x *StateRow) Reset() {
 	*x = StateRow{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[26]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1783,7 +1909,7 @@ func (x *StateRow) String() string {
 func (*StateRow) ProtoMessage() {}
 
 func (x *StateRow) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[26]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1796,7 +1922,7 @@ func (x *StateRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateRow.ProtoReflect.Descriptor instead.
 func (*StateRow) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *StateRow) GetKeyGroup() uint32 {
@@ -1838,7 +1964,7 @@ type CheckDirectoryRequest struct {
 
 func (x *CheckDirectoryRequest) Reset() {
 	*x = CheckDirectoryRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[27]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1850,7 +1976,7 @@ func (x *CheckDirectoryRequest) String() string {
 func (*CheckDirectoryRequest) ProtoMessage() {}
 
 func (x *CheckDirectoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[27]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1863,7 +1989,7 @@ func (x *CheckDirectoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckDirectoryRequest.ProtoReflect.Descriptor instead.
 func (*CheckDirectoryRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *CheckDirectoryRequest) GetUrl() string {
@@ -1894,7 +2020,7 @@ type CheckDirectoryResponse struct {
 
 func (x *CheckDirectoryResponse) Reset() {
 	*x = CheckDirectoryResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[28]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1906,7 +2032,7 @@ func (x *CheckDirectoryResponse) String() string {
 func (*CheckDirectoryResponse) ProtoMessage() {}
 
 func (x *CheckDirectoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[28]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1919,7 +2045,7 @@ func (x *CheckDirectoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckDirectoryResponse.ProtoReflect.Descriptor instead.
 func (*CheckDirectoryResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *CheckDirectoryResponse) GetProblem() string {
@@ -1954,7 +2080,7 @@ type FindOffsetsRequest struct {
 
 func (x *FindOffsetsRequest) Reset() {
 	*x = FindOffsetsRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[29]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1966,7 +2092,7 @@ func (x *FindOffsetsRequest) String() string {
 func (*FindOffsetsRequest) ProtoMessage() {}
 
 func (x *FindOffsetsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[29]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1979,7 +2105,7 @@ func (x *FindOffsetsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindOffsetsRequest.ProtoReflect.Descriptor instead.
 func (*FindOffsetsRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *FindOffsetsRequest) GetJobId() string {
@@ -2015,7 +2141,7 @@ type FindOffsetsResponse struct {
 
 func (x *FindOffsetsResponse) Reset() {
 	*x = FindOffsetsResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[30]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2027,7 +2153,7 @@ func (x *FindOffsetsResponse) String() string {
 func (*FindOffsetsResponse) ProtoMessage() {}
 
 func (x *FindOffsetsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[30]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2040,7 +2166,7 @@ func (x *FindOffsetsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindOffsetsResponse.ProtoReflect.Descriptor instead.
 func (*FindOffsetsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *FindOffsetsResponse) GetAbsent() bool {
@@ -2118,7 +2244,7 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"session_id\x18\x01 \x01(\tR\tsessionId\x12#\n" +
 	"\rfencing_token\x18\x02 \x01(\x04R\ffencingToken\x120\n" +
 	"\x06record\x18\x03 \x01(\v2\x18.holdfast.v1.RecordPlaceR\x06record\x12\x17\n" +
-	"\aheld_ms\x18\x04 \x01(\x04R\x06heldMs\"\xe8\x04\n" +
+	"\aheld_ms\x18\x04 \x01(\x04R\x06heldMs\"\xad\x05\n" +
 	"\x0eOperatorStream\x12\x1d\n" +
 	"\n" +
 	"session_id\x18\x01 \x01(\tR\tsessionId\x12\x15\n" +
@@ -2142,18 +2268,29 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\n" +
 	"task_slots\x18\x1e \x01(\rH\x00R\ttaskSlots\x88\x01\x01\x12\x18\n" +
 	"\arelease\x18\x15 \x01(\tR\arelease\x12!\n" +
-	"\faccepts_time\x18\x16 \x01(\bR\vacceptsTime\x12\x14\n" +
+	"\faccepts_time\x18\x16 \x01(\bR\vacceptsTime\x12C\n" +
+	"\talignment\x18( \x01(\v2%.holdfast.internal.v1.StreamAlignmentR\talignment\x12\x14\n" +
 	"\x05agent\x18< \x01(\tR\x05agentB\r\n" +
-	"\v_task_slots\"~\n" +
+	"\v_task_slots\"Q\n" +
+	"\x0fStreamAlignment\x12\x14\n" +
+	"\x05group\x18\x01 \x01(\tR\x05group\x12\x1c\n" +
+	"\atime_ms\x18\x02 \x01(\x12H\x00R\x06timeMs\x88\x01\x01B\n" +
+	"\n" +
+	"\b_time_ms\"G\n" +
+	"\rSlowestSource\x12\x1d\n" +
+	"\n" +
+	"session_id\x18\x01 \x01(\tR\tsessionId\x12\x17\n" +
+	"\atime_ms\x18\x02 \x01(\x12R\x06timeMs\"~\n" +
 	"\n" +
 	"StreamFlow\x12\x1d\n" +
 	"\n" +
 	"subtask_id\x18\x01 \x01(\x04R\tsubtaskId\x12#\n" +
 	"\rfencing_token\x18\x02 \x01(\x04R\ffencingToken\x12,\n" +
-	"\x04flow\x18\x03 \x01(\v2\x18.holdfast.v1.SubtaskFlowR\x04flow\"\xaf\x01\n" +
+	"\x04flow\x18\x03 \x01(\v2\x18.holdfast.v1.SubtaskFlowR\x04flow\"\xee\x01\n" +
 	"\x15ReportStreamsResponse\x12#\n" +
 	"\rapplied_index\x18\x01 \x01(\x04R\fappliedIndex\x126\n" +
-	"\x05moves\x18\x02 \x03(\v2 .holdfast.internal.v1.StreamMoveR\x05moves\x129\n" +
+	"\x05moves\x18\x02 \x03(\v2 .holdfast.internal.v1.StreamMoveR\x05moves\x12=\n" +
+	"\aslowest\x18( \x03(\v2#.holdfast.internal.v1.SlowestSourceR\aslowest\x129\n" +
 	"\x06agents\x18< \x03(\v2!.holdfast.internal.v1.StreamAgentR\x06agents\"B\n" +
 	"\vStreamAgent\x12\x1d\n" +
 	"\n" +
@@ -2240,7 +2377,7 @@ func file_holdfast_internal_v1_peer_proto_rawDescGZIP() []byte {
 	return file_holdfast_internal_v1_peer_proto_rawDescData
 }
 
-var file_holdfast_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
+var file_holdfast_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
 var file_holdfast_internal_v1_peer_proto_goTypes = []any{
 	(*JoinRequest)(nil),            // 0: holdfast.internal.v1.JoinRequest
 	(*JoinResponse)(nil),           // 1: holdfast.internal.v1.JoinResponse
@@ -2257,75 +2394,79 @@ var file_holdfast_internal_v1_peer_proto_goTypes = []any{
 	(*ReportStreamsRequest)(nil),   // 12: holdfast.internal.v1.ReportStreamsRequest
 	(*RecordInHand)(nil),           // 13: holdfast.internal.v1.RecordInHand
 	(*OperatorStream)(nil),         // 14: holdfast.internal.v1.OperatorStream
-	(*StreamFlow)(nil),             // 15: holdfast.internal.v1.StreamFlow
-	(*ReportStreamsResponse)(nil),  // 16: holdfast.internal.v1.ReportStreamsResponse
-	(*StreamAgent)(nil),            // 17: holdfast.internal.v1.StreamAgent
-	(*StreamMove)(nil),             // 18: holdfast.internal.v1.StreamMove
-	(*StateHashRequest)(nil),       // 19: holdfast.internal.v1.StateHashRequest
-	(*StateHashResponse)(nil),      // 20: holdfast.internal.v1.StateHashResponse
-	(*ReadIndexRequest)(nil),       // 21: holdfast.internal.v1.ReadIndexRequest
-	(*ReadIndexResponse)(nil),      // 22: holdfast.internal.v1.ReadIndexResponse
-	(*ReadStateRequest)(nil),       // 23: holdfast.internal.v1.ReadStateRequest
-	(*StatePage)(nil),              // 24: holdfast.internal.v1.StatePage
-	(*ReadStateResponse)(nil),      // 25: holdfast.internal.v1.ReadStateResponse
-	(*StateRow)(nil),               // 26: holdfast.internal.v1.StateRow
-	(*CheckDirectoryRequest)(nil),  // 27: holdfast.internal.v1.CheckDirectoryRequest
-	(*CheckDirectoryResponse)(nil), // 28: holdfast.internal.v1.CheckDirectoryResponse
-	(*FindOffsetsRequest)(nil),     // 29: holdfast.internal.v1.FindOffsetsRequest
-	(*FindOffsetsResponse)(nil),    // 30: holdfast.internal.v1.FindOffsetsResponse
-	(*v1.OutputBatch)(nil),         // 31: holdfast.v1.OutputBatch
-	(*CommandResult)(nil),          // 32: holdfast.internal.v1.CommandResult
-	(*v1.Error)(nil),               // 33: holdfast.v1.Error
-	(*v1.RecordPlace)(nil),         // 34: holdfast.v1.RecordPlace
-	(*v1.SubtaskFlow)(nil),         // 35: holdfast.v1.SubtaskFlow
-	(*v1.SeekTarget)(nil),          // 36: holdfast.v1.SeekTarget
-	(*v1.SplitsFound)(nil),         // 37: holdfast.v1.SplitsFound
+	(*StreamAlignment)(nil),        // 15: holdfast.internal.v1.StreamAlignment
+	(*SlowestSource)(nil),          // 16: holdfast.internal.v1.SlowestSource
+	(*StreamFlow)(nil),             // 17: holdfast.internal.v1.StreamFlow
+	(*ReportStreamsResponse)(nil),  // 18: holdfast.internal.v1.ReportStreamsResponse
+	(*StreamAgent)(nil),            // 19: holdfast.internal.v1.StreamAgent
+	(*StreamMove)(nil),             // 20: holdfast.internal.v1.StreamMove
+	(*StateHashRequest)(nil),       // 21: holdfast.internal.v1.StateHashRequest
+	(*StateHashResponse)(nil),      // 22: holdfast.internal.v1.StateHashResponse
+	(*ReadIndexRequest)(nil),       // 23: holdfast.internal.v1.ReadIndexRequest
+	(*ReadIndexResponse)(nil),      // 24: holdfast.internal.v1.ReadIndexResponse
+	(*ReadStateRequest)(nil),       // 25: holdfast.internal.v1.ReadStateRequest
+	(*StatePage)(nil),              // 26: holdfast.internal.v1.StatePage
+	(*ReadStateResponse)(nil),      // 27: holdfast.internal.v1.ReadStateResponse
+	(*StateRow)(nil),               // 28: holdfast.internal.v1.StateRow
+	(*CheckDirectoryRequest)(nil),  // 29: holdfast.internal.v1.CheckDirectoryRequest
+	(*CheckDirectoryResponse)(nil), // 30: holdfast.internal.v1.CheckDirectoryResponse
+	(*FindOffsetsRequest)(nil),     // 31: holdfast.internal.v1.FindOffsetsRequest
+	(*FindOffsetsResponse)(nil),    // 32: holdfast.internal.v1.FindOffsetsResponse
+	(*v1.OutputBatch)(nil),         // 33: holdfast.v1.OutputBatch
+	(*CommandResult)(nil),          // 34: holdfast.internal.v1.CommandResult
+	(*v1.Error)(nil),               // 35: holdfast.v1.Error
+	(*v1.RecordPlace)(nil),         // 36: holdfast.v1.RecordPlace
+	(*v1.SubtaskFlow)(nil),         // 37: holdfast.v1.SubtaskFlow
+	(*v1.SeekTarget)(nil),          // 38: holdfast.v1.SeekTarget
+	(*v1.SplitsFound)(nil),         // 39: holdfast.v1.SplitsFound
 }
 var file_holdfast_internal_v1_peer_proto_depIdxs = []int32{
 	0,  // 0: holdfast.internal.v1.AddAgentRequest.agent:type_name -> holdfast.internal.v1.JoinRequest
 	8,  // 1: holdfast.internal.v1.ExchangeFrame.records:type_name -> holdfast.internal.v1.ExchangeRecords
 	7,  // 2: holdfast.internal.v1.ExchangeFrame.watermark:type_name -> holdfast.internal.v1.ExchangeWatermark
-	31, // 3: holdfast.internal.v1.ExchangeRecords.batch:type_name -> holdfast.v1.OutputBatch
-	32, // 4: holdfast.internal.v1.ProposeResponse.result:type_name -> holdfast.internal.v1.CommandResult
-	33, // 5: holdfast.internal.v1.ProposeResponse.error:type_name -> holdfast.v1.Error
+	33, // 3: holdfast.internal.v1.ExchangeRecords.batch:type_name -> holdfast.v1.OutputBatch
+	34, // 4: holdfast.internal.v1.ProposeResponse.result:type_name -> holdfast.internal.v1.CommandResult
+	35, // 5: holdfast.internal.v1.ProposeResponse.error:type_name -> holdfast.v1.Error
 	14, // 6: holdfast.internal.v1.ReportStreamsRequest.streams:type_name -> holdfast.internal.v1.OperatorStream
 	13, // 7: holdfast.internal.v1.ReportStreamsRequest.in_hand:type_name -> holdfast.internal.v1.RecordInHand
-	34, // 8: holdfast.internal.v1.RecordInHand.record:type_name -> holdfast.v1.RecordPlace
-	15, // 9: holdfast.internal.v1.OperatorStream.flow:type_name -> holdfast.internal.v1.StreamFlow
-	35, // 10: holdfast.internal.v1.StreamFlow.flow:type_name -> holdfast.v1.SubtaskFlow
-	18, // 11: holdfast.internal.v1.ReportStreamsResponse.moves:type_name -> holdfast.internal.v1.StreamMove
-	17, // 12: holdfast.internal.v1.ReportStreamsResponse.agents:type_name -> holdfast.internal.v1.StreamAgent
-	24, // 13: holdfast.internal.v1.ReadStateRequest.page:type_name -> holdfast.internal.v1.StatePage
-	26, // 14: holdfast.internal.v1.ReadStateResponse.rows:type_name -> holdfast.internal.v1.StateRow
-	36, // 15: holdfast.internal.v1.FindOffsetsRequest.to:type_name -> holdfast.v1.SeekTarget
-	37, // 16: holdfast.internal.v1.FindOffsetsResponse.found:type_name -> holdfast.v1.SplitsFound
-	10, // 17: holdfast.internal.v1.PeerService.Propose:input_type -> holdfast.internal.v1.ProposeRequest
-	12, // 18: holdfast.internal.v1.PeerService.ReportStreams:input_type -> holdfast.internal.v1.ReportStreamsRequest
-	19, // 19: holdfast.internal.v1.PeerService.StateHash:input_type -> holdfast.internal.v1.StateHashRequest
-	21, // 20: holdfast.internal.v1.PeerService.ReadIndex:input_type -> holdfast.internal.v1.ReadIndexRequest
-	23, // 21: holdfast.internal.v1.PeerService.ReadState:input_type -> holdfast.internal.v1.ReadStateRequest
-	27, // 22: holdfast.internal.v1.PeerService.CheckDirectory:input_type -> holdfast.internal.v1.CheckDirectoryRequest
-	29, // 23: holdfast.internal.v1.PeerService.FindOffsets:input_type -> holdfast.internal.v1.FindOffsetsRequest
-	6,  // 24: holdfast.internal.v1.PeerService.Exchange:input_type -> holdfast.internal.v1.ExchangeFrame
-	0,  // 25: holdfast.internal.v1.PeerService.Join:input_type -> holdfast.internal.v1.JoinRequest
-	2,  // 26: holdfast.internal.v1.PeerService.AddAgent:input_type -> holdfast.internal.v1.AddAgentRequest
-	4,  // 27: holdfast.internal.v1.PeerService.RemoveAgent:input_type -> holdfast.internal.v1.RemoveAgentRequest
-	11, // 28: holdfast.internal.v1.PeerService.Propose:output_type -> holdfast.internal.v1.ProposeResponse
-	16, // 29: holdfast.internal.v1.PeerService.ReportStreams:output_type -> holdfast.internal.v1.ReportStreamsResponse
-	20, // 30: holdfast.internal.v1.PeerService.StateHash:output_type -> holdfast.internal.v1.StateHashResponse
-	22, // 31: holdfast.internal.v1.PeerService.ReadIndex:output_type -> holdfast.internal.v1.ReadIndexResponse
-	25, // 32: holdfast.internal.v1.PeerService.ReadState:output_type -> holdfast.internal.v1.ReadStateResponse
-	28, // 33: holdfast.internal.v1.PeerService.CheckDirectory:output_type -> holdfast.internal.v1.CheckDirectoryResponse
-	30, // 34: holdfast.internal.v1.PeerService.FindOffsets:output_type -> holdfast.internal.v1.FindOffsetsResponse
-	9,  // 35: holdfast.internal.v1.PeerService.Exchange:output_type -> holdfast.internal.v1.ExchangeAnswer
-	1,  // 36: holdfast.internal.v1.PeerService.Join:output_type -> holdfast.internal.v1.JoinResponse
-	3,  // 37: holdfast.internal.v1.PeerService.AddAgent:output_type -> holdfast.internal.v1.AddAgentResponse
-	5,  // 38: holdfast.internal.v1.PeerService.RemoveAgent:output_type -> holdfast.internal.v1.RemoveAgentResponse
-	28, // [28:39] is the sub-list for method output_type
-	17, // [17:28] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	36, // 8: holdfast.internal.v1.RecordInHand.record:type_name -> holdfast.v1.RecordPlace
+	17, // 9: holdfast.internal.v1.OperatorStream.flow:type_name -> holdfast.internal.v1.StreamFlow
+	15, // 10: holdfast.internal.v1.OperatorStream.alignment:type_name -> holdfast.internal.v1.StreamAlignment
+	37, // 11: holdfast.internal.v1.StreamFlow.flow:type_name -> holdfast.v1.SubtaskFlow
+	20, // 12: holdfast.internal.v1.ReportStreamsResponse.moves:type_name -> holdfast.internal.v1.StreamMove
+	16, // 13: holdfast.internal.v1.ReportStreamsResponse.slowest:type_name -> holdfast.internal.v1.SlowestSource
+	19, // 14: holdfast.internal.v1.ReportStreamsResponse.agents:type_name -> holdfast.internal.v1.StreamAgent
+	26, // 15: holdfast.internal.v1.ReadStateRequest.page:type_name -> holdfast.internal.v1.StatePage
+	28, // 16: holdfast.internal.v1.ReadStateResponse.rows:type_name -> holdfast.internal.v1.StateRow
+	38, // 17: holdfast.internal.v1.FindOffsetsRequest.to:type_name -> holdfast.v1.SeekTarget
+	39, // 18: holdfast.internal.v1.FindOffsetsResponse.found:type_name -> holdfast.v1.SplitsFound
+	10, // 19: holdfast.internal.v1.PeerService.Propose:input_type -> holdfast.internal.v1.ProposeRequest
+	12, // 20: holdfast.internal.v1.PeerService.ReportStreams:input_type -> holdfast.internal.v1.ReportStreamsRequest
+	21, // 21: holdfast.internal.v1.PeerService.StateHash:input_type -> holdfast.internal.v1.StateHashRequest
+	23, // 22: holdfast.internal.v1.PeerService.ReadIndex:input_type -> holdfast.internal.v1.ReadIndexRequest
+	25, // 23: holdfast.internal.v1.PeerService.ReadState:input_type -> holdfast.internal.v1.ReadStateRequest
+	29, // 24: holdfast.internal.v1.PeerService.CheckDirectory:input_type -> holdfast.internal.v1.CheckDirectoryRequest
+	31, // 25: holdfast.internal.v1.PeerService.FindOffsets:input_type -> holdfast.internal.v1.FindOffsetsRequest
+	6,  // 26: holdfast.internal.v1.PeerService.Exchange:input_type -> holdfast.internal.v1.ExchangeFrame
+	0,  // 27: holdfast.internal.v1.PeerService.Join:input_type -> holdfast.internal.v1.JoinRequest
+	2,  // 28: holdfast.internal.v1.PeerService.AddAgent:input_type -> holdfast.internal.v1.AddAgentRequest
+	4,  // 29: holdfast.internal.v1.PeerService.RemoveAgent:input_type -> holdfast.internal.v1.RemoveAgentRequest
+	11, // 30: holdfast.internal.v1.PeerService.Propose:output_type -> holdfast.internal.v1.ProposeResponse
+	18, // 31: holdfast.internal.v1.PeerService.ReportStreams:output_type -> holdfast.internal.v1.ReportStreamsResponse
+	22, // 32: holdfast.internal.v1.PeerService.StateHash:output_type -> holdfast.internal.v1.StateHashResponse
+	24, // 33: holdfast.internal.v1.PeerService.ReadIndex:output_type -> holdfast.internal.v1.ReadIndexResponse
+	27, // 34: holdfast.internal.v1.PeerService.ReadState:output_type -> holdfast.internal.v1.ReadStateResponse
+	30, // 35: holdfast.internal.v1.PeerService.CheckDirectory:output_type -> holdfast.internal.v1.CheckDirectoryResponse
+	32, // 36: holdfast.internal.v1.PeerService.FindOffsets:output_type -> holdfast.internal.v1.FindOffsetsResponse
+	9,  // 37: holdfast.internal.v1.PeerService.Exchange:output_type -> holdfast.internal.v1.ExchangeAnswer
+	1,  // 38: holdfast.internal.v1.PeerService.Join:output_type -> holdfast.internal.v1.JoinResponse
+	3,  // 39: holdfast.internal.v1.PeerService.AddAgent:output_type -> holdfast.internal.v1.AddAgentResponse
+	5,  // 40: holdfast.internal.v1.PeerService.RemoveAgent:output_type -> holdfast.internal.v1.RemoveAgentResponse
+	30, // [30:41] is the sub-list for method output_type
+	19, // [19:30] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_internal_v1_peer_proto_init() }
@@ -2342,16 +2483,17 @@ func file_holdfast_internal_v1_peer_proto_init() {
 		(*ExchangeFrame_Watermark)(nil),
 	}
 	file_holdfast_internal_v1_peer_proto_msgTypes[14].OneofWrappers = []any{}
-	file_holdfast_internal_v1_peer_proto_msgTypes[23].OneofWrappers = []any{}
-	file_holdfast_internal_v1_peer_proto_msgTypes[24].OneofWrappers = []any{}
+	file_holdfast_internal_v1_peer_proto_msgTypes[15].OneofWrappers = []any{}
 	file_holdfast_internal_v1_peer_proto_msgTypes[25].OneofWrappers = []any{}
+	file_holdfast_internal_v1_peer_proto_msgTypes[26].OneofWrappers = []any{}
+	file_holdfast_internal_v1_peer_proto_msgTypes[27].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_internal_v1_peer_proto_rawDesc), len(file_holdfast_internal_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   31,
+			NumMessages:   33,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

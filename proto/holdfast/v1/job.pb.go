@@ -1462,10 +1462,14 @@ type WatermarkStrategy struct {
 	// Timestamps are made by the program, and not those of the records.
 	OwnTimestamps bool `protobuf:"varint,5,opt,name=own_timestamps,json=ownTimestamps,proto3" json:"own_timestamps,omitempty"`
 	// Sources of one group wait for each other, so that none is ahead of the slowest by more than the drift. Empty: none waits.
+	// From cluster version 7 on.
 	AlignmentGroup string `protobuf:"bytes,6,opt,name=alignment_group,json=alignmentGroup,proto3" json:"alignment_group,omitempty"`
 	MaxDriftMs     uint64 `protobuf:"varint,7,opt,name=max_drift_ms,json=maxDriftMs,proto3" json:"max_drift_ms,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The source reads what the sink of this uid writes, and nothing else. Its time is then that of the sink, and not one that is made of
+	// timestamps. Clusters before version 7 leave it out.
+	FollowsSink   string `protobuf:"bytes,8,opt,name=follows_sink,json=followsSink,proto3" json:"follows_sink,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WatermarkStrategy) Reset() {
@@ -1545,6 +1549,13 @@ func (x *WatermarkStrategy) GetMaxDriftMs() uint64 {
 		return x.MaxDriftMs
 	}
 	return 0
+}
+
+func (x *WatermarkStrategy) GetFollowsSink() string {
+	if x != nil {
+		return x.FollowsSink
+	}
+	return ""
 }
 
 // Elsewhere says what an operator of another program takes and puts out, so that programs in different languages understand
@@ -6579,9 +6590,13 @@ type SubtaskCheckpointTimes struct {
 	// before the barriers of all was processed, or until it was cut early. Absent of a source. From cluster version 6 on.
 	AlignmentUs *uint64 `protobuf:"varint,30,opt,name=alignment_us,json=alignmentUs,proto3,oneof" json:"alignment_us,omitempty"`
 	// How far event time had come at the cut, ms since 1970. An attempt that begins from it continues there.
-	WatermarkMs   *int64 `protobuf:"zigzag64,40,opt,name=watermark_ms,json=watermarkMs,proto3,oneof" json:"watermark_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	WatermarkMs *int64 `protobuf:"zigzag64,40,opt,name=watermark_ms,json=watermarkMs,proto3,oneof" json:"watermark_ms,omitempty"`
+	// The newest watermark that had been passed on at the cut, the lowest number for none, and whether it was idle. Only in jobs with
+	// WatermarkStrategy.follows_sink.
+	PassedWatermarkMs *int64 `protobuf:"zigzag64,41,opt,name=passed_watermark_ms,json=passedWatermarkMs,proto3,oneof" json:"passed_watermark_ms,omitempty"`
+	PassedIdle        bool   `protobuf:"varint,42,opt,name=passed_idle,json=passedIdle,proto3" json:"passed_idle,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *SubtaskCheckpointTimes) Reset() {
@@ -6647,6 +6662,20 @@ func (x *SubtaskCheckpointTimes) GetWatermarkMs() int64 {
 		return *x.WatermarkMs
 	}
 	return 0
+}
+
+func (x *SubtaskCheckpointTimes) GetPassedWatermarkMs() int64 {
+	if x != nil && x.PassedWatermarkMs != nil {
+		return *x.PassedWatermarkMs
+	}
+	return 0
+}
+
+func (x *SubtaskCheckpointTimes) GetPassedIdle() bool {
+	if x != nil {
+		return x.PassedIdle
+	}
+	return false
 }
 
 type WatchRequest struct {
@@ -7971,7 +8000,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\tnew_chain\x18( \x01(\bR\bnewChain\x12>\n" +
 	"\n" +
 	"watermarks\x182 \x01(\v2\x1e.holdfast.v1.WatermarkStrategyR\n" +
-	"watermarks\"\x90\x02\n" +
+	"watermarks\"\xb3\x02\n" +
 	"\x11WatermarkStrategy\x124\n" +
 	"\x17max_out_of_orderness_ms\x18\x01 \x01(\x04R\x13maxOutOfOrdernessMs\x12\x17\n" +
 	"\aidle_ms\x18\x02 \x01(\x04R\x06idleMs\x12\x19\n" +
@@ -7981,7 +8010,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x0eown_timestamps\x18\x05 \x01(\bR\rownTimestamps\x12'\n" +
 	"\x0falignment_group\x18\x06 \x01(\tR\x0ealignmentGroup\x12 \n" +
 	"\fmax_drift_ms\x18\a \x01(\x04R\n" +
-	"maxDriftMs\"K\n" +
+	"maxDriftMs\x12!\n" +
+	"\ffollows_sink\x18\b \x01(\tR\vfollowsSink\"K\n" +
 	"\tElsewhere\x12\x1d\n" +
 	"\n" +
 	"input_type\x18\x01 \x01(\tR\tinputType\x12\x1f\n" +
@@ -8438,18 +8468,22 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x0eoutput_records\x18\f \x01(\x04R\routputRecords\x12!\n" +
 	"\foutput_bytes\x18\r \x01(\x04R\voutputBytes\x12&\n" +
 	"\x0fin_flight_bytes\x18\x1e \x01(\x04R\rinFlightBytes\x121\n" +
-	"\tkey_types\x18< \x03(\v2\x14.holdfast.v1.KeyTypeR\bkeyTypes\"\x87\x02\n" +
+	"\tkey_types\x18< \x03(\v2\x14.holdfast.v1.KeyTypeR\bkeyTypes\"\xf5\x02\n" +
 	"\x16SubtaskCheckpointTimes\x12$\n" +
 	"\x0estart_delay_us\x18\x01 \x01(\x04R\fstartDelayUs\x12\x1c\n" +
 	"\async_us\x18\x02 \x01(\x04H\x00R\x06syncUs\x88\x01\x01\x12\x1e\n" +
 	"\basync_us\x18\x03 \x01(\x04H\x01R\aasyncUs\x88\x01\x01\x12&\n" +
 	"\falignment_us\x18\x1e \x01(\x04H\x02R\valignmentUs\x88\x01\x01\x12&\n" +
-	"\fwatermark_ms\x18( \x01(\x12H\x03R\vwatermarkMs\x88\x01\x01B\n" +
+	"\fwatermark_ms\x18( \x01(\x12H\x03R\vwatermarkMs\x88\x01\x01\x123\n" +
+	"\x13passed_watermark_ms\x18) \x01(\x12H\x04R\x11passedWatermarkMs\x88\x01\x01\x12\x1f\n" +
+	"\vpassed_idle\x18* \x01(\bR\n" +
+	"passedIdleB\n" +
 	"\n" +
 	"\b_sync_usB\v\n" +
 	"\t_async_usB\x0f\n" +
 	"\r_alignment_usB\x0f\n" +
-	"\r_watermark_ms\" \n" +
+	"\r_watermark_msB\x16\n" +
+	"\x14_passed_watermark_ms\" \n" +
 	"\fWatchRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\">\n" +
 	"\rWatchResponse\x12-\n" +

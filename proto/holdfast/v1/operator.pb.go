@@ -4559,7 +4559,9 @@ type SourceTimes struct {
 	// Those of which something has changed.
 	Splits []*SplitTime `protobuf:"bytes,2,rep,name=splits,proto3" json:"splits,omitempty"`
 	// Every record of a bounded source is processed: time goes to its end.
-	Last          bool `protobuf:"varint,3,opt,name=last,proto3" json:"last,omitempty"`
+	Last bool `protobuf:"varint,3,opt,name=last,proto3" json:"last,omitempty"`
+	// The newest Watermark.time_at_end_ms for which everything is processed.
+	TimeAtEndMs   *int64 `protobuf:"zigzag64,4,opt,name=time_at_end_ms,json=timeAtEndMs,proto3,oneof" json:"time_at_end_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4613,6 +4615,13 @@ func (x *SourceTimes) GetLast() bool {
 		return x.Last
 	}
 	return false
+}
+
+func (x *SourceTimes) GetTimeAtEndMs() int64 {
+	if x != nil && x.TimeAtEndMs != nil {
+		return *x.TimeAtEndMs
+	}
+	return 0
 }
 
 type SplitTime struct {
@@ -4685,7 +4694,11 @@ type Watermark struct {
 	// Ms since 1970; the highest number is the end of time.
 	TimeMs int64 `protobuf:"zigzag64,2,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	// Nothing is at hand to be read, and time stands still.
-	Idle          bool `protobuf:"varint,3,opt,name=idle,proto3" json:"idle,omitempty"`
+	Idle bool `protobuf:"varint,3,opt,name=idle,proto3" json:"idle,omitempty"`
+	// The source is too far ahead of its alignment group: it should take no more records until a Watermark comes without this.
+	Pause bool `protobuf:"varint,4,opt,name=pause,proto3" json:"pause,omitempty"`
+	// Of a source that follows a sink: time has come this far once everything is processed that its splits have now.
+	TimeAtEndMs   *int64 `protobuf:"zigzag64,5,opt,name=time_at_end_ms,json=timeAtEndMs,proto3,oneof" json:"time_at_end_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4739,6 +4752,20 @@ func (x *Watermark) GetIdle() bool {
 		return x.Idle
 	}
 	return false
+}
+
+func (x *Watermark) GetPause() bool {
+	if x != nil {
+		return x.Pause
+	}
+	return false
+}
+
+func (x *Watermark) GetTimeAtEndMs() int64 {
+	if x != nil && x.TimeAtEndMs != nil {
+		return *x.TimeAtEndMs
+	}
+	return 0
 }
 
 // WatermarkPassed tells that everything that was due is done, and what that put out is sent.
@@ -5168,20 +5195,25 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x123\n" +
 	"\tpositions\x18\x03 \x03(\v2\x15.holdfast.v1.PositionR\tpositions\x12C\n" +
-	"\x0foperator_states\x18\x04 \x03(\v2\x1a.holdfast.v1.OperatorStateR\x0eoperatorStates\"v\n" +
+	"\x0foperator_states\x18\x04 \x03(\v2\x1a.holdfast.v1.OperatorStateR\x0eoperatorStates\"\xb3\x01\n" +
 	"\vSourceTimes\x12#\n" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12.\n" +
 	"\x06splits\x18\x02 \x03(\v2\x16.holdfast.v1.SplitTimeR\x06splits\x12\x12\n" +
-	"\x04last\x18\x03 \x01(\bR\x04last\"|\n" +
+	"\x04last\x18\x03 \x01(\bR\x04last\x12(\n" +
+	"\x0etime_at_end_ms\x18\x04 \x01(\x12H\x00R\vtimeAtEndMs\x88\x01\x01B\x11\n" +
+	"\x0f_time_at_end_ms\"|\n" +
 	"\tSplitTime\x12\x14\n" +
 	"\x05split\x18\x01 \x01(\rR\x05split\x12-\n" +
 	"\x10max_timestamp_ms\x18\x02 \x01(\x12H\x00R\x0emaxTimestampMs\x88\x01\x01\x12\x15\n" +
 	"\x06at_end\x18\x03 \x01(\bR\x05atEndB\x13\n" +
-	"\x11_max_timestamp_ms\"]\n" +
+	"\x11_max_timestamp_ms\"\xb0\x01\n" +
 	"\tWatermark\x12#\n" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x12R\x06timeMs\x12\x12\n" +
-	"\x04idle\x18\x03 \x01(\bR\x04idle\"c\n" +
+	"\x04idle\x18\x03 \x01(\bR\x04idle\x12\x14\n" +
+	"\x05pause\x18\x04 \x01(\bR\x05pause\x12(\n" +
+	"\x0etime_at_end_ms\x18\x05 \x01(\x12H\x00R\vtimeAtEndMs\x88\x01\x01B\x11\n" +
+	"\x0f_time_at_end_ms\"c\n" +
 	"\x0fWatermarkPassed\x12#\n" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x12R\x06timeMs\x12\x12\n" +
@@ -5430,7 +5462,9 @@ func file_holdfast_v1_operator_proto_init() {
 	file_holdfast_v1_operator_proto_msgTypes[26].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[28].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[35].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[51].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[52].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[53].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -41,7 +41,8 @@ type end struct {
 	name
 	leader int32
 	offset int64
-	at     time.Time // of the answer; zero: there is none
+	// asked and at are when the question left and the answer came; zero: there is none.
+	asked, at time.Time
 }
 
 // NewEnds uses the connections of a client, which stays the caller's. It asks nothing before the first call of Recent.
@@ -60,8 +61,8 @@ func (e *Ends) Add(splits []source.Split) {
 	}
 }
 
-// Recent appends the high watermark of each split, -1 where its leader has not said it a moment ago.
-func (e *Ends) Recent(dst []int64) []int64 {
+// Recent appends the high watermark of each split, -1 where its leader has not said it a moment ago, or was asked before a time.
+func (e *Ends) Recent(dst []int64, since time.Time) []int64 {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if !e.begun && e.ctx.Err() == nil {
@@ -71,7 +72,7 @@ func (e *Ends) Recent(dst []int64) []int64 {
 	now := time.Now()
 	for _, p := range e.ends {
 		offset := p.offset
-		if now.Sub(p.at) > endsLast {
+		if now.Sub(p.at) > endsLast || p.asked.Before(since) {
 			offset = -1
 		}
 		dst = append(dst, offset)
@@ -179,7 +180,7 @@ func (e *Ends) findEnds(ctx context.Context, broker int32, ends []*end) {
 		}
 		req.Topics = append(req.Topics, t)
 	}
-	found := map[name]int64{}
+	found, asked := map[name]int64{}, time.Now()
 	if resp, err := req.RequestWith(ctx, e.kafka.Broker(int(broker))); err == nil {
 		for _, t := range resp.Topics {
 			for _, p := range t.Partitions {
@@ -195,7 +196,7 @@ func (e *Ends) findEnds(ctx context.Context, broker int32, ends []*end) {
 		switch offset, known := found[p.name]; {
 		case p.leader != broker: // another one has taken over meanwhile
 		case known:
-			p.offset, p.at = offset, time.Now()
+			p.offset, p.asked, p.at = offset, asked, time.Now()
 		default:
 			p.at = time.Time{}
 		}

@@ -258,7 +258,9 @@ func (a *attempt) loop(ctx context.Context) error {
 			continue
 		default: // nothing to do for now
 			a.sendOutput()
-			a.time.source.starved = a.poller.usable
+			if a.batches() != nil { // who takes no records does not learn that there are none
+				a.time.source.starved = a.poller.usable
+			}
 			a.tellTimes(false)
 		}
 		timer.Reset(min(until(a.flushTime()), until(a.timesDue())))
@@ -288,7 +290,7 @@ func until(due time.Time, ok bool) time.Duration {
 
 // batches is where the next batch comes from, nil while none may be begun.
 func (a *attempt) batches() chan *polled {
-	if a.throttled() {
+	if a.throttled() || a.time.source.paused {
 		return nil
 	}
 	return a.poller.full

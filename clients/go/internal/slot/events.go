@@ -123,7 +123,7 @@ func (a *attempt) handleCurrent(msg *holdfastv1.HostMessage) error {
 	case *holdfastv1.HostMessage_AddSplits:
 		a.addSplits(m.AddSplits)
 	case *holdfastv1.HostMessage_Watermark:
-		a.time.next, a.time.came = m.Watermark, true
+		a.watermarkCame(m.Watermark)
 	case *holdfastv1.HostMessage_Revoke:
 		a.log.Warn("revoked", "reason", m.Revoke.GetReason().GetMessage())
 		return a.end()

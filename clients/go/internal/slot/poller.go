@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -173,10 +174,10 @@ func (p *poller) highWatermarks() []int64 {
 }
 
 // recentEnds is highWatermarks without those that may be out of date. watched: they may change although nothing is read.
-func (p *poller) recentEnds() (ends []int64, watched bool) {
+func (p *poller) recentEnds(since time.Time) (ends []int64, watched bool) {
 	if p != nil && p.usable {
 		if r, ok := p.reader.(source.EndWatcher); ok {
-			return r.RecentEnds([]int64{}), true
+			return r.RecentEnds([]int64{}, since), true
 		}
 	}
 	return p.highWatermarks(), false

@@ -25,6 +25,10 @@ type sourceTimes struct {
 	starvedAt time.Time
 	// loads: the source is a table, and tells nothing until each split was at its end: what is joined with it waits.
 	loads bool
+	// paused: it is too far ahead of its alignment group (rule 15.7).
+	paused bool
+	// ahead is of a source that follows a sink.
+	ahead timesAhead
 }
 
 // tableSilence is how long nothing must come of a table that does not know its end, until it counts as read.
@@ -63,7 +67,7 @@ func (s *sourceTimes) note(r *Run, i, to int) {
 func (a *attempt) lookAtEnds() (knows bool) {
 	s := &a.time.source
 	var ends []int64
-	ends, s.watched = a.poller.recentEnds()
+	ends, s.watched = a.poller.recentEnds(time.Time{})
 	s.grow(len(a.splits))
 	for i := range s.splits {
 		next, sp := a.positions[i].NextOffset, &a.splits[i]
@@ -90,7 +94,7 @@ func (a *attempt) tellTimes(atOnce bool) {
 		s.toldAt = time.Now()
 		return
 	}
-	m := &holdfastv1.SourceTimes{FencingToken: a.token, Last: s.last}
+	m := &holdfastv1.SourceTimes{FencingToken: a.token, Last: s.last, TimeAtEndMs: a.timeAtEnd()}
 	for i := range s.splits {
 		sp := &s.splits[i]
 		if sp.told && sp.max == sp.toldMax && sp.atEnd == sp.toldAtEnd {
@@ -104,7 +108,7 @@ func (a *attempt) tellTimes(atOnce bool) {
 		m.Splits = append(m.Splits, t)
 	}
 	s.toldAt = time.Now()
-	if len(m.GetSplits()) > 0 || s.last {
+	if len(m.GetSplits()) > 0 || s.last || m.TimeAtEndMs != nil {
 		a.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_SourceTimes{SourceTimes: m}})
 	}
 }
@@ -134,8 +138,11 @@ func (a *attempt) timesDue() (time.Time, bool) {
 		return time.Time{}, false
 	}
 	s := &a.time.source
+	if s.watched || len(s.ahead) > 0 {
+		return s.toldAt.Add(timesEvery), true
+	}
 	for i := range s.splits {
-		if sp := &s.splits[i]; s.watched || !sp.told || !sp.atEnd || sp.max != sp.toldMax {
+		if sp := &s.splits[i]; !sp.told || !sp.atEnd || sp.max != sp.toldMax {
 			return s.toldAt.Add(timesEvery), true
 		}
 	}
@@ -147,6 +154,7 @@ func (a *attempt) resumeTime() {
 	for i := range a.time.source.splits {
 		a.time.source.splits[i].told = false
 	}
+	a.time.source.paused = false
 	a.passWatermark()
 	a.tellTimes(true)
 }

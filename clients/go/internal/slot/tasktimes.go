@@ -49,7 +49,7 @@ func (a *attempt) waitsFor() activity {
 	switch {
 	case a.halts():
 		return idle
-	case a.outputFull() || a.sinksFull():
+	case a.outputFull() || a.sinksFull() || a.time.source.paused:
 		return backpressured
 	case a.throttled():
 		return busy

@@ -147,6 +147,7 @@ class CheckpointTrigger(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     CHECKPOINT_TRIGGER_PERIODIC: _ClassVar[CheckpointTrigger]
     CHECKPOINT_TRIGGER_MANUAL: _ClassVar[CheckpointTrigger]
     CHECKPOINT_TRIGGER_TAKE_OVER: _ClassVar[CheckpointTrigger]
+    CHECKPOINT_TRIGGER_NODE_STOPS: _ClassVar[CheckpointTrigger]
 
 class CheckpointKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
@@ -243,6 +244,7 @@ CHECKPOINT_TRIGGER_UNSPECIFIED: CheckpointTrigger
 CHECKPOINT_TRIGGER_PERIODIC: CheckpointTrigger
 CHECKPOINT_TRIGGER_MANUAL: CheckpointTrigger
 CHECKPOINT_TRIGGER_TAKE_OVER: CheckpointTrigger
+CHECKPOINT_TRIGGER_NODE_STOPS: CheckpointTrigger
 CHECKPOINT_KIND_UNSPECIFIED: CheckpointKind
 CHECKPOINT_KIND_CHECKPOINT: CheckpointKind
 CHECKPOINT_KIND_SAVEPOINT: CheckpointKind
@@ -300,7 +302,7 @@ class Operator(_message.Message):
     def __init__(self, uid: _Optional[str] = ..., name: _Optional[str] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., inputs: _Optional[_Iterable[_Union[OperatorInput, _Mapping]]] = ..., states: _Optional[_Iterable[_Union[StateDescriptor, _Mapping]]] = ..., source: _Optional[_Union[SourceSpec, _Mapping]] = ..., operator_states: _Optional[_Iterable[_Union[OperatorStateDescriptor, _Mapping]]] = ..., sink: _Optional[_Union[SinkSpec, _Mapping]] = ..., elsewhere: _Optional[_Union[Elsewhere, _Mapping]] = ..., starts_chain: _Optional[bool] = ..., auto_parallelism: _Optional[bool] = ..., new_chain: _Optional[bool] = ..., watermarks: _Optional[_Union[WatermarkStrategy, _Mapping]] = ...) -> None: ...
 
 class WatermarkStrategy(_message.Message):
-    __slots__ = ("max_out_of_orderness_ms", "idle_ms", "quiet_ms", "never_quiet", "own_timestamps", "alignment_group", "max_drift_ms")
+    __slots__ = ("max_out_of_orderness_ms", "idle_ms", "quiet_ms", "never_quiet", "own_timestamps", "alignment_group", "max_drift_ms", "follows_sink")
     MAX_OUT_OF_ORDERNESS_MS_FIELD_NUMBER: _ClassVar[int]
     IDLE_MS_FIELD_NUMBER: _ClassVar[int]
     QUIET_MS_FIELD_NUMBER: _ClassVar[int]
@@ -308,6 +310,7 @@ class WatermarkStrategy(_message.Message):
     OWN_TIMESTAMPS_FIELD_NUMBER: _ClassVar[int]
     ALIGNMENT_GROUP_FIELD_NUMBER: _ClassVar[int]
     MAX_DRIFT_MS_FIELD_NUMBER: _ClassVar[int]
+    FOLLOWS_SINK_FIELD_NUMBER: _ClassVar[int]
     max_out_of_orderness_ms: int
     idle_ms: int
     quiet_ms: int
@@ -315,7 +318,8 @@ class WatermarkStrategy(_message.Message):
     own_timestamps: bool
     alignment_group: str
     max_drift_ms: int
-    def __init__(self, max_out_of_orderness_ms: _Optional[int] = ..., idle_ms: _Optional[int] = ..., quiet_ms: _Optional[int] = ..., never_quiet: _Optional[bool] = ..., own_timestamps: _Optional[bool] = ..., alignment_group: _Optional[str] = ..., max_drift_ms: _Optional[int] = ...) -> None: ...
+    follows_sink: str
+    def __init__(self, max_out_of_orderness_ms: _Optional[int] = ..., idle_ms: _Optional[int] = ..., quiet_ms: _Optional[int] = ..., never_quiet: _Optional[bool] = ..., own_timestamps: _Optional[bool] = ..., alignment_group: _Optional[str] = ..., max_drift_ms: _Optional[int] = ..., follows_sink: _Optional[str] = ...) -> None: ...
 
 class Elsewhere(_message.Message):
     __slots__ = ("input_type", "output_type")
@@ -1209,18 +1213,22 @@ class SubtaskAck(_message.Message):
     def __init__(self, subtask_id: _Optional[int] = ..., operator_uid: _Optional[str] = ..., subtask_index: _Optional[int] = ..., fencing_token: _Optional[int] = ..., acked_ms: _Optional[int] = ..., positions: _Optional[_Iterable[_Union[Position, _Mapping]]] = ..., state_bytes: _Optional[int] = ..., flushed_bytes: _Optional[int] = ..., times: _Optional[_Union[SubtaskCheckpointTimes, _Mapping]] = ..., handles: _Optional[_Iterable[_Union[StateHandle, _Mapping]]] = ..., uploaded_bytes: _Optional[int] = ..., output_records: _Optional[int] = ..., output_bytes: _Optional[int] = ..., in_flight_bytes: _Optional[int] = ..., key_types: _Optional[_Iterable[_Union[KeyType, _Mapping]]] = ...) -> None: ...
 
 class SubtaskCheckpointTimes(_message.Message):
-    __slots__ = ("start_delay_us", "sync_us", "async_us", "alignment_us", "watermark_ms")
+    __slots__ = ("start_delay_us", "sync_us", "async_us", "alignment_us", "watermark_ms", "passed_watermark_ms", "passed_idle")
     START_DELAY_US_FIELD_NUMBER: _ClassVar[int]
     SYNC_US_FIELD_NUMBER: _ClassVar[int]
     ASYNC_US_FIELD_NUMBER: _ClassVar[int]
     ALIGNMENT_US_FIELD_NUMBER: _ClassVar[int]
     WATERMARK_MS_FIELD_NUMBER: _ClassVar[int]
+    PASSED_WATERMARK_MS_FIELD_NUMBER: _ClassVar[int]
+    PASSED_IDLE_FIELD_NUMBER: _ClassVar[int]
     start_delay_us: int
     sync_us: int
     async_us: int
     alignment_us: int
     watermark_ms: int
-    def __init__(self, start_delay_us: _Optional[int] = ..., sync_us: _Optional[int] = ..., async_us: _Optional[int] = ..., alignment_us: _Optional[int] = ..., watermark_ms: _Optional[int] = ...) -> None: ...
+    passed_watermark_ms: int
+    passed_idle: bool
+    def __init__(self, start_delay_us: _Optional[int] = ..., sync_us: _Optional[int] = ..., async_us: _Optional[int] = ..., alignment_us: _Optional[int] = ..., watermark_ms: _Optional[int] = ..., passed_watermark_ms: _Optional[int] = ..., passed_idle: _Optional[bool] = ...) -> None: ...
 
 class WatchRequest(_message.Message):
     __slots__ = ("job",)

@@ -765,14 +765,16 @@ class Finished(_message.Message):
     def __init__(self, fencing_token: _Optional[int] = ..., seq: _Optional[int] = ..., positions: _Optional[_Iterable[_Union[_job_pb2.Position, _Mapping]]] = ..., operator_states: _Optional[_Iterable[_Union[OperatorState, _Mapping]]] = ...) -> None: ...
 
 class SourceTimes(_message.Message):
-    __slots__ = ("fencing_token", "splits", "last")
+    __slots__ = ("fencing_token", "splits", "last", "time_at_end_ms")
     FENCING_TOKEN_FIELD_NUMBER: _ClassVar[int]
     SPLITS_FIELD_NUMBER: _ClassVar[int]
     LAST_FIELD_NUMBER: _ClassVar[int]
+    TIME_AT_END_MS_FIELD_NUMBER: _ClassVar[int]
     fencing_token: int
     splits: _containers.RepeatedCompositeFieldContainer[SplitTime]
     last: bool
-    def __init__(self, fencing_token: _Optional[int] = ..., splits: _Optional[_Iterable[_Union[SplitTime, _Mapping]]] = ..., last: _Optional[bool] = ...) -> None: ...
+    time_at_end_ms: int
+    def __init__(self, fencing_token: _Optional[int] = ..., splits: _Optional[_Iterable[_Union[SplitTime, _Mapping]]] = ..., last: _Optional[bool] = ..., time_at_end_ms: _Optional[int] = ...) -> None: ...
 
 class SplitTime(_message.Message):
     __slots__ = ("split", "max_timestamp_ms", "at_end")
@@ -785,14 +787,18 @@ class SplitTime(_message.Message):
     def __init__(self, split: _Optional[int] = ..., max_timestamp_ms: _Optional[int] = ..., at_end: _Optional[bool] = ...) -> None: ...
 
 class Watermark(_message.Message):
-    __slots__ = ("fencing_token", "time_ms", "idle")
+    __slots__ = ("fencing_token", "time_ms", "idle", "pause", "time_at_end_ms")
     FENCING_TOKEN_FIELD_NUMBER: _ClassVar[int]
     TIME_MS_FIELD_NUMBER: _ClassVar[int]
     IDLE_FIELD_NUMBER: _ClassVar[int]
+    PAUSE_FIELD_NUMBER: _ClassVar[int]
+    TIME_AT_END_MS_FIELD_NUMBER: _ClassVar[int]
     fencing_token: int
     time_ms: int
     idle: bool
-    def __init__(self, fencing_token: _Optional[int] = ..., time_ms: _Optional[int] = ..., idle: _Optional[bool] = ...) -> None: ...
+    pause: bool
+    time_at_end_ms: int
+    def __init__(self, fencing_token: _Optional[int] = ..., time_ms: _Optional[int] = ..., idle: _Optional[bool] = ..., pause: _Optional[bool] = ..., time_at_end_ms: _Optional[int] = ...) -> None: ...
 
 class WatermarkPassed(_message.Message):
     __slots__ = ("fencing_token", "time_ms", "idle")

@@ -1,0 +1,71 @@
+package stream
+
+import (
+	"time"
+
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	"github.com/holdfast-io/holdfast/stateserver/watermark"
+)
+
+// sourceOrders are what a source is told beside the time: rules 15.7 and 15.8.
+type sourceOrders struct {
+	pause bool
+	// atEnd is watermark.Source.AtEnd.
+	atEnd int64
+}
+
+// askEvery is how often the leader is asked while a source waits for its alignment group.
+const askEvery = 100 * time.Millisecond
+
+// orders are those that go with a mark.
+func (t *heldTime) orders(m watermark.Mark, now time.Time) sourceOrders {
+	return sourceOrders{pause: t.member != nil && t.member.Waits(m, now), atEnd: t.source.AtEnd()}
+}
+
+// alignment is what the leader is told of a source in an alignment group; nil of others. The caller holds mu.
+func (x *session) alignment() *internalv1.StreamAlignment {
+	t := x.hold.time
+	if t == nil || t.member == nil {
+		return nil
+	}
+	a := &internalv1.StreamAlignment{Group: t.strategy.AlignmentGroup}
+	if at := t.member.Time(x.node.Now()); at != watermark.End {
+		a.TimeMs = &at
+	}
+	return a
+}
+
+// align takes how far the slowest source of the alignment group has come.
+func (x *session) align(slowest int64) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if t := x.hold.time; t != nil && t.member != nil {
+		t.member.Heard(slowest, x.node.Now())
+		x.tellTime()
+	}
+}
+
+// followSink takes how far time has come for what the sink has written that the source reads. The caller holds mu.
+func (x *session) followSink(f facts) {
+	t := x.hold.time
+	if t == nil || t.source == nil || len(f.written) == 0 || f.subtask.Token != x.hold.token {
+		return
+	}
+	marks := make([]watermark.Mark, len(f.written))
+	for i, w := range f.written {
+		marks[i] = watermark.Mark{Time: w.Ms, Idle: w.Idle}
+	}
+	t.source.Written(marks)
+	x.tellTime()
+}
+
+// cutMark is what the ack of a cut says for a source that follows a sink; nil in a job without one. It is idle only if it has been since
+// the cut before: else a writer that has a record now and then would never move time.
+func (t *heldTime) cutMark() *watermark.Mark {
+	if t == nil || !t.followed {
+		return nil
+	}
+	m := watermark.Mark{Time: t.passed.Time, Idle: t.passed.Idle && !t.busy}
+	t.busy = false
+	return &m
+}

@@ -1,0 +1,78 @@
+package watermark
+
+import (
+	"maps"
+	"time"
+)
+
+// Alignment must not stop a job. So nobody waits by what was said more than believed ago, nor for a source whose time has not moved
+// for stalled, although it was not made to wait: its broker may be away, or what it puts out may wait for those that wait for it.
+const believed, stalled = 3 * time.Second, 10 * time.Second
+
+// Member is a source subtask of an alignment group.
+type Member struct {
+	drift time.Duration
+	// slowest is the time of the slowest of the group, as it was heard.
+	slowest int64
+	heard   time.Time
+	// mark is its own, which it has had since a time, or was made to wait with until then.
+	mark  Mark
+	since time.Time
+}
+
+// NewMember makes one that may be ahead of the slowest by a drift.
+func NewMember(drift time.Duration, now time.Time) *Member {
+	return &Member{drift: drift, mark: Start, since: now}
+}
+
+// Heard takes how far the slowest is; End: there is none.
+func (m *Member) Heard(slowest int64, now time.Time) { m.slowest, m.heard = slowest, now }
+
+// Waits takes how far it has come itself, and tells whether it is to take no more records for now.
+func (m *Member) Waits(mark Mark, now time.Time) bool {
+	ahead := mark.Time != End && mark.Time > plus(m.slowest, m.drift.Milliseconds())
+	waits := ahead && !mark.Idle && now.Sub(m.heard) < believed
+	if waits || mark != m.mark {
+		m.mark, m.since = mark, now
+	}
+	return waits
+}
+
+// Time is what others are to wait for; End: nothing.
+func (m *Member) Time(now time.Time) int64 {
+	if m.mark.Idle || now.Sub(m.since) >= stalled {
+		return End
+	}
+	return m.mark.Time
+}
+
+// Group names an alignment group.
+type Group struct{ JobID, Name string }
+
+// Groups knows the slowest member of each group, by what hosts report. The zero Groups is ready. It is for one goroutine at a time.
+type Groups struct{ hosts map[string]report }
+
+type report struct {
+	at      time.Time
+	slowest map[Group]int64
+}
+
+// Report takes the slowest members of a host, in place of those that it had before.
+func (g *Groups) Report(host string, slowest map[Group]int64, now time.Time) {
+	if g.hosts == nil {
+		g.hosts = map[string]report{}
+	}
+	g.hosts[host] = report{now, slowest}
+	maps.DeleteFunc(g.hosts, func(_ string, r report) bool { return len(r.slowest) == 0 || now.Sub(r.at) >= believed })
+}
+
+// Slowest is the time of the slowest member of a group as of the newest report; End: there is none.
+func (g *Groups) Slowest(group Group) int64 {
+	slowest := End
+	for _, r := range g.hosts {
+		if at, has := r.slowest[group]; has {
+			slowest = min(slowest, at)
+		}
+	}
+	return slowest
+}
