@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -16,7 +17,7 @@ import (
 )
 
 // BenchmarkMapEntry reads and changes one entry a record, in maps of 10 and of 5,000 entries of more keys than the working
-// copy holds. bytes/op is what the node sends.
+// copy holds. node-B/op is what the node sends, cpu-ns/op the processor time of node and program.
 func BenchmarkMapEntry(b *testing.B) {
 	for _, m := range []struct{ keys, entries int64 }{{100_000, 10}, {200, 5000}} {
 		b.Run(fmt.Sprint(m.entries), func(b *testing.B) {
@@ -40,18 +41,39 @@ func BenchmarkMapEntry(b *testing.B) {
 			for f.filled.Load() < m.keys*9/10 {
 				time.Sleep(10 * time.Millisecond)
 			}
-			before := f.steady.Load()
+			before, sent, cpu := f.steady.Load(), sentBytes(c), processorTime(b)
 			b.ResetTimer()
 			for f.steady.Load() < before+int64(b.N) {
 				time.Sleep(time.Millisecond)
 			}
 			b.StopTimer()
+			done := float64(f.steady.Load() - before)
+			b.ReportMetric(float64(processorTime(b)-cpu)/done, "cpu-ns/op")
+			b.ReportMetric((sentBytes(c)-sent)/done, "node-B/op")
 			stop()
 			if err := <-ended; err != nil && !errors.Is(err, context.Canceled) {
 				b.Fatal(err)
 			}
 		})
 	}
+}
+
+func sentBytes(c *harness.Cluster) (sum float64) {
+	for name, n := range c.Metrics(0) {
+		if strings.HasPrefix(name, "holdfast_stateserver_sent_bytes_total") {
+			sum += n
+		}
+	}
+	return sum
+}
+
+func processorTime(b *testing.B) time.Duration {
+	b.Helper()
+	var u syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
+		b.Fatal(err)
+	}
+	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
 type keyAndOffset struct {

@@ -150,7 +150,7 @@ func (g *growing) lookAtAll(n int64) error {
 }
 
 // manyElements is how many elements a list and a map of one key get.
-const manyElements = 200_000
+const manyElements = 1_000_000
 
 // TestManyElements fills a list and a map of one key, many elements a record, and reads all of them.
 func TestManyElements(t *testing.T) {

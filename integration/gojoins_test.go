@@ -16,7 +16,7 @@ import (
 const joinedRecords = 1500
 
 // joined is a line without spaces.
-func joined(parts ...any) string { return strings.ReplaceAll(fmt.Sprint(parts), " ", ",") }
+func joined(parts ...any) string { return strings.Join(strings.Fields(fmt.Sprintln(parts...)), ",") }
 
 // threeJoins joins two streams in windows, in an interval, and as a table. The right one is slower, so values wait in the state.
 func threeJoins(env *holdfast.StreamExecutionEnvironment, out *lines) {

@@ -62,7 +62,7 @@ the memory backend; --warm-up and --duration are for this form, and the flags fr
 	flags.StringVar(&t.Codec, "codec", "none", "compression of the topic: "+strings.Join(bench.IntakeCodecs(), ", "))
 	flags.BoolVar(&t.KeepTopics, "keep-topics", false, "leave the topics there, and count those of an earlier measurement again")
 	flags.StringSliceVar(&t.Peers, "peers", bench.TopicPeers(), "that take turns; there are "+strings.Join(slices.Concat(bench.ExchangePeers(), bench.WindowPeers()), ", ")+", too")
-	flags.StringToStringVar(&t.Others, "other", nil, "NAME=COMMAND of another system that takes turns; it gets the operator's flags and says what the loop says")
+	flags.StringToStringVar(&t.Others, "other", nil, "NAME=COMMAND of another system that takes turns; it gets the operator's flags and says what the loop says, or with a name that ends in -minutes or -hours what that peer says")
 	flags.StringSliceVar(&t.Backends, "backends", []string{"filesystem"}, "of the job: filesystem, rocksdb, memory")
 	flags.IntVar(&f.copyMB, "working-copy-mb", 0, "MiB of state that the operator keeps; 0 is the client's default")
 	flags.StringVar(&t.Profiles.CPU, "cpu-profile", "", "file for a CPU profile of the operator; the second round adds .2 to its name, and so on")

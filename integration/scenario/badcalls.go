@@ -234,7 +234,8 @@ func StateTooLarge(t *testing.T, c *harness.Cluster) {
 	put(1, "k001", "k002", "k003", "k004", "k005", "k006", "k007")
 	s.awaitAck(1)
 	near := s.await("a notice that the limit is near", func(m *holdfastv1.HostMessage) bool { return m.GetFlushAck().GetNotice() != "" })
-	if n := near.GetFlushAck().GetNotice(); !strings.Contains(n, harness.FlusherState) || !strings.Contains(n, "84 of the 100 bytes") {
+	if n := near.GetFlushAck().GetNotice(); !strings.Contains(n, harness.FlusherState) || !strings.Contains(n, "84 of the 100 bytes") ||
+		!strings.Contains(n, `at the key "k00`) || !strings.Contains(n, "state.backend.type: rocksdb") {
 		t.Errorf("the notice is %s", n)
 	}
 	put(2, "k008", "k009")

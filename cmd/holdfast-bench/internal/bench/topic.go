@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -29,7 +30,7 @@ type TopicConfig struct {
 	// the others have the first of them.
 	Peers, Backends []string
 	// Others are commands of other systems by their names, which take turns, too. They get the flags of
-	// an operator and say what the peer loop says.
+	// an operator and say what the peer loop says; one with a name like flink-minutes what that peer of windows says.
 	Others map[string]string
 	// Intervals are those of the checkpoints, each with turns of its own of the peer job; batches
 	// has the first of them.
@@ -66,6 +67,16 @@ func ExchangePeers() []string { return []string{chainedPeer, exchangePeer} }
 // WindowPeers count in windows of event time, of which the topic has minuteRecords records a minute: of each minute, and of the hour
 // before each full minute.
 func WindowPeers() []string { return []string{minutesPeer, hoursPeer} }
+
+// windowsOf is the peer of windows that another system does the work of, by the end of its name; "" for none.
+func windowsOf(other string) string {
+	for _, peer := range WindowPeers() {
+		if strings.HasSuffix(other, "-"+peer) {
+			return peer
+		}
+	}
+	return ""
+}
 
 // TopicReport is what counting topics by key takes.
 type TopicReport struct {
@@ -257,12 +268,20 @@ func longestInterval(rows []TopicRow, r *TopicRow) *TopicRow {
 	return r
 }
 
-// ratios compares the peers that put each record out with each other, and with other systems.
+// compared are the peers that put each record out with each other, those of windows with the plain job, and both with other systems.
+func (m *topicMeasure) compared(peer, to string) bool {
+	if slices.Contains(WindowPeers(), peer) {
+		return to == jobPeer || windowsOf(to) == peer
+	}
+	return slices.Contains(ExchangePeers(), peer) && peer != to && (to == chainedPeer || m.f.Others[to] != "" && windowsOf(to) == "")
+}
+
+// ratios are those of the peers that are compared.
 func (m *topicMeasure) ratios(rows []TopicRow) (out []PeerRatio) {
 	for i := range rows {
 		for j := range rows {
 			a, b := &rows[i], &rows[j]
-			if !slices.Contains(ExchangePeers(), a.Peer) || a.Peer == b.Peer || b.Peer != chainedPeer && m.f.Others[b.Peer] == "" {
+			if !m.compared(a.Peer, b.Peer) {
 				continue
 			}
 			of := each(a.of(TopicTurn.perCoreSecond), b.of(TopicTurn.perCoreSecond), ratio)

@@ -36,6 +36,9 @@ func (m *topicMeasure) turn(ctx context.Context, row *TopicRow, files TopicProfi
 			return t, err
 		}
 		t.IdleCPU, t.NodeCPU = t.NodeCPU, 0
+		if peer := windowsOf(row.Peer); peer != "" {
+			return t, m.checkWindows(op, peer)
+		}
 		return t, m.checkLoop(op, row.Peer == loopPeer)
 	}
 	defer m.c.cancelJob(op.job)
