@@ -79,7 +79,7 @@ func pack(run []timer) {
 func newest(run []timer, oldest bool) []timer {
 	out := run[:0]
 	for i := range run {
-		if (i+1 == len(run) || compare(&run[i], &run[i+1]) != 0) && !(oldest && run[i].gone) {
+		if (i+1 == len(run) || compare(&run[i], &run[i+1]) != 0) && (!oldest || !run[i].gone) {
 			out = append(out, run[i])
 		}
 	}
