@@ -14,13 +14,13 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// pageScript is the Python script of docs/rest.md.
-func pageScript(t *testing.T) string {
+// pageBlock is the first block of docs/rest.md in a language.
+func pageBlock(t *testing.T, language string) string {
 	t.Helper()
 	page, err := os.ReadFile(filepath.Join(harness.ModuleRoot(t), "docs", "rest.md"))
-	script := regexp.MustCompile("(?s)```python[^\n]*\n(.*?)```").FindSubmatch(page)
+	script := regexp.MustCompile("(?s)```" + language + "[^\n]*\n(.*?)```").FindSubmatch(page)
 	if script == nil {
-		t.Fatalf("docs/rest.md has no script: %v", err)
+		t.Fatalf("docs/rest.md has no block of %s: %v", language, err)
 	}
 	return string(script[1])
 }
@@ -54,7 +54,7 @@ func TestFlink_ResourceRequirements(t *testing.T) {
 	}
 
 	for _, p := range []uint32{3, 1, 4} { // at 1 the job is one vertex
-		out, err := run(t, nil, pageScript(t), "python3", "-", node, id, fmt.Sprint(p))
+		out, err := run(t, nil, pageBlock(t, "python"), "python3", "-", node, id, fmt.Sprint(p))
 		if err != nil {
 			t.Fatalf("the script: %v\n%s", err, out)
 		}

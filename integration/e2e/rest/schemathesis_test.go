@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
@@ -16,8 +17,8 @@ import (
 // envExamples is how many requests TestSchemathesis makes up for each operation; envSeed makes others up.
 const envExamples, envSeed = "HOLDFAST_TEST_EXAMPLES", "HOLDFAST_TEST_SEED"
 
-// deadEnd is a port that hangs up on everybody.
-func deadEnd(t *testing.T) string {
+// deadEnd is a port that hangs up on everybody, and counts them.
+func deadEnd(t *testing.T, callers *atomic.Int64) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -26,6 +27,7 @@ func deadEnd(t *testing.T) string {
 	t.Cleanup(func() { _ = l.Close() })
 	go func() {
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			callers.Add(1)
 			_ = conn.Close()
 		}
 	}()
@@ -53,9 +55,10 @@ func TestSchemathesis(t *testing.T) {
 		t.Fatal(err)
 	}
 	succeeded := filepath.Join(t.TempDir(), "succeeded")
+	var callers atomic.Int64
 	env := []string{
 		"SCHEMATHESIS_HOOKS=" + testdata(t, "hooks.py"), "PYTHONDONTWRITEBYTECODE=1", "NO_COLOR=1",
-		"REST_REAL=" + string(real), "REST_ENDED_JOB=ended", "REST_DEAD_END=" + deadEnd(t), "REST_SUCCEEDED=" + succeeded,
+		"REST_REAL=" + string(real), "REST_ENDED_JOB=ended", "REST_DEAD_END=" + deadEnd(t, &callers), "REST_SUCCEEDED=" + succeeded,
 	}
 	// What ends the job, deletes the savepoint or locks the caller out comes last, or nothing would be left to ask about.
 	const ending = "Cancel|Stop|DisposeSavepoint|SetRules"
@@ -79,6 +82,9 @@ func TestSchemathesis(t *testing.T) {
 		if !slices.Contains(names, name) {
 			t.Errorf("%s has never succeeded, so its answer was not checked", name)
 		}
+	}
+	if callers.Load() == 0 {
+		t.Error("the node has never called the port that hooks.py puts in place of made-up addresses")
 	}
 	if !c.Running(0) {
 		t.Error("the node has ended")
