@@ -64,6 +64,7 @@ var serverRooms = map[string][]string{
 	"console":   {"access"},
 	"exchange":  {"failure", "link", "watermark"},
 	"stream":    {"failure", "link", "hosting", "output", "exchange", "watermark", "backend", "spool"},
+	"tracing":   {},
 	"rest":      {"access", "failure"},
 	"daemon":    {"", "rest", "console", "output", "storage", "backend"},
 }

@@ -31,6 +31,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/output"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 	"github.com/holdfast-io/holdfast/stateserver/stream"
+	"github.com/holdfast-io/holdfast/stateserver/tracing"
 )
 
 // Config holds what a node's edge can be told.
@@ -72,6 +73,8 @@ type Config struct {
 	// Metrics is the registry of the node's metrics. nil: they are counted and
 	// shown to nobody.
 	Metrics prometheus.Registerer
+	// Tracing says where traces go; without an endpoint there are none.
+	Tracing config.Tracing
 	// Backends has the state backends beside memory. nil: none.
 	Backends *backend.Registry
 	// StateDir is where their working state may be on the node's disk, a directory
@@ -120,6 +123,8 @@ type Server struct {
 
 	metrics  *metrics
 	progress progress
+	// tracer is nil where there are no traces.
+	tracer *tracing.Tracer
 
 	// local serves what public does, to localConn.
 	public, internal, local *grpc.Server
@@ -166,7 +171,11 @@ func New(store *raftstore.Store, cfg Config) (*Server, error) {
 		cancel()
 		return nil, err
 	}
-	s.publishers = output.NewPublishers(s.node, s.incarnation, s.directories, s.log, cfg.Publish, cfg.SecretsDir)
+	if s.tracer, err = tracing.New(cfg.Tracing, s.node.Name(), s.log); err != nil {
+		cancel()
+		return nil, err
+	}
+	s.publishers = output.NewPublishers(s.node, s.incarnation, s.directories, s.log, cfg.Publish, cfg.SecretsDir, s.tracer.Committed)
 	s.exchange = exchange.New(exchange.Config{Context: ctx, NodeID: s.node.ID(), Connect: s.node.RecordsConn, Logger: s.log})
 	s.lead = leader.NewLeadership(store, coordinator.DriverConfig{
 		SessionTimeout: cfg.SessionTimeout, ReconnectGrace: cfg.ReconnectGrace, NodeSilence: 4 * cfg.StatusInterval, KeepState: cfg.KeepState,
@@ -232,6 +241,7 @@ func (s *Server) Serve(clients ...net.Listener) {
 	s.node.Go(func() { s.sweepExchange(s.ctx) })
 	s.node.Go(func() { s.exporter.Run(s.ctx) })
 	s.node.Go(func() { s.publishers.Run(s.ctx) })
+	s.node.Go(func() { s.tracer.Follow(s.ctx, s.node) })
 	s.node.Go(func() { s.backups.Run(s.ctx) })
 	s.node.Go(func() { s.serve(s.internal, s.node.PeerListener(), "peer") })
 	s.node.Go(func() { s.serve(s.local, s.localConn.Listener, "local") })
@@ -293,6 +303,7 @@ func (s *Server) Close() {
 	s.local.Stop()
 	s.internal.Stop()
 	s.node.Close()
+	s.tracer.Close()
 	s.states.CloseAll()
 	s.directories.Close()
 }

@@ -39,6 +39,7 @@ func CheckNode(n Node) []Conflict {
 		out = append(out, Conflict{Key: "debug.pprof", With: "metrics-listen", Message: "/debug/pprof/ is served on the port of metrics-listen, which is not set"})
 	}
 	out = append(out, n.TLS.conflicts()...)
+	out = append(out, n.Tracing.conflicts()...)
 	out = append(out, n.accessConflicts()...)
 	if n.SessionTimeout < 2*n.HeartbeatInterval {
 		out = append(out, between("session-timeout", n.SessionTimeout, "less than twice", "heartbeat-interval", n.HeartbeatInterval))

@@ -75,6 +75,8 @@ type Node struct {
 	ScaleDownDelay    time.Duration `key:"scale-down-delay" default:"1 min" min:"1 ms" about:"Time for which a job must have fewer slots before its parallelism falls, if that is auto."`
 	Raft              Raft
 
+	Tracing Tracing
+
 	Log   Log
 	Debug Debug
 }

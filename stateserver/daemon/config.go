@@ -51,6 +51,8 @@ type Config struct {
 	MetricsListen string
 	// RESTListen and ConsoleListen are where the REST API and the web console are served, host:port; empty: nowhere.
 	RESTListen, ConsoleListen string
+	// Tracing says where traces go.
+	Tracing config.Tracing
 	// Pprof serves /debug/pprof/ there too.
 	Pprof bool
 	// TLS has the files that secure the ports.
@@ -149,7 +151,7 @@ func FromSettings(n config.Node) Config {
 		PeerListen: n.PeerListen, PeerAdvertise: n.PeerAdvertise,
 		InitialCluster: n.InitialCluster, Join: n.Joins(), Agent: n.Agent, JoinAddresses: n.JoinAddresses(), AgentTimeout: n.AgentTimeout, InsecureListen: n.InsecureListen, TLS: n.TLS, Access: n.Access, Backup: n.Backup,
 		MetricsListen: n.MetricsListen, Pprof: n.Debug.Pprof,
-		RESTListen: n.RESTListen, ConsoleListen: n.ConsoleListen,
+		RESTListen: n.RESTListen, ConsoleListen: n.ConsoleListen, Tracing: n.Tracing,
 		HeartbeatInterval: n.HeartbeatInterval, SessionTimeout: n.SessionTimeout,
 		ReconnectGrace: n.ReconnectGrace, TakeOverTimeout: n.TakeOverTimeout, StandByTime: n.StandByTime, DrainTimeout: n.DrainTimeout, ScaleUpDelay: n.ScaleUpDelay, ScaleDownDelay: n.ScaleDownDelay, StatusInterval: 500 * time.Millisecond,
 		StateDir: n.State.Directory, StateCacheBytes: int64(n.State.CacheSize), StateOption: stateOptions(n.State), KeepState: n.State.KeepEnded,
@@ -167,7 +169,7 @@ func (c Config) settings() config.Node {
 		DataDir: c.DataDir, Name: c.Name, Listen: c.Listen, ListenSocket: c.ListenSocket, Advertise: c.Advertise,
 		PeerListen: c.PeerListen, PeerAdvertise: c.PeerAdvertise,
 		InitialCluster: c.InitialCluster, Join: c.join(), Agent: c.Agent, AgentTimeout: c.AgentTimeout, InsecureListen: c.InsecureListen, TLS: c.TLS, Access: c.Access,
-		RESTListen: c.RESTListen, ConsoleListen: c.ConsoleListen,
+		RESTListen: c.RESTListen, ConsoleListen: c.ConsoleListen, Tracing: c.Tracing,
 		MetricsListen:     c.MetricsListen,
 		State:             c.stateSettings(),
 		Sink:              config.Sink{SpoolMaxSize: flinkunits.Size(c.SpoolBytes), SecretsDirectory: c.SecretsDir},

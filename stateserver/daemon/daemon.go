@@ -113,7 +113,7 @@ func start(ctx context.Context, cfg Config, clients []net.Listener, web *webPort
 	d.server, err = stateserver.New(store, stateserver.Config{
 		ClientAddress: d.ClientAddress(), Credentials: creds, HeartbeatInterval: cfg.HeartbeatInterval, SessionTimeout: cfg.SessionTimeout,
 		ReconnectGrace: cfg.ReconnectGrace, TakeOverTimeout: cfg.TakeOverTimeout, StandByTime: cfg.StandByTime, ScaleUpDelay: cfg.ScaleUpDelay, ScaleDownDelay: cfg.ScaleDownDelay, AgentTimeout: cfg.AgentTimeout, JoinAddresses: cfg.JoinAddresses, Clock: cfg.Clock, StatusInterval: cfg.StatusInterval, MaxStreams: cfg.MaxStreams, Logger: cfg.Logger,
-		MetricsAddress: d.MetricsAddress(), Metrics: registry,
+		MetricsAddress: d.MetricsAddress(), Metrics: registry, Tracing: cfg.Tracing,
 		Backends: cfg.Backends, StateDir: cfg.stateDir(), StateCacheBytes: cfg.StateCacheBytes, StateOption: cfg.StateOption, Storages: storages, KeepState: cfg.KeepState,
 		Backup: cfg.Backup, Access: cfg.Access, ClientCertificates: cfg.TLS.Client.CAFile != "",
 		SpoolBytes: cfg.SpoolBytes, SecretsDir: cfg.SecretsDir, Publish: cfg.Publish,

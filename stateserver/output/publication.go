@@ -219,6 +219,7 @@ func (w *publication) Opened(ctx context.Context) error {
 
 // Published implements [publish.Sink].
 func (w *publication) Published(ctx context.Context, id uint64) error {
+	committed := time.Now()
 	before, _ := w.read()
 	if err := w.record(ctx, &internalv1.RecordSink{What: &internalv1.RecordSink_Published{Published: id}}); err != nil {
 		return err
@@ -236,6 +237,7 @@ func (w *publication) Published(ctx context.Context, id uint64) error {
 			seen = now // it was published before step had seen it
 		}
 		w.p.metrics.published(u, now.Sub(seen))
+		w.p.committed(w.key.sink, w.spec.GetTopics(), u, seen, committed)
 		delete(w.seen, u.CheckpointId)
 	}
 	return nil

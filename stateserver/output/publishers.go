@@ -39,6 +39,9 @@ const (
 // PublishFunc publishes what a sink has, as [publish.Run] does.
 type PublishFunc func(ctx context.Context, id string, topics []string, client *publish.Client, s publish.Sink, log *slog.Logger) error
 
+// CommittedFunc learns that a unit is in the topics of its sink, and since when this node knew of it. It does not block.
+type CommittedFunc func(sinkID string, topics []string, u *holdfastv1.OutputUnit, seen, committed time.Time)
+
 // Publishers run on every node.
 type Publishers struct {
 	node        Node
@@ -48,6 +51,7 @@ type Publishers struct {
 	incarnation string
 	metrics     *publishMetrics
 	publish     PublishFunc
+	committed   CommittedFunc
 	// resolve fills references in properties.
 	resolve  resolver
 	clients  shared[*kafkaClient]
@@ -72,12 +76,12 @@ type kafkaClient struct {
 
 // NewPublishers makes the publishers of a process. do may be nil: into Kafka. secrets is the directory of files
 // that properties of sinks may name; empty: none.
-func NewPublishers(node Node, incarnation string, directories *jobfiles.Directories, log *slog.Logger, do PublishFunc, secrets string) *Publishers {
+func NewPublishers(node Node, incarnation string, directories *jobfiles.Directories, log *slog.Logger, do PublishFunc, secrets string, committed CommittedFunc) *Publishers {
 	if do == nil {
 		do = publish.Run
 	}
 	return &Publishers{
-		node: node, directories: directories, log: log, incarnation: incarnation, metrics: newPublishMetrics(), publish: do,
+		node: node, directories: directories, log: log, incarnation: incarnation, metrics: newPublishMetrics(), publish: do, committed: committed,
 		resolve: resolver{directory: secrets}, running: map[publicationKey]*publication{},
 		clients: newShared(func(c *kafkaClient) { c.Close() }),
 		storages: newShared(func(st storage.Storage) {

@@ -1,0 +1,93 @@
+package tracing
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/raftstore/keyed"
+)
+
+// lookEvery is how often the leader looks for checkpoints that were decided. A job remembers its last ten.
+const lookEvery = 100 * time.Millisecond
+
+// Node is what a tracer needs of its node.
+type Node interface {
+	IsLeader() bool
+	// Read is of what the log has made here so far.
+	Read(fn func(m *coordinator.Machine, k *keyed.Store))
+}
+
+// Follow traces the checkpoints that are decided while the node leads, until ctx ends.
+func (t *Tracer) Follow(ctx context.Context, node Node) {
+	if t == nil {
+		return
+	}
+	tick := time.NewTicker(lookEvery)
+	defer tick.Stop()
+	var traced progress
+	for {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+		if !node.IsLeader() {
+			traced = nil
+			continue
+		}
+		var due []interval
+		node.Read(func(m *coordinator.Machine, _ *keyed.Store) { traced, due = traced.advance(m) })
+		for _, i := range due {
+			t.checkpoint(i)
+		}
+	}
+}
+
+// progress has the newest checkpoint that was traced, by the id of each job. nil: the node has just begun to lead.
+type progress map[string]uint64
+
+// advance finds the checkpoints that were decided since the last look.
+func (p progress) advance(m *coordinator.Machine) (next progress, due []interval) {
+	next = progress{}
+	for _, s := range m.Summaries() {
+		id, last := s.JobId, p[s.JobId]
+		if p == nil { // what was completed before is the last leader's
+			last = s.LatestCompletedCheckpoint
+		}
+		if s.LatestCompletedCheckpoint > last || isDecided(m.Checkpoint(id, last+1)) {
+			for _, i := range after(m, id, last) {
+				due, last = append(due, i), i.this.Id
+			}
+		}
+		next[id] = max(last, s.LatestCompletedCheckpoint)
+	}
+	for id, last := range p {
+		if _, listed := next[id]; !listed { // another one has taken over, at a last checkpoint
+			due = append(due, after(m, id, last)...)
+		}
+	}
+	return next, due
+}
+
+func isDecided(c *holdfastv1.Checkpoint) bool {
+	return c.GetStatus() > holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_PENDING
+}
+
+// after are the decided checkpoints of a job with a higher id, oldest first.
+func after(m *coordinator.Machine, jobID string, id uint64) (out []interval) {
+	history, _ := m.Checkpoints(jobID)
+	job := m.Describe(jobID)
+	var before *holdfastv1.Checkpoint
+	for _, c := range slices.Backward(history) {
+		if c.Id > id && isDecided(c) {
+			out = append(out, interval{job: job, this: c, before: before})
+		}
+		if c.Status == holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED {
+			before = c
+		}
+	}
+	return out
+}

@@ -1,0 +1,142 @@
+// Package tracing sends traces by OpenTelemetry: one for each checkpoint, from the first poll of the records that it covers
+// to the commit of their output.
+//
+// Nothing travels with records, and programs know nothing of it. The leader makes its spans of what subtasks acknowledged;
+// the node that publishes a sink adds the commit. Both compute the ids from job and checkpoint, and so agree on the trace and
+// on whether it is sampled. Price: the time between two cuts is one span, however many polls it has.
+package tracing
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"log/slog"
+	"net/url"
+	"strings"
+	"time"
+
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
+	"go.opentelemetry.io/otel/sdk/resource"
+	sdktrace "go.opentelemetry.io/otel/sdk/trace"
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/holdfast-io/holdfast/internal/config"
+	"github.com/holdfast-io/holdfast/internal/version"
+)
+
+const (
+	// maxQueued bounds the spans that wait for the collector; more are dropped.
+	maxQueued = 16384
+	// sendPause is how long a span waits for others.
+	sendPause = time.Second
+	// closeWait is how long a node that stops tries to send what is left.
+	closeWait = time.Second
+)
+
+// Tracer makes the spans of one node. It is safe for concurrent use. A nil one does nothing.
+type Tracer struct {
+	provider *sdktrace.TracerProvider
+	tracer   trace.Tracer
+}
+
+// New makes a tracer that sends to a collector, which need not be there yet. It is nil if there is no endpoint.
+func New(cfg config.Tracing, nodeName string, log *slog.Logger) (*Tracer, error) {
+	if cfg.Endpoint == "" {
+		return nil, nil
+	}
+	u, err := url.Parse(cfg.Endpoint)
+	if err != nil {
+		return nil, fmt.Errorf("tracing.endpoint: %w", err)
+	}
+	if strings.Trim(u.Path, "/") == "" {
+		u.Path = "/v1/traces"
+	}
+	// A batch is tried once: the next one is as good, and the log tells at once.
+	exporter, err := otlptracehttp.New(context.Background(), otlptracehttp.WithEndpointURL(u.String()), otlptracehttp.WithRetry(otlptracehttp.RetryConfig{}))
+	if err != nil {
+		return nil, fmt.Errorf("tracing.endpoint: %w", err)
+	}
+	sender := sdktrace.NewBatchSpanProcessor(&loggedExporter{SpanExporter: exporter, log: log}, sdktrace.WithMaxQueueSize(maxQueued), sdktrace.WithBatchTimeout(sendPause))
+	return newTracer(sender, cfg.Ratio, nodeName), nil
+}
+
+func newTracer(to sdktrace.SpanProcessor, ratio float64, nodeName string) *Tracer {
+	self := resource.NewSchemaless(attribute.String("service.name", "holdfast"), attribute.String("service.instance.id", nodeName), attribute.String("service.version", version.Version))
+	if merged, err := resource.Merge(self, resource.Environment()); err == nil { // OTEL_SERVICE_NAME wins
+		self = merged
+	}
+	p := sdktrace.NewTracerProvider(sdktrace.WithSpanProcessor(to), sdktrace.WithResource(self), sdktrace.WithSampler(sdktrace.TraceIDRatioBased(ratio)), sdktrace.WithIDGenerator(computedIDs{}))
+	return &Tracer{provider: p, tracer: p.Tracer("github.com/holdfast-io/holdfast/stateserver/tracing")}
+}
+
+// Close sends what is left, for a moment.
+func (t *Tracer) Close() {
+	if t == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
+	defer cancel()
+	_ = t.provider.Shutdown(ctx) // the exporter has logged why
+}
+
+// loggedExporter says in the node's log when the collector goes and comes. One goroutine calls it.
+type loggedExporter struct {
+	sdktrace.SpanExporter
+	log     *slog.Logger
+	failing bool
+}
+
+// ExportSpans implements [sdktrace.SpanExporter]. The library would print each error to stderr.
+func (e *loggedExporter) ExportSpans(ctx context.Context, spans []sdktrace.ReadOnlySpan) error {
+	err := e.SpanExporter.ExportSpans(ctx, spans)
+	switch {
+	case err != nil && !e.failing:
+		e.log.Warn("traces are dropped until the collector at tracing.endpoint takes them", "err", err)
+	case err == nil && e.failing:
+		e.log.Info("the collector takes traces again")
+	}
+	e.failing = err != nil
+	return nil
+}
+
+// place names a span: its checkpoint, and what it is in that. The root has no part.
+type place struct {
+	jobID      string
+	checkpoint uint64
+	part       string
+}
+
+func (p place) ids() (t trace.TraceID, s trace.SpanID) {
+	whole := sha256.Sum256(fmt.Appendf(nil, "%s/%d", p.jobID, p.checkpoint))
+	part := sha256.Sum256(append(whole[:], p.part...))
+	return trace.TraceID(whole[:len(t)]), trace.SpanID(part[:len(s)])
+}
+
+type placeKey struct{}
+
+// computedIDs takes the ids of a span from the place in its context.
+type computedIDs struct{}
+
+// NewIDs implements [sdktrace.IDGenerator].
+func (computedIDs) NewIDs(ctx context.Context) (trace.TraceID, trace.SpanID) {
+	p, _ := ctx.Value(placeKey{}).(place)
+	return p.ids()
+}
+
+// NewSpanID implements [sdktrace.IDGenerator].
+func (c computedIDs) NewSpanID(ctx context.Context, _ trace.TraceID) trace.SpanID {
+	_, id := c.NewIDs(ctx)
+	return id
+}
+
+// start begins the root of a trace, or a child of it.
+func (t *Tracer) start(p place, name string, at time.Time, attributes ...attribute.KeyValue) trace.Span {
+	ctx := context.WithValue(context.Background(), placeKey{}, p)
+	if p.part != "" {
+		traceID, root := place{jobID: p.jobID, checkpoint: p.checkpoint}.ids()
+		ctx = trace.ContextWithSpanContext(ctx, trace.NewSpanContext(trace.SpanContextConfig{TraceID: traceID, SpanID: root}))
+	}
+	_, span := t.tracer.Start(ctx, name, trace.WithTimestamp(at), trace.WithAttributes(attributes...))
+	return span
+}
