@@ -40,8 +40,10 @@ def before_call(_: HookContext, case: Case, kwargs: dict[str, Any]) -> None:
         for fields in (case.path_parameters, case.query, case.body):
             if isinstance(fields, dict):
                 fields.update({name: REAL[name] for name in fields if name in REAL})
-    if path.endswith("/watch") and case.path_parameters.get("job") == REAL["job"]:
-        case.path_parameters["job"] = ENDED_JOB
+    if path.endswith("/watch"):
+        # Any other name may be one that an earlier answer had. No job has one that begins with a dot.
+        job = case.path_parameters.get("job")
+        case.path_parameters["job"] = ENDED_JOB if job == REAL["job"] else f".x{job}"
     if path.endswith("/sinks/redirect") and isinstance(case.body, dict):
         case.body["properties"] = {"bootstrap.servers": DEAD_END}
     confine(case.body)
