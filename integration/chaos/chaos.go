@@ -71,11 +71,12 @@ func Start(t testing.TB, seed uint64, guarantee string) *Chaos {
 	c := harness.Processes(t, o)
 	x.Run = NewRun(t, c, k, seed, partitions, 200, guarantee)
 	x.Job.Interval, x.Job.Timeout = time.Second, 5*time.Second
-	r := x.Plan.rand(0)
+	r, parallelism := x.Plan.rand(0), 2
 	if r.IntN(2) == 0 {
 		x.exchange()
+		parallelism = partitions
 	}
-	x.run(r, 2, "")
+	x.run(r, parallelism, "")
 	return x
 }
 
