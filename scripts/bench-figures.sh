@@ -15,6 +15,8 @@ declare -A commands=(
   [count-memory]='scripts/bench-kafka.sh count --keys 100000 --backends memory --peers job,batches'
   [count-intervals]='scripts/bench-kafka.sh count --keys 100000 --rounds 5 --peers job --interval 100ms,1s,1h'
   [exchange]='scripts/bench-kafka.sh count --peers chained,exchange --records 5000000'
+  [windows]='scripts/bench-kafka.sh count --peers job,minutes,hours'
+  [timers]='bin/holdfast bench timers'
   [slow]='scripts/bench-kafka.sh slow'
   [path]='bin/holdfast bench path'
   [path-large]='bin/holdfast bench path --backends rocksdb --keys 10000000 --cache-mb 40 --batches 50'
@@ -23,7 +25,7 @@ declare -A commands=(
   [flush]='bin/holdfast bench flush'
   [jobs]='bin/holdfast bench jobs'
 )
-order=(failover flush jobs path path-large cuts publish publish-half recovery intake count count-rocksdb count-memory count-intervals exchange slow)
+order=(failover flush jobs path path-large cuts publish publish-half recovery intake count count-rocksdb count-memory count-intervals exchange windows timers slow)
 for name in "${@:-${order[@]}}"; do
   [ -n "${commands[$name]:-}" ] || { echo "bench-figures.sh: $name is none of ${order[*]}" >&2; exit 2; }
   echo "== $name" >&2

@@ -23,6 +23,8 @@ the time is from the last record until the last timer has fired. That each fired
 	cmd.Flags().IntVar(&f.Rounds, "rounds", 3, "turns of each backend")
 	cmd.Flags().StringSliceVar(&f.Backends, "backends", []string{"filesystem"}, "of the job: filesystem, rocksdb, memory")
 	cmd.Flags().DurationVar(&f.Interval, "interval", time.Second, "time between checkpoints")
+	cmd.Flags().StringVar(&f.Profiles.CPU, "cpu-profile", "", "file for a CPU profile of the operator while they fire, of the first backend")
+	cmd.Flags().StringVar(&f.Profiles.Node, "node-cpu-profile", "", "file for a CPU profile of the node that took most, of the first 3 s")
 	cmd.RunE = p.Do(func(ctx context.Context, _ []string) error {
 		err := firstError(within("timers", f.Timers, 1000, 100_000_000), within("rounds", f.Rounds, 1, 1000), within("interval", f.Interval, 10*time.Millisecond, time.Hour),
 			among("backends", f.Backends, []string{"filesystem", "rocksdb", "memory"}))

@@ -30,7 +30,9 @@ func Order[K string | []byte](room *Room, n int, key func(i uint32) K, tie func(
 		places[i].Index = uint32(i)
 	}
 	s := sorter[K]{key, tie}
-	s.sort(places[:n], places[n:], 0)
+	if !slices.IsSortedFunc(places[:n], s.compare) { // as timers are that have fired
+		s.sort(places[:n], places[n:], 0)
+	}
 	return places[:n]
 }
 

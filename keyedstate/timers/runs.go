@@ -28,6 +28,7 @@ type runs struct {
 	// sorted have each timer once. The oldest is the first one, and the newest that has a timer says whether it is there.
 	sorted [][]timer
 	fresh  []timer
+	room   keysort.Room
 }
 
 // len counts deletions too, and what they delete.
@@ -42,14 +43,15 @@ func (r *runs) len() int {
 // sort makes a run of the fresh changes; with all it leaves one run, without deletions.
 func (r *runs) sort(all bool) {
 	if fresh := r.fresh; len(fresh) > 0 {
-		order := keysort.Order(&keysort.Room{}, len(fresh), func(i uint32) string { return fresh[i].key },
+		order := keysort.Order(&r.room, len(fresh), func(i uint32) string { return fresh[i].key },
 			func(i, j uint32) int { return cmp.Compare(fresh[i].group, fresh[j].group) })
 		run := make([]timer, len(fresh))
 		for i, p := range order {
 			run[i] = fresh[p.Index]
 		}
 		pack(run)
-		r.sorted, r.fresh = append(r.sorted, newest(run, len(r.sorted) == 0)), nil
+		clear(fresh)
+		r.sorted, r.fresh = append(r.sorted, newest(run, len(r.sorted) == 0)), fresh[:0]
 	}
 	for n := len(r.sorted); n > 1 && (all || len(r.sorted[n-2]) <= 2*len(r.sorted[n-1])); n-- {
 		r.sorted[n-2] = merge(r.sorted[n-2], r.sorted[n-1], n == 2)

@@ -3,6 +3,7 @@ package bench
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 )
@@ -16,6 +17,7 @@ type TimersConfig struct {
 	Rounds   int
 	Backends []string
 	Interval time.Duration
+	Profiles TopicProfiles
 }
 
 // TimersReport is how long it takes until all have fired.
@@ -38,16 +40,16 @@ type TimersRow struct {
 // Timers lets timers fire that are all due at the same time.
 func Timers(ctx context.Context, cfg Config, f TimersConfig) (r *TimersReport, err error) {
 	r = &TimersReport{Versions: TheseVersions(), Machine: ThisMachine(), Timers: f.Timers, IntervalMs: milliseconds(f.Interval)}
-	c, err := openWithRoom(ctx, cfg)
+	c, err := openWithRoom(ctx, cfg, f.Profiles.nodeFlags()...)
 	if err != nil {
 		return nil, err
 	}
 	defer closing(c, &err)
 	took, cpu := map[string][]float64{}, map[string][]float64{}
 	for round := range f.Rounds {
-		for _, backend := range f.Backends {
+		for i, backend := range f.Backends {
 			cfg.Note(fmt.Sprintf("round %d of %d, %s", round+1, f.Rounds, backend))
-			ms, seconds, err := c.timers(ctx, f, backend)
+			ms, seconds, err := c.timers(ctx, f, backend, f.Profiles.of(i, round))
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", backend, err)
 			}
@@ -61,14 +63,14 @@ func Timers(ctx context.Context, cfg Config, f TimersConfig) (r *TimersReport, e
 }
 
 // timers is one turn.
-func (c *cluster) timers(ctx context.Context, f TimersConfig, backend string) (ms, cpu float64, err error) {
+func (c *cluster) timers(ctx context.Context, f TimersConfig, backend string, files TopicProfiles) (ms, cpu float64, err error) {
 	leader, others, err := c.nodes(ctx)
 	if err != nil {
 		return 0, 0, err
 	}
 	nodes := append(others, leader)
 	op, err := c.startOperator(ctx, jobName(), f.Operator, "--count", "timers", "--records", strconv.Itoa(f.Timers), "--backend", backend,
-		"--interval", f.Interval.String(), "--directory", "file://"+c.room())
+		"--interval", f.Interval.String(), "--directory", "file://"+c.room(), "--cpu-profile", files.CPU)
 	if err != nil {
 		return 0, 0, err
 	}
@@ -81,10 +83,21 @@ func (c *cluster) timers(ctx context.Context, f TimersConfig, backend string) (m
 	if err != nil {
 		return 0, 0, err
 	}
+	var profiles []chan nodeProfile
+	if files.Node != "" {
+		profiles = profileNodes(ctx, nodes, 3*time.Second)
+	}
 	done, err := op.line()
 	if err != nil {
 		return 0, 0, err
 	}
 	after, err := c.readNodes(ctx, nodes, "")
-	return done.Seconds * 1000, done.CPUSeconds + sumOf(each(after.cpu, before.cpu, func(a, b float64) float64 { return a - b })), err
+	if err != nil {
+		return 0, 0, err
+	}
+	took := each(after.cpu, before.cpu, func(a, b float64) float64 { return a - b })
+	if _, err = op.line(); err == nil && profiles != nil { // its profile is written
+		err = (<-profiles[slices.Index(took, slices.Max(took))]).keep(files.Node)
+	}
+	return done.Seconds * 1000, done.CPUSeconds + sumOf(took), err
 }

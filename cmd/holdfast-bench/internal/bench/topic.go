@@ -188,11 +188,7 @@ func CountTopics(ctx context.Context, cfg Config, f TopicConfig) (r *TopicReport
 		return nil, err
 	}
 	defer b.close()
-	var flags []string
-	if f.Profiles.Node != "" {
-		flags = append(flags, "--debug-pprof")
-	}
-	c, err := openWithRoom(ctx, cfg, flags...)
+	c, err := openWithRoom(ctx, cfg, f.Profiles.nodeFlags()...)
 	if err != nil {
 		return nil, err
 	}

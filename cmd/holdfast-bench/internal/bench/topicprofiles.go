@@ -36,6 +36,14 @@ func (p TopicProfiles) of(i, round int) TopicProfiles {
 	return TopicProfiles{name(p.CPU), name(p.Memory), name(p.Node)}
 }
 
+// nodeFlags are what nodes need for them.
+func (p TopicProfiles) nodeFlags() []string {
+	if p.Node == "" {
+		return nil
+	}
+	return []string{"--debug-pprof"}
+}
+
 // nodeProfile is a CPU profile that a node takes.
 type nodeProfile struct {
 	data []byte

@@ -20,7 +20,6 @@ type alarm struct {
 	all    int64 // that there are
 
 	set, fired, sum int64
-	began           reading
 }
 
 // Open implements holdfast.RichFunction.
@@ -37,8 +36,7 @@ func (a *alarm) ProcessElement(_, _ int64, _ holdfast.Collector[string]) error {
 	if a.set++; a.set < a.all {
 		return nil
 	}
-	a.began = a.span.read()
-	return say(spanLine{Records: a.set})
+	return a.span.begin()
 }
 
 // OnTimer implements holdfast.TimerFunction.
@@ -50,8 +48,8 @@ func (a *alarm) OnTimer(_ holdfast.Timer, key int64, _ holdfast.Collector[string
 	if a.sum != a.all*(a.all-1)/2 {
 		return errors.New("some timers fired twice, and others did not")
 	}
-	now := a.span.read()
-	return say(spanLine{Seconds: now.at.Sub(a.began.at).Seconds(), CPUSeconds: (now.cpu - a.began.cpu).Seconds(), Records: a.fired})
+	a.span.records = a.fired
+	return a.span.end()
 }
 
 // runTimers sets timers that are due when its generated input is at its end.
