@@ -133,6 +133,10 @@ class Attempt:
             "records of other subtasks" if assign.inputs else f"{len(assign.splits)} partition(s)",
             f"from checkpoint {n}" if (n := assign.restored_checkpoint_id) else "without a checkpoint", assign.fencing_token,
         )
+        if self._reports:
+            self.log.warning(
+                "%s: attempts have ended without progress; to find a record that ends them, this one is slow for a minute", self.name
+            )
         try:
             self.slot.program.build(self.task, assign)
             if self.slot.looks_at_sizes:

@@ -145,6 +145,9 @@ func (a *attempt) checkpoints() bool { return a.assign.GetCheckpointsEnabled() }
 // run lives the attempt to its end.
 func (a *attempt) run(ctx context.Context) {
 	a.log.Info("assigned", "splits", len(a.splits), "restored", a.assign.GetRestoredCheckpointId())
+	if a.reports {
+		a.log.Warn("attempts have ended without progress; to find a record that ends them, this one is slow for a minute")
+	}
 	err := a.guarded(ctx)
 	a.stop()
 	var f *failure
