@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -177,6 +178,10 @@ func (c *clusterService) TransferLeadership(ctx context.Context, r *holdfastv1.T
 			return nil, memberError(what, err, "node", r.Node)
 		}
 		target = m.ID
+	} else if !slices.ContainsFunc(c.s.node.Members(), func(m raftstore.Member) bool { return m.Voter && m.ID != c.s.node.ID() }) {
+		e := coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_MEMBERSHIP_CHANGE_FAILED, what+": the leader is the only node with a vote; `holdfast cluster add` adds another")
+		e.Outcome = holdfastv1.Outcome_OUTCOME_NOT_APPLIED
+		return nil, failure.Status(e)
 	}
 	if target != c.s.node.ID() {
 		if err := c.s.transfer(ctx, target); err != nil {

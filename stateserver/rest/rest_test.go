@@ -186,6 +186,7 @@ func TestPort_BadInput(t *testing.T) {
 		{"POST /api/v1/jobs", `{"release": "` + strings.Repeat("x", 8<<20) + `"}`, 400, "more than 8 MiB", nil},
 		{"POST /api/v1/jobs", `{"release": "` + strings.Repeat("x", 5<<20) + `"}`, 413, "VALUE_TOO_LARGE", nil},
 		{"POST /api/v1/snapshots", "", 400, "says where it goes", nil},
+		{"POST /api/v1/cluster/leader", "", 409, "the only node with a vote", nil},
 		{"GET /api/v1/jobs/j/cancel", "", 405, "lists the routes", nil},
 		{"GET /api", "", 404, "lists the routes", nil},
 		{"GET /api/v1/jobs", "", 401, "Bearer TOKEN", []string{"Authorization", "Basic YTpi"}},
