@@ -46,6 +46,8 @@ def before_call(_: HookContext, case: Case, kwargs: dict[str, Any]) -> None:
         case.path_parameters["job"] = ENDED_JOB if job == REAL["job"] else f".x{job}"
     if path.endswith("/sinks/redirect") and isinstance(case.body, dict):
         case.body["properties"] = {"bootstrap.servers": DEAD_END}
+    if path.endswith("/cluster/nodes") and isinstance(case.body, dict):
+        case.body.setdefault("peer_address", "")  # few made-up bodies have one
     confine(case.body)
 
 
