@@ -21,12 +21,14 @@ const systemPath = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin"
 type system struct {
 	t          *testing.T
 	root, logs string
+	// host is empty for the network of the tests.
+	host
 }
 
 func newSystem(t *testing.T) *system {
 	dir := t.TempDir()
 	check(t, overlay(debian, dir))
-	s := &system{t, filepath.Join(dir, "root"), logDirectory(t)}
+	s := &system{t: t, root: filepath.Join(dir, "root"), logs: logDirectory(t)}
 	t.Cleanup(func() { check(t, unix.Unmount(s.root, unix.MNT_DETACH)) })
 	// debootstrap leaves these to an installer.
 	s.run("echo 127.0.0.1 localhost >/etc/hosts; echo nameserver " + gateway + " >/etc/resolv.conf")
@@ -35,7 +37,7 @@ func newSystem(t *testing.T) *system {
 
 // try runs a script as root.
 func (s *system) try(script string) (string, error) {
-	return confinement{Root: s.root, Privileged: true, Mounts: []mount{{packages, "/mnt", true}}, Env: []string{systemPath, "HOME=/root"}}.try("bash", "-ec", script)
+	return confinement{Root: s.root, Network: s.network, Hostname: s.network, Privileged: true, Mounts: []mount{{packages, "/mnt", true}}, Env: []string{systemPath, "HOME=/root"}}.try("bash", "-ec", script)
 }
 
 func (s *system) run(script string) string {
@@ -65,7 +67,7 @@ func (s *system) readUnit(path, instance string) unit {
 func (s *system) start(u unit) *process {
 	s.t.Helper()
 	account := strings.Split(s.run("getent passwd "+u["User"]), ":")
-	c := confinement{Root: s.root, Dir: u["WorkingDirectory"], Env: []string{systemPath, "USER=" + u["User"], "HOME=" + account[5]}}
+	c := confinement{Root: s.root, Network: s.network, Hostname: s.network, Dir: u["WorkingDirectory"], Env: []string{systemPath, "USER=" + u["User"], "HOME=" + account[5]}}
 	c.User, _ = strconv.Atoi(account[2])
 	c.Group, _ = strconv.Atoi(account[3])
 	if c.User == 0 {
@@ -154,6 +156,55 @@ func TestDeb_UnitsRunTheExample(t *testing.T) {
 	s.run(`systemctl enable holdfastd holdfast-job@example; dpkg --purge holdfast
 		test ! -e /usr/bin/holdfastd -a ! -e /etc/holdfast -a -s /var/lib/holdfast/raft.db
 		test -z "$(find /etc/systemd -name 'holdfast*')"`)
+}
+
+// The steps are those of docs/deployment.md.
+func TestDeb_ThreeMachines(t *testing.T) {
+	var nodes []*system
+	names := ""
+	for i := range 3 {
+		s := newSystem(t)
+		s.host = newHost()
+		check(t, s.plug())
+		t.Cleanup(s.unplug)
+		nodes, names = append(nodes, s), names+fmt.Sprintf("%s n%d.example.com\n", s.ip, i+1)
+	}
+	first := nodes[0]
+	for _, s := range nodes {
+		s.run(installDeb + "; echo '" + names + "' >>/etc/hosts")
+	}
+	first.run("cd; holdfast init --dir prod --hosts n1.example.com,n2.example.com,n3.example.com; holdfast context use prod")
+	nodeUnit := first.readUnit("/lib/systemd/system/holdfastd.service", "")
+	var running []*process
+	for i, s := range nodes {
+		run(t, "sh", "-c", fmt.Sprintf(`cp "$0"/root/prod/n%d/* "$1"/etc/holdfast/`, i+1), first.root, s.root)
+		s.run("chown holdfast /etc/holdfast/node.key; holdfast config check /etc/holdfast/holdfast.yaml")
+		running = append(running, s.start(nodeUnit))
+	}
+	healthy := func() error {
+		_, err := first.try("holdfast cluster status --check")
+		return err
+	}
+	until(t, "the cluster", healthy)
+
+	c := startCounts(t, "machines")
+	first.run(`cd; holdfast certificate create wordcount --dir prod; holdfast rules grant --user wordcount --role run-jobs,operate --jobs 'Checkpoint*'
+		install -o holdfast-job -m 600 wordcount.crt wordcount.key /etc/holdfast/jobs/
+		cat >/etc/holdfast/jobs/wordcount.env <<-END
+		PROGRAM=/usr/bin/holdfast-example-checkpoint ` + strings.Join(c.arguments(), " ") + `
+		RUN_FLAGS=-p 2
+		HOLDFAST_ADDRESS=n1.example.com:7070,n2.example.com:7070,n3.example.com:7070
+		HOLDFAST_TLS_CA_FILE=/etc/holdfast/ca.crt
+		HOLDFAST_TLS_CERT_FILE=/etc/holdfast/jobs/wordcount.crt
+		HOLDFAST_TLS_KEY_FILE=/etc/holdfast/jobs/wordcount.key
+		END`)
+	first.start(first.readUnit("/lib/systemd/system/holdfast-job@.service", "wordcount"))
+	c.keepUp(t, "the first start")
+	for i, s := range nodes {
+		s.killAndRestart(nodeUnit, running[i])
+		c.keepUp(t, fmt.Sprint("SIGKILL of n", i+1))
+		until(t, "the cluster", healthy)
+	}
 }
 
 // hasManual looks for the man pages and the completion where a user's tools do.

@@ -45,9 +45,18 @@ func TestKubernetes_Small(t *testing.T) {
 
 func TestKubernetes_Large(t *testing.T) {
 	s := newSite(t, "large", "privileged") // for the directory of the agents' socket
+	token := rand.Text()
+	s.kubectl("create", "secret", "generic", "tokens", "--from-literal=tokens.yaml=[{name: counter, token: "+token+"}]", "--from-literal=token="+token)
 	// Without the objects of the Prometheus operator, which is not there.
-	s.installCluster(example("holdfast", "large"), "--set=monitoring.podMonitor=false,monitoring.alerts=false,backup.directory=file:///checkpoints/backups,backup.interval=30s")
-	s.installJob("checkpoint", object{"config": onDisk, "agent": object{"mode": "machine"}, "podSecurityContext": object{"runAsUser": 1000, "runAsGroup": 1000, "fsGroup": 1000}})
+	s.installCluster(example("holdfast", "large"), "--set=monitoring.podMonitor=false,monitoring.alerts=false,backup.directory=file:///checkpoints/backups,backup.interval=30s",
+		"--set=access.restricted=true,access.tokensSecret=tokens")
+	until(t, "a rule", func() error {
+		return s.holdfast(nil, "rules", "grant", "--user=counter", "--role=run-jobs,operate", "--jobs="+jobName)
+	})
+	s.installJob("checkpoint", object{
+		"config": onDisk, "agent": object{"mode": "machine"}, "cluster": object{"tokenSecret": "tokens"},
+		"podSecurityContext": object{"runAsUser": 1000, "runAsGroup": 1000, "fsGroup": 1000},
+	})
 	s.lifeCycle(5, "holdfast-agent-")
 	until(t, "a backup", func() error {
 		found, err := filepath.Glob(s.dir + "/*/backups/*")

@@ -15,14 +15,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// addresses counts those that pods have had.
-var addresses atomic.Int32
-
 // pod is one that the kubelet runs.
 type pod struct {
 	corev1.Pod
-	k           *kubelet
-	ip, network string
+	k *kubelet
+	host
 	// containers begin with the sidecars.
 	containers []*container
 	// main is what the last of them runs in.
@@ -51,8 +48,7 @@ type probing struct {
 }
 
 func (k *kubelet) startPod(listed corev1.Pod) *pod {
-	n := addresses.Add(1)
-	p := &pod{Pod: listed, k: k, ip: fmt.Sprintf("10.88.%d.%d", 1+n/250, 1+n%250), network: fmt.Sprint("pod", n), done: make(chan struct{})}
+	p := &pod{Pod: listed, k: k, host: newHost(), done: make(chan struct{})}
 	p.killed, p.sigkill = context.WithCancel(context.Background())
 	p.terminating, p.terminate = context.WithCancel(p.killed)
 	go func() {
@@ -70,11 +66,10 @@ func (p *pod) kill() {
 }
 
 func (p *pod) run() error {
-	if _, err := try("sh", "-ec", fmt.Sprintf(`ip netns add %[1]s; ip link add %[1]s type veth peer name eth0 netns %[1]s; ip link set %[1]s master %[2]s up
-		ip -n %[1]s link set lo up; ip -n %[1]s address add %[3]s/16 dev eth0; ip -n %[1]s link set eth0 up`, p.network, bridge, p.ip)); err != nil {
+	if err := p.plug(); err != nil {
 		return err
 	}
-	defer func() { _, _ = try("ip", "netns", "delete", p.network) }() // else it ends with the tests
+	defer p.unplug()
 	if err := p.prepare(); err != nil {
 		return err
 	}
@@ -179,8 +174,6 @@ func (p *pod) report(ready bool) error {
 
 // stop ends the containers, the sidecars last. The address is gone before a pod is killed, so nobody is told of that.
 func (p *pod) stop() {
-	unplug := func() { _, _ = try("ip", "link", "delete", p.network) } // it may be gone
-	defer unplug()
 	grace := time.After(time.Duration(*p.Spec.TerminationGracePeriodSeconds) * time.Second)
 	for _, c := range slices.Backward(p.containers) {
 		if c.process == nil {
@@ -192,7 +185,7 @@ func (p *pod) stop() {
 		select {
 		case <-c.process.done:
 		case <-p.killed.Done():
-			unplug()
+			p.unplug()
 		case <-grace:
 			p.k.t.Errorf("%s of %s does not end on SIGTERM", c.Name, p.Name)
 			grace = time.After(0)

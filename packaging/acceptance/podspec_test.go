@@ -19,12 +19,12 @@ import (
 
 // systemFiles are those that every container gets.
 func (p *pod) systemFiles(dir string) (mounts []mount, err error) {
-	hosts := p.Name
+	own := p.Name
 	if p.Spec.Subdomain != "" {
-		hosts = fmt.Sprintf("%s.%s.%s.svc.cluster.local %[1]s", p.Name, p.Spec.Subdomain, p.Namespace)
+		own = fmt.Sprintf("%s.%s.%s.svc.cluster.local %[1]s", p.Name, p.Spec.Subdomain, p.Namespace)
 	}
 	for name, text := range map[string]string{
-		"hosts":       "127.0.0.1 localhost\n" + p.ip + " " + hosts + "\n",
+		"hosts":       "127.0.0.1 localhost\n" + p.ip + " " + own + "\n",
 		"resolv.conf": "search " + p.Namespace + ".svc.cluster.local svc.cluster.local cluster.local\nnameserver " + gateway + "\noptions ndots:5\n",
 	} {
 		err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))

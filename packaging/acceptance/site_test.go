@@ -181,12 +181,12 @@ func (s *site) jobIsHostedBy(prefix string) {
 }
 
 // lifeCycle leads cluster and job through their first start, a rolling upgrade and the loss of all addresses. After each the subtasks
-// are on hosts whose names begin alike.
-func (s *site) lifeCycle(voters int, hosts string) {
+// are on nodes whose names have a prefix.
+func (s *site) lifeCycle(voters int, prefix string) {
 	t := s.t
 	t.Helper()
 	id := s.works("the first start", voters)
-	s.jobIsHostedBy(hosts)
+	s.jobIsHostedBy(prefix)
 
 	secrets := func() string {
 		return s.kubectl("get", "secrets", "--field-selector=type=kubernetes.io/tls", "--output=jsonpath={..data}")
@@ -201,12 +201,12 @@ func (s *site) lifeCycle(voters int, hosts string) {
 	if secrets() != certificates {
 		t.Error("the upgrade has replaced certificates")
 	}
-	s.jobIsHostedBy(hosts)
+	s.jobIsHostedBy(prefix)
 
 	s.upgrade("count", jobChart(t), "image.tag=next")
 	s.works("an upgrade of the job", voters)
 	s.jobRuns("next")
-	s.jobIsHostedBy(hosts)
+	s.jobIsHostedBy(prefix)
 
 	before := s.listPods()
 	s.loseAll()
@@ -219,5 +219,5 @@ func (s *site) lifeCycle(voters int, hosts string) {
 			t.Errorf("%s is at %s, an address from before", p.Name, p.Status.PodIP)
 		}
 	}
-	s.jobIsHostedBy(hosts)
+	s.jobIsHostedBy(prefix)
 }
