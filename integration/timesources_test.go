@@ -2,7 +2,6 @@ package integration
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -73,7 +72,7 @@ func everyMs(env *holdfast.StreamExecutionEnvironment, uid string, records int64
 
 // TestTime_Alignment: a source waits for a slower one of its group, with checkpoints meanwhile, and reads on when that has caught up.
 func TestTime_Alignment(t *testing.T) {
-	const records = 20_000 // of each split, which takes 2 s where nothing waits
+	const records = 1 << 40 // they never end
 	c := harness.InProcess(t, harness.Options{})
 	env, aligned := windowsEnv(t, c, 2), holdfast.ForMonotonousTimestamps[int64]().WithWatermarkAlignment("both", time.Second)
 	var fast atomic.Int64
@@ -81,24 +80,24 @@ func TestTime_Alignment(t *testing.T) {
 	everyMs(env, "fast", records, 10_000, aligned, func(offset int64) int64 { fast.Add(1); return offset })
 	everyMs(env, "slow", records, 100, aligned, func(offset int64) int64 {
 		if caughtUp.Load() {
-			return offset + records
+			return offset + 3_600_000
 		}
 		return offset
 	})
 	job := execute(t, env)
-	c.Until("the first records", func() error {
-		if fast.Load() == 0 {
-			return errors.New("nothing is read")
+	read := int64(0)
+	c.Until("five checkpoints without a record of the fast source", func() error {
+		if read = fast.Load(); read > 0 {
+			c.WaitCheckpoint(job, c.Completed(job)+5)
+		}
+		if n := fast.Load(); n == 0 || n > read {
+			return fmt.Errorf("%d records are read", n)
 		}
 		return nil
 	})
-	c.WaitCheckpoint(job, c.Completed(job)+25)
-	if n := fast.Load(); n == 2*records {
-		t.Fatalf("all %d records of the fast source are read", n)
-	}
 	caughtUp.Store(true)
-	c.Until("the rest of the fast source", func() error {
-		if n := fast.Load(); n < 2*records {
+	c.Until("ten seconds more of the fast source", func() error {
+		if n := fast.Load(); n < read+20_000 {
 			return fmt.Errorf("%d records are read", n)
 		}
 		return nil
