@@ -109,7 +109,7 @@ sample: build-bench build-next venv venv-python ## one part in SAMPLE_PARTS of w
 	scripts/sample.sh $(SAMPLE_PARTS)
 
 .PHONY: release-check
-release-check: build-released verify test-all race planted conformance conformance-planted model-full matrix savepoints restores large-state crashpoints releases chaos ## all of the above and the long runs: hours
+release-check: build-released verify test-all race planted conformance conformance-planted model-full matrix savepoints restores large-state crashpoints releases chaos test-packages ## all of the above and the long runs: hours
 
 .PHONY: test-unit
 test-unit: ## packages other than integration, no network (limit UNIT_LIMIT)
@@ -309,7 +309,7 @@ bench-large: build-bench ## rocksdb and Pebble with ten million keys and a cache
 ##@ Check
 
 .PHONY: verify
-verify: check-proto proto-breaking check-alerts lint model sample test ## what CI runs: static checks first, tests last
+verify: check-proto proto-breaking check-alerts lint lint-packages model sample test ## what CI runs: static checks first, tests last
 
 .PHONY: lint
 lint: $(TOOLS)/golangci-lint ## vet, staticcheck and the few others of .golangci.yml; planted bugs still apply, figures match their results, users download few modules
