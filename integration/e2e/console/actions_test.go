@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/clients/go/datagen"
@@ -128,14 +129,17 @@ func TestConsole_AnswersSinks(t *testing.T) {
 	b.shows("PUBLISHING")
 	published("other", 3)
 
-	// The marker expires while the cluster is down.
+	// The marker expires while the cluster is down and output waits. If none waited, the sink would write it again by itself.
+	allow := r.refuseTransactions()
+	r.produce("words", "d", "e", "f", "g")
+	b.until("tbody", "four records that wait", func(text string) bool { return strings.Contains(text, "\t4\t100 B") })
 	s := r.MustDescribe("words").GetSinks()[0]
 	r.KillAll()
 	if _, err := kafka.DeleteGroup(t.Context(), s.GetId()); err != nil {
 		t.Fatal(err)
 	}
+	allow()
 	r.StartAll()
-	r.produce("words", "d", "e", "f", "g")
 	b.open(r.console(0) + "/jobs/words")
 	b.click("Show the sinks")
 	b.shows("NEEDS A DECISION", "4 records")
@@ -146,4 +150,26 @@ func TestConsole_AnswersSinks(t *testing.T) {
 	b.click("Take this decision")
 	b.shows("The decision was taken.", "PUBLISHING")
 	published("other", 7)
+}
+
+// refuseTransactions makes the broker hang up on who begins one, until allow is called.
+func (r *rig) refuseTransactions() (allow func()) {
+	var allowed atomic.Bool
+	r.broker.Control(func(request kmsg.Request) (kmsg.Response, error, bool) {
+		r.broker.KeepControl()
+		transactional := false
+		switch q := request.(type) {
+		case *kmsg.InitProducerIDRequest:
+			transactional = q.TransactionalID != nil
+		case *kmsg.ProduceRequest:
+			transactional = q.TransactionID != nil
+		case *kmsg.AddPartitionsToTxnRequest, *kmsg.AddOffsetsToTxnRequest:
+			transactional = true
+		}
+		if transactional && !allowed.Load() {
+			return nil, errors.New("no transactions for the moment"), true
+		}
+		return nil, nil, false
+	})
+	return func() { allowed.Store(true) }
 }

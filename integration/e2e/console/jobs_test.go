@@ -42,6 +42,7 @@ var longName = "Nightly report " + strings.Repeat("x", 113)
 type rig struct {
 	*harness.Cluster
 	t        *testing.T
+	broker   *kfake.Cluster
 	brokers  kafka.Properties
 	producer *kgo.Client
 	// failing makes the function of the job "payments" fail once.
@@ -63,7 +64,7 @@ func startRig(t *testing.T, o harness.Options) *rig {
 	if o.Flags == nil {
 		o.Flags = []string{"--console-listen", "127.0.0.1:0"}
 	}
-	return &rig{Cluster: harness.Processes(t, o), t: t, producer: producer, brokers: kafka.Properties{"bootstrap.servers": broker.ListenAddrs()[0]}}
+	return &rig{Cluster: harness.Processes(t, o), t: t, broker: broker, producer: producer, brokers: kafka.Properties{"bootstrap.servers": broker.ListenAddrs()[0]}}
 }
 
 // console is the address of a node's.
