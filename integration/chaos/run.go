@@ -207,7 +207,7 @@ func (r *Run) WaitCounted(n int64) {
 }
 
 // Check compares the newest checkpoint that can be read with the oracle. One with records in flight has them beside its state, so
-// the next one is awaited.
+// the next one is awaited. On a busy machine all have some: then a savepoint is asked for, which has none.
 func (r *Run) Check() {
 	r.T.Helper()
 	if r.Compare != nil {
@@ -216,12 +216,18 @@ func (r *Run) Check() {
 	}
 	var k *holdfastv1.Checkpoint
 	var got map[string]int64
+	asked := time.Now()
 	harness.Until(r.T, "the state of a checkpoint of "+r.Job.Name, func() (err error) {
 		k = r.C.WaitCheckpoint(r.Job.Name, 0)
 		for _, a := range k.GetAcks() {
-			if a.InFlightBytes > 0 {
-				return fmt.Errorf("checkpoint %d has %d bytes in flight to subtask %d", k.Id, a.InFlightBytes, a.SubtaskId)
+			if a.InFlightBytes == 0 {
+				continue
 			}
+			if time.Since(asked) > alignedWithin {
+				r.askForSavepoint()
+				asked = time.Now()
+			}
+			return fmt.Errorf("checkpoint %d has %d bytes in flight to subtask %d", k.Id, a.InFlightBytes, a.SubtaskId)
 		}
 		got, err = r.counts(k.Id)
 		return err // it may be subsumed while it is read
@@ -230,6 +236,17 @@ func (r *Run) Check() {
 	if d := harness.Difference(got, r.Feed.Counts(at)); d != "" {
 		r.T.Fatalf("checkpoint %d of %s at %v: %s", k.Id, r.Job.Name, at, d)
 	}
+}
+
+// alignedWithin is how long Check waits for a checkpoint without records in flight.
+const alignedWithin = 3 * time.Second
+
+func (r *Run) askForSavepoint() {
+	request := &holdfastv1.TriggerSavepointRequest{Job: r.Job.Name, RequestId: harness.RandomName("savepoint"), Directory: r.C.CheckpointDir("savepoints")}
+	_ = r.C.Anywhere("an answer to TriggerSavepoint", func(ctx context.Context, conn *grpc.ClientConn) error {
+		_, err := holdfastv1.NewJobServiceClient(conn).TriggerSavepoint(ctx, request)
+		return err
+	}) // if it is refused it is asked for again
 }
 
 // counts reads the state, of a checkpoint or, with 0, the live one.
