@@ -21,7 +21,7 @@ import (
 const apiServer = "https://127.0.0.1:6443"
 
 // machines are the nodes of Kubernetes. All their pods run here.
-var machines = []string{"machine-a", "machine-b", "machine-c"}
+var machines = []string{"machine.a.example.com", "machine.b.example.com", "machine.c.example.com"}
 
 // controlPlane is Kubernetes' own API server and controllers: they validate and admit objects, make pods, and roll them.
 type controlPlane struct {

@@ -57,7 +57,7 @@ func TestKubernetes_Large(t *testing.T) {
 		"config": onDisk, "agent": object{"mode": "machine"}, "cluster": object{"tokenSecret": "tokens"},
 		"podSecurityContext": object{"runAsUser": 1000, "runAsGroup": 1000, "fsGroup": 1000},
 	})
-	s.lifeCycle(5, "holdfast-agent-")
+	s.lifeCycle(5, "agent-machine-")
 	until(t, "a backup", func() error {
 		found, err := filepath.Glob(s.dir + "/*/backups/*")
 		return unless(len(found) > 0, "there is none: %v", err)

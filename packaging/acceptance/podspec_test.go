@@ -75,7 +75,7 @@ func (p *pod) field(path string) string {
 	if name, ok := strings.CutPrefix(path, "metadata.annotations['"); ok {
 		return p.Annotations[strings.TrimSuffix(name, "']")]
 	}
-	return map[string]string{"metadata.name": p.Name, "metadata.namespace": p.Namespace, "status.podIP": p.ip}[path]
+	return map[string]string{"metadata.name": p.Name, "metadata.namespace": p.Namespace, "spec.nodeName": p.Spec.NodeName, "status.podIP": p.ip}[path]
 }
 
 // secure applies the security contexts. No container has a capability.

@@ -167,16 +167,29 @@ func configure(file string, given []config.FlagValue) (Config, error) {
 	}
 	tell(log, file, r.Notes)
 	if r.Config.Node.Agent && !r.IsSet("name") {
-		host, err := os.Hostname()
-		if err != nil {
-			return Config{}, fmt.Errorf("this host has no name, set --name: %w", err)
+		if r.Config.Node.Name, err = agentName(); err != nil {
+			return Config{}, err
 		}
-		r.Config.Node.Name, _, _ = strings.Cut(host, ".")
 	}
 	cfg := FromConfig(r.Config)
 	cfg.Logger = log
 	fitMemory(log, &cfg, r.IsSet("state.cache-size"))
 	return cfg, nil
+}
+
+// agentName is that of an agent which is given none. It has no dot, so a certificate for *.node.holdfast fits it.
+func agentName() (string, error) {
+	// The pod of a DaemonSet has another host name after each upgrade, and streams return to an agent by its name. The
+	// whole name counts: some machines are called by their IP address.
+	if machine := os.Getenv("KUBERNETES_NODE_NAME"); machine != "" {
+		return "agent-" + strings.ReplaceAll(machine, ".", "-"), nil
+	}
+	host, err := os.Hostname()
+	if err != nil {
+		return "", fmt.Errorf("this host has no name, set --name: %w", err)
+	}
+	name, _, _ := strings.Cut(host, ".")
+	return name, nil
 }
 
 func tell(log *slog.Logger, file string, notes []string) {

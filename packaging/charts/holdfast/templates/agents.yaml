@@ -30,6 +30,9 @@ spec:
         - {{ include "holdfast.container" (list . .Values.agents) | indent 10 | trim }}
           env:
             - {name: HOLDFAST_AGENT, value: "true"}
+            # The agent is named after it, so that programs return to the next pod of their machine.
+            - name: KUBERNETES_NODE_NAME
+              valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
             - {name: HOLDFAST_JOIN, value: "{{ $name }}.{{ include "holdfast.domain" . }}:7080"}
             - {name: HOLDFAST_DATA_DIR, value: /var/lib/holdfast/data}
             - {name: HOLDFAST_LISTEN_SOCKET, value: /run/holdfast/socket}
