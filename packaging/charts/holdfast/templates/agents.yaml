@@ -30,7 +30,7 @@ spec:
         - {{ include "holdfast.container" (list . .Values.agents) | indent 10 | trim }}
           env:
             - {name: HOLDFAST_AGENT, value: "true"}
-            # The agent is named after it, so that programs return to the next pod of their machine.
+            # The agent is named after it, so the next pod of a machine replaces the one before it.
             - name: KUBERNETES_NODE_NAME
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
             - {name: HOLDFAST_JOIN, value: "{{ $name }}.{{ include "holdfast.domain" . }}:7080"}
