@@ -102,6 +102,12 @@ class Nodes:
         named = [("grpc.ssl_target_name_override", tls.server_name)] * bool(tls.server_name)
         return grpc.secure_channel(address, grpc.ssl_channel_credentials(*files), OPTIONS + named)
 
+    def meant(self, named: str, by: str) -> str:
+        """The address to go to, where the node at another one names it. A node elsewhere can mean by a loopback address only
+        the agent of this machine, and a program in a container reaches that by its socket alone."""
+        first = self.known[0]
+        return first if first.startswith("unix:") and _is_loopback(named) and not _is_loopback(by) and by != first else named
+
     def silent(self, address: str, why: str) -> str:
         """What to say where nobody answers."""
         if not self._chosen:

@@ -279,6 +279,7 @@ class Session:
 
     def _move(self, stream: Stream, address: str) -> None:
         """Leaves for another node as soon as there is a connection to it, and stays if there is none (3.6)."""
+        address = self.nodes.meant(address, stream.address)
         channel = self.nodes.connect(address)
         try:
             grpc.channel_ready_future(channel).result(timeout=MOVE_TIMEOUT)

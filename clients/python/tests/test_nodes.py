@@ -151,3 +151,12 @@ def test_nodes_are_reached_past_the_proxy(monkeypatch):
         proxy.settimeout(0)
         with pytest.raises(BlockingIOError):
             proxy.accept()
+
+
+def test_the_agent_of_the_machine_is_at_its_socket():
+    path = "unix:///run/holdfast/socket"
+    beside = nodes.find([path])
+    assert beside.meant("127.0.0.1:7070", "n1.example.com:7070") == path
+    assert beside.meant("n2.example.com:7070", "n1.example.com:7070") == "n2.example.com:7070"
+    assert beside.meant("127.0.0.1:7072", "127.0.0.1:7071") == beside.meant("127.0.0.1:7072", path) == "127.0.0.1:7072"
+    assert nodes.find(["n1.example.com:7070"]).meant("127.0.0.1:7070", "n1.example.com:7070") == "127.0.0.1:7070"

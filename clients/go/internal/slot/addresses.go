@@ -2,6 +2,7 @@ package slot
 
 import (
 	"hash/crc32"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -43,6 +44,20 @@ func (a *Addresses) Turn(process string) (first, step int) {
 		step = -1
 	}
 	return first, step
+}
+
+// Meant is the address to go to, where the node at another one names it. A node elsewhere can mean by a loopback address only the agent
+// of this machine, and a program in a container reaches that by its socket alone.
+func (a *Addresses) Meant(named, by string) string {
+	if first := a.At(0); strings.HasPrefix(first, "unix:") && isLoopback(named) && !isLoopback(by) && by != first {
+		return first
+	}
+	return named
+}
+
+func isLoopback(address string) bool {
+	a, err := netip.ParseAddrPort(address)
+	return err == nil && a.Addr().IsLoopback()
 }
 
 // At is address number i, counted round and round.

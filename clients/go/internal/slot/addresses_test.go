@@ -48,3 +48,18 @@ func TestAddresses_ProcessesAreSpread(t *testing.T) {
 		}
 	}
 }
+
+func TestAddresses_TheAgentOfTheMachineIsAtItsSocket(t *testing.T) {
+	const socket = "unix:///run/holdfast/socket"
+	for _, c := range []struct{ first, named, by, want string }{
+		{socket, "127.0.0.1:7070", "n1.example.com:7070", socket},
+		{socket, "n2.example.com:7070", "n1.example.com:7070", "n2.example.com:7070"},
+		{socket, "127.0.0.1:7072", "127.0.0.1:7071", "127.0.0.1:7072"},
+		{socket, "127.0.0.1:7072", socket, "127.0.0.1:7072"},
+		{"n1.example.com:7070", "127.0.0.1:7070", "n1.example.com:7070", "127.0.0.1:7070"},
+	} {
+		if got := NewAddresses([]string{c.first}).Meant(c.named, c.by); got != c.want {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}

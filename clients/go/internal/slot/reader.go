@@ -76,7 +76,7 @@ func (r *reader) handle(ctx context.Context, msg *holdfastv1.HostMessage) (bool,
 		r.session.finders.start(ctx, r, m.DiscoverSplits)
 	case *holdfastv1.HostMessage_GoAway:
 		if m.GoAway.GetMayStay() {
-			go r.move(ctx, m.GoAway.GetAddress())
+			go r.move(ctx, r.session.cfg.Addresses.Meant(m.GoAway.GetAddress(), r.address))
 			return false, nil
 		}
 		r.session.log.Info("the node asks to leave", "address", r.address, "reason", m.GoAway.GetReason().GetMessage())
