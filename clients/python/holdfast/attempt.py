@@ -135,7 +135,8 @@ class Attempt:
         )
         if self._reports:
             self.log.warning(
-                "%s: attempts have ended without progress; to find a record that ends them, this one is slow for a minute", self.name
+                "%s: attempts have ended without progress; to find a record that ends them, this one is slow for a minute",
+                self.name,
             )
         try:
             self.slot.program.build(self.task, assign)

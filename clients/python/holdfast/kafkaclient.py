@@ -9,6 +9,7 @@ import struct
 import threading
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping
+from functools import partial
 from typing import Any, NamedTuple, Protocol, TypeVar
 
 from confluent_kafka import (
@@ -100,6 +101,7 @@ class Client:
         self.ends: dict[Split, int] = {}  # high watermarks, as they were last seen
         self._topics: dict[str, Topic] = {}
         self._topic = source.name  # that is asked for
+        self._refreshing: set[str] = set()  # topics whose leaders are asked for
 
     def ask(self, question: Callable[..., T], *args: Any) -> T:
         """Asks again until there is an answer, or an error that will not change."""
@@ -220,7 +222,25 @@ class Client:
             {TopicPartition(*name): spec for name in names}, request_timeout=patience or self._patience,
             isolation_level=IsolationLevel.READ_COMMITTED if isolated else IsolationLevel.READ_UNCOMMITTED,
         )
+        for partition, answer in answers.items():
+            answer.add_done_callback(partial(self._listed, partition.topic))
         return {(p.topic, p.partition): answer for p, answer in answers.items()}
+
+    def _listed(self, topic: str, answer: concurrent.futures.Future[Any]) -> None:
+        """An AdminClient asks the leaders that it remembers, with their epochs, whatever they answer: after an election it would
+        fail for a quarter of an hour. A question for the topic's metadata makes it remember others."""
+        failed = answer.exception() is not None or answer.result().offset == OFFSET_INVALID
+        if failed and topic not in self._refreshing and not self.stopped.is_set():
+            self._refreshing.add(topic)
+            threading.Thread(target=self._refresh, args=(topic,), name="holdfast-metadata", daemon=True).start()
+
+    def _refresh(self, topic: str) -> None:
+        try:
+            self._admin.list_topics(topic, FIRST_PATIENCE)
+        except KafkaException as error:
+            self.log.debug("%s: no metadata: %s", self.where, error)
+        finally:
+            self._refreshing.discard(topic)
 
     def _committed(self, splits: list[pb.Split]) -> dict[Split, Offset]:
         """The offsets of the group, where it has some. An AdminClient crashes if the coordinator has moved."""

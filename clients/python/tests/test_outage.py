@@ -8,11 +8,13 @@ import threading
 import time
 
 import pytest
+from confluent_kafka.admin import OffsetSpec
 
 import holdfast as hf
 from holdfast import kafkaclient, kafkaoutage, kafkareader
 from holdfast._proto import operator_pb2 as pb
 from holdfast.errors import Failure
+from holdfast.kafkaclient import Client
 from holdfast.poller import Poller
 from holdfast.session import Inbox
 
@@ -229,3 +231,19 @@ def test_refused_credentials_fail_a_sink_that_is_full(fake, monkeypatch):
             output.check()
             threading.Event().wait(0.05)
     output.close()
+
+
+def test_offsets_are_asked_of_a_new_leader(fake):
+    broker = fake()
+    broker.create("t")
+    broker.write("t", "a")
+    stopped = threading.Event()
+    client, splits = Client(hf.KafkaSource("t", {"bootstrap.servers": broker.address}), stopped, "source"), [pb.Split(topic="t")]
+    give_up = threading.Timer(20, stopped.set)
+    give_up.start()
+    try:
+        for leader in (0, 1, 0):
+            broker.do("lead", "t", 0, leader)
+            assert client.offsets(splits, OffsetSpec.latest())["t", 0].at == 1
+    finally:
+        give_up.cancel()
