@@ -108,7 +108,7 @@ func act(j *job, p *page) error {
 
 // receipt is the query by which the next page says that an action was done. It is signed, so that no link can claim that.
 func (j *job) receipt(a *action) string {
-	until := strconv.FormatInt(time.Now().Add(receiptLife).Unix(), 10)
+	until := strconv.FormatInt(nowMs()+receiptLife.Milliseconds(), 10)
 	return "?" + url.Values{"done": {a.name}, "until": {until}, "receipt": {j.signReceipt(a, until)}}.Encode()
 }
 
@@ -120,7 +120,7 @@ func (j *job) signReceipt(a *action, until string) string {
 func (j *job) justDone() *action {
 	a := actionNamed(j.query("done"))
 	until, err := strconv.ParseInt(j.query("until"), 10, 64)
-	if a == nil || err != nil || time.Now().Unix() > until || !hmac.Equal([]byte(j.query("receipt")), []byte(j.signReceipt(a, j.query("until")))) {
+	if a == nil || err != nil || nowMs() > until || !hmac.Equal([]byte(j.query("receipt")), []byte(j.signReceipt(a, j.query("until")))) {
 		return nil
 	}
 	return a

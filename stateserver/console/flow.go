@@ -2,7 +2,6 @@ package console
 
 import (
 	"math"
-	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -115,7 +114,7 @@ func (f *flow) watermarkCell() cell {
 
 // behind compares a watermark with the clock.
 func behind(watermark int64) string {
-	switch now := time.Now().UnixMilli(); {
+	switch now := nowMs(); {
 	case watermark == math.MaxInt64:
 		return "at its end"
 	case watermark < math.MinInt64/2:

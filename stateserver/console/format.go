@@ -171,7 +171,7 @@ func moment(ms int64) string {
 
 func clock(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.TimeOnly) }
 
-func since(ms int64) string { return span(time.Now().UnixMilli() - ms) }
+func since(ms int64) string { return span(nowMs() - ms) }
 
 // eventTime is a watermark or the time of a timer, which may be one that no calendar has.
 func eventTime(ms int64) string {
