@@ -107,7 +107,7 @@ def main(arguments):
 
     def read(uid, topic):
         source = hf.KafkaSource(topic, kafka | {"group.id": flags["group-id"], "auto.offset.reset": "earliest"})
-        return lambda: env.from_source(source, event, uid=uid).assign_timestamps_and_watermarks(times)
+        return lambda: env.from_source(source, event, uid=uid).returns(Event).assign_timestamps_and_watermarks(times)
 
     first, *more = results(flags["shape"], read("orders", flags["topic"]), read("payments", flags["payments"]))
     output = hf.KafkaSink(flags["output-topic"], kafka, GUARANTEES[flags["delivery-guarantee"]])
