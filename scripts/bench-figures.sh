@@ -9,13 +9,14 @@ declare -A commands=(
   # Half of what the guarantee none came to.
   [publish-half]='scripts/bench-kafka.sh publish --records 100000 --rounds 1 --rate 300000'
   [recovery]='scripts/bench-kafka.sh recovery'
+  [recovery-region]='scripts/bench-kafka.sh recovery --parallelism 4 --kills 3'
   [intake]='scripts/bench-kafka.sh intake'
   [count]='scripts/bench-kafka.sh count --keys 100000,1000000,zipf:100000,1 --peers job,batches,loop --rounds 5'
   [count-rocksdb]='scripts/bench-kafka.sh count --keys 100000 --backends rocksdb --peers job,loop --rounds 5'
   [count-memory]='scripts/bench-kafka.sh count --keys 100000 --backends memory --peers job,batches'
   [count-intervals]='scripts/bench-kafka.sh count --keys 100000 --rounds 5 --peers job --interval 100ms,1s,1h'
   [exchange]='scripts/bench-kafka.sh count --peers chained,exchange --records 5000000'
-  [windows]='scripts/bench-kafka.sh count --peers job,minutes,hours'
+  [windows]='scripts/bench-kafka.sh count --peers job,minutes --records 5000000 --rounds 2'
   [timers]='bin/holdfast bench timers'
   [slow]='scripts/bench-kafka.sh slow'
   [path]='bin/holdfast bench path'
@@ -25,7 +26,7 @@ declare -A commands=(
   [flush]='bin/holdfast bench flush'
   [jobs]='bin/holdfast bench jobs'
 )
-order=(failover flush jobs path path-large cuts publish publish-half recovery intake count count-rocksdb count-memory count-intervals exchange windows timers slow)
+order=(failover flush jobs path path-large cuts publish publish-half recovery recovery-region intake count count-rocksdb count-memory count-intervals exchange windows timers slow)
 for name in "${@:-${order[@]}}"; do
   [ -n "${commands[$name]:-}" ] || { echo "bench-figures.sh: $name is none of ${order[*]}" >&2; exit 2; }
   echo "== $name" >&2
