@@ -31,7 +31,7 @@ turns: by a job with checkpoints, on each of the backends; by one whose function
 values at a time; by a loop that reads in the same way and counts in a map of Go, without
 nodes and checkpoints; and by the job without checkpoints. The peers chained and exchange put each
 record out with its count, at parallelism 1 and at 2, where records move between subtasks; minutes and
-hours count in windows of event time, of a minute, and of an hour that begin every minute;
+hours count in windows of event time, of a minute, and of an hour that begin every minute; simple is the job in the simple mode;
 --other adds a system of your own to compare them with, and --client the same job in another language. With several times as --interval the job takes turns with
 each, and is compared with itself at the longest. Each turn is a process of its own. The first
 half of its records is a warm-up; of the other half the processor time is that of the operator and the nodes, the broker's
@@ -61,7 +61,7 @@ the memory backend; --warm-up and --duration are for this form, and the flags fr
 	flags.IntVar(&t.Partitions, "partitions", 4, "of each topic")
 	flags.StringVar(&t.Codec, "codec", "none", "compression of the topic: "+strings.Join(bench.IntakeCodecs(), ", "))
 	flags.BoolVar(&t.KeepTopics, "keep-topics", false, "leave the topics there, and count those of an earlier measurement again")
-	flags.StringSliceVar(&t.Peers, "peers", bench.TopicPeers(), "that take turns; there are "+strings.Join(slices.Concat(bench.ExchangePeers(), bench.WindowPeers()), ", ")+", too")
+	flags.StringSliceVar(&t.Peers, "peers", bench.TopicPeers(), "that take turns; there are "+strings.Join(bench.OptionalPeers(), ", ")+", too")
 	flags.StringToStringVar(&t.Others, "other", nil, "NAME=COMMAND of another system that takes turns; it gets the operator's flags and says what the loop says, or with a name that ends in -minutes or -hours what that peer says")
 	flags.StringToStringVar(&t.Clients, "client", nil, "NAME=COMMAND of the test operator of a client, which takes turns; then only the peers that --peers names do, too")
 	flags.StringSliceVar(&t.Backends, "backends", []string{"filesystem"}, "of the job: filesystem, rocksdb, memory")
@@ -153,7 +153,7 @@ func (p *program) countTopics(ctx context.Context, f *countFlags) (err error) {
 
 // checkPeers refuses peers that there are not, clients that could be taken for one, and a measurement without either.
 func checkPeers(t bench.TopicConfig) error {
-	known := slices.Concat(bench.TopicPeers(), bench.ExchangePeers(), bench.WindowPeers())
+	known := slices.Concat(bench.TopicPeers(), bench.OptionalPeers())
 	for name, command := range t.Clients {
 		if slices.Contains(known, name) || t.Others[name] != "" || strings.TrimSpace(command) == "" {
 			return exit.Errorf(exit.Usage, "--client %s needs a command, and a name that no peer has", name)

@@ -26,7 +26,7 @@ type TopicConfig struct {
 	Codec string
 	// KeepTopics leaves the topics there, and takes those of an earlier measurement.
 	KeepTopics bool
-	// Peers take turns: see TopicPeers and ExchangePeers. Backends are those of the peer job;
+	// Peers take turns: see TopicPeers and OptionalPeers. Backends are those of the peer job;
 	// the others have the first of them.
 	Peers, Backends []string
 	// Others are commands of other systems by their names, which take turns, too. They get the flags of
@@ -53,6 +53,7 @@ const (
 	hoursPeer         = "hours"
 	chainedPeer       = "chained"
 	exchangePeer      = "exchange"
+	simplePeer        = "simple"
 )
 
 // exchangeParallelism is that of the peer exchange.
@@ -70,6 +71,9 @@ func ExchangePeers() []string { return []string{chainedPeer, exchangePeer} }
 // WindowPeers count in windows of event time, of which the topic has minuteRecords records a minute: of each minute, and of the hour
 // before each full minute.
 func WindowPeers() []string { return []string{minutesPeer, hoursPeer} }
+
+// OptionalPeers take turns only where they are named: those of exchanges and of windows, and the job in the simple mode.
+func OptionalPeers() []string { return slices.Concat(ExchangePeers(), WindowPeers(), []string{simplePeer}) }
 
 // windowsOf is the peer of windows that another system does the work of, by the end of its name; "" for none.
 func windowsOf(other string) string {
@@ -267,12 +271,13 @@ func longestInterval(rows []TopicRow, r *TopicRow) *TopicRow {
 	return r
 }
 
-// compared are the peers that put each record out with each other, those of windows with the plain job, and both with other systems.
+// compared are the peers that emit each record with each other, those of windows and the simple mode with the plain job, and the first two
+// with other systems.
 func (m *topicMeasure) compared(peer, to string) bool {
 	if m.f.Clients[peer] != "" {
 		return m.comparedClients(peer, to)
 	}
-	if slices.Contains(WindowPeers(), peer) {
+	if slices.Contains(WindowPeers(), peer) || peer == simplePeer {
 		return to == jobPeer || windowsOf(to) == peer
 	}
 	return slices.Contains(ExchangePeers(), peer) && peer != to && (to == chainedPeer || m.f.Others[to] != "" && windowsOf(to) == "")
@@ -300,7 +305,7 @@ func (m *topicMeasure) rows() (rows []TopicRow) {
 		switch p {
 		case loopPeer:
 			backends, intervals = []string{""}, []time.Duration{0}
-		case batchesPeer, chainedPeer, exchangePeer, minutesPeer, hoursPeer:
+		case batchesPeer, chainedPeer, exchangePeer, minutesPeer, hoursPeer, simplePeer:
 			backends, intervals = backends[:1], intervals[:1]
 		case noCheckpointsPeer:
 			backends, intervals = backends[:1], []time.Duration{0}

@@ -21,9 +21,8 @@ const keyBytes = 12
 // counting is a turn of `holdfast bench count`: a topic is counted by key.
 type counting struct {
 	span span
-	// peer is "job", "batches" for one whose function takes many values at a time, "loop"
-	// for the same on a map of Go, without a node, or "pairs" for one that puts each record out
-	// with its count.
+	// peer is "job", "batches" for one whose function takes many values at a time, "simple" for the simple mode,
+	// "loop" for the same on a map of Go, without a node, or "pairs" for one that emits each record with its count.
 	peer                string
 	parallelism         int    // of pairs
 	function            string // of slow, which takes so long for each record
@@ -37,7 +36,7 @@ type counting struct {
 // countFlags are those of -count alone.
 func countFlags(set *flag.FlagSet) *counting {
 	c := &counting{}
-	set.StringVar(&c.peer, "count", "", "count the input by key: job, batches for a function that takes many values at a time, pairs for one that puts each record out with its count, or loop for a map of Go without a node")
+	set.StringVar(&c.peer, "count", "", "count the input by key: job, batches for a function that takes many values at a time, simple for the simple mode, pairs for one that puts each record out with its count, or loop for a map of Go without a node")
 	set.StringVar(&c.function, "function", "", "of -count slow: stateful, stateless, batch, chained or chained-batch")
 	set.DurationVar(&c.takes, "takes", 0, "time of the function of -count slow for each record")
 	set.IntVar(&c.parallelism, "parallelism", 1, "of -count pairs")
@@ -68,6 +67,8 @@ func (c *counting) run(ctx context.Context, log *slog.Logger) error {
 		return c.runJob(ctx, log)
 	case "pairs":
 		return c.runPairs(ctx, log)
+	case "simple":
+		return c.runSimple(ctx)
 	case "slow":
 		return c.runSlow(ctx, log)
 	case "timers":
@@ -77,7 +78,7 @@ func (c *counting) run(ctx context.Context, log *slog.Logger) error {
 	case "loop":
 		return c.runLoop(ctx, log)
 	}
-	return fmt.Errorf("-count is %q and must be job, batches, pairs, slow, timers, minutes, hours or loop", c.peer)
+	return fmt.Errorf("-count is %q and must be job, batches, simple, pairs, slow, timers, minutes, hours or loop", c.peer)
 }
 
 // countByKey counts in one ValueState.
