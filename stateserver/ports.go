@@ -46,7 +46,7 @@ func (s *Server) makePorts() (err error) {
 		simplev1.RegisterSimpleServiceServer(s.public, s.cfg.Simple)
 	}
 	s.internal = grpc.NewServer(grpc.MaxSendMsgSize(link.MaxMessageBytes), grpc.MaxRecvMsgSize(link.MaxMessageBytes),
-		grpc.StaticStreamWindowSize(link.WindowBytes), grpc.StaticConnWindowSize(link.WindowBytes),
+		grpc.StaticStreamWindowSize(link.WindowBytes), grpc.StaticConnWindowSize(link.WindowBytes), grpc.WriteBufferSize(link.WriteBytes),
 		grpc.ForceServerCodecV2(grpccodec.Codec{}), grpc.ChainUnaryInterceptor(s.node.ToLeader(false), s.access.Forwarded))
 	s.admin.Register(s.internal)
 	holdfastv1.RegisterOperatorServiceServer(s.internal, s.operators) // for what other nodes run in the simple mode

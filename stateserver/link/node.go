@@ -200,6 +200,9 @@ const (
 	// WindowBytes is how far a gRPC stream may be ahead of its reader. Without a fixed window gRPC pings after a message to
 	// estimate one, which doubles the packets of streams that say little.
 	WindowBytes = 4 << 20
+	// WriteBytes is the most that one system call sends. With gRPC's 32 KiB a batch of records wakes its reader many times. A connection
+	// has such a buffer only while it writes.
+	WriteBytes = 256 << 10
 	// OpOverheadBytes is what an operation counts beside its key and value.
 	OpOverheadBytes = 6
 	// CommandOverheadBytes is room for what a command holds beside a client's part.
