@@ -223,7 +223,7 @@ func (c *called) readStates() error {
 	if err := c.keys.lookUp(true); err != nil {
 		return err
 	}
-	b.Keys.Reset()
+	b.Keys.Lengths = b.Keys.Lengths[:0]
 	for j := range b.States {
 		b.States[j].Reset()
 	}
@@ -232,8 +232,9 @@ func (c *called) readStates() error {
 			b.Rows, b.Times, b.KeyIndexes = b.Rows[:first], b.Times[:first], b.KeyIndexes[:first]
 			break
 		}
+		b.Keys.Data, b.Keys.Lengths = c.keys.keys[:c.keys.ends[i]], append(b.Keys.Lengths, int32(len(c.keys.key(i))))
+		c.keys.warm(i)
 		c.keys.use(i)
-		b.Keys.AddBytes(c.op.key)
 		for j := range c.states {
 			before := len(b.States[j].Data)
 			err := c.states[j].read(&b.States[j])
@@ -294,6 +295,7 @@ func (c *called) changed(key int, err error) error {
 
 // Set implements hosted.Effects.
 func (c *called) Set(state, key int, value []byte) error {
+	c.keys.warm(key)
 	c.keys.use(key)
 	return c.changed(key, c.states[state].set(value))
 }

@@ -102,6 +102,8 @@ type keyList struct {
 	groups  []uint32
 	causes  []int
 	entries []workingcopy.Entry
+	// warmed keeps what warm reads from being left out.
+	warmed uint32
 }
 
 func newKeyList(b *builder, op *operatorContext) keyList {
@@ -147,6 +149,17 @@ func (l *keyList) lookUp(all bool) error {
 	return l.task.fetch(l.entries, all)
 }
 
+// warmKeys is how many keys warm reads ahead.
+const warmKeys = 64
+
+// warm is called for one key after the other. It has the processor wait for the entries of many at once: they were found too long ago to
+// be in its cache, and after a call the goroutine is often on another core.
+func (l *keyList) warm(i int) {
+	if width := len(l.op.tables); i%warmKeys == 0 {
+		l.warmed += workingcopy.Warm(l.entries[i*width : min(i+warmKeys, len(l.ends))*width])
+	}
+}
+
 // use makes the i-th key the current one.
 func (l *keyList) use(i int) {
 	width := len(l.op.tables)
@@ -179,6 +192,7 @@ func queuedKeyed[IN any](b *builder, op *operatorContext, by *keying[IN], call f
 		}
 		for i, v := range q.values {
 			q.enter(i)
+			keys.warm(i)
 			keys.use(i)
 			if err := call(v); err != nil {
 				return q.task.blame(err)

@@ -25,6 +25,7 @@ type instance struct {
 	number uint32
 	// The columns of its calls are used again.
 	values, keys, headers, topics, rights hosted.Column
+	packer                                packer
 }
 
 // open is hosted.Function.Open.
@@ -102,11 +103,13 @@ var callKinds = [...]simplev1.CallKind{
 
 // Process implements hosted.Instance.
 func (in *instance) Process(b *hosted.Batch, to hosted.Effects) error {
+	in.packer.reset()
 	c := &simplev1.Call{Kind: callKinds[b.Kind], Argument: uint32(b.Argument), Records: in.records(b), Watermark: b.Watermark, ProcessingTime: b.ProcessingTime}
 	if b.Keyed {
-		c.Keys, c.KeyIndexes = column(&b.Keys), b.KeyIndexes
+		c.Keys = in.packer.column(&b.Keys)
+		in.packer.keyIndexes(c, b.KeyIndexes)
 		for i := range b.States {
-			c.States = append(c.States, column(&b.States[i]))
+			c.States = append(c.States, in.packer.column(&b.States[i]))
 		}
 	}
 	if to == nil {
@@ -117,10 +120,6 @@ func (in *instance) Process(b *hosted.Batch, to hosted.Effects) error {
 		return err
 	}
 	return in.breaks("S15", errAccumulators)
-}
-
-func column(c *hosted.Column) *simplev1.Column {
-	return &simplev1.Column{Data: c.Data, Lengths: c.Lengths}
 }
 
 // records makes columns of what any row of a batch has.
@@ -134,7 +133,7 @@ func (in *instance) records(b *hosted.Batch) *simplev1.Records {
 			has |= r.More.Has
 		}
 	}
-	out := &simplev1.Records{Count: uint32(len(b.Rows)), Values: column(&in.values)}
+	out := &simplev1.Records{Count: uint32(len(b.Rows)), Values: in.packer.column(&in.values)}
 	if in.timestamps {
 		out.Timestamps = b.Times
 	}
@@ -143,7 +142,7 @@ func (in *instance) records(b *hosted.Batch) *simplev1.Records {
 		for i := range b.Rows {
 			in.keys.Add(b.Rows[i].Key)
 		}
-		out.Keys = column(&in.keys)
+		out.Keys = in.packer.column(&in.keys)
 	}
 	if has != 0 {
 		in.addMore(out, b.Rows, has)
@@ -168,7 +167,7 @@ func (in *instance) addMore(out *simplev1.Records, rows []row, has hosted.Has) {
 		}
 		c.Reset()
 		each(wanted, func(m *hosted.More) { c.Add(of(m)) })
-		return column(c)
+		return in.packer.column(c)
 	}
 	out.Headers = bytes(hosted.HasHeaders, &in.headers, func(m *hosted.More) []byte { return m.Headers })
 	out.Topics = bytes(hosted.HasPosition, &in.topics, func(m *hosted.More) []byte { return m.Topic })
