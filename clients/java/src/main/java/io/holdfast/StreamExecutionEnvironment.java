@@ -99,7 +99,10 @@ public final class StreamExecutionEnvironment {
         Node step = graph.add(new Node(List.of()));
         step.step.setName(name).setKafkaSource(source.toProto());
         SingleOutputStreamOperator<T> values;
-        if (source.getDeserializer() instanceof DeserializationSchema<?> schema) {
+        if (source.getDeserializer().getClass() == SimpleStringSchema.class) { // such a text need not be sent back to the node
+            values = behind(step, Types.STRING, Void.class, (f, text, out) -> out.collect((T) (text == null ? "" : text)));
+            values.returns((TypeInformation<T>) Types.STRING);
+        } else if (source.getDeserializer() instanceof DeserializationSchema<?> schema) {
             values = behind(step, Types.BYTES, (DeserializationSchema<T>) schema, (f, bytes, out) -> {
                 T value = f.deserialize(bytes);
                 if (value != null) {

@@ -12,6 +12,9 @@ import java.util.*;
 
 /** The records of a call, and which of them is in hand. */
 public final class Batch {
+    /** What bytes that are not UTF-8 are read as. */
+    private static final char REPLACEMENT = 0xFFFD;
+
     final Call call;
     final Records records;
     final ColumnReader values;
@@ -20,6 +23,8 @@ public final class Batch {
     /** The key in hand as an index into the keys of the call; -1 without one. */
     int key = -1;
     long timestamp = Long.MIN_VALUE;
+    /** The value in hand, if it is a text that would be encoded as the bytes from which it was read. */
+    String text;
     private final ColumnReader recordKeys;
     private final ColumnReader rights;
     private final ColumnReader topics;
@@ -40,6 +45,12 @@ public final class Batch {
         index = row;
         key = row < call.getKeyIndexesCount() ? call.getKeyIndexes(row) : -1;
         timestamp = row < records.getTimestampsCount() ? records.getTimestamps(row) : Long.MIN_VALUE;
+    }
+
+    Object value(TypeInformation<?> type) throws IOException {
+        Object value = values.get(index, type);
+        text = type == Types.STRING && value instanceof String read && read.indexOf(REPLACEMENT) < 0 ? read : null;
+        return value;
     }
 
     int key() {

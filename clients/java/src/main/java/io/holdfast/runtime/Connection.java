@@ -20,7 +20,11 @@ final class Connection extends ClientCall.Listener<RunResponse> {
         @Override
         public T parse(InputStream stream) {
             try {
-                return parser.parseFrom(stream.readAllBytes());
+                if (!(stream instanceof KnownLength)) {
+                    return parser.parseFrom(stream);
+                }
+                byte[] message = new byte[stream.available()];
+                return parser.parseFrom(message, 0, stream.readNBytes(message, 0, message.length));
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.grpc.*;
 import io.grpc.netty.shaded.io.grpc.netty.GrpcSslContexts;
+import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.shaded.io.grpc.netty.NettySslContextChannelCredentials;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslContextBuilder;
 import java.io.*;
@@ -21,6 +22,8 @@ import java.util.stream.StreamSupport;
 /** Where the nodes are and how to talk to them, by rule 1.1 of docs/protocol.md. */
 final class Endpoint {
     private static final String TLS = "HOLDFAST_TLS_";
+    /** How far a node may be ahead. With a fixed window gRPC sends no pings to measure it. */
+    private static final int WINDOW_BYTES = 16 << 20;
 
     final Set<String> addresses = new java.util.concurrent.CopyOnWriteArraySet<>();
     private final Map<String, String> variables = new HashMap<>();
@@ -82,7 +85,10 @@ final class Endpoint {
         if (serverName != null) {
             channel.overrideAuthority(serverName);
         }
-        return channel.disableRetry().maxInboundMessageSize(64 << 20).build();
+        if (channel instanceof NettyChannelBuilder netty) {
+            netty.flowControlWindow(WINDOW_BYTES);
+        }
+        return channel.directExecutor().disableRetry().maxInboundMessageSize(64 << 20).build();
     }
 
     /** The token, which is never sent where others could read it. */

@@ -49,7 +49,7 @@ final class KeyedValue<T> extends KeyedState implements ValueState<T> {
     @Override
     public void update(T value) throws IOException {
         byte[] bytes = value instanceof byte[] ? type.encode(value).clone() : type.encode(value);
-        Task.checkSize(bytes, null, null);
+        Task.checkSize(Task.size(bytes));
         written[task.batch.key()] = bytes == null ? CLEARED : bytes;
     }
 

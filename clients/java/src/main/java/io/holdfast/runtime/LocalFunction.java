@@ -97,18 +97,19 @@ final class LocalFunction implements LocalRunner.LocalStep {
             }
         }
         for (Output output : result.getOutputsList()) {
-            emit(output, row.time());
+            emit(output, row);
         }
     }
 
-    private void emit(Output output, long time) throws Exception {
+    private void emit(Output output, LocalRunner.Row cause) throws Exception {
         Records records = output.getRecords();
         ColumnReader keys = new ColumnReader(records.getKeys());
         ColumnReader values = new ColumnReader(records.getValues());
         for (int i = 0; i < records.getCount(); i++) {
             runner.emit(node.index, output.getOutput(), new LocalRunner.Row(
                     records.hasKeys() && keys.get(i, Types.BYTES) != null ? ByteString.copyFrom(keys.get(i, Types.BYTES)) : null,
-                    values.get(i, Types.BYTES), records.getTimestampsCount() > 0 ? records.getTimestamps(i) : time, null, null));
+                    records.hasValues() ? values.get(i, Types.BYTES) : cause.value(),
+                    records.getTimestampsCount() > 0 ? records.getTimestamps(i) : cause.time(), null, null));
         }
     }
 

@@ -26,7 +26,9 @@ final class Port {
     private final ColumnWriter keys = new ColumnWriter();
     private final ColumnWriter topics = new ColumnWriter();
     private final ColumnWriter headers = new ColumnWriter();
-    private boolean oneForEach = true;
+    private int count;
+    /** So many rows at the beginning have the values of their causes. If all do, the answer needs none. */
+    private int unchanged;
     private boolean ownTimestamps;
 
     @SuppressWarnings("unchecked")
@@ -42,17 +44,24 @@ final class Port {
 
     void add(Object value) throws Exception {
         int size = type == null /* for a Kafka sink */ ? addForKafka((ProducerRecord<?, ?>) value) : addValue(value);
-        oneForEach &= task.batch.index == causes.getCausesCount();
-        causes.addCauses(task.batch.index);
+        if (task.batch.index != count || causes.getCausesCount() > 0) { // else there is one row for each record so far
+            while (causes.getCausesCount() < count) {
+                causes.addCauses(causes.getCausesCount());
+            }
+            causes.addCauses(task.batch.index);
+        }
+        count++;
         task.grew(size);
     }
 
     /** All that can fail comes before the first column grows: a function may catch the exception and go on. */
     private int addValue(Object value) throws Exception {
-        byte[] bytes = type.encode(project == null ? value : project.map(value));
+        boolean kept = unchanged == count && value != null && value == task.batch.text && project == null && (Object) type == Types.STRING;
+        byte[] bytes = kept ? null : type.encode(project == null ? value : project.map(value));
         Object key = selector == null ? null : Objects.requireNonNull(selector.getKey(value), "a key is null");
         byte[] keyBytes = keyType == null ? null : keyType.encode(key);
-        Task.checkSize(bytes, keyBytes, null);
+        long size = (kept ? task.batch.values.length(task.batch.index) : Task.size(bytes)) + Task.size(keyBytes);
+        Task.checkSize(size);
         if (partitioner != null) {
             int subtasks = task.open.getCustomParallelismOrDefault(output, 1);
             records.addPartitions(Objects.checkIndex(partitioner.partition(key, subtasks), subtasks));
@@ -61,7 +70,19 @@ final class Port {
             ownTimestamps = true;
             records.addTimestamps(task.batch.timestamp);
         }
-        return values.add(bytes) + (keyType == null ? 0 : keys.add(keyBytes));
+        if (kept) {
+            unchanged++;
+        } else {
+            for (int row = 0; row < unchanged; row++) {
+                values.add(task.batch.values.get(causes.getCausesCount() > 0 ? causes.getCauses(row) : row, Types.BYTES));
+            }
+            unchanged = 0;
+            values.add(bytes);
+        }
+        if (keyType != null) {
+            keys.add(keyBytes);
+        }
+        return (int) size; // a value that is kept counts: it may have to be sent after all
     }
 
     private int addForKafka(ProducerRecord<?, ?> record) throws IOException {
@@ -71,7 +92,7 @@ final class Port {
         }
         byte[] headerBytes = parts.isEmpty() ? null : BYTES_LIST.encode(parts);
         byte[] topic = Types.STRING.encode(record.topic());
-        Task.checkSize((byte[]) record.value(), (byte[]) record.key(), headerBytes);
+        Task.checkSize(Task.size((byte[]) record.value()) + Task.size((byte[]) record.key()) + Task.size(headerBytes));
         ownTimestamps |= record.timestamp() != null;
         long inherited = task.batch.timestamp != Long.MIN_VALUE ? task.batch.timestamp : System.currentTimeMillis();
         records.addTimestamps(record.timestamp() != null ? record.timestamp() : inherited);
@@ -81,18 +102,21 @@ final class Port {
 
     /** Moves what was collected into an answer. */
     void take(Answer.Builder answer) {
-        if (causes.getCausesCount() == 0) {
+        if (count == 0) {
             return;
+        } else if (unchanged < count) {
+            records.setValues(values.take());
         }
-        records.setCount(causes.getCausesCount()).setValues(values.take());
+        records.setCount(count);
         keys.takeIfUsed(records::setKeys);
         topics.takeIfUsed(records::setTopics);
         headers.takeIfUsed(records::setHeaders);
         causes.setOutput(output).setRecords(ownTimestamps ? records : records.clearTimestamps());
-        answer.addOutputs(oneForEach ? causes.clearCauses() : causes);
+        answer.addOutputs(causes);
         records.clear();
         causes.clear();
-        oneForEach = true;
+        count = 0;
+        unchanged = 0;
         ownTimestamps = false;
     }
 }

@@ -57,8 +57,11 @@ final class Task {
         node.declare(f -> f.setSnapshots(node.function instanceof CheckpointedFunction));
     }
 
-    static void checkSize(byte[] a, byte[] b, byte[] c) {
-        long bytes = (a == null ? 0L : a.length) + (b == null ? 0 : b.length) + (c == null ? 0 : c.length);
+    static long size(byte[] bytes) {
+        return bytes == null ? 0 : bytes.length;
+    }
+
+    static void checkSize(long bytes) {
         if (bytes > ROW_BYTES) {
             throw new IllegalArgumentException("a value has " + bytes + " bytes, and may have " + ROW_BYTES);
         }
@@ -87,7 +90,7 @@ final class Task {
         for (int row = 0, count = batch.records.getCount(); row < count && !abandoned; row++) {
             batch.moveTo(row);
             if (records) {
-                first.process(call.getArgument(), batch.values.get(row, type));
+                first.process(call.getArgument(), batch.value(type));
             } else {
                 first.onTimer();
             }
