@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import io
 import operator
 import struct
 from collections.abc import Callable, Mapping, Sequence
@@ -60,11 +61,7 @@ class Codec:
 
 def split(lengths: Sequence[int], data: AnyStr) -> list[AnyStr]:
     """The cells of a column."""
-    cells, at = [], 0
-    for length in lengths:
-        cells.append(data[at : at + length])
-        at += length
-    return cells
+    return list(map((io.StringIO(data, newline="") if isinstance(data, str) else io.BytesIO(data)).read, lengths))
 
 
 def _octets(value: Any) -> bytes:

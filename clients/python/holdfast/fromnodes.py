@@ -9,6 +9,7 @@ from typing import Any
 from confluent_kafka import TIMESTAMP_CREATE_TIME, TIMESTAMP_NOT_AVAILABLE
 
 from ._proto import operator_pb2 as pb
+from .codec import split
 from .crossing import Typed
 
 LENGTH, NULL = struct.Struct("<I"), 0xFFFFFFFF
@@ -22,13 +23,8 @@ class Texts(Typed):
         self.give = lambda held: held if type(held) is str else held.decode()
 
     def read(self, batch: pb.OutputBatch) -> list[Any]:
-        values = batch.values
-        data, cells, at = values.decode() if values.isascii() else values, [], 0
-        for length in batch.value_lengths:  # one too high, and 0 for null
-            end = at + length - 1 if length else at
-            cells.append(data[at:end])
-            at = end
-        return cells
+        values, lengths = batch.values, [length and length - 1 for length in batch.value_lengths]  # one too high, and 0 for null
+        return split(lengths, values.decode()) if values.isascii() else split(lengths, values)
 
     def give_all(self, held: list[Any]) -> list[Any]:
         return held if held and type(held[0]) is str else list(map(bytes.decode, held))

@@ -7,7 +7,6 @@ from bisect import bisect_right
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import accumulate, chain, islice
-from operator import itemgetter
 from typing import Any
 
 from ._proto import cluster_pb2 as cluster
@@ -175,13 +174,6 @@ class Entries(Parts):
         return {key: (at, self.codec.decode(value)) for at, key, value in chunks(cell, self.timed, 2)}
 
 
-class Known(dict[Any, Any]):
-    """Entries by their keys, None for one that is missing: that is no reason to look for all of a batch again."""
-
-    def __missing__(self, key: Any) -> None:
-        return None
-
-
 class Table:
     """The working copy of one named state. Changes of one generation leave together."""
 
@@ -194,7 +186,7 @@ class Table:
         self.name, self.state_id, self.kind, self.keys, self.copy = name, state_id, kind, keys, copy
         if copy.divides and isinstance(kind, Parts):
             kind.most = OPERAND_BYTES
-        self.entries = Known()
+        self.entries: dict[Any, Any] = {}  # a subclass would take half as long again to find a key
         self.current: Any = NO_ENTRY  # that of the record in hand
         self.hand({})
         self.dirty: list[Entry] = []
@@ -225,7 +217,7 @@ class Table:
         """The entries of keys, None for those that are missing. This waits for memory. A text keeps its hash, and with all
         hashes made before, the loop is so short that a processor looks for several keys at a time."""
         deque(map(hash, keys), 0)
-        return itemgetter(*keys)(self.entries) if len(keys) > 1 else [self.entries[key] for key in keys]
+        return list(map(self.entries.get, keys))
 
     def hand(self, batch: dict[Any, Entry]) -> None:
         """Takes the entries of a KeyedBatch in hand, by their keys without a key group."""
