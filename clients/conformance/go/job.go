@@ -50,6 +50,8 @@ func (f *flags) build(env *holdfast.StreamExecutionEnvironment) error {
 		return putOut(f, benched(records, f.bench))
 	case f.state == "window":
 		return putOut(f, windowed(keyed))
+	case f.state == "fold":
+		return putOut(f, folded(keyed, f.control))
 	case f.state == "join":
 		return putOut(f, joined(records))
 	case f.part != "graph":

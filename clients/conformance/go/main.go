@@ -52,7 +52,7 @@ func parse(args []string) (*flags, error) {
 	set.StringVar(&f.backend, "backend", "", "state backend (default: the server's)")
 	set.StringVar(&f.checkpointDir, "checkpoint-dir", "", "where checkpoints go (default: the server's)")
 	set.IntVar(&f.parallelism, "parallelism", 1, "subtasks; above 1 the stream is keyed co-partitioned")
-	set.StringVar(&f.state, "state", "value", "value, list, map, reducing, aggregating, ttl, operator, timers, window or join")
+	set.StringVar(&f.state, "state", "value", "value, list, map, reducing, aggregating, ttl, operator, timers, window, fold or join")
 	set.StringVar(&f.sink, "sink", "none", "none, at-least-once or exactly-once")
 	set.StringVar(&f.outputTopic, "output-topic", "", "topic of the sink")
 	set.BoolVar(&f.bounded, "bounded", false, "stop at the end offsets of now")

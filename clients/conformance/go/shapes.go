@@ -17,6 +17,30 @@ func windowed(keyed *holdfast.KeyedStream[string, string]) *holdfast.DataStream[
 	return holdfast.ProcessWindow(holdfast.Window(keyed, holdfast.TumblingEventTimeWindows(time.Second)), "counter", holdfast.ProcessWindowFunc[string, string, string](count))
 }
 
+// folded counts the records of each session in an accumulator.
+func folded(keyed *holdfast.KeyedStream[string, string], control string) *holdfast.DataStream[string] {
+	type count = holdfast.WindowResult[string, int64]
+	sessions := holdfast.Window(keyed, holdfast.EventTimeSessionWindows(10*time.Minute))
+	counts := holdfast.AggregateWindow(sessions, "counter", holdfast.AggregateFunction[string, int64, int64](fold{holdfast.Count[string](), control}))
+	return holdfast.Map(counts, "line", holdfast.MapFunc[count, string](func(c count) (string, error) {
+		return fmt.Sprintf("%s@%d=%d", c.Key, c.Window.Start, c.Value), nil
+	}))
+}
+
+// fold counts, and does what hold:X asks for.
+type fold struct {
+	holdfast.AggregateFunction[string, int64, int64]
+	control string
+}
+
+// Add implements holdfast.AggregateFunction.
+func (f fold) Add(record string, n int64) int64 {
+	if err := (&counter{control: f.control}).obey(record); err != nil {
+		panic(err) // Add has no other way to fail
+	}
+	return n + 1
+}
+
 // joined pairs left records with right ones of the next second.
 func joined(records *holdfast.DataStream[string]) *holdfast.DataStream[string] {
 	side := func(name string) *holdfast.KeyedStream[string, string] {

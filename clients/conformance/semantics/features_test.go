@@ -50,6 +50,14 @@ var features = []scenario{
 		at := start.UnixMilli()
 		s.bounded([]string{"--state", "window"}, fmt.Sprintf("a@%d=2", at), fmt.Sprintf("b@%d=1", at), fmt.Sprintf("a@%d=1", at+1000))
 	}},
+	{"sessions that grow together merge their accumulators", func(s *scene) {
+		start := past()
+		s.produceAt(start, "a", "b", "a")
+		s.produceAt(start.Add(gap+time.Second), "a", "b")
+		s.produceAt(start.Add(gap-time.Second), "a") // out of order, and near both
+		at, next := start.UnixMilli(), start.Add(gap+time.Second).UnixMilli()
+		s.bounded([]string{"--state", "fold"}, fmt.Sprintf("a@%d=4", at), fmt.Sprintf("b@%d=1", at), fmt.Sprintf("b@%d=1", next))
+	}},
 	{"an interval join has the pairs within its bounds", func(s *scene) {
 		start := past()
 		s.produceAt(start.Add(-time.Millisecond), "right:k:early")
@@ -124,6 +132,9 @@ var features = []scenario{
 		})
 	}},
 }
+
+// gap ends a session of --state fold.
+const gap = 10 * time.Minute
 
 // past is the beginning of a second some time ago.
 func past() time.Time { return time.Now().Add(-time.Hour).Truncate(time.Hour) }

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/integration/chaos"
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/integration/kafka"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // scenario is one in which no node dies.
@@ -103,6 +104,22 @@ func (s *scene) waitLine(o *harness.Operator, line string) {
 			return fmt.Errorf("there are %q", got)
 		}
 		return nil
+	})
+}
+
+// waitCheckpointOf waits for a completed checkpoint that comes after so many records.
+func (s *scene) waitCheckpointOf(records int64) {
+	s.t.Helper()
+	s.c.WaitJob(s.job, "the submission", func(*holdfastv1.JobDescription) error { return nil })
+	harness.Until(s.t, fmt.Sprintf("a checkpoint after %d records", records), func() error {
+		for _, k := range s.c.Checkpoints(s.job).GetCheckpoints() {
+			for _, a := range k.GetAcks() {
+				if p := a.GetPositions(); k.GetStatus() == holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED && len(p) > 0 && p[0].GetNextOffset() >= records {
+					return nil
+				}
+			}
+		}
+		return fmt.Errorf("there is none")
 	})
 }
 

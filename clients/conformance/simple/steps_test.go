@@ -44,6 +44,22 @@ var steps = []scenario{
 		r.push(r.step("counter"), 0, []row{result("a", firstTime, in[0].value, in[2].value), result("b", firstTime+1000, in[1].value)})
 		r.prints("a@1700000000000=2", "b@1700000001000=1")
 	}},
+	{"S15", "a fold adds values to the accumulator that comes with them, and the next step merges accumulators", func(r *rig) {
+		r.run("--state", "fold")
+		w := r.counter().GetWindow()
+		r.want("the gap, and whether there is a fold", []any{w.GetAssigner().GetGapMs(), w.Fold != nil}, "[600000 true]")
+		fold := int(w.GetFold())
+		r.want("whether the fold comes earlier, and its inputs", []any{fold < r.step("counter"), len(r.plan.GetSteps()[fold].GetInputs())}, "[true 0]")
+		r.feed("a")
+		a := r.arrived[inlet{uid: "counter"}][0].value
+		first := r.fold(fold, row{value: list(a, a)}, row{value: list(a)})
+		second := r.fold(fold, row{value: list(a), right: first[0]}, row{value: list(a, a, a, a)})
+		result := func(key string, accumulators ...[]byte) row {
+			return row{key: []byte(key), value: list(accumulators...), start: firstTime, end: firstTime + 600_000, time: firstTime + 599_999}
+		}
+		r.push(r.step("counter"), 0, []row{result("a", second[0]), result("b", first[1], second[1], first[0])})
+		r.prints("a@1700000000000=3", "b@1700000000000=7")
+	}},
 	{"S16", "a join takes two keyed arguments, and the next step gets pairs", func(r *rig) {
 		r.run("--state", "join")
 		j := r.counter().GetJoin()
@@ -105,6 +121,29 @@ func (r *rig) attaches(part, uid string) {
 	r.want("attach, the job and the number of steps", []any{r.plan.GetAttach(), r.plan.GetJobName(), len(r.plan.GetSteps())}, "[true conformance 1]")
 	s := r.plan.GetSteps()[r.step(uid)]
 	r.want("its inputs and types", []any{len(s.GetInputs()), s.GetFunction().GetInputType(), s.GetFunction().GetOutputType()}, "[0 string string]")
+}
+
+// fold calls that of a window, and returns the new accumulator of each row.
+func (r *rig) fold(step int, rows ...row) (accumulators [][]byte) {
+	r.t.Helper()
+	c := r.recordsCall(nil, rows)
+	c.Records.Rights = columnOf(rows, func(x row) []byte { return x.right })
+	for i := range rows {
+		rows[i].origin = fmt.Sprint(i)
+	}
+	var out []row
+	for _, part := range r.call(step, c).parts {
+		for _, o := range part.GetOutputs() {
+			out = append(out, r.outputRows(o, rows)...)
+		}
+	}
+	origin := func(x row) any { return x.origin }
+	r.want("the records that have an accumulator", each(out, origin), each(rows, origin))
+	for _, x := range out {
+		r.want("whether an accumulator is null", x.value == nil, false)
+		accumulators = append(accumulators, x.value)
+	}
+	return accumulators
 }
 
 // written is something of each record that the Kafka sink has got.

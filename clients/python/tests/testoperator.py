@@ -161,6 +161,22 @@ class InWindow(hf.ProcessWindowFunction):
         yield f"{key}@{context.window().start}={len(list(elements))}"
 
 
+class Fold(hf.Count):
+    """Counts in an accumulator, and does what hold:X asks for."""
+
+    def __init__(self, control):
+        self.counter = Counter("value", control)
+
+    def add(self, value, accumulator):
+        self.counter.obey(value)
+        return accumulator + 1
+
+
+class OfSession(hf.ProcessWindowFunction):
+    def process(self, key, context, elements):
+        yield f"{key}@{context.window().start}={sum(elements)}"
+
+
 def key_of(record):
     """The record itself, and A of pair:A:B."""
     return record.split(":")[1] if record.startswith("pair:") else record
@@ -182,7 +198,7 @@ def parse():
     parser.add_argument("--backend")
     parser.add_argument("--checkpoint-dir")
     parser.add_argument("--parallelism", type=int, default=1)
-    parser.add_argument("--state", choices=["timers", "window", "join", *STATES], default="value")
+    parser.add_argument("--state", choices=["timers", "window", "fold", "join", *STATES], default="value")
     parser.add_argument("--sink", choices=("none", *GUARANTEES), default="none")
     parser.add_argument("--output-topic")
     parser.add_argument("--bounded", action="store_true")
@@ -207,6 +223,9 @@ def results_of(args, records):
     keyed = records.key_by(key_of) if args.parallelism == 1 or args.exchange else records.key_by_co_partitioned(key_of)
     if args.state == "window":
         return keyed.window(hf.TumblingEventTimeWindows.of(timedelta(seconds=1))).process(InWindow(), uid="counter")
+    if args.state == "fold":
+        sessions = keyed.window(hf.EventTimeSessionWindows.with_gap(timedelta(minutes=10)))
+        return sessions.aggregate(Fold(args.control), OfSession(), int, uid="counter")
     if args.part == "graph":
         lines = keyed.elsewhere("counter", str, str, states=[hf.ValueStateDescriptor("count", int)], key_type=str)
         return lines.elsewhere("relay", str, str) if args.relay else lines

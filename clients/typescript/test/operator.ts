@@ -130,6 +130,15 @@ function timers(keyed: hf.KeyedStream<string, string>): hf.Stream<string> {
   )
 }
 
+function folded(keyed: hf.KeyedStream<string, string>): hf.Stream<string> {
+  const add = (n: number, record: string) => {
+    obey(record)
+    return n + 1
+  }
+  const counts = keyed.window({ uid, gap: 600_000 }).aggregate({ create: () => 0, add, merge: (a, b) => a + b, result: (n) => n })
+  return counts.map(({ key, start, value }) => `${key}@${start}=${value}`)
+}
+
 function lines(records: hf.Stream<string>): hf.Stream<string> {
   if (flags.bench) return bench(records, Number(flags.bench))
   if (flags.state === "join") {
@@ -143,6 +152,7 @@ function lines(records: hf.Stream<string>): hf.Stream<string> {
     return flags.relay ? counted.elsewhere({ uid: "relay", ...strings }) : counted
   }
   if (flags.state === "timers") return timers(keyed)
+  if (flags.state === "fold") return folded(keyed)
   if (flags.state !== "window") return keyed.process(chosen().states, chosen().f, { uid })
   const windows = keyed.window({ uid, size: 1000 }).values()
   return windows.map(({ key, start, value }) => `${key}@${start}=${value.length}`)

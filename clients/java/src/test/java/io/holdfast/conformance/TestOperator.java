@@ -6,7 +6,7 @@ import io.holdfast.*;
 import io.holdfast.functions.*;
 import io.holdfast.kafka.*;
 import io.holdfast.state.ValueState;
-import io.holdfast.time.TumblingEventTimeWindows;
+import io.holdfast.time.*;
 import io.holdfast.types.Types;
 import java.io.Flushable;
 import java.io.IOException;
@@ -90,6 +90,8 @@ public final class TestOperator {
             case "timers" -> keyed.process(new TimerSetter(counter())).uid("counter");
             case "window" -> keyed.window(TumblingEventTimeWindows.of(Duration.ofSeconds(1))).<String>apply(
                     (key, window, values, out) -> out.collect(key + "@" + window.getStart() + "=" + Counter.size(values))).uid("counter");
+            case "fold" -> keyed.window(EventTimeSessionWindows.withGap(Duration.ofMinutes(10)))
+                    .aggregate(new Fold(counter()), new OfSession()).uid("counter");
             default -> keyed.flatMap(counter()).uid("counter");
         };
     }
@@ -166,6 +168,41 @@ public final class TestOperator {
         @Override
         public void onTimer(long timestamp, OnTimerContext ctx, Collector<String> out) {
             out.collect("fired:" + ctx.getCurrentKey() + "=" + timestamp);
+        }
+    }
+
+    /** Counts in an accumulator, and does what hold:X asks for. */
+    private record Fold(Counter counter) implements AggregateFunction<String, Long, Long> {
+        @Override
+        public Long createAccumulator() {
+            return 0L;
+        }
+
+        @Override
+        public Long add(String record, Long count) {
+            try {
+                counter.obey(record);
+            } catch (IOException | InterruptedException e) {
+                throw new IllegalStateException(e);
+            }
+            return count + 1;
+        }
+
+        @Override
+        public Long getResult(Long count) {
+            return count;
+        }
+
+        @Override
+        public Long merge(Long a, Long b) {
+            return a + b;
+        }
+    }
+
+    private static final class OfSession extends ProcessWindowFunction<Long, String, String, TimeWindow> {
+        @Override
+        public void process(String key, Context context, Iterable<Long> count, Collector<String> out) {
+            out.collect(key + "@" + context.window().getStart() + "=" + count.iterator().next());
         }
     }
 
