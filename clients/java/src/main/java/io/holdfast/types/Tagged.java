@@ -17,29 +17,40 @@ final class Tagged {
     private static final TypeInformation<List<Object>> PARTS = Types.ANY.asList();
     private static final TypeInformation<List<byte[]>> NAME_AND_VALUE = Types.BYTES.asList();
     private static final Map<String, Class<?>> CLASSES = new ConcurrentHashMap<>();
+    private static final Map<Class<?>, TypeInformation.Encoder<Object>> ENCODERS = new ConcurrentHashMap<>();
 
     private Tagged() {}
 
     static byte[] encode(Object value) throws IOException {
         Class<?> type = value instanceof Enum<?> constant ? constant.getDeclaringClass() : value.getClass();
-        for (int tag = 0; tag < Types.SIMPLE.size(); tag++) {
-            if (Types.SIMPLE.get(tag).javaType == type) {
-                return tag(tag, TypeInformation.ofType(type).encode(value));
-            }
+        TypeInformation.Encoder<Object> encoder = ENCODERS.get(type);
+        if (encoder == null) {
+            encoder = encoder(value, type);
+            ENCODERS.put(type, encoder);
         }
-        if (value instanceof Tuple tuple && type.getSuperclass() == Tuple.class) {
-            return tag(TUPLE, PARTS.encode(tuple.fields()));
-        } else if (value instanceof List<?> || value instanceof Set<?> && !(value instanceof SortedSet<?>)) {
-            return tag(value instanceof List<?> ? LIST : SET, PARTS.encode(new ArrayList<>((Collection<?>) value)));
-        } else if (value instanceof Map<?, ?> map && !(value instanceof SortedMap<?, ?>)) {
-            return tag(MAP, PARTS.encode(map.entrySet().stream().flatMap(e -> Stream.of(e.getKey(), e.getValue())).toList()));
+        return encoder.encode(value);
+    }
+
+    /** That for all values of a class. */
+    private static TypeInformation.Encoder<Object> encoder(Object one, Class<?> type) throws IOException {
+        if (one instanceof Tuple && type.getSuperclass() == Tuple.class) {
+            return value -> tag(TUPLE, PARTS.encode(((Tuple) value).fields()));
+        } else if (one instanceof List<?> || one instanceof Set<?> && !(one instanceof SortedSet<?>)) {
+            return value -> tag(value instanceof List<?> ? LIST : SET, PARTS.encode(new ArrayList<>((Collection<?>) value)));
+        } else if (one instanceof Map<?, ?> && !(one instanceof SortedMap<?, ?>)) {
+            return value -> tag(MAP, PARTS.encode(
+                    ((Map<?, ?>) value).entrySet().stream().flatMap(e -> Stream.of(e.getKey(), e.getValue())).toList()));
         }
         TypeInformation<Object> named = TypeInformation.ofType(type);
-        if (named == Types.ANY || type.getName().startsWith("org.apache.avro.")) {
+        int simple = Types.SIMPLE.indexOf(named);
+        if (simple >= 0) {
+            return value -> tag(simple, named.encode(value));
+        } else if (named == Types.ANY || type.getName().startsWith("org.apache.avro.")) {
             throw new IOException("a " + type.getName() + " does not tell its whole type: name it, as with returns(...)");
         }
         CLASSES.putIfAbsent(type.getName(), type);
-        return tag(NAMED, NAME_AND_VALUE.encode(List.of(type.getName().getBytes(UTF_8), named.encode(value))));
+        byte[] name = type.getName().getBytes(UTF_8);
+        return value -> tag(NAMED, NAME_AND_VALUE.encode(List.of(name, named.encode(value))));
     }
 
     static Object decode(byte[] data, int at, int length) throws IOException {
@@ -65,11 +76,12 @@ final class Tagged {
     }
 
     private static Tuple tuple(List<Object> fields) {
-        Tuple tuple = Tuple.newInstance(fields.size());
-        for (int i = 0; i < fields.size(); i++) {
-            tuple.setField(fields.get(i), i);
-        }
-        return tuple;
+        return switch (fields.size()) {
+            case 2 -> Tuple2.of(fields.get(0), fields.get(1));
+            case 3 -> Tuple3.of(fields.get(0), fields.get(1), fields.get(2));
+            case 4 -> Tuple4.of(fields.get(0), fields.get(1), fields.get(2), fields.get(3));
+            default -> Tuple.newInstance(fields.size()); // which refuses
+        };
     }
 
     private static Map<Object, Object> map(List<Object> parts) {

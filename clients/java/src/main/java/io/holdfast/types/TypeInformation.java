@@ -1,7 +1,6 @@
 package io.holdfast.types;
 
 import com.google.protobuf.Message;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.lang.invoke.MethodType;
 import java.lang.reflect.*;
@@ -133,14 +132,16 @@ public final class TypeInformation<T> {
     }
 
     private byte[] encodeList(List<T> values) throws IOException {
-        ByteArrayOutputStream out = new ByteArrayOutputStream();
-        ByteBuffer length = ByteBuffer.allocate(Integer.BYTES).order(ByteOrder.LITTLE_ENDIAN);
+        List<byte[]> parts = new ArrayList<>(values.size());
+        int size = 0;
         for (T value : values) {
             byte[] bytes = encode(value);
-            out.writeBytes(length.putInt(0, bytes == null ? -1 : bytes.length).array());
-            out.writeBytes(bytes == null ? new byte[0] : bytes);
+            parts.add(bytes);
+            size = Math.addExact(size, Integer.BYTES + (bytes == null ? 0 : bytes.length));
         }
-        return out.toByteArray();
+        ByteBuffer out = ByteBuffer.allocate(size).order(ByteOrder.LITTLE_ENDIAN);
+        parts.forEach(bytes -> out.putInt(bytes == null ? -1 : bytes.length).put(bytes == null ? new byte[0] : bytes));
+        return out.array();
     }
 
     private List<T> decodeList(byte[] data, int offset, int length) throws IOException {
