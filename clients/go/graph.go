@@ -177,7 +177,7 @@ func (e *StreamExecutionEnvironment) checkGraph() []error {
 		}
 		seen[n.uid] = true
 		if n.apart() && slices.ContainsFunc(n.inputs, func(in edge) bool { return in.partitioning == holdfastv1.Partitioning_PARTITIONING_CO_PARTITIONED }) {
-			problems = append(problems, fmt.Errorf("the operator %q has the state of the source's partitions, and so it is in the chain of the source: StartNewChain and DisableChaining need KeyBy", n.uid))
+			problems = append(problems, fmt.Errorf("the operator %q has the state of the source's partitions, and so it is in the chain of the source: a chain of its own needs a stream that is keyed, and not co-partitioned", n.uid))
 		}
 	}
 	if sources == 0 {

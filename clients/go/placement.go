@@ -112,7 +112,7 @@ func (p *placement) settle(topic string) error {
 }
 
 func (p *placement) spread(format string, args ...any) error {
-	return fmt.Errorf("%w: %s. Records of one key would be processed apart. Stop the job with a savepoint, and start it from that with KeyBy in place of KeyByCoPartitioned; `holdfast resume --accept-gap` continues and does not look again",
+	return fmt.Errorf("%w: %s. Records of one key would be processed apart. Stop the job with a savepoint, and start it from that with KeyBy (keyBy) in place of co-partitioned keys; `holdfast resume --accept-gap` continues and does not look again",
 		slot.ErrKeySpread, fmt.Sprintf(format, args...))
 }
 

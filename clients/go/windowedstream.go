@@ -30,7 +30,7 @@ func (p *windowPlan[T]) check() error {
 	case p.lateness < 0 || p.lateness%time.Millisecond != 0 || p.early < 0 || p.early%time.Millisecond != 0:
 		return fmt.Errorf("the lateness and the time between early results must be whole milliseconds from 0 on, and are %s and %s", p.lateness, p.early)
 	case (p.lateness != 0 || p.late != nil) && (!byTime || p.windows.processing):
-		return fmt.Errorf("nothing is late where windows go by the clock or by count: leave out AllowedLateness and SideOutputLateData")
+		return fmt.Errorf("nothing is late where windows go by the clock or by count: leave out the allowed lateness and the output of late records")
 	case p.early != 0 && !byTime:
 		return fmt.Errorf("windows by count have no early results")
 	}
