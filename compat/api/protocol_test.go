@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/compat/internal/check"
 	_ "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	_ "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 	_ "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
