@@ -73,7 +73,9 @@ func ExchangePeers() []string { return []string{chainedPeer, exchangePeer} }
 func WindowPeers() []string { return []string{minutesPeer, hoursPeer} }
 
 // OptionalPeers take turns only where they are named: those of exchanges and of windows, and the job in the simple mode.
-func OptionalPeers() []string { return slices.Concat(ExchangePeers(), WindowPeers(), []string{simplePeer}) }
+func OptionalPeers() []string {
+	return slices.Concat(ExchangePeers(), WindowPeers(), []string{simplePeer})
+}
 
 // windowsOf is the peer of windows that another system does the work of, by the end of its name; "" for none.
 func windowsOf(other string) string {
