@@ -16,6 +16,7 @@ declare -A commands=(
   [count-memory]='scripts/bench-kafka.sh count --keys 100000 --backends memory --peers job,batches'
   [count-intervals]='scripts/bench-kafka.sh count --keys 100000 --rounds 5 --peers job --interval 100ms,1s,1h'
   [clients]='scripts/bench-clients.sh --records 6000000'
+  [simple]='scripts/bench-kafka.sh count --peers job,simple --records 16000000 --rounds 5'
   [exchange]='scripts/bench-kafka.sh count --peers chained,exchange --records 5000000'
   [windows]='scripts/bench-kafka.sh count --peers job,minutes --records 5000000 --rounds 2'
   [timers]='bin/holdfast bench timers'
@@ -27,7 +28,7 @@ declare -A commands=(
   [flush]='bin/holdfast bench flush'
   [jobs]='bin/holdfast bench jobs'
 )
-order=(failover flush jobs path path-large cuts publish publish-half recovery recovery-region intake count count-rocksdb count-memory count-intervals clients exchange windows timers slow)
+order=(failover flush jobs path path-large cuts publish publish-half recovery recovery-region intake count count-rocksdb count-memory count-intervals clients simple exchange windows timers slow)
 for name in "${@:-${order[@]}}"; do
   [ -n "${commands[$name]:-}" ] || { echo "bench-figures.sh: $name is none of ${order[*]}" >&2; exit 2; }
   echo "== $name" >&2
