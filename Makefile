@@ -161,7 +161,7 @@ conformance: build venv-python ## every client, by the protocol and on a cluster
 	scripts/conformance.sh $(CONFORMANCE_LIMIT) $(TEST_ARGS)
 
 .PHONY: conformance-planted
-conformance-planted: ## plants the bugs of clients/conformance/DESIGN.md in each client: the kit must catch them
+conformance-planted: venv-python ## plants the bugs of clients/conformance/DESIGN.md in each client: the kit must catch them
 	HOLDFAST_TEST_PLANTED=1 scripts/gotest.sh 'planted bugs of clients' $(CONFORMANCE_LIMIT) ./clients/conformance/protocol ./clients/conformance/simple -- -run='^TestPlanted$$' -count=1 -v $(TEST_ARGS)
 
 # The packages whose hottest functions have limits.
