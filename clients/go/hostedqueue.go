@@ -149,16 +149,9 @@ func (l *keyList) lookUp(all bool) error {
 	return l.task.fetch(l.entries, all)
 }
 
-// warmKeys is how many keys warm reads ahead.
-const warmKeys = 64
-
-// warm is called for one key after the other. It has the processor wait for the entries of many at once: they were found too long ago to
-// be in its cache, and after a call the goroutine is often on another core.
-func (l *keyList) warm(i int) {
-	if width := len(l.op.tables); i%warmKeys == 0 {
-		l.warmed += workingcopy.Warm(l.entries[i*width : min(i+warmKeys, len(l.ends))*width])
-	}
-}
+// warm is called for one key after the other. Their entries were found too long ago to be in the processor's cache, and after a call the
+// goroutine is often on another core.
+func (l *keyList) warm(i int) { l.warmed += warmAhead(l.entries, i, len(l.op.tables)) }
 
 // use makes the i-th key the current one.
 func (l *keyList) use(i int) {

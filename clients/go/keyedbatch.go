@@ -36,9 +36,7 @@ func (b *KeyedBatch[T]) Values() []T { return b.values }
 // call.
 func (b *KeyedBatch[T]) Use(i int) {
 	width := len(b.op.tables)
-	if i%warmValues == 0 {
-		b.warmed += workingcopy.Warm(b.entries[i*width : min((i+warmValues)*width, len(b.entries))])
-	}
+	b.warmed += warmAhead(b.entries, i, width)
 	b.op.current = b.entries[i*width : (i+1)*width]
 	if b.records != nil {
 		b.task.record = b.records[i]

@@ -136,6 +136,14 @@ type keyedStage[IN any] struct {
 // warmValues is for how many values the entries are brought into the processor's cache at a time.
 const warmValues = 64
 
+// warmAhead is called for one value after the other, each with width entries. It has the processor wait for those of many at once.
+func warmAhead(entries []workingcopy.Entry, i, width int) uint32 {
+	if i%warmValues != 0 {
+		return 0
+	}
+	return workingcopy.Warm(entries[i*width : min((i+warmValues)*width, len(entries))])
+}
+
 // find appends the entries of a value's key.
 func (k *keyedStage[IN]) find(dst []workingcopy.Entry, v IN) ([]workingcopy.Entry, error) {
 	k.scratch = k.encode(k.scratch[:0], v)
