@@ -119,7 +119,7 @@ sample: build-bench build-next venv venv-python ## one part in SAMPLE_PARTS of w
 	scripts/sample.sh $(SAMPLE_PARTS)
 
 .PHONY: release-check
-release-check: build-released verify test-all race planted conformance conformance-planted model-full matrix savepoints restores large-state crashpoints releases languages chaos test-packages ## all of the above and the long runs: hours
+release-check: build-released verify test-all test-upgrade race planted conformance conformance-planted model-full matrix savepoints restores large-state crashpoints releases languages chaos test-packages ## all of the above and the long runs: hours
 
 .PHONY: test-unit
 test-unit: ## packages other than integration, no network (limit UNIT_LIMIT)
@@ -151,6 +151,21 @@ test-compat: build-bench venv-python ## what releases offered to users and what 
 	CGO_ENABLED=0 go build -o bin/compat-program ./compat/programs/go
 	PYTHONPATH=clients/python $(VENV)-python/bin/python -m pytest -q -p no:cacheprovider compat
 	scripts/gotest.sh compat $(UNIT_LIMIT) ./compat/... -- -parallel=4 -count=1 $(TEST_ARGS)
+
+# The release whose jobs `make test-upgrade` takes through a rolling upgrade.
+RELEASE ?= 2099ae3b
+
+build/release-%/bin/compat-program: $(wildcard compat/programs/go/*.go)
+	rm -rf build/release-$*
+	mkdir -p build/release-$*
+	git archive $* | tar -x -C build/release-$*
+	cp $^ build/release-$*/compat/programs/go
+	cd build/release-$* && CGO_ENABLED=0 go build -o bin/ ./cmd/holdfast ./cmd/holdfastd
+	cd build/release-$* && CGO_ENABLED=0 go build -o bin/compat-program ./compat/programs/go
+
+.PHONY: test-upgrade
+test-upgrade: build venv-python build/release-$(RELEASE)/bin/compat-program ## jobs of RELEASE with open windows, in four languages, through a rolling upgrade of their nodes
+	HOLDFAST_TEST_RELEASE=$(CURDIR)/build/release-$(RELEASE) scripts/gotest.sh 'rolling upgrade' $(INTEGRATION_LIMIT) ./compat/stores -- -run=RollingUpgrade -count=1 $(TEST_ARGS)
 
 .PHONY: test-conformance
 test-conformance: ## the Go client as a process, held to the protocol rule by rule (limit UNIT_LIMIT)

@@ -28,6 +28,8 @@ const broker = "127.77.0.4:9092"
 // cluster runs the nodes of this build on the data directories of a release.
 type cluster struct {
 	env []string
+	// holdfast is the command line, and dir the directory of the nodes.
+	holdfast, dir string
 
 	mu sync.Mutex
 	// fields are those of all JSON that was read, by command.
@@ -35,7 +37,20 @@ type cluster struct {
 }
 
 // open unpacks a store and starts its nodes, as somebody does who has put the new programs in the place of the old.
-func open(t *testing.T, store string) *cluster {
+func open(t *testing.T, store string, env ...string) *cluster {
+	t.Helper()
+	claim(t)
+	if out, err := exec.Command("tar", "-xf", store, "-C", root).CombinedOutput(); err != nil {
+		t.Fatalf("unpack %s: %v\n%s", store, err, out)
+	}
+	return start(t, filepath.Dir(check.Program(t, "holdfast")), root, append(env, fixedAddresses)...)
+}
+
+// fixedAddresses is the variable that names the nodes of a store.
+var fixedAddresses = "HOLDFAST_ADDRESS=" + strings.Join(hosts, ":7070,") + ":7070"
+
+// claim makes sure that the addresses of the stores are free, and empties their directory.
+func claim(t *testing.T) {
 	t.Helper()
 	lock(t)
 	for _, address := range []string{
@@ -54,30 +69,32 @@ func open(t *testing.T, store string) *cluster {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { os.RemoveAll(root) })
-	if out, err := exec.Command("tar", "-xzf", store, "-C", root).CombinedOutput(); err != nil {
-		t.Fatalf("unpack %s: %v\n%s", store, err, out)
-	}
-	c := &cluster{fields: map[string]bool{}, env: append(os.Environ(),
-		"HOME="+root, "XDG_CONFIG_HOME="+root, "HOLDFASTD="+check.Program(t, "holdfastd"),
-		"HOLDFAST_ADDRESS="+strings.Join(hosts, ":7070,")+":7070",
+}
+
+// start runs the nodes of the programs in bin, on the directory "cluster" below home.
+func start(t *testing.T, bin, home string, env ...string) *cluster {
+	t.Helper()
+	c := &cluster{fields: map[string]bool{}, holdfast: bin + "/holdfast", dir: home + "/cluster", env: append(os.Environ(),
+		"HOME="+home, "XDG_CONFIG_HOME="+home, "HOLDFASTD="+bin+"/holdfastd",
 		// For the nodes, which inherit them. The programs that ran the jobs are gone, which is found out sooner.
-		"HOLDFAST_STORAGE_ALLOWED_ROOTS=file://"+root+"/files", "HOLDFAST_SESSION_TIMEOUT=2 s", "HOLDFAST_HEARTBEAT_INTERVAL=500 ms",
+		"HOLDFAST_STORAGE_ALLOWED_ROOTS=file://"+home+"/files", "HOLDFAST_SESSION_TIMEOUT=2 s", "HOLDFAST_HEARTBEAT_INTERVAL=500 ms",
 	)}
+	c.env = append(c.env, env...)
 	t.Cleanup(func() {
 		if t.Failed() {
-			logs, _ := filepath.Glob(root + "/cluster/logs/*.log")
+			logs, _ := filepath.Glob(c.dir + "/logs/*.log")
 			for _, log := range logs {
 				text, _ := os.ReadFile(log)
 				t.Logf("%s:\n%s", log, text[max(0, len(text)-3000):])
 			}
 		}
-		stop := exec.Command(check.Program(t, "holdfast"), "cluster", "stop", "--hard", "--dir", root+"/cluster")
+		stop := exec.Command(c.holdfast, "cluster", "stop", "--hard", "--dir", c.dir)
 		stop.Env = c.env
 		if out, err := stop.CombinedOutput(); err != nil {
 			t.Errorf("the nodes do not stop: %v\n%s", err, out)
 		}
 	})
-	c.json(t, nil, "cluster", "start", "--dir", root+"/cluster")
+	c.json(t, nil, "cluster", "start", "--dir", c.dir)
 	return c
 }
 
@@ -103,7 +120,7 @@ func lock(t *testing.T) {
 // run is the output of a command of holdfast.
 func (c *cluster) run(t *testing.T, args ...string) string {
 	t.Helper()
-	return check.Run(t, c.env, check.Program(t, "holdfast"), args...)
+	return check.Run(t, c.env, c.holdfast, args...)
 }
 
 // json reads the output of a command with -o json into v, which may be nil, and notes which fields it has.

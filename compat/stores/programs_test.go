@@ -158,7 +158,7 @@ func (c *cluster) backup(t *testing.T, list string) {
 	c.json(t, nil, "snapshot", "inspect", file)
 	c.json(t, nil, "snapshot", "restore", file, "--dir", dir, "--nodes", "1")
 	// A directory of its own: a new cluster deletes files that nothing in its backup names.
-	other := &cluster{fields: map[string]bool{}, env: append(slices.Clone(c.env), "HOLDFAST_STORAGE_ALLOWED_ROOTS=file://"+dir)}
+	other := &cluster{fields: map[string]bool{}, holdfast: c.holdfast, env: append(slices.Clone(c.env), "HOLDFAST_STORAGE_ALLOWED_ROOTS=file://"+dir)}
 	defer other.run(t, "cluster", "stop", "--hard", "--dir", dir)
 	var started struct{ Address string }
 	other.json(t, &started, "cluster", "start", "--dir", dir)

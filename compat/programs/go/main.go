@@ -4,6 +4,7 @@
 //	go kinds       every kind of state, over generated numbers
 //	go settings    everything that an environment can be told
 //	go connectors  Kafka, files, and a source and a sink of the program's own
+//	go pending     windows of every kind, joins and timers
 package main
 
 import (
@@ -18,10 +19,10 @@ import (
 
 func main() {
 	programs := map[string]func(context.Context, []string) error{
-		"kinds": runKinds, "settings": runSettings, "connectors": runConnectors,
+		"kinds": runKinds, "settings": runSettings, "connectors": runConnectors, "pending": runPending,
 	}
 	if len(os.Args) < 2 || programs[os.Args[1]] == nil {
-		slog.Error("usage: go kinds|settings|connectors [flags]")
+		slog.Error("usage: go kinds|settings|connectors|pending [flags]")
 		os.Exit(2)
 	}
 	err := programs[os.Args[1]](context.Background(), os.Args[2:])

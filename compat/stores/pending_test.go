@@ -1,0 +1,252 @@
+package stores
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	holdfast "github.com/holdfast-io/holdfast/clients/go"
+	"github.com/holdfast-io/holdfast/compat/internal/check"
+	"github.com/holdfast-io/holdfast/internal/await"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+var commit = flag.String("write-pending", "", "the commit of the release in HOLDFAST_TEST_RELEASE, which is to write its store")
+
+// The store has access rules for these users. Jobs are run by "deploy", and the tests' commands by "admin".
+var (
+	tokens = []string{
+		"- {name: admin, token: admin-token-of-the-tests}",
+		"- {name: deploy, token: deploy-token-of-the-tests}",
+		"- {name: viewer, groups: [shop], token: viewer-token-of-the-tests}",
+	}
+	withTokens = []string{"HOLDFAST_ACCESS_TOKENS_FILE=" + root + "/files/tokens.yaml", "HOLDFAST_TOKEN=admin-token-of-the-tests", patient}
+	asDeploy   = "HOLDFAST_TOKEN=deploy-token-of-the-tests"
+)
+
+// patient keeps a busy machine from ending the attempts of these jobs, which have many subtasks.
+const patient = "HOLDFAST_SESSION_TIMEOUT=6 s"
+
+// TestPending opens the cluster that each release left behind when it was killed. Its jobs have open windows of every kind,
+// joins, timers, and records in flight. Each must give the results that were pending: when a program of this build takes
+// the job over, and when one starts from the job's savepoint on another backend at another parallelism.
+func TestPending(t *testing.T) {
+	stores, err := filepath.Glob("pending/*.tar.xz")
+	if err != nil || len(stores) == 0 {
+		t.Fatalf("no stores (%v)", err)
+	}
+	checkout := filepath.Dir(filepath.Dir(check.Program(t, "compat-program")))
+	for _, store := range stores {
+		t.Run(strings.TrimSuffix(filepath.Base(store), ".tar.xz"), func(t *testing.T) {
+			c := open(t, store, withTokens...)
+			k := startTopics(t, broker)
+			k.write(t, "before", "backlog", "after")
+			t.Run("Rules", func(t *testing.T) { c.rules(t) })
+			for _, l := range languages {
+				t.Run(l.name, func(t *testing.T) {
+					t.Parallel()
+					command := l.build(t, checkout)
+					t.Run("Running", func(t *testing.T) {
+						expectPending(t, c.pending(t, command, k, l.name, l.backend, asDeploy))
+					})
+					t.Run("Savepoint", func(t *testing.T) {
+						from := "HOLDFAST_EXECUTION_STATE_RECOVERY_PATH=file://" + one(t, root+"/files/savepoint-"+l.name+"/savepoint-*")
+						expectPending(t, c.pending(t, command, k, l.name+"-restored", l.other, asDeploy, from, "HOLDFAST_PARALLELISM=2"))
+					})
+				})
+			}
+		})
+	}
+}
+
+func expectPending(t *testing.T, p *process) {
+	t.Helper()
+	got := p.finish(t)
+	if *check.Update && check.List(t, "pending/after.txt") == nil {
+		check.Write(t, "pending/after.txt", got)
+	}
+	want := check.List(t, "pending/after.txt")
+	// The window of the clock has ended only if this machine's clock has passed that of the machine that wrote the store.
+	if written, err := os.Stat(root + "/files/tokens.yaml"); err != nil || time.Since(written.ModTime()) < 5*time.Minute {
+		want, got = without(want, "clock"), without(got, "clock")
+	}
+	if differs := difference(want, got); differs != "" {
+		t.Errorf("the results differ from those that the release gives:%s", differs)
+	}
+}
+
+// rules checks that the rules are there and are applied.
+func (c *cluster) rules(t *testing.T) {
+	var words []string
+	for line := range strings.Lines(c.run(t, "rules", "list")) {
+		words = append(words, strings.Join(strings.Fields(line), " "))
+	}
+	check.Keeps(t, "pending/rules.txt", words)
+	viewer := &cluster{fields: map[string]bool{}, holdfast: c.holdfast, env: append(slices.Clone(c.env), "HOLDFAST_TOKEN=viewer-token-of-the-tests")}
+	var all struct{ Jobs []job }
+	if viewer.json(t, &all, "list"); len(all.Jobs) != 1 || all.Jobs[0].Name != "python" {
+		t.Errorf("a viewer of the job python sees %+v", all.Jobs)
+	}
+	cancel := exec.Command(c.holdfast, "cancel", "python")
+	cancel.Env = viewer.env
+	if out, err := cancel.CombinedOutput(); err == nil || !strings.Contains(string(out), "operate") {
+		t.Errorf("a viewer cancels a job: got %v, want a refusal that names the role operate\n%s", err, out)
+	}
+}
+
+// awaitCheckpoint waits for a completed checkpoint that began after the call.
+func (c *cluster) awaitCheckpoint(t *testing.T, name string) {
+	t.Helper()
+	var before job
+	c.json(t, &before, "describe", name)
+	await.Until(t, 2*time.Minute, "a new checkpoint of "+name, func() bool {
+		var now job
+		c.json(t, &now, "describe", name)
+		return now.Newest > before.Newest+1
+	})
+}
+
+// inFlight reports whether the newest checkpoint of a job has records in flight.
+func (c *cluster) inFlight(t *testing.T, name string) bool {
+	t.Helper()
+	var now job
+	c.json(t, &now, "describe", name)
+	conn, err := holdfast.Connect(t.Context(), holdfast.WithAddresses(hosts[0]+":7070"), holdfast.WithToken("admin-token-of-the-tests"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	answer, err := holdfastv1.NewJobServiceClient(conn).DescribeCheckpoint(t.Context(), &holdfastv1.DescribeCheckpointRequest{Job: name, CheckpointId: now.Newest})
+	if err != nil {
+		return false // a newer one has replaced it
+	}
+	for _, ack := range answer.GetCheckpoint().GetAcks() {
+		if ack.GetInFlightBytes() > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// TestPending_Write lets a release write its store, as compat/README.md describes.
+func TestPending_Write(t *testing.T) {
+	if *commit == "" {
+		t.Skip("-write-pending names no commit")
+	}
+	release := releasedCheckout(t)
+	commands := map[string][]string{}
+	for _, l := range languages {
+		commands[l.name] = l.build(t, release)
+	}
+	claim(t)
+	check.Write(t, root+"/files/tokens.yaml", tokens)
+	var nodes []string
+	for i, host := range hosts {
+		nodes = append(nodes, fmt.Sprintf(`{"name": "n%d", "client_address": "%s:7070", "peer_address": "%[2]s:7080", "pid": 0}`, i+1, host))
+	}
+	check.Write(t, root+"/cluster/cluster.json", []string{`{"version": 1, "nodes": [` + strings.Join(nodes, ", ") + `]}`})
+	c := start(t, release+"/bin", root, append(withTokens, fixedAddresses, "HOLDFAST_SESSION_TIMEOUT=15 s",
+		"HOLDFAST_RAFT_SNAPSHOT_THRESHOLD=150", "HOLDFAST_RAFT_SNAPSHOT_INTERVAL=1 s", "HOLDFAST_RAFT_TRAILING_LOGS=50")...)
+	c.run(t, "rules", "grant", "--user", "admin", "--role", "administer")
+	c.run(t, "rules", "grant", "--user", "deploy", "--role", "run-jobs,operate")
+	c.run(t, "rules", "grant", "--group", "shop", "--role", "look", "--jobs", "pyth*")
+	c.run(t, "rules", "grant", "--secret", "file:shop/kafka", "--jobs", "java")
+
+	k := startTopics(t, broker)
+	k.write(t, "before")
+	var processes []*process
+	for _, l := range languages {
+		processes = append(processes, c.pending(t, commands[l.name], k, l.name, l.backend, asDeploy, "COMPAT_SLOW=1"))
+	}
+	if *check.Update && check.List(t, "pending/before.txt") == nil {
+		await.Until(t, time.Minute, "the first results", func() bool { return processes[0].out.String() != "" })
+		c.awaitCheckpoint(t, languages[0].name)
+		c.awaitCheckpoint(t, languages[0].name)
+		check.Write(t, "pending/before.txt", without(processes[0].results(), "clock", "early"))
+	}
+	for i, l := range languages {
+		processes[i].awaitResults(t, check.List(t, "pending/before.txt"))
+		c.awaitCheckpoint(t, l.name)
+		c.run(t, "savepoint", l.name, "file://"+root+"/files/savepoint-"+l.name)
+	}
+	// The records come faster than the slow function takes them, in small batches, so that checkpoints pass between those.
+	for _, record := range k.parts["backlog"] {
+		if err := k.client.ProduceSync(t.Context(), record).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(15 * time.Millisecond)
+	}
+	await.Until(t, time.Minute, "records in flight in the newest checkpoint of every job", func() bool {
+		return !slices.ContainsFunc(languages, func(l language) bool { return !c.inFlight(t, l.name) })
+	})
+	c.run(t, "cluster", "stop", "--hard", "--dir", c.dir)
+	for _, p := range processes {
+		if strings.Contains(p.out.String(), "clock ") {
+			t.Fatal("the window of the clock ended before the nodes were killed; try again on a machine that is less busy")
+		}
+	}
+	check.Run(t, nil, "bash", "-o", "pipefail", "-c", `tar -C "$0" --sort=name --owner=0 --group=0 --exclude='*.sock' --exclude=LOCK \
+		--exclude=cluster.lock -cf - cluster/cluster.json cluster/n1 cluster/n2 cluster/n3 files | xz -9 >"$1"`, root, "pending/"+*commit+".tar.xz")
+}
+
+// TestPending_RollingUpgrade runs the programs of a release on its nodes, and replaces the nodes by those of this build, one
+// after the other, while windows are open. The programs are not restarted, and give the results of a job that nothing disturbed.
+func TestPending_RollingUpgrade(t *testing.T) {
+	release := releasedCheckout(t)
+	for _, l := range languages {
+		t.Run(l.name, func(t *testing.T) {
+			command := l.build(t, release)
+			c := start(t, release+"/bin", t.TempDir(), "HOLDFAST_ADDRESS=", patient)
+			k := startTopics(t, "127.0.0.1:0")
+			k.write(t, "before")
+			p := c.pending(t, command, k, l.name, l.backend)
+			before := check.List(t, "pending/before.txt")
+			p.awaitResults(t, before)
+			c.awaitCheckpoint(t, l.name)
+			c.holdfast, c.env = check.Program(t, "holdfast"), append(c.env, "HOLDFASTD="+check.Program(t, "holdfastd"))
+			for node := range 3 {
+				c.replace(t, node)
+				c.awaitCheckpoint(t, l.name)
+				if node == 0 {
+					k.write(t, "backlog")
+				}
+			}
+			c.run(t, "cluster", "verify")
+			k.write(t, "after")
+			want := without(slices.Concat(before, check.List(t, "pending/after.txt")), "clock")
+			if differs := difference(want, without(p.finish(t), "clock")); differs != "" {
+				t.Errorf("the results differ from those that the release gives:%s", differs)
+			}
+		})
+	}
+}
+
+// replace stops a node with SIGTERM, and starts the holdfastd of the cluster's environment on its data.
+func (c *cluster) replace(t *testing.T, node int) {
+	t.Helper()
+	var local struct{ Nodes []struct{ PID int } }
+	if err := json.Unmarshal([]byte(strings.Join(check.List(t, c.dir+"/cluster.json"), "\n")), &local); err != nil {
+		t.Fatal(err)
+	}
+	pid := local.Nodes[node].PID
+	if pid <= 1 {
+		t.Fatalf("cluster.json has the pid %d for node %d", pid, node+1)
+	}
+	if err := syscall.Kill(pid, syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	await.Until(t, time.Minute, "the node to stop", func() bool {
+		// A process that has ended and that nobody has waited for is in the state Z.
+		state, err := exec.Command("ps", "-o", "state=", "-p", fmt.Sprint(pid)).Output()
+		return err != nil || strings.HasPrefix(strings.TrimSpace(string(state)), "Z")
+	})
+	c.run(t, "cluster", "start", "--dir", c.dir)
+}
