@@ -150,7 +150,7 @@ class Attached:
         env, specs = self._env, {operator.uid: operator for operator in served.operators}
 
         def build(task: Task, assign: pb.Assign) -> None:
-            task.job = served.job_id
+            task.job, task.reuses_objects = served.job_id, env.reuses_objects
             uid = assign.operator_uid
             self._operators[uid].node(assign, specs[uid]).receive(task, assign.inputs)
             if served.record_error_action == job.RECORD_ERROR_ACTION_SKIP:

@@ -21,6 +21,7 @@ from .errors import Failure, StateError, TooLargeError
 from .eventtime import TELL_EVERY, DueRequest, EventTime
 from .failures import failure
 from .inputs import Inputs
+from .keys import VOTERS
 from .pace import Pace
 from .poller import Batch, Poller
 from .session import Inbox, Link, Stream
@@ -269,6 +270,8 @@ class Attempt:
         records, self.poller.processing, first, reported = batch.records, True, 0, False
         while first < len(records):
             size = self._pace.records(self.task.least) or len(records)
+            if size < VOTERS and self.task.chooses_key_type():
+                size = VOTERS
             if self._reporting():
                 size, reported = 1, True
                 self._announce(records, first)

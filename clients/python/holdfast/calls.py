@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from itertools import chain, compress, repeat
 from typing import Any
 
+from .codec import same
+from .copies import UNCHANGING, copied, listed
 from .errors import USER_CODE, blame
 from .functions import AtRecord, OnTimerContext, OutputTag, ProcessContext, collected, is_async, method
 from .operators import Operator
@@ -25,13 +28,22 @@ def _listed(results: Any) -> list[Any]:
     return list(results or ())
 
 
+def _copies(results: Iterator[Any]) -> Iterator[Any]:
+    """Copies each result before the function is called again."""
+    return (result if type(result) in UNCHANGING else copied(result) for result in results)
+
+
 def _tagged(result: Any) -> bool:
     """Whether a process function puts a value out at its side."""
     return type(result) is tuple and len(result) == 2 and type(result[0]) is OutputTag
 
 
-def each(kind: str, operator: Operator, function: Any, out: Each, sides: dict[str, Any], argument: int = 0) -> Each:
-    """What handles one value. Side outputs are by the ids of their tags; what nobody gets is dropped."""
+def each(
+    kind: str, operator: Operator, function: Any, out: Each, sides: dict[str, Any], argument: int = 0, shares: bool = False
+) -> Each:
+    """Returns what handles one value. Side outputs are by the ids of their tags; what nobody gets is dropped. The results are
+    copied unless `shares` is set."""
+    own, unchanging = same if shares else copied, UNCHANGING
     call, task, uid = method(kind, function, argument), operator.task, operator.uid
     if is_async(call):
         call = task.waiting(call, single=kind in ("Map", "Filter", "CoMap"))  # type: ignore[union-attr]
@@ -39,7 +51,8 @@ def each(kind: str, operator: Operator, function: Any, out: Each, sides: dict[st
 
     def map_(value: Any) -> None:
         try:
-            out(call(value))
+            result = call(value)
+            out(result if type(result) in unchanging else own(result))
         except USER_CODE as error:
             blame(error, uid)
             raise
@@ -55,7 +68,7 @@ def each(kind: str, operator: Operator, function: Any, out: Each, sides: dict[st
     def flat_map(value: Any) -> None:
         try:
             for result in call(value) or ():
-                out(result)
+                out(result if type(result) in unchanging else own(result))
         except USER_CODE as error:
             blame(error, uid)
             raise
@@ -64,23 +77,23 @@ def each(kind: str, operator: Operator, function: Any, out: Each, sides: dict[st
         try:
             for result in call(value, context) or ():
                 if type(result) is tuple and _tagged(result):
-                    sides.get(result[0].tag_id, _dropped)(result[1])
+                    sides.get(result[0].tag_id, _dropped)(own(result[1]))
                 else:
-                    out(result)
+                    out(result if type(result) in unchanging else own(result))
         except USER_CODE as error:
             blame(error, uid)
             raise
 
     handle = {"Map": map_, "Filter": filter_, "FlatMap": flat_map}.get(kind.removeprefix("Co"), process)
     if operator.time.timers:
-        deliver = _timed(operator, function, out, sides)
+        deliver = _timed(operator, function, out, sides, own)
         if handle is process:
             quick = getattr(function, "quick", lambda take: take)
             return quick(lambda value: deliver(call, value, context))
     return handle
 
 
-def _timed(operator: Operator, function: Any, out: Each, sides: dict[str, Any]) -> Callable[..., None]:
+def _timed(operator: Operator, function: Any, out: Each, sides: dict[str, Any], own: Each) -> Callable[..., None]:
     """Lets the timers of a function fire. Returns what calls it and puts out its results, with the time that it gives them."""
     task, time, fire = operator.task, operator.time, function.on_timer
     if is_async(fire):
@@ -94,7 +107,7 @@ def _timed(operator: Operator, function: Any, out: Each, sides: dict[str, Any]) 
                 if type(result) is tuple and _tagged(result):
                     take, result = sides.get(result[0].tag_id, _dropped), result[1]
                 task.at = before if time.results_at is None else time.results_at
-                take(result)
+                take(result if type(result) in UNCHANGING else own(result))
                 task.at = before
         except USER_CODE as error:
             blame(error, operator.uid)
@@ -125,7 +138,7 @@ def columns(kind: str, operator: Operator, function: Any, out: Columns, sides: d
     """What handles a batch of values without effects, and the records that they came from."""
     context = (ProcessContext(operator),) if kind == "Process" else ()
     task: Task = operator.task  # type: ignore[assignment]
-    call = _columns_of(method(kind, function), context, kind in ("Map", "Filter"), task, operator.uid)
+    call = _columns_of(method(kind, function), context, kind, task, operator.uid)
     task.least = max(task.least or 1, ASYNC_CAPACITY if is_async(method(kind, function)) else 1)
 
     def map_(values: list[Any], records: Sequence[int]) -> None:
@@ -137,8 +150,7 @@ def columns(kind: str, operator: Operator, function: Any, out: Columns, sides: d
         out(list(compress(values, wanted)), list(compress(records, wanted)))
 
     def flat_map(values: list[Any], records: Sequence[int]) -> None:
-        found, _, records = call(values, records)
-        results, _, records = task.for_each(_listed, found, records, operator.uid)
+        results, _, records = call(values, records)
         values, records = list(chain.from_iterable(results)), [record for record, some in zip(records, results) for _ in some]
         if context and tuple in set(map(type, values)):
             values, records = _main(values, records, sides)
@@ -160,16 +172,21 @@ def _main(values: list[Any], records: list[int], sides: dict[str, Any]) -> tuple
 
 
 def _columns_of(
-    call: Callable[..., Any], context: tuple[Any, ...], single: bool, task: Task, uid: str
+    call: Callable[..., Any], context: tuple[Any, ...], kind: str, task: Task, uid: str
 ) -> Callable[[list[Any], Sequence[int]], tuple[list[Any], list[Any], Sequence[int]]]:
     """Calls a function with each value of a batch, and a coroutine function with many at a time."""
+    single, copies = kind in ("Map", "Filter"), kind != "Filter" and not task.reuses_objects
     if not is_async(call):
-        return lambda values, records: task.for_each(call, values, records, uid, *map(repeat, context))
+        keep = (_copies if copies else None) if single else partial(map, listed if copies else _listed)
+        return lambda values, records: task.for_each(call, values, records, uid, *map(repeat, context), keep=keep)
+
+    async def result(value: Any) -> Any:
+        return copied(await call(value))
 
     def begin(value: Any, record: int) -> Any:
         if context:  # of a call that runs beside others
             return collected(call(value, AtRecord(context[0], task.time_of(record))))
-        return call(value) if single else collected(call(value))
+        return (result if copies else call)(value) if single else collected(call(value))
 
     async def begun(values: list[Any], records: Sequence[int]) -> list[Any]:
         """The calls, all of them done unless one has failed and the attempt with it."""

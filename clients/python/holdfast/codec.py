@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import io
+import logging
 import operator
 import struct
 from collections.abc import Callable, Mapping, Sequence
@@ -18,6 +19,8 @@ from .typewalk import parts, same
 
 _INT64, _FLOAT64, _LENGTH = struct.Struct("<q"), struct.Struct("<d"), struct.Struct("<I")
 UNTYPED = (None, dict, list, object, Any)
+
+log = logging.getLogger("holdfast")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -134,19 +137,29 @@ def codec_of(type_: Any, state: str, renamed: Mapping[str, str] | None = None) -
 
 
 def _holding(codec: Codec, state: str) -> Callable[[Any], Any]:
-    """Converts a value where that changes nothing of it, and refuses it otherwise."""
-    type_, convert = codec.type, codec.hold
+    """Converts a value to the type, or refuses it. The log names the first value of each class that comes back unequal or without
+    its class."""
+    type_, convert, told = codec.type, codec.hold, set()
     certain = type_ not in (int, str)
 
     def hold(value: Any) -> Any:
         if type(value) is type_ and (certain or (value.isascii() if type_ is str else -(1 << 63) <= value < 1 << 63)):
             return value
         try:
-            return convert(value)
+            held = convert(value)
         except (TypeError, ValueError, OverflowError, struct.error) as error:
             reason = f" ({error})" if type(value) is type_ else ""
             given = f"{value!r:.60} of the type {type(value).__name__}"
             raise StateError(f"{state} has the type {type_.__name__}, and cannot keep {given}{reason}") from None
+        kind = type(value)
+        plain = kind.__module__ in ("builtins", "numpy")
+        if kind not in told and (not plain or kind is not memoryview and held != value and held == held):
+            told.add(kind)
+            log.warning(
+                "%s has the type %s, so the %s %.60r comes back as %.60r; declare it with the type %s to keep such values",
+                state, type_.__name__, kind.__name__, value, held, kind.__name__,
+            )
+        return held
 
     return hold
 

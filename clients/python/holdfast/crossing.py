@@ -3,7 +3,6 @@ one program, so the bytes mean nothing to others."""
 
 from __future__ import annotations
 
-import copyreg
 import dataclasses
 import pickle
 from collections.abc import Callable, Sequence
@@ -11,13 +10,13 @@ from typing import Any
 
 from ._proto import operator_pb2 as pb
 from .codec import Codec, codec_of, split
+from .copies import only_fields
 from .errors import USER_CODE
 from .failures import Moved
 from .origins import Place
 
 PICKLED = b"\x80"  # the first byte of a pickle, with which no text in UTF-8 begins
 FIELDS = b"\x81"  # behind a pickle, which ends with a full stop: it has the class and the fields of an object
-HOOKS = ("__reduce_ex__", "__reduce__", "__getstate__", "__setstate__", "__getnewargs__", "__getnewargs_ex__")
 
 _classes: dict[bytes, Any] = {}  # by their pickles
 
@@ -30,6 +29,31 @@ def _made(cell: bytes) -> Any:
     value = object.__new__(kind)
     value.__dict__.update(fields)
     return value
+
+
+def _unpickled_field(value: Any) -> str:
+    """Names the innermost field of a value that pickle does not take, for a message; empty if that is the value itself."""
+    path, seen = "", set()
+    while id(value) not in seen:
+        seen.add(id(value))
+        if isinstance(value, dict):
+            fields = [(f"[{key!r:.40}]", part) for key, part in value.items()]
+        elif isinstance(value, (list, tuple)):
+            fields = [(f"[{at}]", part) for at, part in enumerate(value)]
+        else:
+            names = [*getattr(value, "__dict__", ()), *getattr(type(value), "__slots__", ())]
+            fields = [(f".{name}", getattr(value, name, None)) for name in names]
+        name, value = next(((name, part) for name, part in fields if not _pickles(part)), ("", value))
+        path += name
+    return path and f", because of its field {path}"
+
+
+def _pickles(value: Any) -> bool:
+    try:
+        pickle.dumps(value, 5)
+    except Exception:
+        return False
+    return True
 
 
 class Pickled:
@@ -60,22 +84,16 @@ class Pickled:
             return pickle.dumps(value, 5)
         except Exception as error:
             raise TypeError(
-                f"what operator {self._origin!r} puts out goes to other subtasks, and a {type(value).__name__} cannot: {error}. "
-                "It must be something that pickle takes, with classes and functions that a module has under their names"
+                f"what operator {self._origin!r} puts out goes to other subtasks, and a {type(value).__name__} cannot"
+                f"{_unpickled_field(value)}: {error}. It must be something that pickle takes, with classes and functions that a "
+                "module has under their names"
             ) from error
 
     def _reference(self, value: Any) -> bytes:
         """For most objects pickle takes longer to write and find their class than for the rest."""
         kind = type(value)
         if kind not in self._references:
-            hooks = [name for name in HOOKS if getattr(kind, name, None) is not getattr(object, name, None)]
-            slots = any("__slots__" in vars(base) for base in kind.__mro__)
-            special = hooks or slots or kind in copyreg.dispatch_table or isinstance(value, type)
-            plain = not special and hasattr(value, "__dict__")
-            if plain:
-                make, given, _, *items = value.__reduce_ex__(5)
-                plain = make is copyreg.__newobj__ and given == (kind,) and not any(items)  # type: ignore[attr-defined]
-            self._references[kind] = pickle.dumps(kind, 5) if plain else b""
+            self._references[kind] = pickle.dumps(kind, 5) if only_fields(value) else b""
         return self._references[kind]
 
     def pack(self, held: Sequence[Any]) -> tuple[list[int], bytes]:

@@ -18,7 +18,9 @@ from .functions import CoFlatMapFunction, CoMapFunction, CoProcessFunction, Outp
 from .graph import Graph, Input, Node, check_parallelism, source_nodes
 from .joinoperators import TableJoin, TableJoinAsOf
 from .joins import IntervalJoined, JoinedStreams, join_of
+from .keys import declared_type
 from .operators import Operator
+from .rolling import Position, Rolling, by_field, of_field
 from .sinks import Lines, Output, timed
 from .stages import Stage
 from .task import Task
@@ -49,6 +51,15 @@ class DataStream:
         self._node.name = self._node.name.replace(f": {self._node.uid}", f": {uid}")
         self._node.uid, self._node.named_after = uid, ""
         return self
+
+    def name(self, name: str) -> DataStream:
+        """Sets the name under which the console and the command line show the operator that made this stream. State is found by
+        the `uid`, so the name may change."""
+        self._operator("name").title = name
+        return self
+
+    def get_name(self) -> str:
+        return self._node.title or self._node.name
 
     def set_parallelism(self, parallelism: int) -> DataStream:
         """Sets the number of subtasks of the operator that made this stream, over that of the environment. If the next one has
@@ -126,16 +137,19 @@ class DataStream:
             raise JobProgramError(f"only process functions have side outputs, and {node.name!r} is none")
         return DataStream(self._env, node, [Input(node, tag=tag)])
 
-    def key_by(self, selector: Callable[[Any], Any]) -> KeyedStream:
+    def key_by(self, selector: Callable[[Any], Any], key_type: Any = None) -> KeyedStream:
         """Gives each value a key: str, bytes, int, float, bool, a tuple, a date, an enum and the like. All values of a key go to
-        one subtask, which has its state. There the selector is called again, and must give the same key."""
-        return KeyedStream(self, selector, job.PARTITIONING_HASH)
+        one subtask, which has its state. The selector may be called more than once for a value; the first key counts.
 
-    def key_by_co_partitioned(self, selector: Callable[[Any], Any]) -> KeyedStream:
+        All keys have one type, and a record with a key of another type fails. `key_type` says which one, such as `str` or
+        `tuple[str, Color]`. Without it the keys have the type of the stored state, or else that of most of the first records."""
+        return KeyedStream(self, selector, job.PARTITIONING_HASH, key_type)
+
+    def key_by_co_partitioned(self, selector: Callable[[Any], Any], key_type: Any = None) -> KeyedStream:
         """The same for a source that is already partitioned by this key, so that all values of a key come from one partition, and
         none has to move. A job that finds a key in several is suspended. In Flink it is
         DataStreamUtils.reinterpretAsKeyedStream."""
-        return KeyedStream(self, selector, job.PARTITIONING_CO_PARTITIONED)
+        return KeyedStream(self, selector, job.PARTITIONING_CO_PARTITIONED, key_type)
 
     def elsewhere(
         self, uid: str, takes: Any, gives: Any, states: Iterable[StateDescriptor] = (), key_type: Any = None, timers: bool = False
@@ -240,17 +254,19 @@ class DataStream:
 class KeyedStream(DataStream):
     """A stream whose values have keys. Functions on it may keep state for each key, and run record by record."""
 
-    def __init__(self, stream: DataStream, selector: Callable[[Any], Any], partitioning: Any) -> None:
+    def __init__(self, stream: DataStream, selector: Callable[[Any], Any], partitioning: Any, key_type: Any = None) -> None:
+        selector = getattr(selector, "get_key", selector)  # PyFlink's KeySelector
         if not callable(selector):
             raise JobProgramError("key_by needs a function")
         known = isinstance(selector, type) and selector in SCALARS  # of a function it is known once there is a key
         more: dict[str, Any] = {"selector": selector, "key_type": SCALARS[selector].name if known else ""}  # type: ignore[index]
+        more |= {"key_class": None} if key_type is None else {"key_class": key_type, "key_type": declared_type(key_type)}
         inputs = [replace(given, partitioning=partitioning, partitioner=None, **more) for given in stream._inputs]
         super().__init__(stream._env, stream._node, inputs)
 
     def _without_keys(self) -> list[Input]:
         forward = job.PARTITIONING_FORWARD
-        return [replace(given, partitioning=forward, selector=None, key_type="") for given in self._inputs]
+        return [replace(given, partitioning=forward, selector=None, key_type="", key_class=None) for given in self._inputs]
 
     def through(self, topic: KafkaTopic) -> KeyedStream:
         """Passes the stream through a Kafka topic, which becomes the border between two parts of the job: each fails, restarts
@@ -261,7 +277,8 @@ class KeyedStream(DataStream):
         mode AT_LEAST_ONCE they pass at once, and some come twice after a failure. The part behind the topic has the parallelism
         of the operator that follows."""
         reads = through(self._env, self._inputs[0], self._without_keys(), topic)
-        return DataStream(self._env, reads).key_by_co_partitioned(self._inputs[0].selector)  # type: ignore[arg-type]
+        given: Any = self._inputs[0]
+        return DataStream(self._env, reads).key_by_co_partitioned(given.selector, given.key_class)
 
     def process(self, function: Any, uid: str = "") -> DataStream:
         """Applies a KeyedProcessFunction, or a function of a value and its context that yields any number of values. What it
@@ -273,6 +290,33 @@ class KeyedStream(DataStream):
         After another keyed operator it gets one value at a time."""
         return operate(self._env, "KeyedBatchProcess", function, uid, self._inputs)
 
+    def reduce(self, function: Any, type: Any = None, uid: str = "") -> DataStream:
+        """Combines each value with the result of its key so far, by a ReduceFunction or a function of both, and puts out the new
+        result. `type` is that of the values, as of a state; by default that of `returns`."""
+        reduced = operate(self._env, "Map", Rolling(function, type or self._type()), uid, self._inputs)
+        reduced._node.type = type or self._type()
+        return reduced
+
+    def sum(self, position_to_sum: Position = 0, uid: str = "") -> DataStream:
+        """Puts out, for each value, the first value of its key with the sum so far in one field. The field is given by its index
+        in a tuple or list, by its key in a dict, or by the name of an attribute; 0 also stands for a plain number."""
+        return self.reduce(of_field("sum", position_to_sum), uid=uid)
+
+    def min(self, position_to_min: Position = 0, uid: str = "") -> DataStream:
+        """As `sum`, with the least value of the field so far."""
+        return self.reduce(of_field("min", position_to_min), uid=uid)
+
+    def max(self, position_to_max: Position = 0, uid: str = "") -> DataStream:
+        """As `sum`, with the greatest value of the field so far."""
+        return self.reduce(of_field("max", position_to_max), uid=uid)
+
+    def min_by(self, position_to_min_by: Position = 0, uid: str = "") -> DataStream:
+        """Puts out, for each value, the whole value of its key whose field is the least so far; of equal ones the first."""
+        return self.reduce(by_field("min_by", position_to_min_by), uid=uid)
+
+    def max_by(self, position_to_max_by: Position = 0, uid: str = "") -> DataStream:
+        """As `min_by`, with the value whose field is the greatest so far."""
+        return self.reduce(by_field("max_by", position_to_max_by), uid=uid)
 
     def window(self, window_assigner: WindowAssigner) -> WindowedStream[DataStream]:
         """Puts the values of each key into windows, such as TumblingEventTimeWindows.of(timedelta(minutes=1))."""
@@ -281,7 +325,6 @@ class KeyedStream(DataStream):
     def count_window(self, size: int, slide: int = 0) -> WindowedStream[DataStream]:
         """Windows of as many values of a key. Another one begins after each `slide`, by default when one is full."""
         return WindowedStream(self.process, count_windows(size, slide), True, self._type())
-
 
     def join(self, other: KeyedStream, how: str = "inner") -> JoinedStreams[DataStream]:
         """Joins values of both streams with the same key that are in the same window:
@@ -314,6 +357,8 @@ class KeyedStream(DataStream):
         for given in table._inputs:
             for source in source_nodes(given.node):
                 source.is_table = True
+                if hasattr(source.source, "as_table"):
+                    source.source = source.source.as_table()
         both = ConnectedStreams(self._env, self, table.key_by(itemgetter(0)))
         return both.process((TableJoinAsOf if as_of else TableJoin)(join), uid)
 
@@ -355,10 +400,10 @@ class ConnectedStreams:
     def __init__(self, env: Graph, first: DataStream, second: DataStream) -> None:
         self._env, self._streams = env, (first, second)
 
-    def key_by(self, selector1: Callable[[Any], Any], selector2: Callable[[Any], Any]) -> ConnectedStreams:
+    def key_by(self, selector1: Callable[[Any], Any], selector2: Callable[[Any], Any], key_type: Any = None) -> ConnectedStreams:
         """Gives the values of both streams keys of one type."""
         first, second = self._streams
-        return ConnectedStreams(self._env, first.key_by(selector1), second.key_by(selector2))
+        return ConnectedStreams(self._env, first.key_by(selector1, key_type), second.key_by(selector2, key_type))
 
     def map(self, function: CoMapFunction, uid: str = "") -> DataStream:
         return self._operate("CoMap", function, uid)
@@ -380,6 +425,11 @@ class DataStreamSink:
     def __init__(self, node: Node) -> None:
         self._node = node
 
+    def name(self, name: str) -> DataStreamSink:
+        """Sets the name under which the console and the command line show the sink."""
+        self._node.title = name
+        return self
+
     def set_parallelism(self, parallelism: int) -> DataStreamSink:
         """Sets the number of subtasks of the sink, over that of the environment."""
         self._node.parallelism = check_parallelism("parallelism", parallelism)
@@ -396,19 +446,20 @@ def operate(env: Graph, kind: str, function: Any, uid: str, inputs: list[Input])
     env.add(node).read(inputs)
 
     def build(task: Task, given: Input, behind: Stage | None) -> Any:
-        operator, opened = task.operator(node.uid, node.keyed(), function)
+        operator, opened = task.operator(node.uid, node.keyed(), function, node.key_class())
         has_effects = operator.keyed or operator.operator_states or given.argument or hasattr(opened, "snapshot_state")
         if not operator.states and not given.argument and given.selector is arrived and is_async(method(kind, opened)):
             has_effects = kind == "Process"  # which may ask for the key
         if behind is None and not has_effects:
             return columns(kind, operator, opened, node.connect(task, None), node.sides(task, None))
+        shares = node.shares_results(task)
         if behind is not None and not operator.keyed:
-            return each(kind, operator, opened, node.connect(task, behind), node.sides(task, behind), given.argument)
+            return each(kind, operator, opened, node.connect(task, behind), node.sides(task, behind), given.argument, shares)
         stage = Stage(operator, given.selector, behind)
         if behind is None:
             task.stages.append(stage)
-            stage.times = getattr(opened, "take_times", None)
-        stage.call = each(kind, operator, opened, node.connect(task, stage), node.sides(task, stage), given.argument)
+            stage.times, stage.routed = getattr(opened, "take_times", None), node.uid == task.uid
+        stage.call = each(kind, operator, opened, node.connect(task, stage), node.sides(task, stage), given.argument, shares)
         stage.whole = kind == "KeyedBatchProcess"
         return stage.collect if behind is None else stage.each
 

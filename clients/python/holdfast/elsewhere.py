@@ -38,4 +38,4 @@ def _keyed(uid: str, given: Input, key_type: Any) -> Input:
         what = "which has to know the type of the keys: say key_type=str, or what they are"
         raise JobProgramError(f"operator {uid!r} runs in another program, {what}")
     selector: Any = given.selector
-    return replace(given, selector=settled(selector, type_), key_type=SCALARS[type_].name)
+    return replace(given, selector=settled(selector, type_), key_class=None, key_type=SCALARS[type_].name)

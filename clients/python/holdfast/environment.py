@@ -181,7 +181,7 @@ class StreamExecutionEnvironment(Settings):
 
         def build(task: Task, assign: pb.Assign) -> None:
             node: Any = nodes[assign.operator_uid]
-            task.job = execution.job_id
+            task.job, task.reuses_objects = execution.job_id, self.reuses_objects
             if assign.inputs:
                 node.receive(task, assign.inputs)
             elif node.enter is not None:

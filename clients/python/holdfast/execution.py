@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gc
 import logging
+import multiprocessing
 import os
 import signal
 import threading
@@ -19,12 +20,13 @@ from ._proto import job_pb2 as job
 from ._proto import operator_pb2 as pb
 from ._proto import simple_pb2 as simple
 from .attempt import Program
-from .errors import EXIT_INTERRUPTED, Details, ExecutionError, JobError, StatusError, StoppedError, reason_name
+from .errors import EXIT_INTERRUPTED, Details, ExecutionError, JobError, JobProgramError, StatusError, StoppedError, reason_name
 from .jobreport import DESCRIBE, JobReport
 from .nodes import Nodes
 from .onnodes import Sources, plan
 from .readiness import Probe, Readiness
 from .session import LOG_EVERY, MAX_BACKOFF, MIN_BACKOFF
+from .signals import Signals
 from .slot import Config, Slot
 from .version import __version__
 
@@ -72,7 +74,7 @@ class Execution:
     def __init__(self, nodes: Nodes, program: Program, slots: int, parallelism: int, stopped: threading.Event) -> None:
         """`slots` is 0 where the program has as many as the job needs; nodes that do not say it need one for each subtask."""
         self._nodes, self._program, self._slots, self._parallelism, self._stopped = nodes, program, slots, parallelism, stopped
-        self._signal, self.job_id = 0, ""
+        self._signals, self.job_id = Signals(), ""
         self._release = ""  # of a program that attaches to a job
         self._logged = -LOG_EVERY
         self.look: Callable[[job.JobDescription | None], None] | None = None  # takes the job of this name, before it is submitted
@@ -94,13 +96,19 @@ class Execution:
 
     def attended(self, work: Callable[[], None]) -> None:
         """Does the work of `execute`, while signals are noted and probes answered."""
-        before, probe = self._on_signals(), None
+        if getattr(multiprocessing.current_process(), "_inheriting", False):
+            raise JobProgramError(
+                "execute was called while multiprocessing imported the program in a child process, which would join the job "
+                'instead of doing its work: put execute under `if __name__ == "__main__":`'
+            )
+        probe = None
+        self._signals.install()
         _garbage.job_begins()
         try:
             probe = Probe(self._readiness)
             work()
         except ExecutionError as error:
-            if isinstance(error, StoppedError) and self._signal == signal.SIGINT:
+            if isinstance(error, StoppedError) and self._signals.number == signal.SIGINT:
                 error.code = EXIT_INTERRUPTED
             log.log(logging.INFO if isinstance(error, StoppedError) else logging.ERROR, "%s", error)
             raise
@@ -108,8 +116,7 @@ class Execution:
             if probe is not None:
                 probe.close()
             _garbage.job_ends()
-            for number, handler in before.items():
-                signal.signal(number, handler)
+            self._signals.remove()
 
     def _run_generation(self, request: job.SubmitRequest, accept: Callable[[job.JobSpec], None]) -> bool:
         """Works for one generation of the job. True: another release has taken the job over."""
@@ -127,23 +134,8 @@ class Execution:
             return True
         return False
 
-    def _on_signals(self) -> dict[Any, Any]:
-        """Lets SIGINT and SIGTERM stop the program once; a second one ends the process."""
-        if threading.current_thread() is not threading.main_thread():
-            return {}
-        before = {number: signal.getsignal(number) for number in (signal.SIGINT, signal.SIGTERM)}
-
-        def handle(number: int, _: Any) -> None:
-            for again in before:
-                signal.signal(again, signal.SIG_DFL)
-            self._signal = number
-
-        for number in before:
-            signal.signal(number, handle)
-        return before
-
     def _stops(self) -> bool:
-        return self._signal != 0 or self._stopped.is_set()
+        return self._signals.number != 0 or self._stopped.is_set()
 
     # Submitting
 

@@ -8,6 +8,7 @@ import inspect
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Protocol, TypeAlias
 
+from .copies import UNCHANGING, copied, listed
 from .descriptors import (
     AggregatingStateDescriptor,
     ListStateDescriptor,
@@ -233,6 +234,9 @@ class OutputTag:
         self.tag_id, self.type = tag_id, type
 
 
+UNCHANGING.add(OutputTag)
+
+
 class KeyedBatch:
     """Values of a keyed stream, in their order, and their keys: two lists of the same length, which is at least 1."""
 
@@ -312,5 +316,5 @@ def is_async(call: Callable[..., Any]) -> bool:
 async def collected(results: Any) -> list[Any]:
     """What an asynchronous generator yields, or what a coroutine returns as an iterable."""
     if hasattr(results, "__aiter__"):
-        return [result async for result in results]
-    return list(await results or ())
+        return [copied(result) async for result in results]
+    return listed(await results)

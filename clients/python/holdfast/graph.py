@@ -9,6 +9,7 @@ from typing import Any, Protocol
 from ._proto import job_pb2 as job
 from ._proto import operator_pb2 as pb
 from .codec import Codec
+from .copies import copied, copied_all
 from .crossing import Crossing, Head, Pickled, Typed, arrived
 from .edges import EdgeStage
 from .errors import JobProgramError
@@ -32,7 +33,8 @@ class Input:
     node: Node
     partitioning: Any = job.PARTITIONING_FORWARD
     selector: Callable[[Any], Any] | None = None  # of the key
-    key_type: str = ""  # where it is known
+    key_type: str = ""  # as nodes know it, where it is known
+    key_class: Any = None  # the type of the keys, where the program says it
     partitioner: Callable[[Any, int], int] | None = None  # names the subtask for a value, of so many
     number: int = 0  # of the operator's inputs
     argument: int = 0  # of a function that takes two streams, which of them it belongs to: 1 or 2
@@ -48,6 +50,7 @@ class Node:
     name: str
     inputs: list[Input] = dataclasses.field(default_factory=list)
     function: Any = None
+    title: str = ""  # shown in place of the name, where the program gives one
     source: Any = None
     sink: Any = None
     build: Build | None = None
@@ -84,13 +87,15 @@ class Node:
         """Makes what follows this operator, or one of its side outputs, and passes each value to all of it."""
         if (self, tag) in task.made:  # for another input
             return task.made[self, tag]
-        outs = [
-            _follow(task, node, given, behind) for node, given in self.consumers if tag == (given.tag.tag_id if given.tag else "")
-        ]
+        takers = [(node, given) for node, given in self.consumers if tag == (given.tag.tag_id if given.tag else "")]
+        outs = [_follow(task, node, given, behind) for node, given in takers]
+        copy = copied_all if behind is None else copied
+        copies = [not task.reuses_objects and (node.uid, given.number) not in task.leaving for node, given in takers]
+        branches = list(zip(outs, [*copies[:-1], False]))  # the last branch gets the value itself
 
-        def to_all(*values: Any) -> None:
-            for out in outs:
-                out(*values)
+        def to_all(value: Any, *records: Any) -> None:
+            for out, needs_copy in branches:
+                out(copy(value) if needs_copy else value, *records)
 
         out = outs[0] if len(outs) == 1 else to_all
         if self.assigner is not None and not tag:
@@ -98,6 +103,19 @@ class Node:
                 raise JobProgramError(f"operator {self.uid!r} has state, so timestamps cannot be assigned behind it")
             out = Assigning(task, self.uid, self.assigner, out).take
         return task.made.setdefault((self, tag), out)
+
+    def shares_results(self, task: Task) -> bool:
+        """Reports whether the results need no copy behind a stage: sinks and edges turn them into bytes at once."""
+        return task.reuses_objects or all(
+            node.function is None or (node.uid, given.number) in task.leaving for node, given in self.consumers
+        )
+
+    def key_class(self) -> Any:
+        """Returns the type of the keys that the program has declared for an input, or None."""
+        declared = list(dict.fromkeys(given.key_class for given in self.inputs if given.key_class is not None))
+        if len(declared) > 1:
+            raise JobProgramError(f"the inputs of operator {self.uid!r} need keys of one type, and key_type= names {declared}")
+        return declared[0] if declared else None
 
     def sides(self, task: Task, behind: Stage | None) -> dict[str, Any]:
         """The same for all side outputs that somebody gets, by the ids of their tags."""
@@ -117,7 +135,7 @@ class Node:
     def spec(self, parallelism: int, max_parallelism: int) -> job.Operator:
         """Its part of the job's specification. Opening the function shows which states it has."""
         spec = job.Operator(
-            uid=self.uid, name=self.name, parallelism=self.parallelism or parallelism,
+            uid=self.uid, name=self.title or self.name, parallelism=self.parallelism or parallelism,
             max_parallelism=self.max_parallelism or max_parallelism, new_chain=self.apart(),
         )
         if self.apart() and any(given.partitioning == job.PARTITIONING_CO_PARTITIONED for given in self.inputs):
@@ -125,6 +143,7 @@ class Node:
                 f"operator {self.uid!r} has the state of the source's partitions, and so it is in the chain of the source: "
                 "start_new_chain and disable_chaining need key_by"
             )
+        self.key_class()
         for given in self.inputs:
             spec.inputs.add(operator_uid=given.node.uid, partitioning=given.partitioning, key_type=given.key_type)
         if self.source is not None:
@@ -193,6 +212,7 @@ def _follow(task: Task, node: Node, given: Input, behind: Stage | None) -> Any:
     """Makes what takes the values for an input: an operator of the chain, or an edge out of it."""
     if edge := task.leaving.get((node.uid, given.number)):
         stage = EdgeStage(task, edge, crossing(given), given.selector, given.partitioner)
+        stage.operator.keys.declare(node.key_class())
         if behind is not None:
             behind.publishes()
             return stage.each

@@ -3,6 +3,7 @@ explicit offsets; the group's offsets are committed with each checkpoint for dis
 
 from __future__ import annotations
 
+import copy
 import threading
 from collections.abc import Iterable, Mapping
 from typing import Any
@@ -39,7 +40,8 @@ class KafkaSource:
     `properties` are librdkafka's, for example bootstrap.servers, group.id and auto.offset.reset (latest by default);
     isolation.level is read_committed by default. `oauth_cb` may be a function that returns a token for OAUTHBEARER. A job
     without a checkpoint starts at `starting_offsets`, by default at the committed offsets of the group, else where
-    auto.offset.reset says. With `bounded` it ends there, and the job is FINISHED.
+    auto.offset.reset says; the table of a join starts at the earliest offsets. With `bounded` it ends there, and the job is
+    FINISHED.
 
     With `on_nodes` the nodes read it, and the program gets the records from them, so it need not reach Kafka. The properties
     are then for the nodes, as those of an exactly-once sink are: they name no files, and may refer to secrets. Such a source
@@ -58,7 +60,21 @@ class KafkaSource:
         self.on_nodes = on_nodes
         self.topics = [topics] if isinstance(topics, str) else list(topics)
         self.topic_pattern, self.starting_offsets, self.bounded = topic_pattern, starting_offsets, bounded
-        self.properties = {"isolation.level": "read_committed", "auto.offset.reset": "latest"} | texts(properties or {})
+        given = texts(properties or {})
+        self.properties = {"isolation.level": "read_committed", "auto.offset.reset": "latest"} | given
+        self._told_reset = "auto.offset.reset" in given
+        self.default_offsets: KafkaOffsetsInitializer | None = None  # count in place of the group's, without starting_offsets
+
+    def as_table(self) -> KafkaSource:
+        """Returns the source for the table of a join, which needs all rows: it starts at the earliest offsets, unless the program
+        has given starting offsets or another auto.offset.reset."""
+        reset = RESET.get(self.properties["auto.offset.reset"]) if self._told_reset else "earliest"
+        if self.starting_offsets is not None or reset != "earliest":
+            return self
+        table = copy.copy(self)
+        table.properties = self.properties if self._told_reset else self.properties | {"auto.offset.reset": "earliest"}
+        table.default_offsets = KafkaOffsetsInitializer.earliest()
+        return table
 
     def spec(self) -> job.SourceSpec:
         """Its part of the job's specification."""

@@ -68,6 +68,7 @@ class Source(Protocol):
     topic_pattern: str
     properties: dict[str, Any]
     starting_offsets: KafkaOffsetsInitializer | None
+    default_offsets: KafkaOffsetsInitializer | None
     bounded: KafkaOffsetsInitializer | None
 
     @property
@@ -298,7 +299,8 @@ class Client:
         """Gives splits their start offsets: `wanted`, those that the program wants, or their first ones."""
         if not splits:
             return
-        wanted = wanted or self.source.starting_offsets or KafkaOffsetsInitializer.committed_offsets(self.source.reset)
+        wanted = wanted or self.source.starting_offsets or self.source.default_offsets
+        wanted = wanted or KafkaOffsetsInitializer.committed_offsets(self.source.reset)
         if at_first:
             wanted = KafkaOffsetsInitializer.earliest()
         asked, firsts = self._asked(splits, wanted), self.offsets(splits, OffsetSpec.earliest())

@@ -6,7 +6,7 @@ import logging
 import math
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from queue import Empty, SimpleQueue
 from typing import Any
 
@@ -125,7 +125,7 @@ class Writer(Output):
                 self._refused = record  # and still left: the last record of a call may be written all the same
                 return
             if error is not None:
-                self._fail(self._unwritten(error, record.topic() or self._topic, record))
+                self._fail(self._unwritten(error, record.topic() or self._topic, record, records))
                 return
             left[0] -= 1
             if not left[0]:
@@ -182,8 +182,10 @@ class Writer(Output):
             if error is not None and error.code() in UNKNOWN:
                 log.warning("%s", self._unwritten(error, self._topic))
 
-    def _unwritten(self, error: KafkaError, topic: str, record: Message | None = None) -> Failure:
-        """Why a record is not in its topic, with the setting that decides."""
+    def _unwritten(
+        self, error: KafkaError, topic: str, record: Message | None = None, written: Sequence[ProducerRecord] = ()
+    ) -> Failure:
+        """Says why a record is not in its topic, with the setting that decides. It was one of the records in `written`."""
         code, size = error.code(), 0 if record is None else len(record)
         if code in UNKNOWN:
             why = f'the topic "{topic}" does not exist; create it'
@@ -191,8 +193,11 @@ class Writer(Output):
             why = f'a record for the topic "{topic}" is larger than message.max.bytes, a property of the sink; raise it'
         elif code == KafkaError.MSG_SIZE_TOO_LARGE:
             why = f'a record of {size} bytes is more than the topic "{topic}" takes; raise its max.message.bytes'
-        elif code == KafkaError.INVALID_TIMESTAMP and record is not None:
-            why = (f'the topic "{topic}" does not take a record of the time {record.timestamp()[1]}; see its '
+        elif code == KafkaError.INVALID_TIMESTAMP:
+            now = int(time.time() * 1000)  # Kafka refuses a whole batch, and its report has no timestamp
+            times = [one.timestamp for one in written if one.timestamp is not None and (one.topic or self._topic) == topic]
+            farthest = max(times, key=lambda at: abs(at - now), default=now)
+            why = (f'the topic "{topic}" does not take a record of the time {farthest} (it is {now} now); see its '
                    "message.timestamp.after.max.ms and message.timestamp.before.max.ms")
         else:
             why = f'a record for the topic "{topic}" was not written: {error.str()}'

@@ -3,8 +3,11 @@ dates, enums, UUIDs, tuples and the like, which are stored as texts."""
 
 from __future__ import annotations
 
+import contextlib
+import logging
 import operator
 import struct
+from collections import Counter
 from collections.abc import Callable
 from datetime import date, datetime, time, timezone
 from decimal import MAX_EMAX, MAX_PREC, MIN_EMIN, Context, Decimal
@@ -19,7 +22,10 @@ from .exactjson import ExactJson, Unkept, dumps, of_numpy
 from .typewalk import Types, parts
 
 NAMES = {"string": "str", "int64": "int", "float64": "float", "json": "tuples and the like"}  # of types of nodes, in messages
+VOTERS = 16  # records that are taken together, if there are as many, while the type of the keys is open
 EXACT = Context(prec=MAX_PREC, Emax=MAX_EMAX, Emin=MIN_EMIN)
+
+log = logging.getLogger("holdfast")
 
 
 def _same(key: Any) -> Any:
@@ -109,9 +115,36 @@ def _stored_type(type_: type, texts: TextKeys | None) -> str:
     return "string" if type_ is bytes else SCALARS[type_].name
 
 
+def declared_type(type_: Any) -> str:
+    """Checks the `key_type` of `key_by`. Returns the name of a scalar type for the job's specification, and else nothing."""
+    base = _scalar_base(type_)
+    if base is None:
+        try:
+            TextKeys(type_)
+        except Unkept as error:
+            names = "str, bytes, int, float or bool, or a date, an enum, a tuple and the like"
+            raise JobProgramError(f"key_by: {error}; key_type is {names}") from None
+    return "" if base is None else SCALARS[base].name
+
+
+def _scalar_base(type_: Any) -> type | None:
+    """Returns the scalar type as which the keys of a type are stored, if there is one."""
+    kind = parts(type_)[0]
+    return next((base for base in (bool, int, float, str, bytes) if isinstance(kind, type) and issubclass(kind, base)), None)
+
+
+def _type_of(key: Any) -> type:
+    """Returns the type that a key counts as. The numbers of numpy count as those of Python."""
+    if type(key) in SCALARS:
+        return type(key)
+    key = of_numpy(key)
+    return _scalar_base(type(key)) or (int if hasattr(key, "__index__") else type(key))
+
+
 class Keys:
     """The keys of a stream. The working copy has str, bytes and int as they are, and of float and bool the bytes: a dict
-    takes 1, 1.0 and True for one key. So the first key says the type of all, unless there is state: then it has said it."""
+    takes 1, 1.0 and True for one key. So all keys have one type: the declared one, that of the state, or else that of most of
+    the first keys."""
 
     def __init__(self, stored: str = "") -> None:
         self.stored = stored  # the type by which there is state, as nodes know it; of keys that have come since, too
@@ -120,17 +153,48 @@ class Keys:
         self._held: set[type] = set()
         self._encode: Callable[[Any], Any] = BYTES.encode
         self._decode: Callable[[Any], Any] = BYTES.decode
+        self._declared: Any = None
+        self._named: set[type] = set()  # subclasses of the type that are declared, or that the log has named
 
     @property
     def known_type(self) -> type | None:
         """The type of all keys; None before the first one."""
         return self._type
 
+    def declare(self, type_: Any) -> None:
+        """Takes the type that the program names for all keys, if it names one."""
+        if type_ is None:
+            return
+        kind, base = parts(type_)[0], _scalar_base(type_)
+        self._declared = kind
+        self.begin(base or type_)
+        if base is not None and kind is not base:  # such as an enum of texts
+            self._named.add(kind)
+            encode, decode = self._encode, same if self._held else self._decode
+            members = {encode(member): member for member in kind} if issubclass(kind, Enum) else {}
+            self._held = set()
+            self._encode = lambda key: encode(key if type(key) is kind else kind(key))
+            self._decode = lambda held: members[held] if held in members else kind(decode(held))
+
     def select(self, selector: Callable[[Any], Any], values: list[Any]) -> list[Any]:
         """The keys of values, as the working copy has them. Texts are often keys themselves, by `str`."""
         if selector is str and self._held == {str} and set(map(type, values)) == {str}:
             return values
+        if self._type is None:
+            return self.column(self._first(selector, values))
         return self.column(list(map(selector, values)))
+
+    def _first(self, selector: Callable[[Any], Any], values: list[Any]) -> list[Any]:
+        """Returns the first keys, and takes the type that most of them have: one odd record must not decide it."""
+        keys = []
+        for value in values:
+            with contextlib.suppress(Exception):  # it is raised again, where the record is known
+                keys.append(selector(value))
+        for type_, _ in Counter(map(_type_of, keys)).most_common():
+            with contextlib.suppress(TypeError):
+                self.begin(type_)
+                break
+        return keys
 
     def column(self, keys: list[Any]) -> list[Any]:
         """The keys as the working copy has them."""
@@ -139,27 +203,42 @@ class Keys:
         return list(map(self.one, keys))
 
     def one(self, key: Any) -> Any:
-        if type(key) not in SCALARS:
-            key = of_numpy(key)
-        type_ = next((t for t in (bool, int, float, str, bytes) if isinstance(key, t)), None)
-        if type_ is None:
-            type_ = int if hasattr(key, "__index__") else type(key)  # an integer of numpy
-        if self._type is None:
-            self.begin(type_)
+        type_ = type(key)
         if type_ is not self._type:
-            _texts(type_)
-            known = self._type.__name__  # type: ignore[union-attr]
-            raise TypeError(f"the keys of a stream must all have one type; after {known} comes {type_.__name__}")
+            key, type_ = of_numpy(key), _type_of(key)
+            self._check(key, type_)
         try:
             return self._encode(key)
         except Unkept as error:
             (part,) = error.args[1:] or (key,)
             what = f"a {type_.__name__} with a {type(part).__name__} cannot be a key"
-            raise TypeError(f"{what}: use what identifies that, such as a name, a value or an id") from None
+            advice = "use what identifies that, such as a name, a value or an id, or name its class in key_by(..., key_type=)"
+            raise TypeError(f"{what}: {advice}") from None
 
-    def begin(self, type_: type) -> None:
-        """Takes the type of one key for that of all."""
+    def _check(self, key: Any, type_: type) -> None:
+        """Refuses a key of another type than the stream has, and reports a class that its keys would lose."""
+        if self._type is None:
+            self.begin(type_)
+        if type_ is not self._type:
+            _texts(type_)
+            known = self._type.__name__  # type: ignore[union-attr]
+            if self._declared is not None:
+                raise TypeError(f"key_by has key_type={self._declared.__name__}, and the key {key!r:.60} is {type_.__name__}")
+            raise TypeError(
+                f"the keys of a stream must all have one type; after {known} comes {type_.__name__} ({key!r:.60}). Convert the "
+                "key, or say which type is right with key_by(..., key_type=)"
+            )
+        if (kind := type(key)) is not type_ and kind not in self._named and kind.__module__ != "numpy":
+            self._named.add(kind)
+            log.warning(
+                "functions get a key of the class %s as a plain %s; key_by(..., key_type=%s) keeps its class",
+                kind.__name__, type_.__name__, kind.__name__,
+            )
+
+    def begin(self, type_: Any) -> None:
+        """Takes a type for that of all keys."""
         texts = _texts(type_)
+        type_ = parts(type_)[0]
         stored = _stored_type(type_, texts)
         if self.stored and stored != self.stored:
             was = NAMES.get(self.stored, self.stored)

@@ -93,6 +93,7 @@ class Settings:
             get("execution.record-errors.tolerable-in-a-row", Bounds().in_a_row),
             get("execution.record-errors.tolerable-share", Bounds().share),
         )
+        self.reuses_objects: bool = get("pipeline.object-reuse", False)
         self.copy_bytes: int = get("state.working-copy.size", 128 << 20)
         self.flush_delay: float = get("state.flush.max-delay", 1000) / 1000
 
@@ -115,6 +116,24 @@ class Settings:
     def get_checkpoint_config(self) -> Any:
         """This object: the methods of PyFlink's CheckpointConfig are here."""
         return self
+
+    def get_config(self) -> Any:
+        """This object: the methods of PyFlink's ExecutionConfig are here."""
+        return self
+
+    def enable_object_reuse(self) -> Any:
+        """Passes values from function to function without copying them. This is faster for dicts, lists and objects, and safe
+        only if no function changes a value that it has received or put out. It overrides pipeline.object-reuse."""
+        self.reuses_objects = True
+        return self
+
+    def disable_object_reuse(self) -> Any:
+        """Gives each function values of its own, which is the default."""
+        self.reuses_objects = False
+        return self
+
+    def is_object_reuse_enabled(self) -> bool:
+        return self.reuses_objects
 
     def set_checkpoint_timeout(self, timeout: int) -> None:
         """Aborts checkpoints that take longer, in ms; 10 minutes by default."""

@@ -43,17 +43,19 @@ def record_of(result: Any) -> ProducerRecord:
         return ProducerRecord(value, key)
     if not isinstance(result, ProducerRecord):
         return ProducerRecord(result)
+    result = dataclasses.replace(result)  # the serializer may fill the same object again
     complete(result)
     return result
 
 
 def timed(serializer: Callable[[Any], Any], time_: Callable[[], int | None]) -> Callable[[Any], ProducerRecord]:
-    """Gives each record the time of its value, unless it has one."""
+    """Gives each record the time of its value, unless it has one. A time ahead of the clock, such as the end of a window with
+    early results, becomes the present: by default Kafka 4 refuses records that are more than an hour ahead."""
 
     def serialize(value: Any) -> ProducerRecord:
         record = record_of(serializer(value))
         if record.timestamp is None and (at := time_()) is not None and at >= 0:  # Kafka has no others
-            record = dataclasses.replace(record, timestamp=at)
+            record.timestamp = min(at, time.time_ns() // 1_000_000)
         return record
 
     return serialize
@@ -299,7 +301,9 @@ class HostOutput(Output):
             self._bytes = 0
             self._inbox.put(None, "batch")  # it leaves after the record in hand, which may fail still
         if more:
-            self._special[len(self.rows)] = result
+            self._special[len(self.rows)] = ProducerRecord(  # the serializer may fill the same object again
+                None, None, result.topic, result.partition, result.headers or (), result.timestamp
+            )
         self.rows.append(key)
         self._values.append(cell)
         self._bytes += size

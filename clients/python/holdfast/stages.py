@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import logging
 from bisect import bisect_left
 from collections.abc import Callable, Container, Sequence
 from itertools import compress, islice
 from operator import length_hint, lt
 from typing import Any
 
+from .codec import split
 from .crossing import arrived
 from .errors import USER_CODE, blame
 from .functions import KeyedBatch
@@ -18,6 +20,8 @@ from .workingcopy import NO_ENTRY, Entry, Missing
 Each = Callable[[Any], Any]
 Columns = Callable[[list[Any], Sequence[int]], None]
 """Takes the values of a batch, and the indexes of the records that they came from."""
+
+log = logging.getLogger("holdfast")
 
 
 def nothing(*_: Any) -> None:
@@ -35,6 +39,8 @@ class Stage:
         self.grouped = self.task.copy.co_partitioned
         self.keyless = operator.keyed and selector is None
         self.call: Each = nothing
+        self.routed = False  # its values come from other subtasks, which have made their keys
+        self._told = False  # of a key function that gives a value different keys
         self.whole = False  # it takes a KeyedBatch at a time
         self.simple = False  # it has one table, and now one value a record
         self.certain = False  # nothing can fail once the batch is collected
@@ -71,9 +77,28 @@ class Stage:
                 lambda values: keys.select(selector, values), lambda value: keys.one(selector(value)), values, records,
                 self.operator.uid,
             )
+            if self.routed and self.keys:
+                self._take_routed_keys()
         if self.grouped:
             partitions = self.task.partitions
             self.keys = [(partitions[record], key) for record, key in zip(self.records, self.keys)]
+
+    def _take_routed_keys(self) -> None:
+        """Lets values keep the keys by which they were sent here. The key function was called again only for the keys' type."""
+        batch, first, keys = self.task.routed, self.task.origins.first, self.operator.keys
+        lengths = [length - 1 for length in batch.key_lengths]
+        if -1 in lengths:
+            return
+        sent = split(lengths, batch.keys)
+        sent = sent if len(sent) == len(self.records) else [sent[first + record] for record in self.records]
+        if keys.codec.pack(self.keys) != (list(map(len, sent)), b"".join(sent)):
+            self.keys = list(map(keys.codec.decode, sent))
+            if not self._told:
+                self._told = True
+                log.warning(
+                    "%s: the function of key_by gave one value two different keys. The first one counts; after a restart a "
+                    "record that is read again may get another key", self.operator.uid,
+                )
 
     def leave_out(self, failed: Container[int]) -> None:
         """Forgets the values of records that have failed since: one of several values may have, or another stage."""

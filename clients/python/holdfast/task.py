@@ -5,12 +5,13 @@ from __future__ import annotations
 
 import asyncio
 from bisect import bisect_left
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import chain, compress
 from operator import length_hint
 from typing import Any
 
 from ._proto import operator_pb2 as pb
+from .copies import copied, copied_all, repeats
 from .crossing import Head
 from .errors import USER_CODE, Failure, HoldfastError, StateError, TooLargeError, blame, blamed
 from .failures import Failed, Tolerance, text
@@ -72,9 +73,11 @@ class Task:
         self.ended = {(record.topic, record.partition, record.offset) for record in assign.failed_records}
         self.deserialize: Callable[[list[Any]], list[Any]] = list
         self.head: Columns = nothing
-        self._source = assign.operator_uid
+        self.uid = assign.operator_uid  # of the first operator
+        self.reuses_objects = False  # values go from function to function without being copied
         self.job, self.completed = "", assign.latest_completed_id
         self.arrived: Sequence[Any] = ()  # keys of the batch in hand, where another program has made them
+        self.routed = pb.OutputBatch()  # the batch in hand, if another subtask has sent it
         self._settled = self._most = 0
         self.ask_due: Ask = _no_timers  # asks for timers that are due
         self.time, self.at = Timekeeper(self, lambda *args: self.ask_due(*args)), None  # the time in hand, if no record has it
@@ -103,13 +106,14 @@ class Task:
             for state in (*operator.tables, *timers, *(state for _, state in operator.operator_states)):
                 state.undo = undo
 
-    def operator(self, uid: str, keyed: bool, function: Any) -> tuple[Operator, Any]:
+    def operator(self, uid: str, keyed: bool, function: Any, key_type: Any = None) -> tuple[Operator, Any]:
         """Opens a function for this attempt, once for all of its inputs."""
         if uid in self._opened:
             return self._opened[uid]
         operator, function = Operator(uid, keyed, self), instance(function)
         self.functions.append((operator, function))
         try:
+            operator.keys.declare(key_type)
             operator.open(function)
         except USER_CODE as error:
             blame(error, uid)
@@ -136,19 +140,31 @@ class Task:
         if self.ended:
             indexes = self._without_ended(records)
             records = [records[index] for index in indexes]
-        values, _, indexes = self.for_all(
-            self.deserialize, lambda record: _only(self.deserialize([record])), records, indexes, self._source
-        )
+        values, _, indexes = self.for_all(self._deserialize_all, self._deserialize_one, records, indexes, self.uid)
         self.head(values, indexes)
         if self.failed:
             for stage in self.stages:
                 stage.leave_out(self.failed)
         return list(chain.from_iterable(stage.look_up() for stage in self.stages))
 
+    def _deserialize_all(self, records: list[Any]) -> list[Any]:
+        """Deserializers make new values, so those are not copied. One that returns an object twice is called for each record."""
+        values = self.deserialize(records)
+        return [] if not self.reuses_objects and repeats(values) else values
+
+    def _deserialize_one(self, record: Any) -> Any:
+        value = _only(self.deserialize([record]))
+        return value if self.reuses_objects else copied(value)
+
+    def chooses_key_type(self) -> bool:
+        """Reports whether the next records decide the type of some keys, in a program that passes over those of another type."""
+        return self.tolerance is not None and any(stage.selector and not stage.operator.keys.known_type for stage in self.stages)
+
     def enter(self, body: pb.Input) -> list[Any]:
         """Begins a batch of another subtask. Returns its records, as they are held."""
         self._origin = head = self.heads[body.edge_id]
         self.origins.enter(body.batch)
+        self.routed = body.batch
         if head.keys is not None:
             lengths = [length - 1 for length in body.batch.key_lengths]
             self.arrived = head.keys.unpack(b"\x01" * len(lengths), lengths, body.batch.keys)
@@ -206,7 +222,7 @@ class Task:
             place = self.origins.place(index)
             if place is not None and place[1:] in self.ended:
                 why = "with this record in hand its process ended, or took longer than a checkpoint may, again and again"
-                self.fail(index, HoldfastError(why), self._source)
+                self.fail(index, HoldfastError(why), self.uid)
             else:
                 kept.append(index)
         return kept
@@ -226,16 +242,18 @@ class Task:
         return self.for_each(one, values, records, operator)
 
     def for_each(
-        self, call: Callable[..., Any], values: list[Any], records: Sequence[int], operator: str, *more: Iterable[Any]
+        self, call: Callable[..., Any], values: list[Any], records: Sequence[int], operator: str, *more: Iterable[Any],
+        keep: Callable[[Iterator[Any]], Iterator[Any]] | None = None,
     ) -> tuple[list[Any], list[Any], Sequence[int]]:
         """Calls a function without effects with each value, and with what `more` has for it. Returns the results with their
-        values and records; those of records with which it fails are left out."""
+        values and records; those of records with which it fails are left out. `keep` gets each result before the next call."""
         results: list[Any] = []
         columns, wrong = list(map(iter, (values, *more))), set()
         self.hand, self.several = (records, columns[0], len(values)), False
         while len(results) < len(values):
             try:
-                results.extend(map(call, *columns))  # what came before an error stays
+                calls = map(call, *columns)
+                results.extend(calls if keep is None else keep(calls))  # what came before an error stays
                 if len(results) < len(values):
                     raise RuntimeError("the function raised StopIteration")  # where it does, `map` just ends
             except USER_CODE as error:
@@ -352,11 +370,15 @@ class Task:
         """Runs a batch function, and undoes all that it did if it fails."""
         self.undo.begin()
         stage.note(start, stop)
+        values = stage.values
         try:
+            stage.values = values if self.reuses_objects else copied_all(values)  # they may be needed again, as they are now
             stage.run(start, stop, ())
         except USER_CODE:
             self.undo.back()
             return False
+        finally:
+            stage.values = values
         return True
 
     def snapshot(self, checkpoint: int) -> list[pb.OperatorState]:

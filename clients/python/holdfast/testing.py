@@ -21,6 +21,7 @@ from typing import Any
 from ._proto import job_pb2 as job
 from ._proto import operator_pb2 as pb
 from .codec import chunk
+from .copies import copied
 from .datastream import DataStream
 from .environment import StreamExecutionEnvironment
 from .errors import JobProgramError
@@ -94,7 +95,7 @@ class _Results(Output):
         self._test = test
 
     def put(self, value: Any) -> None:
-        self.rows.append((value, self._test.time()))
+        self.rows.append((copied(value), self._test.time()))
 
     def take(self) -> list[tuple[Any, int | None]]:
         rows, self.rows[:] = self.rows[:], []
@@ -186,7 +187,7 @@ class StreamTest:
     def _begin(self, restored: dict[tuple[str, str], bytes]) -> None:
         assign = pb.Assign(parallelism=1, state_ids=self._node.state_ids, event_time=True)
         self._task = Task(assign, restored, _Copy(self), Published(assign, None, None, None), self._node.fetch)  # type: ignore
-        self._task.ask_due = self._node.due
+        self._task.ask_due, self._task.reuses_objects = self._node.due, self._env.reuses_objects
         self._heads = {node.uid: node.connect(self._task, None) for node in self._sources}
 
     # What happens
@@ -204,7 +205,7 @@ class StreamTest:
 
     def _take(self, batch: list[_Record], head: Any) -> None:
         task = self._task
-        task.deserialize, task.head = lambda records: [record.given for record in records], head
+        task.deserialize, task.head = lambda records: [copied(record.given) for record in records], head
         if missing := task.collect(batch):
             task.fetch(missing)
             task.complete()

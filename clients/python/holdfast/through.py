@@ -93,6 +93,7 @@ class Passing:
     def __init__(self, task: Task, stage: Stage, given: Input, codec: Crossing) -> None:
         self._task, self._stage, self._selector, self._codec = task, stage, given.selector, codec
         self._keys, self._most = Keys(), task.published.limits.key_bytes
+        self._keys.declare(given.key_class)
         self.snapshot_state(task.completed)
 
     def snapshot_state(self, checkpoint: int) -> None:

@@ -206,6 +206,8 @@ class TypedJson:
             return all(map(self._alike, made, value))
         known = self._known.get(kind)
         if known and not known.validates:
+            if hasattr(value, "__dict__") and len(value.__dict__) > len(known.fields):
+                self._report_attributes(known, made, value)
             return all(map(self._alike, known.values(made), known.values(value)))
         if made == value or made != made and value != value:
             return True
@@ -215,6 +217,15 @@ class TypedJson:
         return known is not None and all(getattr(made, name) == getattr(value, name) for name in beside) and all(
             map(self._alike, known.values(made), known.values(value))
         )
+
+    def _report_attributes(self, known: Known, made: Any, value: Any) -> None:
+        """Names, once, the attributes of an object that are no fields of its class and so do not come back."""
+        kind = type(value)
+        for name in value.__dict__.keys() - known.fields.keys() - made.__dict__.keys():
+            place = f"{kind.__name__}.{name}"
+            if place not in self._told and not hasattr(getattr(kind, name, None), "__get__"):  # a cached property comes back
+                self._told.add(place)
+                log.warning("%s: %s is no field of its class, so it is not kept; declare it as a field", self._state, place)
 
     def _make_alike(self, one: Callable[[], Any] | None, other: Callable[[], Any] | None) -> bool:
         """Whether two factories of a defaultdict are the same, or make the same, as int and `lambda: 0`."""

@@ -110,7 +110,7 @@ def test_what_is_held_does_not_change_with_the_value():
 
 @pytest.mark.parametrize("value, name", [(lambda: 1, "function"), (threading.Lock(), "lock"), (Line("a", threading.Lock()), "Line")])
 def test_what_pickle_does_not_take_is_refused(value, name):
-    with pytest.raises(TypeError, match=f"'make' puts out goes to other subtasks, and a {name} cannot: "):
+    with pytest.raises(TypeError, match=f"'make' puts out goes to other subtasks, and a {name} cannot(, because of its field .counts)?: "):
         Pickled("make").hold(value)
 
 

@@ -276,3 +276,18 @@ def test_leader_epoch_is_that_of_the_last_record(end, epoch):
         positions.reach({("t", 0): end})
         (position,) = positions.proto({})
         assert (position.next_offset, position.leader_epoch) == (end, epoch)
+
+
+@pytest.mark.parametrize("properties, options, start", [
+    ({}, {}, 0), ({"group.id": "g"}, {}, 0), ({"group.id": "g", "auto.offset.reset": "earliest"}, {}, 0),
+    ({"auto.offset.reset": "latest"}, {}, 3), ({}, {"starting_offsets": hf.KafkaOffsetsInitializer.latest()}, 3),
+])
+def test_the_table_of_a_join_starts_at_the_earliest_offset_unless_told_otherwise(kafka, request, properties, options, start):
+    topic = f"rates-{abs(hash(request.node.name))}"
+    kafka.write(topic, "a", "b", "c")
+    kafka.commit("g", topic, 2)
+    env, shared = hf.StreamExecutionEnvironment(), hf.KafkaSource(topic, {"bootstrap.servers": kafka.address} | properties, **options)
+    orders, rates = env.from_source(shared, uid="orders"), env.from_source(shared, uid="rates")
+    orders.key_by(str).join_table(rates, max)
+    split, *_ = rates._node.source.discover(pb.DiscoverSplits(operator_uid="rates", resolve_offsets=True), threading.Event())
+    assert split.start_offset == start and orders._node.source is shared and shared.default_offsets is None

@@ -1,0 +1,131 @@
+"""Copies of values, so that a change that one function makes to a value never reaches another function."""
+
+from __future__ import annotations
+
+import copy
+import copyreg
+import logging
+import types
+from collections.abc import Callable, Iterable
+from datetime import date, datetime, time, timedelta
+from decimal import Decimal
+from enum import Enum
+from fractions import Fraction
+from typing import Any
+from uuid import UUID
+
+Copy = Callable[[Any], Any]
+
+HOOKS = ("__reduce_ex__", "__reduce__", "__getstate__", "__setstate__", "__getnewargs__", "__getnewargs_ex__")
+"""The methods with which a class decides how it is pickled and copied."""
+
+UNCHANGING: set[type] = {
+    str, bytes, int, float, bool, type(None), complex, Decimal, Fraction, UUID, date, datetime, time, timedelta, range, frozenset,
+    object, types.FunctionType, types.BuiltinFunctionType, types.MethodType, types.ModuleType,
+}
+"""The types whose values are passed on as they are. Enums, and classes that cannot be copied, are added when they are first seen.
+Code that runs for each value looks here before it calls `copied`."""
+
+log = logging.getLogger("holdfast")
+_unchanging = UNCHANGING.issuperset
+
+
+def copied(value: Any) -> Any:
+    """Returns an equal value that shares nothing with this one that a program could change."""
+    try:
+        return _copy(value)
+    except RecursionError:  # the value contains itself
+        return _deep(value)
+
+
+def copied_all(values: list[Any]) -> list[Any]:
+    """Returns copies of the values, or the same list if none of them can be changed."""
+    return values if _unchanging(map(type, values)) else list(map(copied, values))
+
+
+def listed(results: Iterable[Any] | None) -> list[Any]:
+    """Returns what a function yields, each value as it was when it was yielded."""
+    return [result if type(result) in UNCHANGING else copied(result) for result in results or ()]
+
+
+def repeats(values: list[Any]) -> bool:
+    """Reports whether one object that can be changed is in the list more than once."""
+    if len(values) < 2 or type(values[0]) in UNCHANGING and type(values[-1]) in UNCHANGING:
+        return False
+    if len(set(map(id, values))) == len(values):
+        return False
+    seen: set[int] = set()
+    for value in values:
+        if id(value) in seen and copied(value) is not value:
+            return True
+        seen.add(id(value))
+    return False
+
+
+def only_fields(value: Any) -> bool:
+    """Reports whether an object consists of its class and its `__dict__`, and of nothing else."""
+    kind = type(value)
+    hooks = any(getattr(kind, name, None) is not getattr(object, name, None) for name in HOOKS)
+    slots = any("__slots__" in vars(base) for base in kind.__mro__)
+    if hooks or slots or kind in copyreg.dispatch_table or isinstance(value, type) or not hasattr(value, "__dict__"):
+        return False
+    make, given, _, *items = value.__reduce_ex__(5)
+    return make is copyreg.__newobj__ and given == (kind,) and not any(items)  # type: ignore[attr-defined]
+
+
+def _copy(value: Any) -> Any:
+    kind = type(value)
+    return (_COPIERS.get(kind) or _COPIERS.setdefault(kind, _copier(value)))(value)
+
+
+def _dict(value: dict[Any, Any]) -> dict[Any, Any]:
+    if _unchanging(map(type, value.values())):
+        return value.copy()
+    return {key: part if type(part) in UNCHANGING else _copy(part) for key, part in value.items()}
+
+
+def _list(value: Any) -> list[Any]:
+    return [part if type(part) in UNCHANGING else _copy(part) for part in value]
+
+
+def _tuple(value: tuple[Any, ...]) -> tuple[Any, ...]:
+    return value if _unchanging(map(type, value)) else tuple.__new__(type(value), _list(value))
+
+
+def _fields(value: Any) -> Any:
+    made = object.__new__(type(value))
+    made.__dict__.update(_dict(value.__dict__))
+    return made
+
+
+def _deep(value: Any) -> Any:
+    try:
+        return copy.deepcopy(value)
+    except Exception as error:  # a lock, a connection, a generator
+        if type(value) not in _shared:
+            _shared.add(type(value))
+            log.info("a %s cannot be copied (%s), so the functions that get it share it", type(value).__name__, error)
+        return value
+
+
+def _same(value: Any) -> Any:
+    return value
+
+
+def _copier(value: Any) -> Copy:
+    """Chooses how the values of a class are copied."""
+    kind = type(value)
+    owns_resource = hasattr(kind, "__del__")  # a copy would release what the original still uses
+    if kind in UNCHANGING or isinstance(value, (Enum, type)) or owns_resource or kind.__module__.startswith("pyarrow"):
+        UNCHANGING.add(kind)
+        return _same
+    if isinstance(value, tuple) and hasattr(kind, "_fields") and not hasattr(value, "__dict__"):
+        return _tuple
+    try:
+        return _fields if not hasattr(kind, "__deepcopy__") and only_fields(value) else _deep
+    except TypeError:  # a class written in C that pickle does not take
+        return _deep
+
+
+_COPIERS: dict[type, Copy] = {dict: _dict, list: _list, tuple: _tuple, set: set.copy, bytearray: bytearray.copy}
+_shared: set[type] = set()
