@@ -196,6 +196,7 @@ type Job struct {
 
 	Checkpointing Checkpointing
 	Recovery      Recovery
+	Time          Time
 	Restart       Restart
 	RecordErrors  RecordErrors
 }
@@ -258,10 +259,21 @@ type ExponentialDelay struct {
 	AttemptsBeforeReset   uint32        `key:"restart-strategy.exponential-delay.attempts-before-reset-backoff" derived:"no limit" min:"1" about:"Restarts before the job fails. Counting starts again when the delay is reset."`
 }
 
+// Time says how event time moves, see docs/time.md.
+type Time struct {
+	Strict         bool          `key:"pipeline.strict-time" group:"Time" default:"false" about:"Only records move event time, as in Flink: each window has one result, and a silent partition holds time back. By default the clock closes windows too, and records that come afterwards revise their results."`
+	MaxIdleLag     time.Duration `key:"pipeline.max-idle-lag" default:"5 min" min:"1 ms" about:"How long a partition may be silent while others deliver, before windows stop being kept for its records. It has no effect in strict time."`
+	FlinkSemantics bool          `key:"pipeline.flink-semantics" default:"false" about:"For programs that come from Flink: selects strict time, and in Java also Flink's behaviour of builders and JSON schemas."`
+}
+
 // RecordErrors is execution.record-errors.*: what happens to a record on which user code fails, see docs/failed-records.md.
 type RecordErrors struct {
-	Action          string  `key:"execution.record-errors.action" group:"Records that fail" default:"fail" values:"fail,skip,dead-letter" about:"What happens when a deserializer, a key selector or a function fails on a record. fail: the attempt ends, and the job restarts; skip: what the record did is undone, and it is counted; dead-letter: the same, and it is written to a topic with the reason."`
+	Action          string  `key:"execution.record-errors.action" group:"Records that fail" default:"fail" values:"fail,retry,skip,dead-letter" about:"What happens when a deserializer, a key selector or a function fails on a record. fail: the attempt ends, and the job restarts; retry: what the record did is undone, and it is tried again after a pause; skip: it is undone and counted; dead-letter: the same, and it is written to a topic with the reason."`
 	DeadLetterTopic string  `key:"execution.record-errors.dead-letter-topic" derived:"none" about:"Topic for records that failed, on the cluster of their source. It must exist unless the brokers create topics. Needed for dead-letter, unless the program names a sink."`
 	TolerableInARow uint32  `key:"execution.record-errors.tolerable-in-a-row" default:"100" about:"Records that may fail in a row in a subtask before the job is SUSPENDED. So many are not bad records, but for example a database that is away."`
 	TolerableShare  float64 `key:"execution.record-errors.tolerable-share" default:"0.01" min:"0" max:"1" about:"Share of a subtask's records that may fail in a minute before the job is SUSPENDED. It counts from 100 failures in that minute on. 1: any."`
+
+	RetryInitialBackoff time.Duration `key:"execution.record-errors.retry.initial-backoff" default:"100 ms" min:"1 ms" about:"Pause before the first retry of a record. Each further pause is twice as long."`
+	RetryMaxBackoff     time.Duration `key:"execution.record-errors.retry.max-backoff" default:"10 s" min:"1 ms" about:"Longest pause between two retries."`
+	RetryTimeout        time.Duration `key:"execution.record-errors.retry.timeout" default:"5 min" min:"1 ms" about:"Time after which a record that still fails ends the attempt. Checkpoints wait meanwhile, so keep it below execution.checkpointing.timeout."`
 }

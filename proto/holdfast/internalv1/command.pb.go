@@ -791,7 +791,9 @@ type Ready struct {
 	// As in FailSubtask, for the restart that too many failed checkpoints cause.
 	Jitter float64 `protobuf:"fixed64,10,opt,name=jitter,proto3" json:"jitter,omitempty"`
 	// As in CheckpointReady. From cluster version 6 on.
-	KeyTypes      []*v1.KeyType `protobuf:"bytes,60,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
+	KeyTypes []*v1.KeyType `protobuf:"bytes,60,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
+	// From the start of the attempt to the cut. From cluster version 8 on.
+	Totals        []*v1.OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -903,6 +905,13 @@ func (x *Ready) GetKeyTypes() []*v1.KeyType {
 	return nil
 }
 
+func (x *Ready) GetTotals() []*v1.OperatorTotals {
+	if x != nil {
+		return x.Totals
+	}
+	return nil
+}
+
 // AckCheckpoint is the ack of a subtask whose working state is on its host. It has
 // the token and no seq: the order of flushes and cut is the stream's.
 type AckCheckpoint struct {
@@ -923,7 +932,9 @@ type AckCheckpoint struct {
 	TimeMs           int64                      `protobuf:"varint,11,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	Times            *v1.SubtaskCheckpointTimes `protobuf:"bytes,12,opt,name=times,proto3" json:"times,omitempty"`
 	// As in Ready.
-	KeyTypes      []*v1.KeyType `protobuf:"bytes,60,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
+	KeyTypes []*v1.KeyType `protobuf:"bytes,60,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
+	// As in Ready.
+	Totals        []*v1.OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1045,6 +1056,13 @@ func (x *AckCheckpoint) GetTimes() *v1.SubtaskCheckpointTimes {
 func (x *AckCheckpoint) GetKeyTypes() []*v1.KeyType {
 	if x != nil {
 		return x.KeyTypes
+	}
+	return nil
+}
+
+func (x *AckCheckpoint) GetTotals() []*v1.OperatorTotals {
+	if x != nil {
+		return x.Totals
 	}
 	return nil
 }
@@ -2162,8 +2180,10 @@ type Finish struct {
 	Parts      uint32            `protobuf:"varint,8,opt,name=parts,proto3" json:"parts,omitempty"`
 	// As in AckCheckpoint.
 	BaseCheckpointId uint64 `protobuf:"varint,9,opt,name=base_checkpoint_id,json=baseCheckpointId,proto3" json:"base_checkpoint_id,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// As in Ready.
+	Totals        []*v1.OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Finish) Reset() {
@@ -2257,6 +2277,13 @@ func (x *Finish) GetBaseCheckpointId() uint64 {
 		return x.BaseCheckpointId
 	}
 	return 0
+}
+
+func (x *Finish) GetTotals() []*v1.OperatorTotals {
+	if x != nil {
+		return x.Totals
+	}
+	return nil
 }
 
 // Assign gives subtasks of one job to streams. Each target is applied only if
@@ -3478,7 +3505,10 @@ type Restore struct {
 	// Those of the keyed state that the job restores, as far as they are known. From cluster version 6 on.
 	KeyTypes []*v1.KeyType `protobuf:"bytes,60,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
 	// How far event time had come for operators.
-	Times         []*RestoredTime `protobuf:"bytes,20,rep,name=times,proto3" json:"times,omitempty"`
+	Times []*RestoredTime `protobuf:"bytes,20,rep,name=times,proto3" json:"times,omitempty"`
+	// What the operators of the snapshot had counted and given up. From cluster version 8 on.
+	Totals        []*v1.OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
+	ClosedWindows []*v1.ClosedWindows  `protobuf:"bytes,71,rep,name=closed_windows,json=closedWindows,proto3" json:"closed_windows,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3590,10 +3620,26 @@ func (x *Restore) GetTimes() []*RestoredTime {
 	return nil
 }
 
+func (x *Restore) GetTotals() []*v1.OperatorTotals {
+	if x != nil {
+		return x.Totals
+	}
+	return nil
+}
+
+func (x *Restore) GetClosedWindows() []*v1.ClosedWindows {
+	if x != nil {
+		return x.ClosedWindows
+	}
+	return nil
+}
+
 type RestoredTime struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	OperatorUid   string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
-	WatermarkMs   int64                  `protobuf:"zigzag64,2,opt,name=watermark_ms,json=watermarkMs,proto3" json:"watermark_ms,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
+	WatermarkMs int64                  `protobuf:"zigzag64,2,opt,name=watermark_ms,json=watermarkMs,proto3" json:"watermark_ms,omitempty"`
+	// Absent: as watermark_ms.
+	DataTimeMs    *int64 `protobuf:"zigzag64,3,opt,name=data_time_ms,json=dataTimeMs,proto3,oneof" json:"data_time_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3638,6 +3684,13 @@ func (x *RestoredTime) GetOperatorUid() string {
 func (x *RestoredTime) GetWatermarkMs() int64 {
 	if x != nil {
 		return x.WatermarkMs
+	}
+	return 0
+}
+
+func (x *RestoredTime) GetDataTimeMs() int64 {
+	if x != nil && x.DataTimeMs != nil {
+		return *x.DataTimeMs
 	}
 	return 0
 }
@@ -4689,7 +4742,7 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\x03seq\x18\x03 \x01(\x04R\x03seq\x125\n" +
 	"\bsections\x18\x04 \x03(\v2\x19.holdfast.v1.FlushSectionR\bsections\x12\x17\n" +
 	"\atime_ms\x18\x05 \x01(\x03R\x06timeMs\x12\x16\n" +
-	"\x06divide\x18\x14 \x01(\bR\x06divide\"\xba\x03\n" +
+	"\x06divide\x18\x14 \x01(\bR\x06divide\"\xef\x03\n" +
 	"\x05Ready\x12\x1d\n" +
 	"\n" +
 	"subtask_id\x18\x01 \x01(\x04R\tsubtaskId\x12#\n" +
@@ -4703,7 +4756,8 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\bdeclined\x18\t \x01(\v2\x12.holdfast.v1.ErrorR\bdeclined\x12\x16\n" +
 	"\x06jitter\x18\n" +
 	" \x01(\x01R\x06jitter\x121\n" +
-	"\tkey_types\x18< \x03(\v2\x14.holdfast.v1.KeyTypeR\bkeyTypes\"\x99\x04\n" +
+	"\tkey_types\x18< \x03(\v2\x14.holdfast.v1.KeyTypeR\bkeyTypes\x123\n" +
+	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\"\xce\x04\n" +
 	"\rAckCheckpoint\x12\x1d\n" +
 	"\n" +
 	"subtask_id\x18\x01 \x01(\x04R\tsubtaskId\x12#\n" +
@@ -4720,7 +4774,8 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	" \x01(\x04R\ruploadedBytes\x12\x17\n" +
 	"\atime_ms\x18\v \x01(\x03R\x06timeMs\x129\n" +
 	"\x05times\x18\f \x01(\v2#.holdfast.v1.SubtaskCheckpointTimesR\x05times\x121\n" +
-	"\tkey_types\x18< \x03(\v2\x14.holdfast.v1.KeyTypeR\bkeyTypes\"\xba\x01\n" +
+	"\tkey_types\x18< \x03(\v2\x14.holdfast.v1.KeyTypeR\bkeyTypes\x123\n" +
+	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\"\xba\x01\n" +
 	"\aAckPart\x12\x1d\n" +
 	"\n" +
 	"subtask_id\x18\x01 \x01(\x04R\tsubtaskId\x12#\n" +
@@ -4811,7 +4866,7 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\vincarnation\x18\x02 \x01(\tR\vincarnation\x12(\n" +
 	"\x05error\x18\x03 \x01(\v2\x12.holdfast.v1.ErrorR\x05error\x12\x17\n" +
 	"\atime_ms\x18\x04 \x01(\x03R\x06timeMs\x12\x18\n" +
-	"\athrough\x18\x05 \x01(\x04R\athrough\"\xc5\x02\n" +
+	"\athrough\x18\x05 \x01(\x04R\athrough\"\xfa\x02\n" +
 	"\x06Finish\x12\x1d\n" +
 	"\n" +
 	"subtask_id\x18\x01 \x01(\x04R\tsubtaskId\x12#\n" +
@@ -4823,7 +4878,8 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\vstate_bytes\x18\a \x01(\x04R\n" +
 	"stateBytes\x12\x14\n" +
 	"\x05parts\x18\b \x01(\rR\x05parts\x12,\n" +
-	"\x12base_checkpoint_id\x18\t \x01(\x04R\x10baseCheckpointId\"v\n" +
+	"\x12base_checkpoint_id\x18\t \x01(\x04R\x10baseCheckpointId\x123\n" +
+	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\"v\n" +
 	"\x06Assign\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12<\n" +
 	"\atargets\x18\x02 \x03(\v2\".holdfast.internal.v1.AssignTargetR\atargets\x12\x17\n" +
@@ -4945,7 +5001,7 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x02 \x01(\tR\trequestId\x12\x17\n" +
-	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\"\xdc\x03\n" +
+	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\"\xd4\x04\n" +
 	"\aRestore\x12,\n" +
 	"\x04from\x18\x01 \x01(\v2\x18.holdfast.v1.RestoreFromR\x04from\x12'\n" +
 	"\x0fmetadata_sha256\x18\x02 \x01(\fR\x0emetadataSha256\x12#\n" +
@@ -4959,10 +5015,15 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\x05sinks\x18\b \x03(\v2\x19.holdfast.v1.SinkSnapshotR\x05sinks\x12\x19\n" +
 	"\bbase_url\x18\t \x01(\tR\abaseUrl\x121\n" +
 	"\tkey_types\x18< \x03(\v2\x14.holdfast.v1.KeyTypeR\bkeyTypes\x128\n" +
-	"\x05times\x18\x14 \x03(\v2\".holdfast.internal.v1.RestoredTimeR\x05times\"T\n" +
+	"\x05times\x18\x14 \x03(\v2\".holdfast.internal.v1.RestoredTimeR\x05times\x123\n" +
+	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\x12A\n" +
+	"\x0eclosed_windows\x18G \x03(\v2\x1a.holdfast.v1.ClosedWindowsR\rclosedWindows\"\x8c\x01\n" +
 	"\fRestoredTime\x12!\n" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12!\n" +
-	"\fwatermark_ms\x18\x02 \x01(\x12R\vwatermarkMs\"\x89\x01\n" +
+	"\fwatermark_ms\x18\x02 \x01(\x12R\vwatermarkMs\x12%\n" +
+	"\fdata_time_ms\x18\x03 \x01(\x12H\x00R\n" +
+	"dataTimeMs\x88\x01\x01B\x0f\n" +
+	"\r_data_time_ms\"\x89\x01\n" +
 	"\x10RestorePositions\x12!\n" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x123\n" +
 	"\tpositions\x18\x02 \x03(\v2\x15.holdfast.v1.PositionR\tpositions\x12\x1d\n" +
@@ -5116,19 +5177,21 @@ var file_holdfast_internal_v1_command_proto_goTypes = []any{
 	(*v1.StateHandle)(nil),            // 50: holdfast.v1.StateHandle
 	(*v1.Error)(nil),                  // 51: holdfast.v1.Error
 	(*v1.KeyType)(nil),                // 52: holdfast.v1.KeyType
-	(*v1.SinkSpec)(nil),               // 53: holdfast.v1.SinkSpec
-	(v1.CheckpointTrigger)(0),         // 54: holdfast.v1.CheckpointTrigger
-	(v1.CheckpointKind)(0),            // 55: holdfast.v1.CheckpointKind
-	(v1.BarrierThen)(0),               // 56: holdfast.v1.BarrierThen
-	(*v1.JobSpec)(nil),                // 57: holdfast.v1.JobSpec
-	(*v1.ParallelismOverride)(nil),    // 58: holdfast.v1.ParallelismOverride
-	(*v1.RestoreFrom)(nil),            // 59: holdfast.v1.RestoreFrom
-	(*v1.SinkSnapshot)(nil),           // 60: holdfast.v1.SinkSnapshot
-	(*v1.Split)(nil),                  // 61: holdfast.v1.Split
-	(v1.FailureClass)(0),              // 62: holdfast.v1.FailureClass
-	(*v1.RecordPlace)(nil),            // 63: holdfast.v1.RecordPlace
-	(v1.JobStatus)(0),                 // 64: holdfast.v1.JobStatus
-	(*v1.Rules)(nil),                  // 65: holdfast.v1.Rules
+	(*v1.OperatorTotals)(nil),         // 53: holdfast.v1.OperatorTotals
+	(*v1.SinkSpec)(nil),               // 54: holdfast.v1.SinkSpec
+	(v1.CheckpointTrigger)(0),         // 55: holdfast.v1.CheckpointTrigger
+	(v1.CheckpointKind)(0),            // 56: holdfast.v1.CheckpointKind
+	(v1.BarrierThen)(0),               // 57: holdfast.v1.BarrierThen
+	(*v1.JobSpec)(nil),                // 58: holdfast.v1.JobSpec
+	(*v1.ParallelismOverride)(nil),    // 59: holdfast.v1.ParallelismOverride
+	(*v1.RestoreFrom)(nil),            // 60: holdfast.v1.RestoreFrom
+	(*v1.SinkSnapshot)(nil),           // 61: holdfast.v1.SinkSnapshot
+	(*v1.ClosedWindows)(nil),          // 62: holdfast.v1.ClosedWindows
+	(*v1.Split)(nil),                  // 63: holdfast.v1.Split
+	(v1.FailureClass)(0),              // 64: holdfast.v1.FailureClass
+	(*v1.RecordPlace)(nil),            // 65: holdfast.v1.RecordPlace
+	(v1.JobStatus)(0),                 // 66: holdfast.v1.JobStatus
+	(*v1.Rules)(nil),                  // 67: holdfast.v1.Rules
 }
 var file_holdfast_internal_v1_command_proto_depIdxs = []int32{
 	1,  // 0: holdfast.internal.v1.Command.flush:type_name -> holdfast.internal.v1.Flush
@@ -5175,57 +5238,62 @@ var file_holdfast_internal_v1_command_proto_depIdxs = []int32{
 	50, // 41: holdfast.internal.v1.Ready.handles:type_name -> holdfast.v1.StateHandle
 	51, // 42: holdfast.internal.v1.Ready.declined:type_name -> holdfast.v1.Error
 	52, // 43: holdfast.internal.v1.Ready.key_types:type_name -> holdfast.v1.KeyType
-	48, // 44: holdfast.internal.v1.AckCheckpoint.positions:type_name -> holdfast.v1.Position
-	50, // 45: holdfast.internal.v1.AckCheckpoint.handles:type_name -> holdfast.v1.StateHandle
-	49, // 46: holdfast.internal.v1.AckCheckpoint.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
-	52, // 47: holdfast.internal.v1.AckCheckpoint.key_types:type_name -> holdfast.v1.KeyType
-	50, // 48: holdfast.internal.v1.AckPart.handles:type_name -> holdfast.v1.StateHandle
-	6,  // 49: holdfast.internal.v1.AckOutput.outputs:type_name -> holdfast.internal.v1.SinkOutputHandle
-	50, // 50: holdfast.internal.v1.SinkOutputHandle.content:type_name -> holdfast.v1.StateHandle
-	8,  // 51: holdfast.internal.v1.AssignPublishers.targets:type_name -> holdfast.internal.v1.PublisherTarget
-	51, // 52: holdfast.internal.v1.RecordSink.problem:type_name -> holdfast.v1.Error
-	53, // 53: holdfast.internal.v1.RedirectSink.spec:type_name -> holdfast.v1.SinkSpec
-	47, // 54: holdfast.internal.v1.LoadState.sections:type_name -> holdfast.v1.FlushSection
-	51, // 55: holdfast.internal.v1.RecordExport.error:type_name -> holdfast.v1.Error
-	51, // 56: holdfast.internal.v1.LoseHost.error:type_name -> holdfast.v1.Error
-	48, // 57: holdfast.internal.v1.Finish.positions:type_name -> holdfast.v1.Position
-	50, // 58: holdfast.internal.v1.Finish.handles:type_name -> holdfast.v1.StateHandle
-	19, // 59: holdfast.internal.v1.Assign.targets:type_name -> holdfast.internal.v1.AssignTarget
-	54, // 60: holdfast.internal.v1.BeginCheckpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
-	55, // 61: holdfast.internal.v1.BeginCheckpoint.kind:type_name -> holdfast.v1.CheckpointKind
-	56, // 62: holdfast.internal.v1.BeginCheckpoint.then:type_name -> holdfast.v1.BarrierThen
-	51, // 63: holdfast.internal.v1.AbortCheckpoint.reason:type_name -> holdfast.v1.Error
-	57, // 64: holdfast.internal.v1.SubmitJob.spec:type_name -> holdfast.v1.JobSpec
-	32, // 65: holdfast.internal.v1.SubmitJob.restore:type_name -> holdfast.internal.v1.Restore
-	51, // 66: holdfast.internal.v1.SubmitJob.unfit:type_name -> holdfast.v1.Error
-	51, // 67: holdfast.internal.v1.SubmitJob.no_take_over:type_name -> holdfast.v1.Error
-	51, // 68: holdfast.internal.v1.Rollback.reason:type_name -> holdfast.v1.Error
-	58, // 69: holdfast.internal.v1.RescaleJob.overrides:type_name -> holdfast.v1.ParallelismOverride
-	51, // 70: holdfast.internal.v1.GiveUpCandidate.reason:type_name -> holdfast.v1.Error
-	48, // 71: holdfast.internal.v1.SeekSource.positions:type_name -> holdfast.v1.Position
-	59, // 72: holdfast.internal.v1.Restore.from:type_name -> holdfast.v1.RestoreFrom
-	34, // 73: holdfast.internal.v1.Restore.positions:type_name -> holdfast.internal.v1.RestorePositions
-	60, // 74: holdfast.internal.v1.Restore.sinks:type_name -> holdfast.v1.SinkSnapshot
-	52, // 75: holdfast.internal.v1.Restore.key_types:type_name -> holdfast.v1.KeyType
-	33, // 76: holdfast.internal.v1.Restore.times:type_name -> holdfast.internal.v1.RestoredTime
-	48, // 77: holdfast.internal.v1.RestorePositions.positions:type_name -> holdfast.v1.Position
-	61, // 78: holdfast.internal.v1.RecordSplits.splits:type_name -> holdfast.v1.Split
-	51, // 79: holdfast.internal.v1.RecordSplits.error:type_name -> holdfast.v1.Error
-	62, // 80: holdfast.internal.v1.FailSubtask.failure_class:type_name -> holdfast.v1.FailureClass
-	51, // 81: holdfast.internal.v1.FailSubtask.error:type_name -> holdfast.v1.Error
-	63, // 82: holdfast.internal.v1.FailSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
-	51, // 83: holdfast.internal.v1.LoseSubtask.error:type_name -> holdfast.v1.Error
-	63, // 84: holdfast.internal.v1.LoseSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
-	40, // 85: holdfast.internal.v1.LoseSubtask.others:type_name -> holdfast.internal.v1.LostSubtask
-	63, // 86: holdfast.internal.v1.LostSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
-	51, // 87: holdfast.internal.v1.CommandResult.error:type_name -> holdfast.v1.Error
-	64, // 88: holdfast.internal.v1.CommandResult.job_status:type_name -> holdfast.v1.JobStatus
-	65, // 89: holdfast.internal.v1.SetRules.rules:type_name -> holdfast.v1.Rules
-	90, // [90:90] is the sub-list for method output_type
-	90, // [90:90] is the sub-list for method input_type
-	90, // [90:90] is the sub-list for extension type_name
-	90, // [90:90] is the sub-list for extension extendee
-	0,  // [0:90] is the sub-list for field type_name
+	53, // 44: holdfast.internal.v1.Ready.totals:type_name -> holdfast.v1.OperatorTotals
+	48, // 45: holdfast.internal.v1.AckCheckpoint.positions:type_name -> holdfast.v1.Position
+	50, // 46: holdfast.internal.v1.AckCheckpoint.handles:type_name -> holdfast.v1.StateHandle
+	49, // 47: holdfast.internal.v1.AckCheckpoint.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
+	52, // 48: holdfast.internal.v1.AckCheckpoint.key_types:type_name -> holdfast.v1.KeyType
+	53, // 49: holdfast.internal.v1.AckCheckpoint.totals:type_name -> holdfast.v1.OperatorTotals
+	50, // 50: holdfast.internal.v1.AckPart.handles:type_name -> holdfast.v1.StateHandle
+	6,  // 51: holdfast.internal.v1.AckOutput.outputs:type_name -> holdfast.internal.v1.SinkOutputHandle
+	50, // 52: holdfast.internal.v1.SinkOutputHandle.content:type_name -> holdfast.v1.StateHandle
+	8,  // 53: holdfast.internal.v1.AssignPublishers.targets:type_name -> holdfast.internal.v1.PublisherTarget
+	51, // 54: holdfast.internal.v1.RecordSink.problem:type_name -> holdfast.v1.Error
+	54, // 55: holdfast.internal.v1.RedirectSink.spec:type_name -> holdfast.v1.SinkSpec
+	47, // 56: holdfast.internal.v1.LoadState.sections:type_name -> holdfast.v1.FlushSection
+	51, // 57: holdfast.internal.v1.RecordExport.error:type_name -> holdfast.v1.Error
+	51, // 58: holdfast.internal.v1.LoseHost.error:type_name -> holdfast.v1.Error
+	48, // 59: holdfast.internal.v1.Finish.positions:type_name -> holdfast.v1.Position
+	50, // 60: holdfast.internal.v1.Finish.handles:type_name -> holdfast.v1.StateHandle
+	53, // 61: holdfast.internal.v1.Finish.totals:type_name -> holdfast.v1.OperatorTotals
+	19, // 62: holdfast.internal.v1.Assign.targets:type_name -> holdfast.internal.v1.AssignTarget
+	55, // 63: holdfast.internal.v1.BeginCheckpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
+	56, // 64: holdfast.internal.v1.BeginCheckpoint.kind:type_name -> holdfast.v1.CheckpointKind
+	57, // 65: holdfast.internal.v1.BeginCheckpoint.then:type_name -> holdfast.v1.BarrierThen
+	51, // 66: holdfast.internal.v1.AbortCheckpoint.reason:type_name -> holdfast.v1.Error
+	58, // 67: holdfast.internal.v1.SubmitJob.spec:type_name -> holdfast.v1.JobSpec
+	32, // 68: holdfast.internal.v1.SubmitJob.restore:type_name -> holdfast.internal.v1.Restore
+	51, // 69: holdfast.internal.v1.SubmitJob.unfit:type_name -> holdfast.v1.Error
+	51, // 70: holdfast.internal.v1.SubmitJob.no_take_over:type_name -> holdfast.v1.Error
+	51, // 71: holdfast.internal.v1.Rollback.reason:type_name -> holdfast.v1.Error
+	59, // 72: holdfast.internal.v1.RescaleJob.overrides:type_name -> holdfast.v1.ParallelismOverride
+	51, // 73: holdfast.internal.v1.GiveUpCandidate.reason:type_name -> holdfast.v1.Error
+	48, // 74: holdfast.internal.v1.SeekSource.positions:type_name -> holdfast.v1.Position
+	60, // 75: holdfast.internal.v1.Restore.from:type_name -> holdfast.v1.RestoreFrom
+	34, // 76: holdfast.internal.v1.Restore.positions:type_name -> holdfast.internal.v1.RestorePositions
+	61, // 77: holdfast.internal.v1.Restore.sinks:type_name -> holdfast.v1.SinkSnapshot
+	52, // 78: holdfast.internal.v1.Restore.key_types:type_name -> holdfast.v1.KeyType
+	33, // 79: holdfast.internal.v1.Restore.times:type_name -> holdfast.internal.v1.RestoredTime
+	53, // 80: holdfast.internal.v1.Restore.totals:type_name -> holdfast.v1.OperatorTotals
+	62, // 81: holdfast.internal.v1.Restore.closed_windows:type_name -> holdfast.v1.ClosedWindows
+	48, // 82: holdfast.internal.v1.RestorePositions.positions:type_name -> holdfast.v1.Position
+	63, // 83: holdfast.internal.v1.RecordSplits.splits:type_name -> holdfast.v1.Split
+	51, // 84: holdfast.internal.v1.RecordSplits.error:type_name -> holdfast.v1.Error
+	64, // 85: holdfast.internal.v1.FailSubtask.failure_class:type_name -> holdfast.v1.FailureClass
+	51, // 86: holdfast.internal.v1.FailSubtask.error:type_name -> holdfast.v1.Error
+	65, // 87: holdfast.internal.v1.FailSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
+	51, // 88: holdfast.internal.v1.LoseSubtask.error:type_name -> holdfast.v1.Error
+	65, // 89: holdfast.internal.v1.LoseSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
+	40, // 90: holdfast.internal.v1.LoseSubtask.others:type_name -> holdfast.internal.v1.LostSubtask
+	65, // 91: holdfast.internal.v1.LostSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
+	51, // 92: holdfast.internal.v1.CommandResult.error:type_name -> holdfast.v1.Error
+	66, // 93: holdfast.internal.v1.CommandResult.job_status:type_name -> holdfast.v1.JobStatus
+	67, // 94: holdfast.internal.v1.SetRules.rules:type_name -> holdfast.v1.Rules
+	95, // [95:95] is the sub-list for method output_type
+	95, // [95:95] is the sub-list for method input_type
+	95, // [95:95] is the sub-list for extension type_name
+	95, // [95:95] is the sub-list for extension extendee
+	0,  // [0:95] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_internal_v1_command_proto_init() }
@@ -5279,6 +5347,7 @@ func file_holdfast_internal_v1_command_proto_init() {
 		(*RecordSink_Closed)(nil),
 		(*RecordSink_Problem)(nil),
 	}
+	file_holdfast_internal_v1_command_proto_msgTypes[33].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

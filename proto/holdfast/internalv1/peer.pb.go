@@ -451,9 +451,15 @@ func (*ExchangeFrame_Finished) isExchangeFrame_Content() {}
 func (*ExchangeFrame_Watermark) isExchangeFrame_Content() {}
 
 type ExchangeWatermark struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	TimeMs        int64                  `protobuf:"zigzag64,1,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
-	Idle          bool                   `protobuf:"varint,2,opt,name=idle,proto3" json:"idle,omitempty"`
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	TimeMs int64                  `protobuf:"zigzag64,1,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
+	Idle   bool                   `protobuf:"varint,2,opt,name=idle,proto3" json:"idle,omitempty"`
+	// Absent: as time_ms.
+	DataTimeMs *int64 `protobuf:"zigzag64,3,opt,name=data_time_ms,json=dataTimeMs,proto3,oneof" json:"data_time_ms,omitempty"`
+	// The sender has been idle for a minute.
+	Settled bool `protobuf:"varint,4,opt,name=settled,proto3" json:"settled,omitempty"`
+	// A table before the sender has not been read yet.
+	Loading       bool `protobuf:"varint,5,opt,name=loading,proto3" json:"loading,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -498,6 +504,27 @@ func (x *ExchangeWatermark) GetTimeMs() int64 {
 func (x *ExchangeWatermark) GetIdle() bool {
 	if x != nil {
 		return x.Idle
+	}
+	return false
+}
+
+func (x *ExchangeWatermark) GetDataTimeMs() int64 {
+	if x != nil && x.DataTimeMs != nil {
+		return *x.DataTimeMs
+	}
+	return 0
+}
+
+func (x *ExchangeWatermark) GetSettled() bool {
+	if x != nil {
+		return x.Settled
+	}
+	return false
+}
+
+func (x *ExchangeWatermark) GetLoading() bool {
+	if x != nil {
+		return x.Loading
 	}
 	return false
 }
@@ -2209,10 +2236,15 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\x03end\x18\a \x01(\bH\x00R\x03end\x12\x1c\n" +
 	"\bfinished\x18\b \x01(\bH\x00R\bfinished\x12G\n" +
 	"\twatermark\x18\t \x01(\v2'.holdfast.internal.v1.ExchangeWatermarkH\x00R\twatermarkB\t\n" +
-	"\acontent\"@\n" +
+	"\acontent\"\xac\x01\n" +
 	"\x11ExchangeWatermark\x12\x17\n" +
 	"\atime_ms\x18\x01 \x01(\x12R\x06timeMs\x12\x12\n" +
-	"\x04idle\x18\x02 \x01(\bR\x04idle\"Z\n" +
+	"\x04idle\x18\x02 \x01(\bR\x04idle\x12%\n" +
+	"\fdata_time_ms\x18\x03 \x01(\x12H\x00R\n" +
+	"dataTimeMs\x88\x01\x01\x12\x18\n" +
+	"\asettled\x18\x04 \x01(\bR\asettled\x12\x18\n" +
+	"\aloading\x18\x05 \x01(\bR\aloadingB\x0f\n" +
+	"\r_data_time_ms\"Z\n" +
 	"\x0fExchangeRecords\x12\x17\n" +
 	"\aedge_id\x18\x01 \x01(\rR\x06edgeId\x12.\n" +
 	"\x05batch\x18\x02 \x01(\v2\x18.holdfast.v1.OutputBatchR\x05batch\"p\n" +
@@ -2482,6 +2514,7 @@ func file_holdfast_internal_v1_peer_proto_init() {
 		(*ExchangeFrame_Finished)(nil),
 		(*ExchangeFrame_Watermark)(nil),
 	}
+	file_holdfast_internal_v1_peer_proto_msgTypes[7].OneofWrappers = []any{}
 	file_holdfast_internal_v1_peer_proto_msgTypes[14].OneofWrappers = []any{}
 	file_holdfast_internal_v1_peer_proto_msgTypes[15].OneofWrappers = []any{}
 	file_holdfast_internal_v1_peer_proto_msgTypes[25].OneofWrappers = []any{}

@@ -1701,7 +1701,9 @@ type Subtask struct {
 	// Without checkpoints: the next attempt reads on from the cut of this one, behind which nothing was processed.
 	StandsAt uint64 `protobuf:"varint,31,opt,name=stands_at,json=standsAt,proto3" json:"stands_at,omitempty"`
 	// From cluster version 7 on: the attempt ends when this checkpoint completes. See BeginCheckpoint.stopping_node_ids.
-	LeavesAt      uint64 `protobuf:"varint,32,opt,name=leaves_at,json=leavesAt,proto3" json:"leaves_at,omitempty"`
+	LeavesAt uint64 `protobuf:"varint,32,opt,name=leaves_at,json=leavesAt,proto3" json:"leaves_at,omitempty"`
+	// The totals of its chain in the restore point of the attempt, or at its end once it has finished. From cluster version 8 on.
+	Totals        []*v1.OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1958,6 +1960,13 @@ func (x *Subtask) GetLeavesAt() uint64 {
 		return x.LeavesAt
 	}
 	return 0
+}
+
+func (x *Subtask) GetTotals() []*v1.OperatorTotals {
+	if x != nil {
+		return x.Totals
+	}
+	return nil
 }
 
 // SuspectedRecord is a record that was in hand when attempts ended.
@@ -2373,7 +2382,8 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\bfrom_uid\x18\x03 \x01(\tR\afromUid\x12!\n" +
 	"\foperator_uid\x18\x04 \x01(\tR\voperatorUid\x12\x14\n" +
 	"\x05input\x18\x05 \x01(\rR\x05input\x12=\n" +
-	"\fpartitioning\x18\x06 \x01(\x0e2\x19.holdfast.v1.PartitioningR\fpartitioning\"\xe2\t\n" +
+	"\fpartitioning\x18\x06 \x01(\x0e2\x19.holdfast.v1.PartitioningR\fpartitioning\"\x97\n" +
+	"\n" +
 	"\aSubtask\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\rR\x05index\x12&\n" +
@@ -2412,7 +2422,8 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\tsuspected\x18\x1d \x03(\v2%.holdfast.internal.v1.SuspectedRecordR\tsuspected\x12?\n" +
 	"\x0efailed_records\x18\x1e \x03(\v2\x18.holdfast.v1.RecordPlaceR\rfailedRecords\x12\x1b\n" +
 	"\tstands_at\x18\x1f \x01(\x04R\bstandsAt\x12\x1b\n" +
-	"\tleaves_at\x18  \x01(\x04R\bleavesAt\"r\n" +
+	"\tleaves_at\x18  \x01(\x04R\bleavesAt\x123\n" +
+	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\"r\n" +
 	"\x0fSuspectedRecord\x120\n" +
 	"\x06record\x18\x01 \x01(\v2\x18.holdfast.v1.RecordPlaceR\x06record\x12\x12\n" +
 	"\x04ends\x18\x02 \x01(\rR\x04ends\x12\x19\n" +
@@ -2481,7 +2492,8 @@ var file_holdfast_internal_v1_record_proto_goTypes = []any{
 	(v1.Partitioning)(0),           // 32: holdfast.v1.Partitioning
 	(v1.SubtaskStatus)(0),          // 33: holdfast.v1.SubtaskStatus
 	(*v1.RecordPlace)(nil),         // 34: holdfast.v1.RecordPlace
-	(*CommandResult)(nil),          // 35: holdfast.internal.v1.CommandResult
+	(*v1.OperatorTotals)(nil),      // 35: holdfast.v1.OperatorTotals
+	(*CommandResult)(nil),          // 36: holdfast.internal.v1.CommandResult
 }
 var file_holdfast_internal_v1_record_proto_depIdxs = []int32{
 	2,  // 0: holdfast.internal.v1.Record.meta:type_name -> holdfast.internal.v1.Meta
@@ -2527,13 +2539,14 @@ var file_holdfast_internal_v1_record_proto_depIdxs = []int32{
 	29, // 40: holdfast.internal.v1.Subtask.finished_handles:type_name -> holdfast.v1.StateHandle
 	12, // 41: holdfast.internal.v1.Subtask.suspected:type_name -> holdfast.internal.v1.SuspectedRecord
 	34, // 42: holdfast.internal.v1.Subtask.failed_records:type_name -> holdfast.v1.RecordPlace
-	34, // 43: holdfast.internal.v1.SuspectedRecord.record:type_name -> holdfast.v1.RecordPlace
-	35, // 44: holdfast.internal.v1.Request.result:type_name -> holdfast.internal.v1.CommandResult
-	45, // [45:45] is the sub-list for method output_type
-	45, // [45:45] is the sub-list for method input_type
-	45, // [45:45] is the sub-list for extension type_name
-	45, // [45:45] is the sub-list for extension extendee
-	0,  // [0:45] is the sub-list for field type_name
+	35, // 43: holdfast.internal.v1.Subtask.totals:type_name -> holdfast.v1.OperatorTotals
+	34, // 44: holdfast.internal.v1.SuspectedRecord.record:type_name -> holdfast.v1.RecordPlace
+	36, // 45: holdfast.internal.v1.Request.result:type_name -> holdfast.internal.v1.CommandResult
+	46, // [46:46] is the sub-list for method output_type
+	46, // [46:46] is the sub-list for method input_type
+	46, // [46:46] is the sub-list for extension type_name
+	46, // [46:46] is the sub-list for extension extendee
+	0,  // [0:46] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_internal_v1_record_proto_init() }

@@ -74,6 +74,65 @@ func (RecordErrorAction) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{0}
 }
 
+// OperatorKind tells the built-in operators with state apart.
+type OperatorKind int32
+
+const (
+	OperatorKind_OPERATOR_KIND_UNSPECIFIED      OperatorKind = 0
+	OperatorKind_OPERATOR_KIND_WINDOW           OperatorKind = 1
+	OperatorKind_OPERATOR_KIND_WINDOW_JOIN      OperatorKind = 2
+	OperatorKind_OPERATOR_KIND_INTERVAL_JOIN    OperatorKind = 3
+	OperatorKind_OPERATOR_KIND_TABLE_JOIN       OperatorKind = 4
+	OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF OperatorKind = 5
+)
+
+// Enum value maps for OperatorKind.
+var (
+	OperatorKind_name = map[int32]string{
+		0: "OPERATOR_KIND_UNSPECIFIED",
+		1: "OPERATOR_KIND_WINDOW",
+		2: "OPERATOR_KIND_WINDOW_JOIN",
+		3: "OPERATOR_KIND_INTERVAL_JOIN",
+		4: "OPERATOR_KIND_TABLE_JOIN",
+		5: "OPERATOR_KIND_TABLE_JOIN_AS_OF",
+	}
+	OperatorKind_value = map[string]int32{
+		"OPERATOR_KIND_UNSPECIFIED":      0,
+		"OPERATOR_KIND_WINDOW":           1,
+		"OPERATOR_KIND_WINDOW_JOIN":      2,
+		"OPERATOR_KIND_INTERVAL_JOIN":    3,
+		"OPERATOR_KIND_TABLE_JOIN":       4,
+		"OPERATOR_KIND_TABLE_JOIN_AS_OF": 5,
+	}
+)
+
+func (x OperatorKind) Enum() *OperatorKind {
+	p := new(OperatorKind)
+	*p = x
+	return p
+}
+
+func (x OperatorKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (OperatorKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_holdfast_v1_job_proto_enumTypes[1].Descriptor()
+}
+
+func (OperatorKind) Type() protoreflect.EnumType {
+	return &file_holdfast_v1_job_proto_enumTypes[1]
+}
+
+func (x OperatorKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use OperatorKind.Descriptor instead.
+func (OperatorKind) EnumDescriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{1}
+}
+
 // Partitioning says which subtask gets a record.
 type Partitioning int32
 
@@ -123,11 +182,11 @@ func (x Partitioning) String() string {
 }
 
 func (Partitioning) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[1].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[2].Descriptor()
 }
 
 func (Partitioning) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[1]
+	return &file_holdfast_v1_job_proto_enumTypes[2]
 }
 
 func (x Partitioning) Number() protoreflect.EnumNumber {
@@ -136,7 +195,7 @@ func (x Partitioning) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Partitioning.Descriptor instead.
 func (Partitioning) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{1}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{2}
 }
 
 // OperatorStateMode says what a subtask has, and which of it each new subtask gets.
@@ -180,11 +239,11 @@ func (x OperatorStateMode) String() string {
 }
 
 func (OperatorStateMode) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[2].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[3].Descriptor()
 }
 
 func (OperatorStateMode) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[2]
+	return &file_holdfast_v1_job_proto_enumTypes[3]
 }
 
 func (x OperatorStateMode) Number() protoreflect.EnumNumber {
@@ -193,7 +252,7 @@ func (x OperatorStateMode) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use OperatorStateMode.Descriptor instead.
 func (OperatorStateMode) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{2}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{3}
 }
 
 type StateKind int32
@@ -242,11 +301,11 @@ func (x StateKind) String() string {
 }
 
 func (StateKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[3].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[4].Descriptor()
 }
 
 func (StateKind) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[3]
+	return &file_holdfast_v1_job_proto_enumTypes[4]
 }
 
 func (x StateKind) Number() protoreflect.EnumNumber {
@@ -255,7 +314,7 @@ func (x StateKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use StateKind.Descriptor instead.
 func (StateKind) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{3}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{4}
 }
 
 type TtlUpdateType int32
@@ -292,11 +351,11 @@ func (x TtlUpdateType) String() string {
 }
 
 func (TtlUpdateType) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[4].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[5].Descriptor()
 }
 
 func (TtlUpdateType) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[4]
+	return &file_holdfast_v1_job_proto_enumTypes[5]
 }
 
 func (x TtlUpdateType) Number() protoreflect.EnumNumber {
@@ -305,7 +364,7 @@ func (x TtlUpdateType) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TtlUpdateType.Descriptor instead.
 func (TtlUpdateType) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{4}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{5}
 }
 
 type TtlVisibility int32
@@ -342,11 +401,11 @@ func (x TtlVisibility) String() string {
 }
 
 func (TtlVisibility) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[5].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[6].Descriptor()
 }
 
 func (TtlVisibility) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[5]
+	return &file_holdfast_v1_job_proto_enumTypes[6]
 }
 
 func (x TtlVisibility) Number() protoreflect.EnumNumber {
@@ -355,7 +414,7 @@ func (x TtlVisibility) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TtlVisibility.Descriptor instead.
 func (TtlVisibility) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{5}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{6}
 }
 
 // DeliveryGuarantee is what a reader of the output sees after failures, with Flink's
@@ -398,11 +457,11 @@ func (x DeliveryGuarantee) String() string {
 }
 
 func (DeliveryGuarantee) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[6].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[7].Descriptor()
 }
 
 func (DeliveryGuarantee) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[6]
+	return &file_holdfast_v1_job_proto_enumTypes[7]
 }
 
 func (x DeliveryGuarantee) Number() protoreflect.EnumNumber {
@@ -411,7 +470,7 @@ func (x DeliveryGuarantee) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use DeliveryGuarantee.Descriptor instead.
 func (DeliveryGuarantee) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 // CheckpointStorage: Flink's execution.checkpointing.storage.
@@ -450,11 +509,11 @@ func (x CheckpointStorage) String() string {
 }
 
 func (CheckpointStorage) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[7].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[8].Descriptor()
 }
 
 func (CheckpointStorage) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[7]
+	return &file_holdfast_v1_job_proto_enumTypes[8]
 }
 
 func (x CheckpointStorage) Number() protoreflect.EnumNumber {
@@ -463,7 +522,7 @@ func (x CheckpointStorage) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use CheckpointStorage.Descriptor instead.
 func (CheckpointStorage) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 // CheckpointRetention: Flink's execution.checkpointing.externalized-checkpoint-retention.
@@ -508,11 +567,11 @@ func (x CheckpointRetention) String() string {
 }
 
 func (CheckpointRetention) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[8].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[9].Descriptor()
 }
 
 func (CheckpointRetention) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[8]
+	return &file_holdfast_v1_job_proto_enumTypes[9]
 }
 
 func (x CheckpointRetention) Number() protoreflect.EnumNumber {
@@ -521,7 +580,7 @@ func (x CheckpointRetention) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use CheckpointRetention.Descriptor instead.
 func (CheckpointRetention) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 type CheckpointMode int32
@@ -557,11 +616,11 @@ func (x CheckpointMode) String() string {
 }
 
 func (CheckpointMode) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[9].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[10].Descriptor()
 }
 
 func (CheckpointMode) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[9]
+	return &file_holdfast_v1_job_proto_enumTypes[10]
 }
 
 func (x CheckpointMode) Number() protoreflect.EnumNumber {
@@ -570,7 +629,7 @@ func (x CheckpointMode) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use CheckpointMode.Descriptor instead.
 func (CheckpointMode) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 type JobStatus int32
@@ -624,11 +683,11 @@ func (x JobStatus) String() string {
 }
 
 func (JobStatus) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[10].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[11].Descriptor()
 }
 
 func (JobStatus) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[10]
+	return &file_holdfast_v1_job_proto_enumTypes[11]
 }
 
 func (x JobStatus) Number() protoreflect.EnumNumber {
@@ -637,7 +696,7 @@ func (x JobStatus) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use JobStatus.Descriptor instead.
 func (JobStatus) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 type SubtaskStatus int32
@@ -684,11 +743,11 @@ func (x SubtaskStatus) String() string {
 }
 
 func (SubtaskStatus) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[11].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[12].Descriptor()
 }
 
 func (SubtaskStatus) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[11]
+	return &file_holdfast_v1_job_proto_enumTypes[12]
 }
 
 func (x SubtaskStatus) Number() protoreflect.EnumNumber {
@@ -697,7 +756,7 @@ func (x SubtaskStatus) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use SubtaskStatus.Descriptor instead.
 func (SubtaskStatus) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 // OutputMode says who goes on with the sinks of the guarantee EXACTLY_ONCE of a snapshot.
@@ -739,11 +798,11 @@ func (x OutputMode) String() string {
 }
 
 func (OutputMode) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[12].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[13].Descriptor()
 }
 
 func (OutputMode) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[12]
+	return &file_holdfast_v1_job_proto_enumTypes[13]
 }
 
 func (x OutputMode) Number() protoreflect.EnumNumber {
@@ -752,7 +811,7 @@ func (x OutputMode) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use OutputMode.Descriptor instead.
 func (OutputMode) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 // ClaimMode says whose the files of the restored snapshot are.
@@ -792,11 +851,11 @@ func (x ClaimMode) String() string {
 }
 
 func (ClaimMode) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[13].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[14].Descriptor()
 }
 
 func (ClaimMode) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[13]
+	return &file_holdfast_v1_job_proto_enumTypes[14]
 }
 
 func (x ClaimMode) Number() protoreflect.EnumNumber {
@@ -805,7 +864,7 @@ func (x ClaimMode) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ClaimMode.Descriptor instead.
 func (ClaimMode) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 type GenerationStatus int32
@@ -853,11 +912,11 @@ func (x GenerationStatus) String() string {
 }
 
 func (GenerationStatus) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[14].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[15].Descriptor()
 }
 
 func (GenerationStatus) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[14]
+	return &file_holdfast_v1_job_proto_enumTypes[15]
 }
 
 func (x GenerationStatus) Number() protoreflect.EnumNumber {
@@ -866,7 +925,7 @@ func (x GenerationStatus) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use GenerationStatus.Descriptor instead.
 func (GenerationStatus) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 // ExceptionClass says what kind of end an attempt had. All but LOST count
@@ -914,11 +973,11 @@ func (x ExceptionClass) String() string {
 }
 
 func (ExceptionClass) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[15].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[16].Descriptor()
 }
 
 func (ExceptionClass) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[15]
+	return &file_holdfast_v1_job_proto_enumTypes[16]
 }
 
 func (x ExceptionClass) Number() protoreflect.EnumNumber {
@@ -927,7 +986,7 @@ func (x ExceptionClass) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ExceptionClass.Descriptor instead.
 func (ExceptionClass) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 type OperationStatus int32
@@ -966,11 +1025,11 @@ func (x OperationStatus) String() string {
 }
 
 func (OperationStatus) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[16].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[17].Descriptor()
 }
 
 func (OperationStatus) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[16]
+	return &file_holdfast_v1_job_proto_enumTypes[17]
 }
 
 func (x OperationStatus) Number() protoreflect.EnumNumber {
@@ -979,7 +1038,7 @@ func (x OperationStatus) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use OperationStatus.Descriptor instead.
 func (OperationStatus) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 type CheckpointStatus int32
@@ -1018,11 +1077,11 @@ func (x CheckpointStatus) String() string {
 }
 
 func (CheckpointStatus) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[17].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[18].Descriptor()
 }
 
 func (CheckpointStatus) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[17]
+	return &file_holdfast_v1_job_proto_enumTypes[18]
 }
 
 func (x CheckpointStatus) Number() protoreflect.EnumNumber {
@@ -1031,7 +1090,7 @@ func (x CheckpointStatus) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use CheckpointStatus.Descriptor instead.
 func (CheckpointStatus) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{18}
 }
 
 type CheckpointTrigger int32
@@ -1075,11 +1134,11 @@ func (x CheckpointTrigger) String() string {
 }
 
 func (CheckpointTrigger) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[18].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[19].Descriptor()
 }
 
 func (CheckpointTrigger) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[18]
+	return &file_holdfast_v1_job_proto_enumTypes[19]
 }
 
 func (x CheckpointTrigger) Number() protoreflect.EnumNumber {
@@ -1088,7 +1147,7 @@ func (x CheckpointTrigger) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use CheckpointTrigger.Descriptor instead.
 func (CheckpointTrigger) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{19}
 }
 
 type CheckpointKind int32
@@ -1126,11 +1185,11 @@ func (x CheckpointKind) String() string {
 }
 
 func (CheckpointKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[19].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[20].Descriptor()
 }
 
 func (CheckpointKind) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[19]
+	return &file_holdfast_v1_job_proto_enumTypes[20]
 }
 
 func (x CheckpointKind) Number() protoreflect.EnumNumber {
@@ -1139,7 +1198,7 @@ func (x CheckpointKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use CheckpointKind.Descriptor instead.
 func (CheckpointKind) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{20}
 }
 
 // BarrierThen says what a client does after the cut.
@@ -1183,11 +1242,11 @@ func (x BarrierThen) String() string {
 }
 
 func (BarrierThen) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_v1_job_proto_enumTypes[20].Descriptor()
+	return file_holdfast_v1_job_proto_enumTypes[21].Descriptor()
 }
 
 func (BarrierThen) Type() protoreflect.EnumType {
-	return &file_holdfast_v1_job_proto_enumTypes[20]
+	return &file_holdfast_v1_job_proto_enumTypes[21]
 }
 
 func (x BarrierThen) Number() protoreflect.EnumNumber {
@@ -1196,7 +1255,7 @@ func (x BarrierThen) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use BarrierThen.Descriptor instead.
 func (BarrierThen) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{21}
 }
 
 // JobSpec is what a program asks for. Two programs with an equal JobSpec are
@@ -1212,8 +1271,12 @@ type JobSpec struct {
 	StateBackend    *StateBackend     `protobuf:"bytes,5,opt,name=state_backend,json=stateBackend,proto3" json:"state_backend,omitempty"`
 	// From cluster version 4 on.
 	RecordErrorAction RecordErrorAction `protobuf:"varint,6,opt,name=record_error_action,json=recordErrorAction,proto3,enum=holdfast.v1.RecordErrorAction" json:"record_error_action,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// Only records move event time, as in Flink (docs/time.md). From cluster version 8 on.
+	StrictTime bool `protobuf:"varint,7,opt,name=strict_time,json=strictTime,proto3" json:"strict_time,omitempty"`
+	// How long a silent split holds data time while others deliver; 0 means 5 minutes. Clusters before version 8 leave it out.
+	MaxIdleLagMs  uint64 `protobuf:"varint,8,opt,name=max_idle_lag_ms,json=maxIdleLagMs,proto3" json:"max_idle_lag_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JobSpec) Reset() {
@@ -1288,6 +1351,20 @@ func (x *JobSpec) GetRecordErrorAction() RecordErrorAction {
 	return RecordErrorAction_RECORD_ERROR_ACTION_UNSPECIFIED
 }
 
+func (x *JobSpec) GetStrictTime() bool {
+	if x != nil {
+		return x.StrictTime
+	}
+	return false
+}
+
+func (x *JobSpec) GetMaxIdleLagMs() uint64 {
+	if x != nil {
+		return x.MaxIdleLagMs
+	}
+	return 0
+}
+
 // Operator is one node of the job graph.
 type Operator struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1315,7 +1392,9 @@ type Operator struct {
 	// The program wants it to begin a chain, whatever comes before it. From cluster version 6 on.
 	NewChain bool `protobuf:"varint,40,opt,name=new_chain,json=newChain,proto3" json:"new_chain,omitempty"`
 	// Of a source of a job through which time goes. All sources of such a job have one. From cluster version 6 on.
-	Watermarks    *WatermarkStrategy `protobuf:"bytes,50,opt,name=watermarks,proto3" json:"watermarks,omitempty"`
+	Watermarks *WatermarkStrategy `protobuf:"bytes,50,opt,name=watermarks,proto3" json:"watermarks,omitempty"`
+	// Of a window or a join: what its state means. Clusters before version 8 leave it out, together with the state $data-time.
+	Definition    *OperatorDefinition `protobuf:"bytes,70,opt,name=definition,proto3" json:"definition,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1448,6 +1527,469 @@ func (x *Operator) GetWatermarks() *WatermarkStrategy {
 	return nil
 }
 
+func (x *Operator) GetDefinition() *OperatorDefinition {
+	if x != nil {
+		return x.Definition
+	}
+	return nil
+}
+
+// OperatorDefinition describes a window or a join. A new version of a program takes over the state of the operator only if the two
+// definitions agree (docs/protocol.md, section 16).
+type OperatorDefinition struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Kind  OperatorKind           `protobuf:"varint,1,opt,name=kind,proto3,enum=holdfast.v1.OperatorKind" json:"kind,omitempty"`
+	// Set for WINDOW and WINDOW_JOIN.
+	Windows *WindowDefinition `protobuf:"bytes,2,opt,name=windows,proto3" json:"windows,omitempty"`
+	// What a WINDOW computes.
+	Aggregates        []*AggregateDefinition `protobuf:"bytes,3,rep,name=aggregates,proto3" json:"aggregates,omitempty"`
+	AllowedLatenessMs uint64                 `protobuf:"varint,4,opt,name=allowed_lateness_ms,json=allowedLatenessMs,proto3" json:"allowed_lateness_ms,omitempty"`
+	// Late records go to a side output, so results are never revised.
+	LateOutput     bool   `protobuf:"varint,5,opt,name=late_output,json=lateOutput,proto3" json:"late_output,omitempty"`
+	EarlyResultsMs uint64 `protobuf:"varint,6,opt,name=early_results_ms,json=earlyResultsMs,proto3" json:"early_results_ms,omitempty"`
+	// The bounds of an INTERVAL_JOIN, both included.
+	LowerMs int64 `protobuf:"zigzag64,7,opt,name=lower_ms,json=lowerMs,proto3" json:"lower_ms,omitempty"`
+	UpperMs int64 `protobuf:"zigzag64,8,opt,name=upper_ms,json=upperMs,proto3" json:"upper_ms,omitempty"`
+	// A join also emits left values that have no partner.
+	LeftOuter bool `protobuf:"varint,9,opt,name=left_outer,json=leftOuter,proto3" json:"left_outer,omitempty"`
+	// The states in which each value is wrapped in a list of one element, as Python stores values without a declared type.
+	WrappedStates []string `protobuf:"bytes,10,rep,name=wrapped_states,json=wrappedStates,proto3" json:"wrapped_states,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OperatorDefinition) Reset() {
+	*x = OperatorDefinition{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OperatorDefinition) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OperatorDefinition) ProtoMessage() {}
+
+func (x *OperatorDefinition) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OperatorDefinition.ProtoReflect.Descriptor instead.
+func (*OperatorDefinition) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *OperatorDefinition) GetKind() OperatorKind {
+	if x != nil {
+		return x.Kind
+	}
+	return OperatorKind_OPERATOR_KIND_UNSPECIFIED
+}
+
+func (x *OperatorDefinition) GetWindows() *WindowDefinition {
+	if x != nil {
+		return x.Windows
+	}
+	return nil
+}
+
+func (x *OperatorDefinition) GetAggregates() []*AggregateDefinition {
+	if x != nil {
+		return x.Aggregates
+	}
+	return nil
+}
+
+func (x *OperatorDefinition) GetAllowedLatenessMs() uint64 {
+	if x != nil {
+		return x.AllowedLatenessMs
+	}
+	return 0
+}
+
+func (x *OperatorDefinition) GetLateOutput() bool {
+	if x != nil {
+		return x.LateOutput
+	}
+	return false
+}
+
+func (x *OperatorDefinition) GetEarlyResultsMs() uint64 {
+	if x != nil {
+		return x.EarlyResultsMs
+	}
+	return 0
+}
+
+func (x *OperatorDefinition) GetLowerMs() int64 {
+	if x != nil {
+		return x.LowerMs
+	}
+	return 0
+}
+
+func (x *OperatorDefinition) GetUpperMs() int64 {
+	if x != nil {
+		return x.UpperMs
+	}
+	return 0
+}
+
+func (x *OperatorDefinition) GetLeftOuter() bool {
+	if x != nil {
+		return x.LeftOuter
+	}
+	return false
+}
+
+func (x *OperatorDefinition) GetWrappedStates() []string {
+	if x != nil {
+		return x.WrappedStates
+	}
+	return nil
+}
+
+// WindowDefinition says which windows there are. Exactly one of size_ms, gap_ms and count is set.
+type WindowDefinition struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Tumbling windows have slide_ms equal to size_ms.
+	SizeMs  uint64 `protobuf:"varint,1,opt,name=size_ms,json=sizeMs,proto3" json:"size_ms,omitempty"`
+	SlideMs uint64 `protobuf:"varint,2,opt,name=slide_ms,json=slideMs,proto3" json:"slide_ms,omitempty"`
+	// From 0 on, below slide_ms.
+	OffsetMs uint64 `protobuf:"varint,3,opt,name=offset_ms,json=offsetMs,proto3" json:"offset_ms,omitempty"`
+	// A name of the IANA database; empty: UTC.
+	TimeZone string `protobuf:"bytes,4,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"`
+	// Sessions.
+	GapMs uint64 `protobuf:"varint,5,opt,name=gap_ms,json=gapMs,proto3" json:"gap_ms,omitempty"`
+	// Tumbling windows have count_slide equal to count.
+	Count          uint64 `protobuf:"varint,6,opt,name=count,proto3" json:"count,omitempty"`
+	CountSlide     uint64 `protobuf:"varint,7,opt,name=count_slide,json=countSlide,proto3" json:"count_slide,omitempty"`
+	ProcessingTime bool   `protobuf:"varint,8,opt,name=processing_time,json=processingTime,proto3" json:"processing_time,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *WindowDefinition) Reset() {
+	*x = WindowDefinition{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WindowDefinition) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WindowDefinition) ProtoMessage() {}
+
+func (x *WindowDefinition) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WindowDefinition.ProtoReflect.Descriptor instead.
+func (*WindowDefinition) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *WindowDefinition) GetSizeMs() uint64 {
+	if x != nil {
+		return x.SizeMs
+	}
+	return 0
+}
+
+func (x *WindowDefinition) GetSlideMs() uint64 {
+	if x != nil {
+		return x.SlideMs
+	}
+	return 0
+}
+
+func (x *WindowDefinition) GetOffsetMs() uint64 {
+	if x != nil {
+		return x.OffsetMs
+	}
+	return 0
+}
+
+func (x *WindowDefinition) GetTimeZone() string {
+	if x != nil {
+		return x.TimeZone
+	}
+	return ""
+}
+
+func (x *WindowDefinition) GetGapMs() uint64 {
+	if x != nil {
+		return x.GapMs
+	}
+	return 0
+}
+
+func (x *WindowDefinition) GetCount() uint64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *WindowDefinition) GetCountSlide() uint64 {
+	if x != nil {
+		return x.CountSlide
+	}
+	return 0
+}
+
+func (x *WindowDefinition) GetProcessingTime() bool {
+	if x != nil {
+		return x.ProcessingTime
+	}
+	return false
+}
+
+// AggregateDefinition is one result of a window.
+type AggregateDefinition struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Empty where the window has a single aggregate without a name.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// count, sum, min, max, average, reduce, aggregate (a function of the user's) or values (the window keeps them all). Empty: unknown.
+	Kind          string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AggregateDefinition) Reset() {
+	*x = AggregateDefinition{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AggregateDefinition) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AggregateDefinition) ProtoMessage() {}
+
+func (x *AggregateDefinition) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AggregateDefinition.ProtoReflect.Descriptor instead.
+func (*AggregateDefinition) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *AggregateDefinition) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *AggregateDefinition) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+// OperatorTotals counts what an operator has done. A unit that failed is undone, and counts only as skipped or dead-lettered.
+type OperatorTotals struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
+	// Of a source: the records that it has read.
+	RecordsIn uint64 `protobuf:"varint,2,opt,name=records_in,json=recordsIn,proto3" json:"records_in,omitempty"`
+	// On all its outputs. Of a sink: the records that it has written.
+	RecordsOut uint64 `protobuf:"varint,3,opt,name=records_out,json=recordsOut,proto3" json:"records_out,omitempty"`
+	// Records that came too late and were dropped.
+	Late uint64 `protobuf:"varint,4,opt,name=late,proto3" json:"late,omitempty"`
+	// Records that came too late and went to a side output.
+	LateEmitted uint64 `protobuf:"varint,5,opt,name=late_emitted,json=lateEmitted,proto3" json:"late_emitted,omitempty"`
+	// Records, results of windows, pairs and timers on which this operator's code failed.
+	Skipped      uint64 `protobuf:"varint,6,opt,name=skipped,proto3" json:"skipped,omitempty"`
+	DeadLettered uint64 `protobuf:"varint,7,opt,name=dead_lettered,json=deadLettered,proto3" json:"dead_lettered,omitempty"`
+	// Results that were emitted after the watermark had closed their window.
+	Revised uint64 `protobuf:"varint,8,opt,name=revised,proto3" json:"revised,omitempty"`
+	// At most one of each kind: the first.
+	Notices       []*Notice `protobuf:"bytes,9,rep,name=notices,proto3" json:"notices,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OperatorTotals) Reset() {
+	*x = OperatorTotals{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OperatorTotals) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OperatorTotals) ProtoMessage() {}
+
+func (x *OperatorTotals) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OperatorTotals.ProtoReflect.Descriptor instead.
+func (*OperatorTotals) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *OperatorTotals) GetOperatorUid() string {
+	if x != nil {
+		return x.OperatorUid
+	}
+	return ""
+}
+
+func (x *OperatorTotals) GetRecordsIn() uint64 {
+	if x != nil {
+		return x.RecordsIn
+	}
+	return 0
+}
+
+func (x *OperatorTotals) GetRecordsOut() uint64 {
+	if x != nil {
+		return x.RecordsOut
+	}
+	return 0
+}
+
+func (x *OperatorTotals) GetLate() uint64 {
+	if x != nil {
+		return x.Late
+	}
+	return 0
+}
+
+func (x *OperatorTotals) GetLateEmitted() uint64 {
+	if x != nil {
+		return x.LateEmitted
+	}
+	return 0
+}
+
+func (x *OperatorTotals) GetSkipped() uint64 {
+	if x != nil {
+		return x.Skipped
+	}
+	return 0
+}
+
+func (x *OperatorTotals) GetDeadLettered() uint64 {
+	if x != nil {
+		return x.DeadLettered
+	}
+	return 0
+}
+
+func (x *OperatorTotals) GetRevised() uint64 {
+	if x != nil {
+		return x.Revised
+	}
+	return 0
+}
+
+func (x *OperatorTotals) GetNotices() []*Notice {
+	if x != nil {
+		return x.Notices
+	}
+	return nil
+}
+
+// Notice is something that a person should know about the results of an operator.
+type Notice struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Tells notices apart, such as late, failed or timestamps-ahead (docs/protocol.md, section 17). At most 32 characters.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// For people. At most 512 bytes are kept.
+	Text          string `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Notice) Reset() {
+	*x = Notice{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Notice) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Notice) ProtoMessage() {}
+
+func (x *Notice) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Notice.ProtoReflect.Descriptor instead.
+func (*Notice) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *Notice) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Notice) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
 // WatermarkStrategy says how a source tells the time.
 type WatermarkStrategy struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1474,7 +2016,7 @@ type WatermarkStrategy struct {
 
 func (x *WatermarkStrategy) Reset() {
 	*x = WatermarkStrategy{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[2]
+	mi := &file_holdfast_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1486,7 +2028,7 @@ func (x *WatermarkStrategy) String() string {
 func (*WatermarkStrategy) ProtoMessage() {}
 
 func (x *WatermarkStrategy) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[2]
+	mi := &file_holdfast_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1499,7 +2041,7 @@ func (x *WatermarkStrategy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatermarkStrategy.ProtoReflect.Descriptor instead.
 func (*WatermarkStrategy) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{2}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *WatermarkStrategy) GetMaxOutOfOrdernessMs() uint64 {
@@ -1571,7 +2113,7 @@ type Elsewhere struct {
 
 func (x *Elsewhere) Reset() {
 	*x = Elsewhere{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[3]
+	mi := &file_holdfast_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1583,7 +2125,7 @@ func (x *Elsewhere) String() string {
 func (*Elsewhere) ProtoMessage() {}
 
 func (x *Elsewhere) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[3]
+	mi := &file_holdfast_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1596,7 +2138,7 @@ func (x *Elsewhere) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Elsewhere.ProtoReflect.Descriptor instead.
 func (*Elsewhere) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{3}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Elsewhere) GetInputType() string {
@@ -1620,14 +2162,16 @@ type OperatorInput struct {
 	Partitioning Partitioning           `protobuf:"varint,2,opt,name=partitioning,proto3,enum=holdfast.v1.Partitioning" json:"partitioning,omitempty"`
 	// Of an input by key: the type of the keys, as in StateDescriptor. Empty: nobody knows, and
 	// state is found again only if it stays the same.
-	KeyType       string `protobuf:"bytes,3,opt,name=key_type,json=keyType,proto3" json:"key_type,omitempty"`
+	KeyType string `protobuf:"bytes,3,opt,name=key_type,json=keyType,proto3" json:"key_type,omitempty"`
+	// The input is the table of a join. Clusters before version 8 leave it out.
+	Table         bool `protobuf:"varint,4,opt,name=table,proto3" json:"table,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *OperatorInput) Reset() {
 	*x = OperatorInput{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[4]
+	mi := &file_holdfast_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1639,7 +2183,7 @@ func (x *OperatorInput) String() string {
 func (*OperatorInput) ProtoMessage() {}
 
 func (x *OperatorInput) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[4]
+	mi := &file_holdfast_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1652,7 +2196,7 @@ func (x *OperatorInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorInput.ProtoReflect.Descriptor instead.
 func (*OperatorInput) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{4}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *OperatorInput) GetOperatorUid() string {
@@ -1676,6 +2220,13 @@ func (x *OperatorInput) GetKeyType() string {
 	return ""
 }
 
+func (x *OperatorInput) GetTable() bool {
+	if x != nil {
+		return x.Table
+	}
+	return false
+}
+
 // KeyType is the type of the keys by which an operator has its keyed state.
 type KeyType struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -1688,7 +2239,7 @@ type KeyType struct {
 
 func (x *KeyType) Reset() {
 	*x = KeyType{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[5]
+	mi := &file_holdfast_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1700,7 +2251,7 @@ func (x *KeyType) String() string {
 func (*KeyType) ProtoMessage() {}
 
 func (x *KeyType) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[5]
+	mi := &file_holdfast_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1713,7 +2264,7 @@ func (x *KeyType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyType.ProtoReflect.Descriptor instead.
 func (*KeyType) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{5}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *KeyType) GetOperatorUid() string {
@@ -1745,14 +2296,17 @@ type StateDescriptor struct {
 	MapKeyType string `protobuf:"bytes,6,opt,name=map_key_type,json=mapKeyType,proto3" json:"map_key_type,omitempty"`
 	// Older versions of the type that the program converts when it reads them. Where there are
 	// any, each value has the version of its type before it (docs/protocol.md, 5.12).
-	Migrates      []*MigratedType `protobuf:"bytes,7,rep,name=migrates,proto3" json:"migrates,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Migrates []*MigratedType `protobuf:"bytes,7,rep,name=migrates,proto3" json:"migrates,omitempty"`
+	// An earlier release of the client wrote this state, and the program converts it. The cluster leaves the state out of the job unless the
+	// job or the snapshot that it continues from has it.
+	OnlyIfRestored bool `protobuf:"varint,8,opt,name=only_if_restored,json=onlyIfRestored,proto3" json:"only_if_restored,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *StateDescriptor) Reset() {
 	*x = StateDescriptor{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[6]
+	mi := &file_holdfast_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1764,7 +2318,7 @@ func (x *StateDescriptor) String() string {
 func (*StateDescriptor) ProtoMessage() {}
 
 func (x *StateDescriptor) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[6]
+	mi := &file_holdfast_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1777,7 +2331,7 @@ func (x *StateDescriptor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateDescriptor.ProtoReflect.Descriptor instead.
 func (*StateDescriptor) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *StateDescriptor) GetName() string {
@@ -1829,6 +2383,13 @@ func (x *StateDescriptor) GetMigrates() []*MigratedType {
 	return nil
 }
 
+func (x *StateDescriptor) GetOnlyIfRestored() bool {
+	if x != nil {
+		return x.OnlyIfRestored
+	}
+	return false
+}
+
 // MigratedType is an older version of the type of a state.
 type MigratedType struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1842,7 +2403,7 @@ type MigratedType struct {
 
 func (x *MigratedType) Reset() {
 	*x = MigratedType{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[7]
+	mi := &file_holdfast_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1854,7 +2415,7 @@ func (x *MigratedType) String() string {
 func (*MigratedType) ProtoMessage() {}
 
 func (x *MigratedType) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[7]
+	mi := &file_holdfast_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1867,7 +2428,7 @@ func (x *MigratedType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MigratedType.ProtoReflect.Descriptor instead.
 func (*MigratedType) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *MigratedType) GetTypeVersion() uint32 {
@@ -1905,7 +2466,7 @@ type OperatorStateDescriptor struct {
 
 func (x *OperatorStateDescriptor) Reset() {
 	*x = OperatorStateDescriptor{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[8]
+	mi := &file_holdfast_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1917,7 +2478,7 @@ func (x *OperatorStateDescriptor) String() string {
 func (*OperatorStateDescriptor) ProtoMessage() {}
 
 func (x *OperatorStateDescriptor) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[8]
+	mi := &file_holdfast_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1930,7 +2491,7 @@ func (x *OperatorStateDescriptor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorStateDescriptor.ProtoReflect.Descriptor instead.
 func (*OperatorStateDescriptor) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *OperatorStateDescriptor) GetName() string {
@@ -1988,7 +2549,7 @@ type StateTtl struct {
 
 func (x *StateTtl) Reset() {
 	*x = StateTtl{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[9]
+	mi := &file_holdfast_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2000,7 +2561,7 @@ func (x *StateTtl) String() string {
 func (*StateTtl) ProtoMessage() {}
 
 func (x *StateTtl) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[9]
+	mi := &file_holdfast_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2013,7 +2574,7 @@ func (x *StateTtl) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateTtl.ProtoReflect.Descriptor instead.
 func (*StateTtl) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *StateTtl) GetTtlMs() uint64 {
@@ -2056,7 +2617,7 @@ type SourceSpec struct {
 
 func (x *SourceSpec) Reset() {
 	*x = SourceSpec{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[10]
+	mi := &file_holdfast_v1_job_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2068,7 +2629,7 @@ func (x *SourceSpec) String() string {
 func (*SourceSpec) ProtoMessage() {}
 
 func (x *SourceSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[10]
+	mi := &file_holdfast_v1_job_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2081,7 +2642,7 @@ func (x *SourceSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceSpec.ProtoReflect.Descriptor instead.
 func (*SourceSpec) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *SourceSpec) GetConnector() string {
@@ -2140,7 +2701,7 @@ type SinkSpec struct {
 
 func (x *SinkSpec) Reset() {
 	*x = SinkSpec{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[11]
+	mi := &file_holdfast_v1_job_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2152,7 +2713,7 @@ func (x *SinkSpec) String() string {
 func (*SinkSpec) ProtoMessage() {}
 
 func (x *SinkSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[11]
+	mi := &file_holdfast_v1_job_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2165,7 +2726,7 @@ func (x *SinkSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkSpec.ProtoReflect.Descriptor instead.
 func (*SinkSpec) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SinkSpec) GetConnector() string {
@@ -2236,7 +2797,7 @@ type CheckpointConfig struct {
 
 func (x *CheckpointConfig) Reset() {
 	*x = CheckpointConfig{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[12]
+	mi := &file_holdfast_v1_job_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2248,7 +2809,7 @@ func (x *CheckpointConfig) String() string {
 func (*CheckpointConfig) ProtoMessage() {}
 
 func (x *CheckpointConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[12]
+	mi := &file_holdfast_v1_job_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2261,7 +2822,7 @@ func (x *CheckpointConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointConfig.ProtoReflect.Descriptor instead.
 func (*CheckpointConfig) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *CheckpointConfig) GetIntervalMs() uint64 {
@@ -2365,7 +2926,7 @@ type RestartStrategy struct {
 
 func (x *RestartStrategy) Reset() {
 	*x = RestartStrategy{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[13]
+	mi := &file_holdfast_v1_job_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2377,7 +2938,7 @@ func (x *RestartStrategy) String() string {
 func (*RestartStrategy) ProtoMessage() {}
 
 func (x *RestartStrategy) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[13]
+	mi := &file_holdfast_v1_job_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2390,7 +2951,7 @@ func (x *RestartStrategy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartStrategy.ProtoReflect.Descriptor instead.
 func (*RestartStrategy) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RestartStrategy) GetStrategy() isRestartStrategy_Strategy {
@@ -2472,7 +3033,7 @@ type NoRestart struct {
 
 func (x *NoRestart) Reset() {
 	*x = NoRestart{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[14]
+	mi := &file_holdfast_v1_job_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2484,7 +3045,7 @@ func (x *NoRestart) String() string {
 func (*NoRestart) ProtoMessage() {}
 
 func (x *NoRestart) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[14]
+	mi := &file_holdfast_v1_job_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2497,7 +3058,7 @@ func (x *NoRestart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoRestart.ProtoReflect.Descriptor instead.
 func (*NoRestart) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{19}
 }
 
 type FixedDelay struct {
@@ -2511,7 +3072,7 @@ type FixedDelay struct {
 
 func (x *FixedDelay) Reset() {
 	*x = FixedDelay{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[15]
+	mi := &file_holdfast_v1_job_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2523,7 +3084,7 @@ func (x *FixedDelay) String() string {
 func (*FixedDelay) ProtoMessage() {}
 
 func (x *FixedDelay) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[15]
+	mi := &file_holdfast_v1_job_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2536,7 +3097,7 @@ func (x *FixedDelay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FixedDelay.ProtoReflect.Descriptor instead.
 func (*FixedDelay) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *FixedDelay) GetAttempts() uint32 {
@@ -2568,7 +3129,7 @@ type FailureRate struct {
 
 func (x *FailureRate) Reset() {
 	*x = FailureRate{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[16]
+	mi := &file_holdfast_v1_job_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2580,7 +3141,7 @@ func (x *FailureRate) String() string {
 func (*FailureRate) ProtoMessage() {}
 
 func (x *FailureRate) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[16]
+	mi := &file_holdfast_v1_job_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2593,7 +3154,7 @@ func (x *FailureRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureRate.ProtoReflect.Descriptor instead.
 func (*FailureRate) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *FailureRate) GetMaxFailuresPerInterval() uint32 {
@@ -2635,7 +3196,7 @@ type ExponentialDelay struct {
 
 func (x *ExponentialDelay) Reset() {
 	*x = ExponentialDelay{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[17]
+	mi := &file_holdfast_v1_job_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2647,7 +3208,7 @@ func (x *ExponentialDelay) String() string {
 func (*ExponentialDelay) ProtoMessage() {}
 
 func (x *ExponentialDelay) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[17]
+	mi := &file_holdfast_v1_job_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2660,7 +3221,7 @@ func (x *ExponentialDelay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExponentialDelay.ProtoReflect.Descriptor instead.
 func (*ExponentialDelay) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ExponentialDelay) GetInitialBackoffMs() uint64 {
@@ -2721,7 +3282,7 @@ type StateBackend struct {
 
 func (x *StateBackend) Reset() {
 	*x = StateBackend{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[18]
+	mi := &file_holdfast_v1_job_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2733,7 +3294,7 @@ func (x *StateBackend) String() string {
 func (*StateBackend) ProtoMessage() {}
 
 func (x *StateBackend) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[18]
+	mi := &file_holdfast_v1_job_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2746,7 +3307,7 @@ func (x *StateBackend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateBackend.ProtoReflect.Descriptor instead.
 func (*StateBackend) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *StateBackend) GetName() string {
@@ -2802,7 +3363,7 @@ type SubmitRequest struct {
 
 func (x *SubmitRequest) Reset() {
 	*x = SubmitRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[19]
+	mi := &file_holdfast_v1_job_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2814,7 +3375,7 @@ func (x *SubmitRequest) String() string {
 func (*SubmitRequest) ProtoMessage() {}
 
 func (x *SubmitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[19]
+	mi := &file_holdfast_v1_job_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2827,7 +3388,7 @@ func (x *SubmitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitRequest.ProtoReflect.Descriptor instead.
 func (*SubmitRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SubmitRequest) GetSpec() *JobSpec {
@@ -2921,7 +3482,7 @@ type RestoreFrom struct {
 
 func (x *RestoreFrom) Reset() {
 	*x = RestoreFrom{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[20]
+	mi := &file_holdfast_v1_job_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2933,7 +3494,7 @@ func (x *RestoreFrom) String() string {
 func (*RestoreFrom) ProtoMessage() {}
 
 func (x *RestoreFrom) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[20]
+	mi := &file_holdfast_v1_job_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2946,7 +3507,7 @@ func (x *RestoreFrom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreFrom.ProtoReflect.Descriptor instead.
 func (*RestoreFrom) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RestoreFrom) GetPath() string {
@@ -3016,7 +3577,7 @@ type SubmitResponse struct {
 
 func (x *SubmitResponse) Reset() {
 	*x = SubmitResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[21]
+	mi := &file_holdfast_v1_job_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3028,7 +3589,7 @@ func (x *SubmitResponse) String() string {
 func (*SubmitResponse) ProtoMessage() {}
 
 func (x *SubmitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[21]
+	mi := &file_holdfast_v1_job_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3041,7 +3602,7 @@ func (x *SubmitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitResponse.ProtoReflect.Descriptor instead.
 func (*SubmitResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SubmitResponse) GetJobId() string {
@@ -3112,7 +3673,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[22]
+	mi := &file_holdfast_v1_job_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3124,7 +3685,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[22]
+	mi := &file_holdfast_v1_job_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3137,7 +3698,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *AttachRequest) GetJob() string {
@@ -3169,7 +3730,7 @@ type AttachedOperator struct {
 
 func (x *AttachedOperator) Reset() {
 	*x = AttachedOperator{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[23]
+	mi := &file_holdfast_v1_job_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3181,7 +3742,7 @@ func (x *AttachedOperator) String() string {
 func (*AttachedOperator) ProtoMessage() {}
 
 func (x *AttachedOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[23]
+	mi := &file_holdfast_v1_job_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3194,7 +3755,7 @@ func (x *AttachedOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachedOperator.ProtoReflect.Descriptor instead.
 func (*AttachedOperator) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{23}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *AttachedOperator) GetUid() string {
@@ -3238,7 +3799,7 @@ type AttachResponse struct {
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[24]
+	mi := &file_holdfast_v1_job_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3250,7 +3811,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[24]
+	mi := &file_holdfast_v1_job_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3263,7 +3824,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{24}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *AttachResponse) GetJobs() []*AttachedJob {
@@ -3297,7 +3858,7 @@ type AttachedJob struct {
 
 func (x *AttachedJob) Reset() {
 	*x = AttachedJob{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[25]
+	mi := &file_holdfast_v1_job_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3309,7 +3870,7 @@ func (x *AttachedJob) String() string {
 func (*AttachedJob) ProtoMessage() {}
 
 func (x *AttachedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[25]
+	mi := &file_holdfast_v1_job_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3322,7 +3883,7 @@ func (x *AttachedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachedJob.ProtoReflect.Descriptor instead.
 func (*AttachedJob) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{25}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *AttachedJob) GetJobId() string {
@@ -3368,7 +3929,7 @@ type ListRequest struct {
 
 func (x *ListRequest) Reset() {
 	*x = ListRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[26]
+	mi := &file_holdfast_v1_job_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3380,7 +3941,7 @@ func (x *ListRequest) String() string {
 func (*ListRequest) ProtoMessage() {}
 
 func (x *ListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[26]
+	mi := &file_holdfast_v1_job_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3393,7 +3954,7 @@ func (x *ListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequest.ProtoReflect.Descriptor instead.
 func (*ListRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{26}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{31}
 }
 
 type ListResponse struct {
@@ -3405,7 +3966,7 @@ type ListResponse struct {
 
 func (x *ListResponse) Reset() {
 	*x = ListResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[27]
+	mi := &file_holdfast_v1_job_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3417,7 +3978,7 @@ func (x *ListResponse) String() string {
 func (*ListResponse) ProtoMessage() {}
 
 func (x *ListResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[27]
+	mi := &file_holdfast_v1_job_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3430,7 +3991,7 @@ func (x *ListResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResponse.ProtoReflect.Descriptor instead.
 func (*ListResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{27}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ListResponse) GetJobs() []*JobSummary {
@@ -3457,15 +4018,19 @@ type JobSummary struct {
 	// Why no periodic checkpoint begins although they are enabled; empty: they do.
 	CheckpointsHeld string `protobuf:"bytes,11,opt,name=checkpoints_held,json=checkpointsHeld,proto3" json:"checkpoints_held,omitempty"`
 	// From 1; each new version of a program is a generation of its job.
-	Generation    uint32 `protobuf:"varint,12,opt,name=generation,proto3" json:"generation,omitempty"`
-	Release       string `protobuf:"bytes,13,opt,name=release,proto3" json:"release,omitempty"`
+	Generation uint32 `protobuf:"varint,12,opt,name=generation,proto3" json:"generation,omitempty"`
+	Release    string `protobuf:"bytes,13,opt,name=release,proto3" json:"release,omitempty"`
+	// Records that the job has dropped or set aside in all its generations: the sums of these fields of OperatorTotals.
+	Late          uint64 `protobuf:"varint,14,opt,name=late,proto3" json:"late,omitempty"`
+	Skipped       uint64 `protobuf:"varint,15,opt,name=skipped,proto3" json:"skipped,omitempty"`
+	DeadLettered  uint64 `protobuf:"varint,16,opt,name=dead_lettered,json=deadLettered,proto3" json:"dead_lettered,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JobSummary) Reset() {
 	*x = JobSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[28]
+	mi := &file_holdfast_v1_job_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3477,7 +4042,7 @@ func (x *JobSummary) String() string {
 func (*JobSummary) ProtoMessage() {}
 
 func (x *JobSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[28]
+	mi := &file_holdfast_v1_job_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3490,7 +4055,7 @@ func (x *JobSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSummary.ProtoReflect.Descriptor instead.
 func (*JobSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{28}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *JobSummary) GetJobId() string {
@@ -3584,6 +4149,27 @@ func (x *JobSummary) GetRelease() string {
 	return ""
 }
 
+func (x *JobSummary) GetLate() uint64 {
+	if x != nil {
+		return x.Late
+	}
+	return 0
+}
+
+func (x *JobSummary) GetSkipped() uint64 {
+	if x != nil {
+		return x.Skipped
+	}
+	return 0
+}
+
+func (x *JobSummary) GetDeadLettered() uint64 {
+	if x != nil {
+		return x.DeadLettered
+	}
+	return 0
+}
+
 type DescribeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A job id or a job name.
@@ -3594,7 +4180,7 @@ type DescribeRequest struct {
 
 func (x *DescribeRequest) Reset() {
 	*x = DescribeRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[29]
+	mi := &file_holdfast_v1_job_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3606,7 +4192,7 @@ func (x *DescribeRequest) String() string {
 func (*DescribeRequest) ProtoMessage() {}
 
 func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[29]
+	mi := &file_holdfast_v1_job_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3619,7 +4205,7 @@ func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeRequest.ProtoReflect.Descriptor instead.
 func (*DescribeRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{29}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *DescribeRequest) GetJob() string {
@@ -3638,7 +4224,7 @@ type DescribeResponse struct {
 
 func (x *DescribeResponse) Reset() {
 	*x = DescribeResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[30]
+	mi := &file_holdfast_v1_job_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3650,7 +4236,7 @@ func (x *DescribeResponse) String() string {
 func (*DescribeResponse) ProtoMessage() {}
 
 func (x *DescribeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[30]
+	mi := &file_holdfast_v1_job_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3663,7 +4249,7 @@ func (x *DescribeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeResponse.ProtoReflect.Descriptor instead.
 func (*DescribeResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *DescribeResponse) GetJob() *JobDescription {
@@ -3696,13 +4282,15 @@ type JobDescription struct {
 	WaitsFor string `protobuf:"bytes,11,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`
 	// Where Rescale gave an operator another parallelism than its program does.
 	ParallelismOverrides []*ParallelismOverride `protobuf:"bytes,30,rep,name=parallelism_overrides,json=parallelismOverrides,proto3" json:"parallelism_overrides,omitempty"`
-	unknownFields        protoimpl.UnknownFields
-	sizeCache            protoimpl.SizeCache
+	// In the order of the specification, followed by operators of earlier generations that dropped records.
+	Totals        []*OperatorTotals `protobuf:"bytes,31,rep,name=totals,proto3" json:"totals,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *JobDescription) Reset() {
 	*x = JobDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[31]
+	mi := &file_holdfast_v1_job_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3714,7 +4302,7 @@ func (x *JobDescription) String() string {
 func (*JobDescription) ProtoMessage() {}
 
 func (x *JobDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[31]
+	mi := &file_holdfast_v1_job_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3727,7 +4315,7 @@ func (x *JobDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobDescription.ProtoReflect.Descriptor instead.
 func (*JobDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{31}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *JobDescription) GetSummary() *JobSummary {
@@ -3814,6 +4402,13 @@ func (x *JobDescription) GetParallelismOverrides() []*ParallelismOverride {
 	return nil
 }
 
+func (x *JobDescription) GetTotals() []*OperatorTotals {
+	if x != nil {
+		return x.Totals
+	}
+	return nil
+}
+
 // ParallelismOverride is the parallelism that an operator has in place of the one that its program declares.
 type ParallelismOverride struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -3829,7 +4424,7 @@ type ParallelismOverride struct {
 
 func (x *ParallelismOverride) Reset() {
 	*x = ParallelismOverride{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[32]
+	mi := &file_holdfast_v1_job_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3841,7 +4436,7 @@ func (x *ParallelismOverride) String() string {
 func (*ParallelismOverride) ProtoMessage() {}
 
 func (x *ParallelismOverride) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[32]
+	mi := &file_holdfast_v1_job_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3854,7 +4449,7 @@ func (x *ParallelismOverride) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParallelismOverride.ProtoReflect.Descriptor instead.
 func (*ParallelismOverride) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{32}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ParallelismOverride) GetOperatorUid() string {
@@ -3911,7 +4506,7 @@ type Generation struct {
 
 func (x *Generation) Reset() {
 	*x = Generation{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[33]
+	mi := &file_holdfast_v1_job_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3923,7 +4518,7 @@ func (x *Generation) String() string {
 func (*Generation) ProtoMessage() {}
 
 func (x *Generation) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[33]
+	mi := &file_holdfast_v1_job_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3936,7 +4531,7 @@ func (x *Generation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Generation.ProtoReflect.Descriptor instead.
 func (*Generation) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{33}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Generation) GetNumber() uint32 {
@@ -4056,7 +4651,7 @@ type SinkDescription struct {
 
 func (x *SinkDescription) Reset() {
 	*x = SinkDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[34]
+	mi := &file_holdfast_v1_job_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4068,7 +4663,7 @@ func (x *SinkDescription) String() string {
 func (*SinkDescription) ProtoMessage() {}
 
 func (x *SinkDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[34]
+	mi := &file_holdfast_v1_job_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4081,7 +4676,7 @@ func (x *SinkDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkDescription.ProtoReflect.Descriptor instead.
 func (*SinkDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{34}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *SinkDescription) GetId() string {
@@ -4220,7 +4815,7 @@ type SubtaskDescription struct {
 
 func (x *SubtaskDescription) Reset() {
 	*x = SubtaskDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[35]
+	mi := &file_holdfast_v1_job_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4232,7 +4827,7 @@ func (x *SubtaskDescription) String() string {
 func (*SubtaskDescription) ProtoMessage() {}
 
 func (x *SubtaskDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[35]
+	mi := &file_holdfast_v1_job_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4245,7 +4840,7 @@ func (x *SubtaskDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskDescription.ProtoReflect.Descriptor instead.
 func (*SubtaskDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{35}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *SubtaskDescription) GetOperatorUid() string {
@@ -4390,14 +4985,18 @@ type SubtaskFlow struct {
 	// What holds time back: a split as topic-partition, or another subtask as uid (index).
 	HeldBackBy string `protobuf:"bytes,41,opt,name=held_back_by,json=heldBackBy,proto3" json:"held_back_by,omitempty"`
 	// Records that came too late for their windows since the attempt began.
-	LateRecords   uint64 `protobuf:"varint,42,opt,name=late_records,json=lateRecords,proto3" json:"late_records,omitempty"`
+	LateRecords uint64 `protobuf:"varint,42,opt,name=late_records,json=lateRecords,proto3" json:"late_records,omitempty"`
+	// How far the records alone have moved time (docs/time.md). Absent: as watermark_ms.
+	DataTimeMs *int64 `protobuf:"zigzag64,43,opt,name=data_time_ms,json=dataTimeMs,proto3,oneof" json:"data_time_ms,omitempty"`
+	// Of the operators of the chain, since the attempt began. Empty in what JobService answers: see JobDescription.totals.
+	Totals        []*OperatorTotals `protobuf:"bytes,44,rep,name=totals,proto3" json:"totals,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SubtaskFlow) Reset() {
 	*x = SubtaskFlow{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[36]
+	mi := &file_holdfast_v1_job_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4409,7 +5008,7 @@ func (x *SubtaskFlow) String() string {
 func (*SubtaskFlow) ProtoMessage() {}
 
 func (x *SubtaskFlow) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[36]
+	mi := &file_holdfast_v1_job_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4422,7 +5021,7 @@ func (x *SubtaskFlow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskFlow.ProtoReflect.Descriptor instead.
 func (*SubtaskFlow) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{36}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *SubtaskFlow) GetRecordsInPerSecond() float64 {
@@ -4509,6 +5108,20 @@ func (x *SubtaskFlow) GetLateRecords() uint64 {
 	return 0
 }
 
+func (x *SubtaskFlow) GetDataTimeMs() int64 {
+	if x != nil && x.DataTimeMs != nil {
+		return *x.DataTimeMs
+	}
+	return 0
+}
+
+func (x *SubtaskFlow) GetTotals() []*OperatorTotals {
+	if x != nil {
+		return x.Totals
+	}
+	return nil
+}
+
 // HotKey is a key that many records of a subtask have.
 type HotKey struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4522,7 +5135,7 @@ type HotKey struct {
 
 func (x *HotKey) Reset() {
 	*x = HotKey{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[37]
+	mi := &file_holdfast_v1_job_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4534,7 +5147,7 @@ func (x *HotKey) String() string {
 func (*HotKey) ProtoMessage() {}
 
 func (x *HotKey) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[37]
+	mi := &file_holdfast_v1_job_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4547,7 +5160,7 @@ func (x *HotKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HotKey.ProtoReflect.Descriptor instead.
 func (*HotKey) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{37}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *HotKey) GetKey() []byte {
@@ -4579,7 +5192,7 @@ type StateSize struct {
 
 func (x *StateSize) Reset() {
 	*x = StateSize{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[38]
+	mi := &file_holdfast_v1_job_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4591,7 +5204,7 @@ func (x *StateSize) String() string {
 func (*StateSize) ProtoMessage() {}
 
 func (x *StateSize) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[38]
+	mi := &file_holdfast_v1_job_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4604,7 +5217,7 @@ func (x *StateSize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateSize.ProtoReflect.Descriptor instead.
 func (*StateSize) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{38}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *StateSize) GetName() string {
@@ -4662,7 +5275,7 @@ type ExceptionRecord struct {
 
 func (x *ExceptionRecord) Reset() {
 	*x = ExceptionRecord{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[39]
+	mi := &file_holdfast_v1_job_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4674,7 +5287,7 @@ func (x *ExceptionRecord) String() string {
 func (*ExceptionRecord) ProtoMessage() {}
 
 func (x *ExceptionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[39]
+	mi := &file_holdfast_v1_job_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4687,7 +5300,7 @@ func (x *ExceptionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExceptionRecord.ProtoReflect.Descriptor instead.
 func (*ExceptionRecord) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{39}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ExceptionRecord) GetTimeMs() int64 {
@@ -4768,7 +5381,7 @@ type CheckpointCounts struct {
 
 func (x *CheckpointCounts) Reset() {
 	*x = CheckpointCounts{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[40]
+	mi := &file_holdfast_v1_job_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4780,7 +5393,7 @@ func (x *CheckpointCounts) String() string {
 func (*CheckpointCounts) ProtoMessage() {}
 
 func (x *CheckpointCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[40]
+	mi := &file_holdfast_v1_job_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4793,7 +5406,7 @@ func (x *CheckpointCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointCounts.ProtoReflect.Descriptor instead.
 func (*CheckpointCounts) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{40}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *CheckpointCounts) GetTriggered() uint64 {
@@ -4855,7 +5468,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[41]
+	mi := &file_holdfast_v1_job_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4867,7 +5480,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[41]
+	mi := &file_holdfast_v1_job_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4880,7 +5493,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{41}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Position) GetTopic() string {
@@ -4953,7 +5566,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[42]
+	mi := &file_holdfast_v1_job_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4965,7 +5578,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[42]
+	mi := &file_holdfast_v1_job_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4978,7 +5591,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{42}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *CancelRequest) GetJob() string {
@@ -5013,7 +5626,7 @@ type CancelResponse struct {
 
 func (x *CancelResponse) Reset() {
 	*x = CancelResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[43]
+	mi := &file_holdfast_v1_job_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5025,7 +5638,7 @@ func (x *CancelResponse) String() string {
 func (*CancelResponse) ProtoMessage() {}
 
 func (x *CancelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[43]
+	mi := &file_holdfast_v1_job_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5038,7 +5651,7 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{43}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *CancelResponse) GetStatus() JobStatus {
@@ -5069,7 +5682,7 @@ type ResumeRequest struct {
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[44]
+	mi := &file_holdfast_v1_job_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5081,7 +5694,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[44]
+	mi := &file_holdfast_v1_job_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5094,7 +5707,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{44}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ResumeRequest) GetJob() string {
@@ -5127,7 +5740,7 @@ type ResumeResponse struct {
 
 func (x *ResumeResponse) Reset() {
 	*x = ResumeResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[45]
+	mi := &file_holdfast_v1_job_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5139,7 +5752,7 @@ func (x *ResumeResponse) String() string {
 func (*ResumeResponse) ProtoMessage() {}
 
 func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[45]
+	mi := &file_holdfast_v1_job_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5152,7 +5765,7 @@ func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeResponse.ProtoReflect.Descriptor instead.
 func (*ResumeResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{45}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ResumeResponse) GetStatus() JobStatus {
@@ -5173,7 +5786,7 @@ type TriggerCheckpointRequest struct {
 
 func (x *TriggerCheckpointRequest) Reset() {
 	*x = TriggerCheckpointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[46]
+	mi := &file_holdfast_v1_job_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5185,7 +5798,7 @@ func (x *TriggerCheckpointRequest) String() string {
 func (*TriggerCheckpointRequest) ProtoMessage() {}
 
 func (x *TriggerCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[46]
+	mi := &file_holdfast_v1_job_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5198,7 +5811,7 @@ func (x *TriggerCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*TriggerCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{46}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *TriggerCheckpointRequest) GetJob() string {
@@ -5225,7 +5838,7 @@ type TriggerCheckpointResponse struct {
 
 func (x *TriggerCheckpointResponse) Reset() {
 	*x = TriggerCheckpointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[47]
+	mi := &file_holdfast_v1_job_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5237,7 +5850,7 @@ func (x *TriggerCheckpointResponse) String() string {
 func (*TriggerCheckpointResponse) ProtoMessage() {}
 
 func (x *TriggerCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[47]
+	mi := &file_holdfast_v1_job_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5250,7 +5863,7 @@ func (x *TriggerCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*TriggerCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{47}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *TriggerCheckpointResponse) GetOperationId() string {
@@ -5280,7 +5893,7 @@ type TriggerSavepointRequest struct {
 
 func (x *TriggerSavepointRequest) Reset() {
 	*x = TriggerSavepointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[48]
+	mi := &file_holdfast_v1_job_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5292,7 +5905,7 @@ func (x *TriggerSavepointRequest) String() string {
 func (*TriggerSavepointRequest) ProtoMessage() {}
 
 func (x *TriggerSavepointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[48]
+	mi := &file_holdfast_v1_job_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5305,7 +5918,7 @@ func (x *TriggerSavepointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerSavepointRequest.ProtoReflect.Descriptor instead.
 func (*TriggerSavepointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{48}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *TriggerSavepointRequest) GetJob() string {
@@ -5341,7 +5954,7 @@ type TriggerSavepointResponse struct {
 
 func (x *TriggerSavepointResponse) Reset() {
 	*x = TriggerSavepointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[49]
+	mi := &file_holdfast_v1_job_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5353,7 +5966,7 @@ func (x *TriggerSavepointResponse) String() string {
 func (*TriggerSavepointResponse) ProtoMessage() {}
 
 func (x *TriggerSavepointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[49]
+	mi := &file_holdfast_v1_job_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5366,7 +5979,7 @@ func (x *TriggerSavepointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerSavepointResponse.ProtoReflect.Descriptor instead.
 func (*TriggerSavepointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{49}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *TriggerSavepointResponse) GetOperationId() string {
@@ -5407,7 +6020,7 @@ type StopRequest struct {
 
 func (x *StopRequest) Reset() {
 	*x = StopRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[50]
+	mi := &file_holdfast_v1_job_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5419,7 +6032,7 @@ func (x *StopRequest) String() string {
 func (*StopRequest) ProtoMessage() {}
 
 func (x *StopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[50]
+	mi := &file_holdfast_v1_job_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5432,7 +6045,7 @@ func (x *StopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopRequest.ProtoReflect.Descriptor instead.
 func (*StopRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{50}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *StopRequest) GetJob() string {
@@ -5482,7 +6095,7 @@ type StopResponse struct {
 
 func (x *StopResponse) Reset() {
 	*x = StopResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[51]
+	mi := &file_holdfast_v1_job_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5494,7 +6107,7 @@ func (x *StopResponse) String() string {
 func (*StopResponse) ProtoMessage() {}
 
 func (x *StopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[51]
+	mi := &file_holdfast_v1_job_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5507,7 +6120,7 @@ func (x *StopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopResponse.ProtoReflect.Descriptor instead.
 func (*StopResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{51}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *StopResponse) GetOperationId() string {
@@ -5541,7 +6154,7 @@ type DisposeSavepointRequest struct {
 
 func (x *DisposeSavepointRequest) Reset() {
 	*x = DisposeSavepointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[52]
+	mi := &file_holdfast_v1_job_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5553,7 +6166,7 @@ func (x *DisposeSavepointRequest) String() string {
 func (*DisposeSavepointRequest) ProtoMessage() {}
 
 func (x *DisposeSavepointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[52]
+	mi := &file_holdfast_v1_job_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5566,7 +6179,7 @@ func (x *DisposeSavepointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisposeSavepointRequest.ProtoReflect.Descriptor instead.
 func (*DisposeSavepointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{52}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *DisposeSavepointRequest) GetPath() string {
@@ -5585,7 +6198,7 @@ type DisposeSavepointResponse struct {
 
 func (x *DisposeSavepointResponse) Reset() {
 	*x = DisposeSavepointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[53]
+	mi := &file_holdfast_v1_job_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5597,7 +6210,7 @@ func (x *DisposeSavepointResponse) String() string {
 func (*DisposeSavepointResponse) ProtoMessage() {}
 
 func (x *DisposeSavepointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[53]
+	mi := &file_holdfast_v1_job_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5610,7 +6223,7 @@ func (x *DisposeSavepointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisposeSavepointResponse.ProtoReflect.Descriptor instead.
 func (*DisposeSavepointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{53}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *DisposeSavepointResponse) GetFiles() uint32 {
@@ -5629,7 +6242,7 @@ type GetOperationRequest struct {
 
 func (x *GetOperationRequest) Reset() {
 	*x = GetOperationRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[54]
+	mi := &file_holdfast_v1_job_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5641,7 +6254,7 @@ func (x *GetOperationRequest) String() string {
 func (*GetOperationRequest) ProtoMessage() {}
 
 func (x *GetOperationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[54]
+	mi := &file_holdfast_v1_job_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5654,7 +6267,7 @@ func (x *GetOperationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOperationRequest.ProtoReflect.Descriptor instead.
 func (*GetOperationRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{54}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *GetOperationRequest) GetOperationId() string {
@@ -5677,7 +6290,7 @@ type GetOperationResponse struct {
 
 func (x *GetOperationResponse) Reset() {
 	*x = GetOperationResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[55]
+	mi := &file_holdfast_v1_job_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5689,7 +6302,7 @@ func (x *GetOperationResponse) String() string {
 func (*GetOperationResponse) ProtoMessage() {}
 
 func (x *GetOperationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[55]
+	mi := &file_holdfast_v1_job_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5702,7 +6315,7 @@ func (x *GetOperationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOperationResponse.ProtoReflect.Descriptor instead.
 func (*GetOperationResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{55}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *GetOperationResponse) GetOperationId() string {
@@ -5742,7 +6355,7 @@ type ListCheckpointsRequest struct {
 
 func (x *ListCheckpointsRequest) Reset() {
 	*x = ListCheckpointsRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[56]
+	mi := &file_holdfast_v1_job_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5754,7 +6367,7 @@ func (x *ListCheckpointsRequest) String() string {
 func (*ListCheckpointsRequest) ProtoMessage() {}
 
 func (x *ListCheckpointsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[56]
+	mi := &file_holdfast_v1_job_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5767,7 +6380,7 @@ func (x *ListCheckpointsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointsRequest.ProtoReflect.Descriptor instead.
 func (*ListCheckpointsRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{56}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ListCheckpointsRequest) GetJob() string {
@@ -5788,7 +6401,7 @@ type ListCheckpointsResponse struct {
 
 func (x *ListCheckpointsResponse) Reset() {
 	*x = ListCheckpointsResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[57]
+	mi := &file_holdfast_v1_job_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5800,7 +6413,7 @@ func (x *ListCheckpointsResponse) String() string {
 func (*ListCheckpointsResponse) ProtoMessage() {}
 
 func (x *ListCheckpointsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[57]
+	mi := &file_holdfast_v1_job_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5813,7 +6426,7 @@ func (x *ListCheckpointsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointsResponse.ProtoReflect.Descriptor instead.
 func (*ListCheckpointsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{57}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ListCheckpointsResponse) GetCheckpoints() []*Checkpoint {
@@ -5847,7 +6460,7 @@ type DescribeCheckpointRequest struct {
 
 func (x *DescribeCheckpointRequest) Reset() {
 	*x = DescribeCheckpointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[58]
+	mi := &file_holdfast_v1_job_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5859,7 +6472,7 @@ func (x *DescribeCheckpointRequest) String() string {
 func (*DescribeCheckpointRequest) ProtoMessage() {}
 
 func (x *DescribeCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[58]
+	mi := &file_holdfast_v1_job_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5872,7 +6485,7 @@ func (x *DescribeCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*DescribeCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{58}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *DescribeCheckpointRequest) GetJob() string {
@@ -5900,7 +6513,7 @@ type DescribeCheckpointResponse struct {
 
 func (x *DescribeCheckpointResponse) Reset() {
 	*x = DescribeCheckpointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[59]
+	mi := &file_holdfast_v1_job_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5912,7 +6525,7 @@ func (x *DescribeCheckpointResponse) String() string {
 func (*DescribeCheckpointResponse) ProtoMessage() {}
 
 func (x *DescribeCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[59]
+	mi := &file_holdfast_v1_job_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5925,7 +6538,7 @@ func (x *DescribeCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*DescribeCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{59}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *DescribeCheckpointResponse) GetCheckpoint() *Checkpoint {
@@ -5953,7 +6566,7 @@ type SubtaskName struct {
 
 func (x *SubtaskName) Reset() {
 	*x = SubtaskName{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[60]
+	mi := &file_holdfast_v1_job_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5965,7 +6578,7 @@ func (x *SubtaskName) String() string {
 func (*SubtaskName) ProtoMessage() {}
 
 func (x *SubtaskName) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[60]
+	mi := &file_holdfast_v1_job_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5978,7 +6591,7 @@ func (x *SubtaskName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskName.ProtoReflect.Descriptor instead.
 func (*SubtaskName) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{60}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *SubtaskName) GetOperatorUid() string {
@@ -6008,7 +6621,7 @@ type CheckpointSummary struct {
 
 func (x *CheckpointSummary) Reset() {
 	*x = CheckpointSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[61]
+	mi := &file_holdfast_v1_job_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6020,7 +6633,7 @@ func (x *CheckpointSummary) String() string {
 func (*CheckpointSummary) ProtoMessage() {}
 
 func (x *CheckpointSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[61]
+	mi := &file_holdfast_v1_job_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6033,7 +6646,7 @@ func (x *CheckpointSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointSummary.ProtoReflect.Descriptor instead.
 func (*CheckpointSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{61}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *CheckpointSummary) GetEndToEndMs() *StatsSummary {
@@ -6070,7 +6683,7 @@ type StatsSummary struct {
 
 func (x *StatsSummary) Reset() {
 	*x = StatsSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[62]
+	mi := &file_holdfast_v1_job_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6082,7 +6695,7 @@ func (x *StatsSummary) String() string {
 func (*StatsSummary) ProtoMessage() {}
 
 func (x *StatsSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[62]
+	mi := &file_holdfast_v1_job_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6095,7 +6708,7 @@ func (x *StatsSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsSummary.ProtoReflect.Descriptor instead.
 func (*StatsSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{62}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *StatsSummary) GetCount() uint64 {
@@ -6159,7 +6772,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[63]
+	mi := &file_holdfast_v1_job_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6171,7 +6784,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[63]
+	mi := &file_holdfast_v1_job_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6184,7 +6797,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{63}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Checkpoint) GetId() uint64 {
@@ -6324,7 +6937,7 @@ type StateHandle struct {
 
 func (x *StateHandle) Reset() {
 	*x = StateHandle{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[64]
+	mi := &file_holdfast_v1_job_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6336,7 +6949,7 @@ func (x *StateHandle) String() string {
 func (*StateHandle) ProtoMessage() {}
 
 func (x *StateHandle) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[64]
+	mi := &file_holdfast_v1_job_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6349,7 +6962,7 @@ func (x *StateHandle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandle.ProtoReflect.Descriptor instead.
 func (*StateHandle) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{64}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *StateHandle) GetFile() string {
@@ -6434,14 +7047,16 @@ type SubtaskAck struct {
 	// Bytes of records on their way to the subtask that are a part of its snapshot. From cluster version 6 on.
 	InFlightBytes uint64 `protobuf:"varint,30,opt,name=in_flight_bytes,json=inFlightBytes,proto3" json:"in_flight_bytes,omitempty"`
 	// What the program said in CheckpointReady. From cluster version 6 on.
-	KeyTypes      []*KeyType `protobuf:"bytes,60,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
+	KeyTypes []*KeyType `protobuf:"bytes,60,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
+	// Of the operators of the chain, since this generation of the job began. From cluster version 8 on.
+	Totals        []*OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SubtaskAck) Reset() {
 	*x = SubtaskAck{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[65]
+	mi := &file_holdfast_v1_job_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6453,7 +7068,7 @@ func (x *SubtaskAck) String() string {
 func (*SubtaskAck) ProtoMessage() {}
 
 func (x *SubtaskAck) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[65]
+	mi := &file_holdfast_v1_job_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6466,7 +7081,7 @@ func (x *SubtaskAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskAck.ProtoReflect.Descriptor instead.
 func (*SubtaskAck) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{65}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *SubtaskAck) GetSubtaskId() uint64 {
@@ -6574,6 +7189,13 @@ func (x *SubtaskAck) GetKeyTypes() []*KeyType {
 	return nil
 }
 
+func (x *SubtaskAck) GetTotals() []*OperatorTotals {
+	if x != nil {
+		return x.Totals
+	}
+	return nil
+}
+
 // SubtaskCheckpointTimes is how long the parts of a checkpoint took for one
 // subtask, as its host saw it.
 type SubtaskCheckpointTimes struct {
@@ -6595,13 +7217,19 @@ type SubtaskCheckpointTimes struct {
 	// WatermarkStrategy.follows_sink.
 	PassedWatermarkMs *int64 `protobuf:"zigzag64,41,opt,name=passed_watermark_ms,json=passedWatermarkMs,proto3,oneof" json:"passed_watermark_ms,omitempty"`
 	PassedIdle        bool   `protobuf:"varint,42,opt,name=passed_idle,json=passedIdle,proto3" json:"passed_idle,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// Data time at the cut, the lowest number for none. Absent: as watermark_ms. From cluster version 8 on.
+	DataTimeMs *int64 `protobuf:"zigzag64,43,opt,name=data_time_ms,json=dataTimeMs,proto3,oneof" json:"data_time_ms,omitempty"`
+	// Data time that had been passed on at the cut. Absent: as passed_watermark_ms.
+	PassedDataTimeMs *int64 `protobuf:"zigzag64,44,opt,name=passed_data_time_ms,json=passedDataTimeMs,proto3,oneof" json:"passed_data_time_ms,omitempty"`
+	// The subtask had been idle for a minute.
+	PassedSettled bool `protobuf:"varint,45,opt,name=passed_settled,json=passedSettled,proto3" json:"passed_settled,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SubtaskCheckpointTimes) Reset() {
 	*x = SubtaskCheckpointTimes{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[66]
+	mi := &file_holdfast_v1_job_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6613,7 +7241,7 @@ func (x *SubtaskCheckpointTimes) String() string {
 func (*SubtaskCheckpointTimes) ProtoMessage() {}
 
 func (x *SubtaskCheckpointTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[66]
+	mi := &file_holdfast_v1_job_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6626,7 +7254,7 @@ func (x *SubtaskCheckpointTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskCheckpointTimes.ProtoReflect.Descriptor instead.
 func (*SubtaskCheckpointTimes) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{66}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *SubtaskCheckpointTimes) GetStartDelayUs() uint64 {
@@ -6678,6 +7306,27 @@ func (x *SubtaskCheckpointTimes) GetPassedIdle() bool {
 	return false
 }
 
+func (x *SubtaskCheckpointTimes) GetDataTimeMs() int64 {
+	if x != nil && x.DataTimeMs != nil {
+		return *x.DataTimeMs
+	}
+	return 0
+}
+
+func (x *SubtaskCheckpointTimes) GetPassedDataTimeMs() int64 {
+	if x != nil && x.PassedDataTimeMs != nil {
+		return *x.PassedDataTimeMs
+	}
+	return 0
+}
+
+func (x *SubtaskCheckpointTimes) GetPassedSettled() bool {
+	if x != nil {
+		return x.PassedSettled
+	}
+	return false
+}
+
 type WatchRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
@@ -6687,7 +7336,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[67]
+	mi := &file_holdfast_v1_job_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6699,7 +7348,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[67]
+	mi := &file_holdfast_v1_job_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6712,7 +7361,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{67}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *WatchRequest) GetJob() string {
@@ -6731,7 +7380,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[68]
+	mi := &file_holdfast_v1_job_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6743,7 +7392,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[68]
+	mi := &file_holdfast_v1_job_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6756,7 +7405,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{68}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *WatchResponse) GetJob() *JobDescription {
@@ -6781,7 +7430,7 @@ type ResolveSinkRequest struct {
 
 func (x *ResolveSinkRequest) Reset() {
 	*x = ResolveSinkRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[69]
+	mi := &file_holdfast_v1_job_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6793,7 +7442,7 @@ func (x *ResolveSinkRequest) String() string {
 func (*ResolveSinkRequest) ProtoMessage() {}
 
 func (x *ResolveSinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[69]
+	mi := &file_holdfast_v1_job_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6806,7 +7455,7 @@ func (x *ResolveSinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveSinkRequest.ProtoReflect.Descriptor instead.
 func (*ResolveSinkRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{69}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ResolveSinkRequest) GetJob() string {
@@ -6845,7 +7494,7 @@ type ResolveSinkResponse struct {
 
 func (x *ResolveSinkResponse) Reset() {
 	*x = ResolveSinkResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[70]
+	mi := &file_holdfast_v1_job_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6857,7 +7506,7 @@ func (x *ResolveSinkResponse) String() string {
 func (*ResolveSinkResponse) ProtoMessage() {}
 
 func (x *ResolveSinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[70]
+	mi := &file_holdfast_v1_job_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6870,7 +7519,7 @@ func (x *ResolveSinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveSinkResponse.ProtoReflect.Descriptor instead.
 func (*ResolveSinkResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{70}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{75}
 }
 
 type RedirectSinkRequest struct {
@@ -6892,7 +7541,7 @@ type RedirectSinkRequest struct {
 
 func (x *RedirectSinkRequest) Reset() {
 	*x = RedirectSinkRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[71]
+	mi := &file_holdfast_v1_job_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6904,7 +7553,7 @@ func (x *RedirectSinkRequest) String() string {
 func (*RedirectSinkRequest) ProtoMessage() {}
 
 func (x *RedirectSinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[71]
+	mi := &file_holdfast_v1_job_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6917,7 +7566,7 @@ func (x *RedirectSinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedirectSinkRequest.ProtoReflect.Descriptor instead.
 func (*RedirectSinkRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{71}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *RedirectSinkRequest) GetJob() string {
@@ -6970,7 +7619,7 @@ type RedirectSinkResponse struct {
 
 func (x *RedirectSinkResponse) Reset() {
 	*x = RedirectSinkResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[72]
+	mi := &file_holdfast_v1_job_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6982,7 +7631,7 @@ func (x *RedirectSinkResponse) String() string {
 func (*RedirectSinkResponse) ProtoMessage() {}
 
 func (x *RedirectSinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[72]
+	mi := &file_holdfast_v1_job_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6995,7 +7644,7 @@ func (x *RedirectSinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedirectSinkResponse.ProtoReflect.Descriptor instead.
 func (*RedirectSinkResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{72}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{77}
 }
 
 type DiscardOutputRequest struct {
@@ -7014,7 +7663,7 @@ type DiscardOutputRequest struct {
 
 func (x *DiscardOutputRequest) Reset() {
 	*x = DiscardOutputRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[73]
+	mi := &file_holdfast_v1_job_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7026,7 +7675,7 @@ func (x *DiscardOutputRequest) String() string {
 func (*DiscardOutputRequest) ProtoMessage() {}
 
 func (x *DiscardOutputRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[73]
+	mi := &file_holdfast_v1_job_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7039,7 +7688,7 @@ func (x *DiscardOutputRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardOutputRequest.ProtoReflect.Descriptor instead.
 func (*DiscardOutputRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{73}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *DiscardOutputRequest) GetJob() string {
@@ -7085,7 +7734,7 @@ type DiscardOutputResponse struct {
 
 func (x *DiscardOutputResponse) Reset() {
 	*x = DiscardOutputResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[74]
+	mi := &file_holdfast_v1_job_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7097,7 +7746,7 @@ func (x *DiscardOutputResponse) String() string {
 func (*DiscardOutputResponse) ProtoMessage() {}
 
 func (x *DiscardOutputResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[74]
+	mi := &file_holdfast_v1_job_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7110,7 +7759,7 @@ func (x *DiscardOutputResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardOutputResponse.ProtoReflect.Descriptor instead.
 func (*DiscardOutputResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{74}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{79}
 }
 
 type RollbackRequest struct {
@@ -7128,7 +7777,7 @@ type RollbackRequest struct {
 
 func (x *RollbackRequest) Reset() {
 	*x = RollbackRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[75]
+	mi := &file_holdfast_v1_job_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7140,7 +7789,7 @@ func (x *RollbackRequest) String() string {
 func (*RollbackRequest) ProtoMessage() {}
 
 func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[75]
+	mi := &file_holdfast_v1_job_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7153,7 +7802,7 @@ func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackRequest.ProtoReflect.Descriptor instead.
 func (*RollbackRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{75}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *RollbackRequest) GetJob() string {
@@ -7195,7 +7844,7 @@ type RollbackResponse struct {
 
 func (x *RollbackResponse) Reset() {
 	*x = RollbackResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[76]
+	mi := &file_holdfast_v1_job_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7207,7 +7856,7 @@ func (x *RollbackResponse) String() string {
 func (*RollbackResponse) ProtoMessage() {}
 
 func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[76]
+	mi := &file_holdfast_v1_job_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7220,7 +7869,7 @@ func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackResponse.ProtoReflect.Descriptor instead.
 func (*RollbackResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{76}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *RollbackResponse) GetGeneration() uint32 {
@@ -7249,7 +7898,7 @@ type LockRequest struct {
 
 func (x *LockRequest) Reset() {
 	*x = LockRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[77]
+	mi := &file_holdfast_v1_job_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7261,7 +7910,7 @@ func (x *LockRequest) String() string {
 func (*LockRequest) ProtoMessage() {}
 
 func (x *LockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[77]
+	mi := &file_holdfast_v1_job_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7274,7 +7923,7 @@ func (x *LockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRequest.ProtoReflect.Descriptor instead.
 func (*LockRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{77}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *LockRequest) GetJob() string {
@@ -7307,7 +7956,7 @@ type LockResponse struct {
 
 func (x *LockResponse) Reset() {
 	*x = LockResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[78]
+	mi := &file_holdfast_v1_job_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7319,7 +7968,7 @@ func (x *LockResponse) String() string {
 func (*LockResponse) ProtoMessage() {}
 
 func (x *LockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[78]
+	mi := &file_holdfast_v1_job_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7332,7 +7981,7 @@ func (x *LockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockResponse.ProtoReflect.Descriptor instead.
 func (*LockResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{78}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *LockResponse) GetGeneration() uint32 {
@@ -7358,7 +8007,7 @@ type SeekRequest struct {
 
 func (x *SeekRequest) Reset() {
 	*x = SeekRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[79]
+	mi := &file_holdfast_v1_job_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7370,7 +8019,7 @@ func (x *SeekRequest) String() string {
 func (*SeekRequest) ProtoMessage() {}
 
 func (x *SeekRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[79]
+	mi := &file_holdfast_v1_job_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7383,7 +8032,7 @@ func (x *SeekRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekRequest.ProtoReflect.Descriptor instead.
 func (*SeekRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{79}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *SeekRequest) GetJob() string {
@@ -7436,7 +8085,7 @@ type RescaleRequest struct {
 
 func (x *RescaleRequest) Reset() {
 	*x = RescaleRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[80]
+	mi := &file_holdfast_v1_job_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7448,7 +8097,7 @@ func (x *RescaleRequest) String() string {
 func (*RescaleRequest) ProtoMessage() {}
 
 func (x *RescaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[80]
+	mi := &file_holdfast_v1_job_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7461,7 +8110,7 @@ func (x *RescaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleRequest.ProtoReflect.Descriptor instead.
 func (*RescaleRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{80}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *RescaleRequest) GetJob() string {
@@ -7503,7 +8152,7 @@ type RescaleResponse struct {
 
 func (x *RescaleResponse) Reset() {
 	*x = RescaleResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[81]
+	mi := &file_holdfast_v1_job_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7515,7 +8164,7 @@ func (x *RescaleResponse) String() string {
 func (*RescaleResponse) ProtoMessage() {}
 
 func (x *RescaleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[81]
+	mi := &file_holdfast_v1_job_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7528,7 +8177,7 @@ func (x *RescaleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleResponse.ProtoReflect.Descriptor instead.
 func (*RescaleResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{81}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *RescaleResponse) GetJobId() string {
@@ -7558,7 +8207,7 @@ type ParallelismChange struct {
 
 func (x *ParallelismChange) Reset() {
 	*x = ParallelismChange{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[82]
+	mi := &file_holdfast_v1_job_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7570,7 +8219,7 @@ func (x *ParallelismChange) String() string {
 func (*ParallelismChange) ProtoMessage() {}
 
 func (x *ParallelismChange) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[82]
+	mi := &file_holdfast_v1_job_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7583,7 +8232,7 @@ func (x *ParallelismChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParallelismChange.ProtoReflect.Descriptor instead.
 func (*ParallelismChange) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{82}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *ParallelismChange) GetOperatorUid() string {
@@ -7630,7 +8279,7 @@ type SeekTarget struct {
 
 func (x *SeekTarget) Reset() {
 	*x = SeekTarget{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[83]
+	mi := &file_holdfast_v1_job_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7642,7 +8291,7 @@ func (x *SeekTarget) String() string {
 func (*SeekTarget) ProtoMessage() {}
 
 func (x *SeekTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[83]
+	mi := &file_holdfast_v1_job_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7655,7 +8304,7 @@ func (x *SeekTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekTarget.ProtoReflect.Descriptor instead.
 func (*SeekTarget) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{83}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *SeekTarget) GetTo() isSeekTarget_To {
@@ -7740,7 +8389,7 @@ type SeekOffsets struct {
 
 func (x *SeekOffsets) Reset() {
 	*x = SeekOffsets{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[84]
+	mi := &file_holdfast_v1_job_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7752,7 +8401,7 @@ func (x *SeekOffsets) String() string {
 func (*SeekOffsets) ProtoMessage() {}
 
 func (x *SeekOffsets) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[84]
+	mi := &file_holdfast_v1_job_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7765,7 +8414,7 @@ func (x *SeekOffsets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekOffsets.ProtoReflect.Descriptor instead.
 func (*SeekOffsets) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{84}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *SeekOffsets) GetPositions() []*Position {
@@ -7784,7 +8433,7 @@ type SeekResponse struct {
 
 func (x *SeekResponse) Reset() {
 	*x = SeekResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[85]
+	mi := &file_holdfast_v1_job_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7796,7 +8445,7 @@ func (x *SeekResponse) String() string {
 func (*SeekResponse) ProtoMessage() {}
 
 func (x *SeekResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[85]
+	mi := &file_holdfast_v1_job_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7809,7 +8458,7 @@ func (x *SeekResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekResponse.ProtoReflect.Descriptor instead.
 func (*SeekResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{85}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *SeekResponse) GetSplits() []*SeekSplit {
@@ -7833,7 +8482,7 @@ type SeekSplit struct {
 
 func (x *SeekSplit) Reset() {
 	*x = SeekSplit{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[86]
+	mi := &file_holdfast_v1_job_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7845,7 +8494,7 @@ func (x *SeekSplit) String() string {
 func (*SeekSplit) ProtoMessage() {}
 
 func (x *SeekSplit) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[86]
+	mi := &file_holdfast_v1_job_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7858,7 +8507,7 @@ func (x *SeekSplit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekSplit.ProtoReflect.Descriptor instead.
 func (*SeekSplit) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{86}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *SeekSplit) GetTopic() string {
@@ -7899,7 +8548,7 @@ type ReportProcessExitRequest struct {
 
 func (x *ReportProcessExitRequest) Reset() {
 	*x = ReportProcessExitRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[87]
+	mi := &file_holdfast_v1_job_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7911,7 +8560,7 @@ func (x *ReportProcessExitRequest) String() string {
 func (*ReportProcessExitRequest) ProtoMessage() {}
 
 func (x *ReportProcessExitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[87]
+	mi := &file_holdfast_v1_job_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7924,7 +8573,7 @@ func (x *ReportProcessExitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProcessExitRequest.ProtoReflect.Descriptor instead.
 func (*ReportProcessExitRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{87}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ReportProcessExitRequest) GetProcessId() string {
@@ -7942,7 +8591,7 @@ type ReportProcessExitResponse struct {
 
 func (x *ReportProcessExitResponse) Reset() {
 	*x = ReportProcessExitResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[88]
+	mi := &file_holdfast_v1_job_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7954,7 +8603,7 @@ func (x *ReportProcessExitResponse) String() string {
 func (*ReportProcessExitResponse) ProtoMessage() {}
 
 func (x *ReportProcessExitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[88]
+	mi := &file_holdfast_v1_job_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7967,14 +8616,14 @@ func (x *ReportProcessExitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProcessExitResponse.ProtoReflect.Descriptor instead.
 func (*ReportProcessExitResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{88}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{93}
 }
 
 var File_holdfast_v1_job_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x15holdfast/v1/job.proto\x12\vholdfast.v1\x1a\x17holdfast/v1/error.proto\"\xea\x02\n" +
+	"\x15holdfast/v1/job.proto\x12\vholdfast.v1\x1a\x17holdfast/v1/error.proto\"\xb2\x03\n" +
 	"\aJobSpec\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x123\n" +
 	"\toperators\x18\x02 \x03(\v2\x15.holdfast.v1.OperatorR\toperators\x12=\n" +
@@ -7983,7 +8632,10 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"checkpoint\x12G\n" +
 	"\x10restart_strategy\x18\x04 \x01(\v2\x1c.holdfast.v1.RestartStrategyR\x0frestartStrategy\x12>\n" +
 	"\rstate_backend\x18\x05 \x01(\v2\x19.holdfast.v1.StateBackendR\fstateBackend\x12N\n" +
-	"\x13record_error_action\x18\x06 \x01(\x0e2\x1e.holdfast.v1.RecordErrorActionR\x11recordErrorAction\"\xf1\x04\n" +
+	"\x13record_error_action\x18\x06 \x01(\x0e2\x1e.holdfast.v1.RecordErrorActionR\x11recordErrorAction\x12\x1f\n" +
+	"\vstrict_time\x18\a \x01(\bR\n" +
+	"strictTime\x12%\n" +
+	"\x0fmax_idle_lag_ms\x18\b \x01(\x04R\fmaxIdleLagMs\"\xb2\x05\n" +
 	"\bOperator\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
@@ -8000,7 +8652,54 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\tnew_chain\x18( \x01(\bR\bnewChain\x12>\n" +
 	"\n" +
 	"watermarks\x182 \x01(\v2\x1e.holdfast.v1.WatermarkStrategyR\n" +
-	"watermarks\"\xb3\x02\n" +
+	"watermarks\x12?\n" +
+	"\n" +
+	"definition\x18F \x01(\v2\x1f.holdfast.v1.OperatorDefinitionR\n" +
+	"definition\"\xb5\x03\n" +
+	"\x12OperatorDefinition\x12-\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\x19.holdfast.v1.OperatorKindR\x04kind\x127\n" +
+	"\awindows\x18\x02 \x01(\v2\x1d.holdfast.v1.WindowDefinitionR\awindows\x12@\n" +
+	"\n" +
+	"aggregates\x18\x03 \x03(\v2 .holdfast.v1.AggregateDefinitionR\n" +
+	"aggregates\x12.\n" +
+	"\x13allowed_lateness_ms\x18\x04 \x01(\x04R\x11allowedLatenessMs\x12\x1f\n" +
+	"\vlate_output\x18\x05 \x01(\bR\n" +
+	"lateOutput\x12(\n" +
+	"\x10early_results_ms\x18\x06 \x01(\x04R\x0eearlyResultsMs\x12\x19\n" +
+	"\blower_ms\x18\a \x01(\x12R\alowerMs\x12\x19\n" +
+	"\bupper_ms\x18\b \x01(\x12R\aupperMs\x12\x1d\n" +
+	"\n" +
+	"left_outer\x18\t \x01(\bR\tleftOuter\x12%\n" +
+	"\x0ewrapped_states\x18\n" +
+	" \x03(\tR\rwrappedStates\"\xf7\x01\n" +
+	"\x10WindowDefinition\x12\x17\n" +
+	"\asize_ms\x18\x01 \x01(\x04R\x06sizeMs\x12\x19\n" +
+	"\bslide_ms\x18\x02 \x01(\x04R\aslideMs\x12\x1b\n" +
+	"\toffset_ms\x18\x03 \x01(\x04R\boffsetMs\x12\x1b\n" +
+	"\ttime_zone\x18\x04 \x01(\tR\btimeZone\x12\x15\n" +
+	"\x06gap_ms\x18\x05 \x01(\x04R\x05gapMs\x12\x14\n" +
+	"\x05count\x18\x06 \x01(\x04R\x05count\x12\x1f\n" +
+	"\vcount_slide\x18\a \x01(\x04R\n" +
+	"countSlide\x12'\n" +
+	"\x0fprocessing_time\x18\b \x01(\bR\x0eprocessingTime\"=\n" +
+	"\x13AggregateDefinition\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04kind\x18\x02 \x01(\tR\x04kind\"\xb2\x02\n" +
+	"\x0eOperatorTotals\x12!\n" +
+	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12\x1d\n" +
+	"\n" +
+	"records_in\x18\x02 \x01(\x04R\trecordsIn\x12\x1f\n" +
+	"\vrecords_out\x18\x03 \x01(\x04R\n" +
+	"recordsOut\x12\x12\n" +
+	"\x04late\x18\x04 \x01(\x04R\x04late\x12!\n" +
+	"\flate_emitted\x18\x05 \x01(\x04R\vlateEmitted\x12\x18\n" +
+	"\askipped\x18\x06 \x01(\x04R\askipped\x12#\n" +
+	"\rdead_lettered\x18\a \x01(\x04R\fdeadLettered\x12\x18\n" +
+	"\arevised\x18\b \x01(\x04R\arevised\x12-\n" +
+	"\anotices\x18\t \x03(\v2\x13.holdfast.v1.NoticeR\anotices\"0\n" +
+	"\x06Notice\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04text\x18\x02 \x01(\tR\x04text\"\xb3\x02\n" +
 	"\x11WatermarkStrategy\x124\n" +
 	"\x17max_out_of_orderness_ms\x18\x01 \x01(\x04R\x13maxOutOfOrdernessMs\x12\x17\n" +
 	"\aidle_ms\x18\x02 \x01(\x04R\x06idleMs\x12\x19\n" +
@@ -8016,14 +8715,15 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\n" +
 	"input_type\x18\x01 \x01(\tR\tinputType\x12\x1f\n" +
 	"\voutput_type\x18\x02 \x01(\tR\n" +
-	"outputType\"\x8c\x01\n" +
+	"outputType\"\xa2\x01\n" +
 	"\rOperatorInput\x12!\n" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12=\n" +
 	"\fpartitioning\x18\x02 \x01(\x0e2\x19.holdfast.v1.PartitioningR\fpartitioning\x12\x19\n" +
-	"\bkey_type\x18\x03 \x01(\tR\akeyType\"@\n" +
+	"\bkey_type\x18\x03 \x01(\tR\akeyType\x12\x14\n" +
+	"\x05table\x18\x04 \x01(\bR\x05table\"@\n" +
 	"\aKeyType\x12!\n" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12\x12\n" +
-	"\x04type\x18\x02 \x01(\tR\x04type\"\x8a\x02\n" +
+	"\x04type\x18\x02 \x01(\tR\x04type\"\xb4\x02\n" +
 	"\x0fStateDescriptor\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12*\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x16.holdfast.v1.StateKindR\x04kind\x12\x12\n" +
@@ -8032,7 +8732,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x03ttl\x18\x05 \x01(\v2\x15.holdfast.v1.StateTtlR\x03ttl\x12 \n" +
 	"\fmap_key_type\x18\x06 \x01(\tR\n" +
 	"mapKeyType\x125\n" +
-	"\bmigrates\x18\a \x03(\v2\x19.holdfast.v1.MigratedTypeR\bmigrates\"E\n" +
+	"\bmigrates\x18\a \x03(\v2\x19.holdfast.v1.MigratedTypeR\bmigrates\x12(\n" +
+	"\x10only_if_restored\x18\b \x01(\bR\x0eonlyIfRestored\"E\n" +
 	"\fMigratedType\x12!\n" +
 	"\ftype_version\x18\x01 \x01(\rR\vtypeVersion\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\"\xf1\x01\n" +
@@ -8174,7 +8875,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x13record_error_action\x18\x05 \x01(\x0e2\x1e.holdfast.v1.RecordErrorActionR\x11recordErrorAction\"\r\n" +
 	"\vListRequest\";\n" +
 	"\fListResponse\x12+\n" +
-	"\x04jobs\x18\x01 \x03(\v2\x17.holdfast.v1.JobSummaryR\x04jobs\"\xce\x03\n" +
+	"\x04jobs\x18\x01 \x03(\v2\x17.holdfast.v1.JobSummaryR\x04jobs\"\xa1\x04\n" +
 	"\n" +
 	"JobSummary\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x12\n" +
@@ -8193,11 +8894,14 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\n" +
 	"generation\x18\f \x01(\rR\n" +
 	"generation\x12\x18\n" +
-	"\arelease\x18\r \x01(\tR\arelease\"#\n" +
+	"\arelease\x18\r \x01(\tR\arelease\x12\x12\n" +
+	"\x04late\x18\x0e \x01(\x04R\x04late\x12\x18\n" +
+	"\askipped\x18\x0f \x01(\x04R\askipped\x12#\n" +
+	"\rdead_lettered\x18\x10 \x01(\x04R\fdeadLettered\"#\n" +
 	"\x0fDescribeRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\"A\n" +
 	"\x10DescribeResponse\x12-\n" +
-	"\x03job\x18\x01 \x01(\v2\x1b.holdfast.v1.JobDescriptionR\x03job\"\x80\x05\n" +
+	"\x03job\x18\x01 \x01(\v2\x1b.holdfast.v1.JobDescriptionR\x03job\"\xb5\x05\n" +
 	"\x0eJobDescription\x121\n" +
 	"\asummary\x18\x01 \x01(\v2\x17.holdfast.v1.JobSummaryR\asummary\x12(\n" +
 	"\x04spec\x18\x02 \x01(\v2\x14.holdfast.v1.JobSpecR\x04spec\x12;\n" +
@@ -8213,7 +8917,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x06locked\x18\n" +
 	" \x01(\bR\x06locked\x12\x1b\n" +
 	"\twaits_for\x18\v \x01(\tR\bwaitsFor\x12U\n" +
-	"\x15parallelism_overrides\x18\x1e \x03(\v2 .holdfast.v1.ParallelismOverrideR\x14parallelismOverrides\"\x8a\x01\n" +
+	"\x15parallelism_overrides\x18\x1e \x03(\v2 .holdfast.v1.ParallelismOverrideR\x14parallelismOverrides\x123\n" +
+	"\x06totals\x18\x1f \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\"\x8a\x01\n" +
 	"\x13ParallelismOverride\x12!\n" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12 \n" +
 	"\vparallelism\x18\x02 \x01(\rR\vparallelism\x12\x1a\n" +
@@ -8273,7 +8978,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"process_id\x18\x0e \x01(\tR\tprocessId\x12\x1b\n" +
 	"\tnode_name\x18\x0f \x01(\tR\bnodeName\x12\x16\n" +
 	"\x06splits\x18\x10 \x01(\rR\x06splits\x12,\n" +
-	"\x04flow\x18\x11 \x01(\v2\x18.holdfast.v1.SubtaskFlowR\x04flow\"\x90\x06\n" +
+	"\x04flow\x18\x11 \x01(\v2\x18.holdfast.v1.SubtaskFlowR\x04flow\"\xfd\x06\n" +
 	"\vSubtaskFlow\x121\n" +
 	"\x15records_in_per_second\x18\x01 \x01(\x01R\x12recordsInPerSecond\x122\n" +
 	"\x13bytes_in_per_second\x18\x02 \x01(\x01H\x00R\x10bytesInPerSecond\x88\x01\x01\x128\n" +
@@ -8287,7 +8992,10 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\fwatermark_ms\x18( \x01(\x12H\aR\vwatermarkMs\x88\x01\x01\x12 \n" +
 	"\fheld_back_by\x18) \x01(\tR\n" +
 	"heldBackBy\x12!\n" +
-	"\flate_records\x18* \x01(\x04R\vlateRecordsB\x16\n" +
+	"\flate_records\x18* \x01(\x04R\vlateRecords\x12%\n" +
+	"\fdata_time_ms\x18+ \x01(\x12H\bR\n" +
+	"dataTimeMs\x88\x01\x01\x123\n" +
+	"\x06totals\x18, \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totalsB\x16\n" +
 	"\x14_bytes_in_per_secondB\x19\n" +
 	"\x17_records_out_per_secondB\x17\n" +
 	"\x15_bytes_out_per_secondB\x15\n" +
@@ -8295,7 +9003,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x13_idle_ms_per_secondB\x1e\n" +
 	"\x1c_backpressured_ms_per_secondB\x10\n" +
 	"\x0e_queue_percentB\x0f\n" +
-	"\r_watermark_ms\"4\n" +
+	"\r_watermark_msB\x0f\n" +
+	"\r_data_time_ms\"4\n" +
 	"\x06HotKey\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x18\n" +
 	"\apercent\x18\x02 \x01(\rR\apercent\"\x8a\x01\n" +
@@ -8448,7 +9157,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x06format\x18\x05 \x01(\tR\x06format\x12\x12\n" +
 	"\x04name\x18\x06 \x01(\tR\x04name\x12\x16\n" +
 	"\x06shared\x18\a \x01(\bR\x06shared\x12\x18\n" +
-	"\adivided\x18\x14 \x01(\bR\adivided\"\xe9\x04\n" +
+	"\adivided\x18\x14 \x01(\bR\adivided\"\x9e\x05\n" +
 	"\n" +
 	"SubtaskAck\x12\x1d\n" +
 	"\n" +
@@ -8468,7 +9177,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x0eoutput_records\x18\f \x01(\x04R\routputRecords\x12!\n" +
 	"\foutput_bytes\x18\r \x01(\x04R\voutputBytes\x12&\n" +
 	"\x0fin_flight_bytes\x18\x1e \x01(\x04R\rinFlightBytes\x121\n" +
-	"\tkey_types\x18< \x03(\v2\x14.holdfast.v1.KeyTypeR\bkeyTypes\"\xf5\x02\n" +
+	"\tkey_types\x18< \x03(\v2\x14.holdfast.v1.KeyTypeR\bkeyTypes\x123\n" +
+	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\"\xa0\x04\n" +
 	"\x16SubtaskCheckpointTimes\x12$\n" +
 	"\x0estart_delay_us\x18\x01 \x01(\x04R\fstartDelayUs\x12\x1c\n" +
 	"\async_us\x18\x02 \x01(\x04H\x00R\x06syncUs\x88\x01\x01\x12\x1e\n" +
@@ -8477,13 +9187,19 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\fwatermark_ms\x18( \x01(\x12H\x03R\vwatermarkMs\x88\x01\x01\x123\n" +
 	"\x13passed_watermark_ms\x18) \x01(\x12H\x04R\x11passedWatermarkMs\x88\x01\x01\x12\x1f\n" +
 	"\vpassed_idle\x18* \x01(\bR\n" +
-	"passedIdleB\n" +
+	"passedIdle\x12%\n" +
+	"\fdata_time_ms\x18+ \x01(\x12H\x05R\n" +
+	"dataTimeMs\x88\x01\x01\x122\n" +
+	"\x13passed_data_time_ms\x18, \x01(\x12H\x06R\x10passedDataTimeMs\x88\x01\x01\x12%\n" +
+	"\x0epassed_settled\x18- \x01(\bR\rpassedSettledB\n" +
 	"\n" +
 	"\b_sync_usB\v\n" +
 	"\t_async_usB\x0f\n" +
 	"\r_alignment_usB\x0f\n" +
 	"\r_watermark_msB\x16\n" +
-	"\x14_passed_watermark_ms\" \n" +
+	"\x14_passed_watermark_msB\x0f\n" +
+	"\r_data_time_msB\x16\n" +
+	"\x14_passed_data_time_ms\" \n" +
 	"\fWatchRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\">\n" +
 	"\rWatchResponse\x12-\n" +
@@ -8588,7 +9304,14 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x11RecordErrorAction\x12#\n" +
 	"\x1fRECORD_ERROR_ACTION_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18RECORD_ERROR_ACTION_SKIP\x10\x01\x12#\n" +
-	"\x1fRECORD_ERROR_ACTION_DEAD_LETTER\x10\x02*\xb6\x01\n" +
+	"\x1fRECORD_ERROR_ACTION_DEAD_LETTER\x10\x02*\xc9\x01\n" +
+	"\fOperatorKind\x12\x1d\n" +
+	"\x19OPERATOR_KIND_UNSPECIFIED\x10\x00\x12\x18\n" +
+	"\x14OPERATOR_KIND_WINDOW\x10\x01\x12\x1d\n" +
+	"\x19OPERATOR_KIND_WINDOW_JOIN\x10\x02\x12\x1f\n" +
+	"\x1bOPERATOR_KIND_INTERVAL_JOIN\x10\x03\x12\x1c\n" +
+	"\x18OPERATOR_KIND_TABLE_JOIN\x10\x04\x12\"\n" +
+	"\x1eOPERATOR_KIND_TABLE_JOIN_AS_OF\x10\x05*\xb6\x01\n" +
 	"\fPartitioning\x12\x1c\n" +
 	"\x18PARTITIONING_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14PARTITIONING_FORWARD\x10\x01\x12\x15\n" +
@@ -8735,272 +9458,286 @@ func file_holdfast_v1_job_proto_rawDescGZIP() []byte {
 	return file_holdfast_v1_job_proto_rawDescData
 }
 
-var file_holdfast_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 21)
-var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 94)
+var file_holdfast_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 22)
+var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 99)
 var file_holdfast_v1_job_proto_goTypes = []any{
 	(RecordErrorAction)(0),             // 0: holdfast.v1.RecordErrorAction
-	(Partitioning)(0),                  // 1: holdfast.v1.Partitioning
-	(OperatorStateMode)(0),             // 2: holdfast.v1.OperatorStateMode
-	(StateKind)(0),                     // 3: holdfast.v1.StateKind
-	(TtlUpdateType)(0),                 // 4: holdfast.v1.TtlUpdateType
-	(TtlVisibility)(0),                 // 5: holdfast.v1.TtlVisibility
-	(DeliveryGuarantee)(0),             // 6: holdfast.v1.DeliveryGuarantee
-	(CheckpointStorage)(0),             // 7: holdfast.v1.CheckpointStorage
-	(CheckpointRetention)(0),           // 8: holdfast.v1.CheckpointRetention
-	(CheckpointMode)(0),                // 9: holdfast.v1.CheckpointMode
-	(JobStatus)(0),                     // 10: holdfast.v1.JobStatus
-	(SubtaskStatus)(0),                 // 11: holdfast.v1.SubtaskStatus
-	(OutputMode)(0),                    // 12: holdfast.v1.OutputMode
-	(ClaimMode)(0),                     // 13: holdfast.v1.ClaimMode
-	(GenerationStatus)(0),              // 14: holdfast.v1.GenerationStatus
-	(ExceptionClass)(0),                // 15: holdfast.v1.ExceptionClass
-	(OperationStatus)(0),               // 16: holdfast.v1.OperationStatus
-	(CheckpointStatus)(0),              // 17: holdfast.v1.CheckpointStatus
-	(CheckpointTrigger)(0),             // 18: holdfast.v1.CheckpointTrigger
-	(CheckpointKind)(0),                // 19: holdfast.v1.CheckpointKind
-	(BarrierThen)(0),                   // 20: holdfast.v1.BarrierThen
-	(*JobSpec)(nil),                    // 21: holdfast.v1.JobSpec
-	(*Operator)(nil),                   // 22: holdfast.v1.Operator
-	(*WatermarkStrategy)(nil),          // 23: holdfast.v1.WatermarkStrategy
-	(*Elsewhere)(nil),                  // 24: holdfast.v1.Elsewhere
-	(*OperatorInput)(nil),              // 25: holdfast.v1.OperatorInput
-	(*KeyType)(nil),                    // 26: holdfast.v1.KeyType
-	(*StateDescriptor)(nil),            // 27: holdfast.v1.StateDescriptor
-	(*MigratedType)(nil),               // 28: holdfast.v1.MigratedType
-	(*OperatorStateDescriptor)(nil),    // 29: holdfast.v1.OperatorStateDescriptor
-	(*StateTtl)(nil),                   // 30: holdfast.v1.StateTtl
-	(*SourceSpec)(nil),                 // 31: holdfast.v1.SourceSpec
-	(*SinkSpec)(nil),                   // 32: holdfast.v1.SinkSpec
-	(*CheckpointConfig)(nil),           // 33: holdfast.v1.CheckpointConfig
-	(*RestartStrategy)(nil),            // 34: holdfast.v1.RestartStrategy
-	(*NoRestart)(nil),                  // 35: holdfast.v1.NoRestart
-	(*FixedDelay)(nil),                 // 36: holdfast.v1.FixedDelay
-	(*FailureRate)(nil),                // 37: holdfast.v1.FailureRate
-	(*ExponentialDelay)(nil),           // 38: holdfast.v1.ExponentialDelay
-	(*StateBackend)(nil),               // 39: holdfast.v1.StateBackend
-	(*SubmitRequest)(nil),              // 40: holdfast.v1.SubmitRequest
-	(*RestoreFrom)(nil),                // 41: holdfast.v1.RestoreFrom
-	(*SubmitResponse)(nil),             // 42: holdfast.v1.SubmitResponse
-	(*AttachRequest)(nil),              // 43: holdfast.v1.AttachRequest
-	(*AttachedOperator)(nil),           // 44: holdfast.v1.AttachedOperator
-	(*AttachResponse)(nil),             // 45: holdfast.v1.AttachResponse
-	(*AttachedJob)(nil),                // 46: holdfast.v1.AttachedJob
-	(*ListRequest)(nil),                // 47: holdfast.v1.ListRequest
-	(*ListResponse)(nil),               // 48: holdfast.v1.ListResponse
-	(*JobSummary)(nil),                 // 49: holdfast.v1.JobSummary
-	(*DescribeRequest)(nil),            // 50: holdfast.v1.DescribeRequest
-	(*DescribeResponse)(nil),           // 51: holdfast.v1.DescribeResponse
-	(*JobDescription)(nil),             // 52: holdfast.v1.JobDescription
-	(*ParallelismOverride)(nil),        // 53: holdfast.v1.ParallelismOverride
-	(*Generation)(nil),                 // 54: holdfast.v1.Generation
-	(*SinkDescription)(nil),            // 55: holdfast.v1.SinkDescription
-	(*SubtaskDescription)(nil),         // 56: holdfast.v1.SubtaskDescription
-	(*SubtaskFlow)(nil),                // 57: holdfast.v1.SubtaskFlow
-	(*HotKey)(nil),                     // 58: holdfast.v1.HotKey
-	(*StateSize)(nil),                  // 59: holdfast.v1.StateSize
-	(*ExceptionRecord)(nil),            // 60: holdfast.v1.ExceptionRecord
-	(*CheckpointCounts)(nil),           // 61: holdfast.v1.CheckpointCounts
-	(*Position)(nil),                   // 62: holdfast.v1.Position
-	(*CancelRequest)(nil),              // 63: holdfast.v1.CancelRequest
-	(*CancelResponse)(nil),             // 64: holdfast.v1.CancelResponse
-	(*ResumeRequest)(nil),              // 65: holdfast.v1.ResumeRequest
-	(*ResumeResponse)(nil),             // 66: holdfast.v1.ResumeResponse
-	(*TriggerCheckpointRequest)(nil),   // 67: holdfast.v1.TriggerCheckpointRequest
-	(*TriggerCheckpointResponse)(nil),  // 68: holdfast.v1.TriggerCheckpointResponse
-	(*TriggerSavepointRequest)(nil),    // 69: holdfast.v1.TriggerSavepointRequest
-	(*TriggerSavepointResponse)(nil),   // 70: holdfast.v1.TriggerSavepointResponse
-	(*StopRequest)(nil),                // 71: holdfast.v1.StopRequest
-	(*StopResponse)(nil),               // 72: holdfast.v1.StopResponse
-	(*DisposeSavepointRequest)(nil),    // 73: holdfast.v1.DisposeSavepointRequest
-	(*DisposeSavepointResponse)(nil),   // 74: holdfast.v1.DisposeSavepointResponse
-	(*GetOperationRequest)(nil),        // 75: holdfast.v1.GetOperationRequest
-	(*GetOperationResponse)(nil),       // 76: holdfast.v1.GetOperationResponse
-	(*ListCheckpointsRequest)(nil),     // 77: holdfast.v1.ListCheckpointsRequest
-	(*ListCheckpointsResponse)(nil),    // 78: holdfast.v1.ListCheckpointsResponse
-	(*DescribeCheckpointRequest)(nil),  // 79: holdfast.v1.DescribeCheckpointRequest
-	(*DescribeCheckpointResponse)(nil), // 80: holdfast.v1.DescribeCheckpointResponse
-	(*SubtaskName)(nil),                // 81: holdfast.v1.SubtaskName
-	(*CheckpointSummary)(nil),          // 82: holdfast.v1.CheckpointSummary
-	(*StatsSummary)(nil),               // 83: holdfast.v1.StatsSummary
-	(*Checkpoint)(nil),                 // 84: holdfast.v1.Checkpoint
-	(*StateHandle)(nil),                // 85: holdfast.v1.StateHandle
-	(*SubtaskAck)(nil),                 // 86: holdfast.v1.SubtaskAck
-	(*SubtaskCheckpointTimes)(nil),     // 87: holdfast.v1.SubtaskCheckpointTimes
-	(*WatchRequest)(nil),               // 88: holdfast.v1.WatchRequest
-	(*WatchResponse)(nil),              // 89: holdfast.v1.WatchResponse
-	(*ResolveSinkRequest)(nil),         // 90: holdfast.v1.ResolveSinkRequest
-	(*ResolveSinkResponse)(nil),        // 91: holdfast.v1.ResolveSinkResponse
-	(*RedirectSinkRequest)(nil),        // 92: holdfast.v1.RedirectSinkRequest
-	(*RedirectSinkResponse)(nil),       // 93: holdfast.v1.RedirectSinkResponse
-	(*DiscardOutputRequest)(nil),       // 94: holdfast.v1.DiscardOutputRequest
-	(*DiscardOutputResponse)(nil),      // 95: holdfast.v1.DiscardOutputResponse
-	(*RollbackRequest)(nil),            // 96: holdfast.v1.RollbackRequest
-	(*RollbackResponse)(nil),           // 97: holdfast.v1.RollbackResponse
-	(*LockRequest)(nil),                // 98: holdfast.v1.LockRequest
-	(*LockResponse)(nil),               // 99: holdfast.v1.LockResponse
-	(*SeekRequest)(nil),                // 100: holdfast.v1.SeekRequest
-	(*RescaleRequest)(nil),             // 101: holdfast.v1.RescaleRequest
-	(*RescaleResponse)(nil),            // 102: holdfast.v1.RescaleResponse
-	(*ParallelismChange)(nil),          // 103: holdfast.v1.ParallelismChange
-	(*SeekTarget)(nil),                 // 104: holdfast.v1.SeekTarget
-	(*SeekOffsets)(nil),                // 105: holdfast.v1.SeekOffsets
-	(*SeekResponse)(nil),               // 106: holdfast.v1.SeekResponse
-	(*SeekSplit)(nil),                  // 107: holdfast.v1.SeekSplit
-	(*ReportProcessExitRequest)(nil),   // 108: holdfast.v1.ReportProcessExitRequest
-	(*ReportProcessExitResponse)(nil),  // 109: holdfast.v1.ReportProcessExitResponse
-	nil,                                // 110: holdfast.v1.SourceSpec.PropertiesEntry
-	nil,                                // 111: holdfast.v1.SinkSpec.PropertiesEntry
-	nil,                                // 112: holdfast.v1.StateBackend.OptionsEntry
-	nil,                                // 113: holdfast.v1.RedirectSinkRequest.TopicsEntry
-	nil,                                // 114: holdfast.v1.RedirectSinkRequest.PropertiesEntry
-	(*Error)(nil),                      // 115: holdfast.v1.Error
+	(OperatorKind)(0),                  // 1: holdfast.v1.OperatorKind
+	(Partitioning)(0),                  // 2: holdfast.v1.Partitioning
+	(OperatorStateMode)(0),             // 3: holdfast.v1.OperatorStateMode
+	(StateKind)(0),                     // 4: holdfast.v1.StateKind
+	(TtlUpdateType)(0),                 // 5: holdfast.v1.TtlUpdateType
+	(TtlVisibility)(0),                 // 6: holdfast.v1.TtlVisibility
+	(DeliveryGuarantee)(0),             // 7: holdfast.v1.DeliveryGuarantee
+	(CheckpointStorage)(0),             // 8: holdfast.v1.CheckpointStorage
+	(CheckpointRetention)(0),           // 9: holdfast.v1.CheckpointRetention
+	(CheckpointMode)(0),                // 10: holdfast.v1.CheckpointMode
+	(JobStatus)(0),                     // 11: holdfast.v1.JobStatus
+	(SubtaskStatus)(0),                 // 12: holdfast.v1.SubtaskStatus
+	(OutputMode)(0),                    // 13: holdfast.v1.OutputMode
+	(ClaimMode)(0),                     // 14: holdfast.v1.ClaimMode
+	(GenerationStatus)(0),              // 15: holdfast.v1.GenerationStatus
+	(ExceptionClass)(0),                // 16: holdfast.v1.ExceptionClass
+	(OperationStatus)(0),               // 17: holdfast.v1.OperationStatus
+	(CheckpointStatus)(0),              // 18: holdfast.v1.CheckpointStatus
+	(CheckpointTrigger)(0),             // 19: holdfast.v1.CheckpointTrigger
+	(CheckpointKind)(0),                // 20: holdfast.v1.CheckpointKind
+	(BarrierThen)(0),                   // 21: holdfast.v1.BarrierThen
+	(*JobSpec)(nil),                    // 22: holdfast.v1.JobSpec
+	(*Operator)(nil),                   // 23: holdfast.v1.Operator
+	(*OperatorDefinition)(nil),         // 24: holdfast.v1.OperatorDefinition
+	(*WindowDefinition)(nil),           // 25: holdfast.v1.WindowDefinition
+	(*AggregateDefinition)(nil),        // 26: holdfast.v1.AggregateDefinition
+	(*OperatorTotals)(nil),             // 27: holdfast.v1.OperatorTotals
+	(*Notice)(nil),                     // 28: holdfast.v1.Notice
+	(*WatermarkStrategy)(nil),          // 29: holdfast.v1.WatermarkStrategy
+	(*Elsewhere)(nil),                  // 30: holdfast.v1.Elsewhere
+	(*OperatorInput)(nil),              // 31: holdfast.v1.OperatorInput
+	(*KeyType)(nil),                    // 32: holdfast.v1.KeyType
+	(*StateDescriptor)(nil),            // 33: holdfast.v1.StateDescriptor
+	(*MigratedType)(nil),               // 34: holdfast.v1.MigratedType
+	(*OperatorStateDescriptor)(nil),    // 35: holdfast.v1.OperatorStateDescriptor
+	(*StateTtl)(nil),                   // 36: holdfast.v1.StateTtl
+	(*SourceSpec)(nil),                 // 37: holdfast.v1.SourceSpec
+	(*SinkSpec)(nil),                   // 38: holdfast.v1.SinkSpec
+	(*CheckpointConfig)(nil),           // 39: holdfast.v1.CheckpointConfig
+	(*RestartStrategy)(nil),            // 40: holdfast.v1.RestartStrategy
+	(*NoRestart)(nil),                  // 41: holdfast.v1.NoRestart
+	(*FixedDelay)(nil),                 // 42: holdfast.v1.FixedDelay
+	(*FailureRate)(nil),                // 43: holdfast.v1.FailureRate
+	(*ExponentialDelay)(nil),           // 44: holdfast.v1.ExponentialDelay
+	(*StateBackend)(nil),               // 45: holdfast.v1.StateBackend
+	(*SubmitRequest)(nil),              // 46: holdfast.v1.SubmitRequest
+	(*RestoreFrom)(nil),                // 47: holdfast.v1.RestoreFrom
+	(*SubmitResponse)(nil),             // 48: holdfast.v1.SubmitResponse
+	(*AttachRequest)(nil),              // 49: holdfast.v1.AttachRequest
+	(*AttachedOperator)(nil),           // 50: holdfast.v1.AttachedOperator
+	(*AttachResponse)(nil),             // 51: holdfast.v1.AttachResponse
+	(*AttachedJob)(nil),                // 52: holdfast.v1.AttachedJob
+	(*ListRequest)(nil),                // 53: holdfast.v1.ListRequest
+	(*ListResponse)(nil),               // 54: holdfast.v1.ListResponse
+	(*JobSummary)(nil),                 // 55: holdfast.v1.JobSummary
+	(*DescribeRequest)(nil),            // 56: holdfast.v1.DescribeRequest
+	(*DescribeResponse)(nil),           // 57: holdfast.v1.DescribeResponse
+	(*JobDescription)(nil),             // 58: holdfast.v1.JobDescription
+	(*ParallelismOverride)(nil),        // 59: holdfast.v1.ParallelismOverride
+	(*Generation)(nil),                 // 60: holdfast.v1.Generation
+	(*SinkDescription)(nil),            // 61: holdfast.v1.SinkDescription
+	(*SubtaskDescription)(nil),         // 62: holdfast.v1.SubtaskDescription
+	(*SubtaskFlow)(nil),                // 63: holdfast.v1.SubtaskFlow
+	(*HotKey)(nil),                     // 64: holdfast.v1.HotKey
+	(*StateSize)(nil),                  // 65: holdfast.v1.StateSize
+	(*ExceptionRecord)(nil),            // 66: holdfast.v1.ExceptionRecord
+	(*CheckpointCounts)(nil),           // 67: holdfast.v1.CheckpointCounts
+	(*Position)(nil),                   // 68: holdfast.v1.Position
+	(*CancelRequest)(nil),              // 69: holdfast.v1.CancelRequest
+	(*CancelResponse)(nil),             // 70: holdfast.v1.CancelResponse
+	(*ResumeRequest)(nil),              // 71: holdfast.v1.ResumeRequest
+	(*ResumeResponse)(nil),             // 72: holdfast.v1.ResumeResponse
+	(*TriggerCheckpointRequest)(nil),   // 73: holdfast.v1.TriggerCheckpointRequest
+	(*TriggerCheckpointResponse)(nil),  // 74: holdfast.v1.TriggerCheckpointResponse
+	(*TriggerSavepointRequest)(nil),    // 75: holdfast.v1.TriggerSavepointRequest
+	(*TriggerSavepointResponse)(nil),   // 76: holdfast.v1.TriggerSavepointResponse
+	(*StopRequest)(nil),                // 77: holdfast.v1.StopRequest
+	(*StopResponse)(nil),               // 78: holdfast.v1.StopResponse
+	(*DisposeSavepointRequest)(nil),    // 79: holdfast.v1.DisposeSavepointRequest
+	(*DisposeSavepointResponse)(nil),   // 80: holdfast.v1.DisposeSavepointResponse
+	(*GetOperationRequest)(nil),        // 81: holdfast.v1.GetOperationRequest
+	(*GetOperationResponse)(nil),       // 82: holdfast.v1.GetOperationResponse
+	(*ListCheckpointsRequest)(nil),     // 83: holdfast.v1.ListCheckpointsRequest
+	(*ListCheckpointsResponse)(nil),    // 84: holdfast.v1.ListCheckpointsResponse
+	(*DescribeCheckpointRequest)(nil),  // 85: holdfast.v1.DescribeCheckpointRequest
+	(*DescribeCheckpointResponse)(nil), // 86: holdfast.v1.DescribeCheckpointResponse
+	(*SubtaskName)(nil),                // 87: holdfast.v1.SubtaskName
+	(*CheckpointSummary)(nil),          // 88: holdfast.v1.CheckpointSummary
+	(*StatsSummary)(nil),               // 89: holdfast.v1.StatsSummary
+	(*Checkpoint)(nil),                 // 90: holdfast.v1.Checkpoint
+	(*StateHandle)(nil),                // 91: holdfast.v1.StateHandle
+	(*SubtaskAck)(nil),                 // 92: holdfast.v1.SubtaskAck
+	(*SubtaskCheckpointTimes)(nil),     // 93: holdfast.v1.SubtaskCheckpointTimes
+	(*WatchRequest)(nil),               // 94: holdfast.v1.WatchRequest
+	(*WatchResponse)(nil),              // 95: holdfast.v1.WatchResponse
+	(*ResolveSinkRequest)(nil),         // 96: holdfast.v1.ResolveSinkRequest
+	(*ResolveSinkResponse)(nil),        // 97: holdfast.v1.ResolveSinkResponse
+	(*RedirectSinkRequest)(nil),        // 98: holdfast.v1.RedirectSinkRequest
+	(*RedirectSinkResponse)(nil),       // 99: holdfast.v1.RedirectSinkResponse
+	(*DiscardOutputRequest)(nil),       // 100: holdfast.v1.DiscardOutputRequest
+	(*DiscardOutputResponse)(nil),      // 101: holdfast.v1.DiscardOutputResponse
+	(*RollbackRequest)(nil),            // 102: holdfast.v1.RollbackRequest
+	(*RollbackResponse)(nil),           // 103: holdfast.v1.RollbackResponse
+	(*LockRequest)(nil),                // 104: holdfast.v1.LockRequest
+	(*LockResponse)(nil),               // 105: holdfast.v1.LockResponse
+	(*SeekRequest)(nil),                // 106: holdfast.v1.SeekRequest
+	(*RescaleRequest)(nil),             // 107: holdfast.v1.RescaleRequest
+	(*RescaleResponse)(nil),            // 108: holdfast.v1.RescaleResponse
+	(*ParallelismChange)(nil),          // 109: holdfast.v1.ParallelismChange
+	(*SeekTarget)(nil),                 // 110: holdfast.v1.SeekTarget
+	(*SeekOffsets)(nil),                // 111: holdfast.v1.SeekOffsets
+	(*SeekResponse)(nil),               // 112: holdfast.v1.SeekResponse
+	(*SeekSplit)(nil),                  // 113: holdfast.v1.SeekSplit
+	(*ReportProcessExitRequest)(nil),   // 114: holdfast.v1.ReportProcessExitRequest
+	(*ReportProcessExitResponse)(nil),  // 115: holdfast.v1.ReportProcessExitResponse
+	nil,                                // 116: holdfast.v1.SourceSpec.PropertiesEntry
+	nil,                                // 117: holdfast.v1.SinkSpec.PropertiesEntry
+	nil,                                // 118: holdfast.v1.StateBackend.OptionsEntry
+	nil,                                // 119: holdfast.v1.RedirectSinkRequest.TopicsEntry
+	nil,                                // 120: holdfast.v1.RedirectSinkRequest.PropertiesEntry
+	(*Error)(nil),                      // 121: holdfast.v1.Error
 }
 var file_holdfast_v1_job_proto_depIdxs = []int32{
-	22,  // 0: holdfast.v1.JobSpec.operators:type_name -> holdfast.v1.Operator
-	33,  // 1: holdfast.v1.JobSpec.checkpoint:type_name -> holdfast.v1.CheckpointConfig
-	34,  // 2: holdfast.v1.JobSpec.restart_strategy:type_name -> holdfast.v1.RestartStrategy
-	39,  // 3: holdfast.v1.JobSpec.state_backend:type_name -> holdfast.v1.StateBackend
+	23,  // 0: holdfast.v1.JobSpec.operators:type_name -> holdfast.v1.Operator
+	39,  // 1: holdfast.v1.JobSpec.checkpoint:type_name -> holdfast.v1.CheckpointConfig
+	40,  // 2: holdfast.v1.JobSpec.restart_strategy:type_name -> holdfast.v1.RestartStrategy
+	45,  // 3: holdfast.v1.JobSpec.state_backend:type_name -> holdfast.v1.StateBackend
 	0,   // 4: holdfast.v1.JobSpec.record_error_action:type_name -> holdfast.v1.RecordErrorAction
-	25,  // 5: holdfast.v1.Operator.inputs:type_name -> holdfast.v1.OperatorInput
-	27,  // 6: holdfast.v1.Operator.states:type_name -> holdfast.v1.StateDescriptor
-	31,  // 7: holdfast.v1.Operator.source:type_name -> holdfast.v1.SourceSpec
-	29,  // 8: holdfast.v1.Operator.operator_states:type_name -> holdfast.v1.OperatorStateDescriptor
-	32,  // 9: holdfast.v1.Operator.sink:type_name -> holdfast.v1.SinkSpec
-	24,  // 10: holdfast.v1.Operator.elsewhere:type_name -> holdfast.v1.Elsewhere
-	23,  // 11: holdfast.v1.Operator.watermarks:type_name -> holdfast.v1.WatermarkStrategy
-	1,   // 12: holdfast.v1.OperatorInput.partitioning:type_name -> holdfast.v1.Partitioning
-	3,   // 13: holdfast.v1.StateDescriptor.kind:type_name -> holdfast.v1.StateKind
-	30,  // 14: holdfast.v1.StateDescriptor.ttl:type_name -> holdfast.v1.StateTtl
-	28,  // 15: holdfast.v1.StateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
-	2,   // 16: holdfast.v1.OperatorStateDescriptor.mode:type_name -> holdfast.v1.OperatorStateMode
-	28,  // 17: holdfast.v1.OperatorStateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
-	4,   // 18: holdfast.v1.StateTtl.update_type:type_name -> holdfast.v1.TtlUpdateType
-	5,   // 19: holdfast.v1.StateTtl.visibility:type_name -> holdfast.v1.TtlVisibility
-	110, // 20: holdfast.v1.SourceSpec.properties:type_name -> holdfast.v1.SourceSpec.PropertiesEntry
-	6,   // 21: holdfast.v1.SinkSpec.delivery_guarantee:type_name -> holdfast.v1.DeliveryGuarantee
-	111, // 22: holdfast.v1.SinkSpec.properties:type_name -> holdfast.v1.SinkSpec.PropertiesEntry
-	9,   // 23: holdfast.v1.CheckpointConfig.mode:type_name -> holdfast.v1.CheckpointMode
-	7,   // 24: holdfast.v1.CheckpointConfig.storage:type_name -> holdfast.v1.CheckpointStorage
-	8,   // 25: holdfast.v1.CheckpointConfig.retention:type_name -> holdfast.v1.CheckpointRetention
-	35,  // 26: holdfast.v1.RestartStrategy.none:type_name -> holdfast.v1.NoRestart
-	36,  // 27: holdfast.v1.RestartStrategy.fixed_delay:type_name -> holdfast.v1.FixedDelay
-	38,  // 28: holdfast.v1.RestartStrategy.exponential_delay:type_name -> holdfast.v1.ExponentialDelay
-	37,  // 29: holdfast.v1.RestartStrategy.failure_rate:type_name -> holdfast.v1.FailureRate
-	112, // 30: holdfast.v1.StateBackend.options:type_name -> holdfast.v1.StateBackend.OptionsEntry
-	21,  // 31: holdfast.v1.SubmitRequest.spec:type_name -> holdfast.v1.JobSpec
-	41,  // 32: holdfast.v1.SubmitRequest.restore:type_name -> holdfast.v1.RestoreFrom
-	13,  // 33: holdfast.v1.RestoreFrom.claim_mode:type_name -> holdfast.v1.ClaimMode
-	12,  // 34: holdfast.v1.RestoreFrom.output_mode:type_name -> holdfast.v1.OutputMode
-	21,  // 35: holdfast.v1.SubmitResponse.spec:type_name -> holdfast.v1.JobSpec
-	44,  // 36: holdfast.v1.AttachRequest.operators:type_name -> holdfast.v1.AttachedOperator
-	24,  // 37: holdfast.v1.AttachedOperator.types:type_name -> holdfast.v1.Elsewhere
-	27,  // 38: holdfast.v1.AttachedOperator.states:type_name -> holdfast.v1.StateDescriptor
-	46,  // 39: holdfast.v1.AttachResponse.jobs:type_name -> holdfast.v1.AttachedJob
-	22,  // 40: holdfast.v1.AttachedJob.operators:type_name -> holdfast.v1.Operator
-	0,   // 41: holdfast.v1.AttachedJob.record_error_action:type_name -> holdfast.v1.RecordErrorAction
-	49,  // 42: holdfast.v1.ListResponse.jobs:type_name -> holdfast.v1.JobSummary
-	10,  // 43: holdfast.v1.JobSummary.status:type_name -> holdfast.v1.JobStatus
-	52,  // 44: holdfast.v1.DescribeResponse.job:type_name -> holdfast.v1.JobDescription
-	49,  // 45: holdfast.v1.JobDescription.summary:type_name -> holdfast.v1.JobSummary
-	21,  // 46: holdfast.v1.JobDescription.spec:type_name -> holdfast.v1.JobSpec
-	56,  // 47: holdfast.v1.JobDescription.subtasks:type_name -> holdfast.v1.SubtaskDescription
-	115, // 48: holdfast.v1.JobDescription.reason:type_name -> holdfast.v1.Error
-	60,  // 49: holdfast.v1.JobDescription.exceptions:type_name -> holdfast.v1.ExceptionRecord
-	61,  // 50: holdfast.v1.JobDescription.checkpoint_counts:type_name -> holdfast.v1.CheckpointCounts
-	55,  // 51: holdfast.v1.JobDescription.sinks:type_name -> holdfast.v1.SinkDescription
-	54,  // 52: holdfast.v1.JobDescription.generations:type_name -> holdfast.v1.Generation
-	53,  // 53: holdfast.v1.JobDescription.parallelism_overrides:type_name -> holdfast.v1.ParallelismOverride
-	14,  // 54: holdfast.v1.Generation.status:type_name -> holdfast.v1.GenerationStatus
-	115, // 55: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
-	115, // 56: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
-	11,  // 57: holdfast.v1.SubtaskDescription.status:type_name -> holdfast.v1.SubtaskStatus
-	62,  // 58: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
-	59,  // 59: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
-	57,  // 60: holdfast.v1.SubtaskDescription.flow:type_name -> holdfast.v1.SubtaskFlow
-	58,  // 61: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
-	115, // 62: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
-	15,  // 63: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
-	10,  // 64: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
-	10,  // 65: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
-	16,  // 66: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
-	84,  // 67: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	115, // 68: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
-	84,  // 69: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
-	61,  // 70: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
-	82,  // 71: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
-	84,  // 72: holdfast.v1.DescribeCheckpointResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	81,  // 73: holdfast.v1.DescribeCheckpointResponse.missing:type_name -> holdfast.v1.SubtaskName
-	83,  // 74: holdfast.v1.CheckpointSummary.end_to_end_ms:type_name -> holdfast.v1.StatsSummary
-	83,  // 75: holdfast.v1.CheckpointSummary.state_bytes:type_name -> holdfast.v1.StatsSummary
-	83,  // 76: holdfast.v1.CheckpointSummary.flushed_bytes:type_name -> holdfast.v1.StatsSummary
-	17,  // 77: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
-	18,  // 78: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
-	86,  // 79: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
-	115, // 80: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
-	19,  // 81: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
-	20,  // 82: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
-	115, // 83: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
-	62,  // 84: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
-	87,  // 85: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
-	85,  // 86: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
-	26,  // 87: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
-	52,  // 88: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
-	113, // 89: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
-	114, // 90: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
-	104, // 91: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
-	103, // 92: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
-	105, // 93: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
-	62,  // 94: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
-	107, // 95: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
-	40,  // 96: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
-	43,  // 97: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
-	47,  // 98: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
-	50,  // 99: holdfast.v1.JobService.Describe:input_type -> holdfast.v1.DescribeRequest
-	63,  // 100: holdfast.v1.JobService.Cancel:input_type -> holdfast.v1.CancelRequest
-	65,  // 101: holdfast.v1.JobService.Resume:input_type -> holdfast.v1.ResumeRequest
-	71,  // 102: holdfast.v1.JobService.Stop:input_type -> holdfast.v1.StopRequest
-	69,  // 103: holdfast.v1.JobService.TriggerSavepoint:input_type -> holdfast.v1.TriggerSavepointRequest
-	73,  // 104: holdfast.v1.JobService.DisposeSavepoint:input_type -> holdfast.v1.DisposeSavepointRequest
-	67,  // 105: holdfast.v1.JobService.TriggerCheckpoint:input_type -> holdfast.v1.TriggerCheckpointRequest
-	75,  // 106: holdfast.v1.JobService.GetOperation:input_type -> holdfast.v1.GetOperationRequest
-	77,  // 107: holdfast.v1.JobService.ListCheckpoints:input_type -> holdfast.v1.ListCheckpointsRequest
-	79,  // 108: holdfast.v1.JobService.DescribeCheckpoint:input_type -> holdfast.v1.DescribeCheckpointRequest
-	88,  // 109: holdfast.v1.JobService.Watch:input_type -> holdfast.v1.WatchRequest
-	90,  // 110: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
-	92,  // 111: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
-	94,  // 112: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
-	96,  // 113: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
-	98,  // 114: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
-	100, // 115: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
-	101, // 116: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
-	108, // 117: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
-	42,  // 118: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
-	45,  // 119: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
-	48,  // 120: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
-	51,  // 121: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
-	64,  // 122: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
-	66,  // 123: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
-	72,  // 124: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
-	70,  // 125: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
-	74,  // 126: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
-	68,  // 127: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
-	76,  // 128: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
-	78,  // 129: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
-	80,  // 130: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
-	89,  // 131: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
-	91,  // 132: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
-	93,  // 133: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
-	95,  // 134: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
-	97,  // 135: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
-	99,  // 136: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
-	106, // 137: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
-	102, // 138: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
-	109, // 139: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
-	118, // [118:140] is the sub-list for method output_type
-	96,  // [96:118] is the sub-list for method input_type
-	96,  // [96:96] is the sub-list for extension type_name
-	96,  // [96:96] is the sub-list for extension extendee
-	0,   // [0:96] is the sub-list for field type_name
+	31,  // 5: holdfast.v1.Operator.inputs:type_name -> holdfast.v1.OperatorInput
+	33,  // 6: holdfast.v1.Operator.states:type_name -> holdfast.v1.StateDescriptor
+	37,  // 7: holdfast.v1.Operator.source:type_name -> holdfast.v1.SourceSpec
+	35,  // 8: holdfast.v1.Operator.operator_states:type_name -> holdfast.v1.OperatorStateDescriptor
+	38,  // 9: holdfast.v1.Operator.sink:type_name -> holdfast.v1.SinkSpec
+	30,  // 10: holdfast.v1.Operator.elsewhere:type_name -> holdfast.v1.Elsewhere
+	29,  // 11: holdfast.v1.Operator.watermarks:type_name -> holdfast.v1.WatermarkStrategy
+	24,  // 12: holdfast.v1.Operator.definition:type_name -> holdfast.v1.OperatorDefinition
+	1,   // 13: holdfast.v1.OperatorDefinition.kind:type_name -> holdfast.v1.OperatorKind
+	25,  // 14: holdfast.v1.OperatorDefinition.windows:type_name -> holdfast.v1.WindowDefinition
+	26,  // 15: holdfast.v1.OperatorDefinition.aggregates:type_name -> holdfast.v1.AggregateDefinition
+	28,  // 16: holdfast.v1.OperatorTotals.notices:type_name -> holdfast.v1.Notice
+	2,   // 17: holdfast.v1.OperatorInput.partitioning:type_name -> holdfast.v1.Partitioning
+	4,   // 18: holdfast.v1.StateDescriptor.kind:type_name -> holdfast.v1.StateKind
+	36,  // 19: holdfast.v1.StateDescriptor.ttl:type_name -> holdfast.v1.StateTtl
+	34,  // 20: holdfast.v1.StateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
+	3,   // 21: holdfast.v1.OperatorStateDescriptor.mode:type_name -> holdfast.v1.OperatorStateMode
+	34,  // 22: holdfast.v1.OperatorStateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
+	5,   // 23: holdfast.v1.StateTtl.update_type:type_name -> holdfast.v1.TtlUpdateType
+	6,   // 24: holdfast.v1.StateTtl.visibility:type_name -> holdfast.v1.TtlVisibility
+	116, // 25: holdfast.v1.SourceSpec.properties:type_name -> holdfast.v1.SourceSpec.PropertiesEntry
+	7,   // 26: holdfast.v1.SinkSpec.delivery_guarantee:type_name -> holdfast.v1.DeliveryGuarantee
+	117, // 27: holdfast.v1.SinkSpec.properties:type_name -> holdfast.v1.SinkSpec.PropertiesEntry
+	10,  // 28: holdfast.v1.CheckpointConfig.mode:type_name -> holdfast.v1.CheckpointMode
+	8,   // 29: holdfast.v1.CheckpointConfig.storage:type_name -> holdfast.v1.CheckpointStorage
+	9,   // 30: holdfast.v1.CheckpointConfig.retention:type_name -> holdfast.v1.CheckpointRetention
+	41,  // 31: holdfast.v1.RestartStrategy.none:type_name -> holdfast.v1.NoRestart
+	42,  // 32: holdfast.v1.RestartStrategy.fixed_delay:type_name -> holdfast.v1.FixedDelay
+	44,  // 33: holdfast.v1.RestartStrategy.exponential_delay:type_name -> holdfast.v1.ExponentialDelay
+	43,  // 34: holdfast.v1.RestartStrategy.failure_rate:type_name -> holdfast.v1.FailureRate
+	118, // 35: holdfast.v1.StateBackend.options:type_name -> holdfast.v1.StateBackend.OptionsEntry
+	22,  // 36: holdfast.v1.SubmitRequest.spec:type_name -> holdfast.v1.JobSpec
+	47,  // 37: holdfast.v1.SubmitRequest.restore:type_name -> holdfast.v1.RestoreFrom
+	14,  // 38: holdfast.v1.RestoreFrom.claim_mode:type_name -> holdfast.v1.ClaimMode
+	13,  // 39: holdfast.v1.RestoreFrom.output_mode:type_name -> holdfast.v1.OutputMode
+	22,  // 40: holdfast.v1.SubmitResponse.spec:type_name -> holdfast.v1.JobSpec
+	50,  // 41: holdfast.v1.AttachRequest.operators:type_name -> holdfast.v1.AttachedOperator
+	30,  // 42: holdfast.v1.AttachedOperator.types:type_name -> holdfast.v1.Elsewhere
+	33,  // 43: holdfast.v1.AttachedOperator.states:type_name -> holdfast.v1.StateDescriptor
+	52,  // 44: holdfast.v1.AttachResponse.jobs:type_name -> holdfast.v1.AttachedJob
+	23,  // 45: holdfast.v1.AttachedJob.operators:type_name -> holdfast.v1.Operator
+	0,   // 46: holdfast.v1.AttachedJob.record_error_action:type_name -> holdfast.v1.RecordErrorAction
+	55,  // 47: holdfast.v1.ListResponse.jobs:type_name -> holdfast.v1.JobSummary
+	11,  // 48: holdfast.v1.JobSummary.status:type_name -> holdfast.v1.JobStatus
+	58,  // 49: holdfast.v1.DescribeResponse.job:type_name -> holdfast.v1.JobDescription
+	55,  // 50: holdfast.v1.JobDescription.summary:type_name -> holdfast.v1.JobSummary
+	22,  // 51: holdfast.v1.JobDescription.spec:type_name -> holdfast.v1.JobSpec
+	62,  // 52: holdfast.v1.JobDescription.subtasks:type_name -> holdfast.v1.SubtaskDescription
+	121, // 53: holdfast.v1.JobDescription.reason:type_name -> holdfast.v1.Error
+	66,  // 54: holdfast.v1.JobDescription.exceptions:type_name -> holdfast.v1.ExceptionRecord
+	67,  // 55: holdfast.v1.JobDescription.checkpoint_counts:type_name -> holdfast.v1.CheckpointCounts
+	61,  // 56: holdfast.v1.JobDescription.sinks:type_name -> holdfast.v1.SinkDescription
+	60,  // 57: holdfast.v1.JobDescription.generations:type_name -> holdfast.v1.Generation
+	59,  // 58: holdfast.v1.JobDescription.parallelism_overrides:type_name -> holdfast.v1.ParallelismOverride
+	27,  // 59: holdfast.v1.JobDescription.totals:type_name -> holdfast.v1.OperatorTotals
+	15,  // 60: holdfast.v1.Generation.status:type_name -> holdfast.v1.GenerationStatus
+	121, // 61: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
+	121, // 62: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
+	12,  // 63: holdfast.v1.SubtaskDescription.status:type_name -> holdfast.v1.SubtaskStatus
+	68,  // 64: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
+	65,  // 65: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
+	63,  // 66: holdfast.v1.SubtaskDescription.flow:type_name -> holdfast.v1.SubtaskFlow
+	64,  // 67: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
+	27,  // 68: holdfast.v1.SubtaskFlow.totals:type_name -> holdfast.v1.OperatorTotals
+	121, // 69: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
+	16,  // 70: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
+	11,  // 71: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
+	11,  // 72: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
+	17,  // 73: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
+	90,  // 74: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
+	121, // 75: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
+	90,  // 76: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
+	67,  // 77: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
+	88,  // 78: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
+	90,  // 79: holdfast.v1.DescribeCheckpointResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
+	87,  // 80: holdfast.v1.DescribeCheckpointResponse.missing:type_name -> holdfast.v1.SubtaskName
+	89,  // 81: holdfast.v1.CheckpointSummary.end_to_end_ms:type_name -> holdfast.v1.StatsSummary
+	89,  // 82: holdfast.v1.CheckpointSummary.state_bytes:type_name -> holdfast.v1.StatsSummary
+	89,  // 83: holdfast.v1.CheckpointSummary.flushed_bytes:type_name -> holdfast.v1.StatsSummary
+	18,  // 84: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
+	19,  // 85: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
+	92,  // 86: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
+	121, // 87: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
+	20,  // 88: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
+	21,  // 89: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
+	121, // 90: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
+	68,  // 91: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
+	93,  // 92: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
+	91,  // 93: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
+	32,  // 94: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
+	27,  // 95: holdfast.v1.SubtaskAck.totals:type_name -> holdfast.v1.OperatorTotals
+	58,  // 96: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
+	119, // 97: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
+	120, // 98: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
+	110, // 99: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
+	109, // 100: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
+	111, // 101: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
+	68,  // 102: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
+	113, // 103: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
+	46,  // 104: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
+	49,  // 105: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
+	53,  // 106: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
+	56,  // 107: holdfast.v1.JobService.Describe:input_type -> holdfast.v1.DescribeRequest
+	69,  // 108: holdfast.v1.JobService.Cancel:input_type -> holdfast.v1.CancelRequest
+	71,  // 109: holdfast.v1.JobService.Resume:input_type -> holdfast.v1.ResumeRequest
+	77,  // 110: holdfast.v1.JobService.Stop:input_type -> holdfast.v1.StopRequest
+	75,  // 111: holdfast.v1.JobService.TriggerSavepoint:input_type -> holdfast.v1.TriggerSavepointRequest
+	79,  // 112: holdfast.v1.JobService.DisposeSavepoint:input_type -> holdfast.v1.DisposeSavepointRequest
+	73,  // 113: holdfast.v1.JobService.TriggerCheckpoint:input_type -> holdfast.v1.TriggerCheckpointRequest
+	81,  // 114: holdfast.v1.JobService.GetOperation:input_type -> holdfast.v1.GetOperationRequest
+	83,  // 115: holdfast.v1.JobService.ListCheckpoints:input_type -> holdfast.v1.ListCheckpointsRequest
+	85,  // 116: holdfast.v1.JobService.DescribeCheckpoint:input_type -> holdfast.v1.DescribeCheckpointRequest
+	94,  // 117: holdfast.v1.JobService.Watch:input_type -> holdfast.v1.WatchRequest
+	96,  // 118: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
+	98,  // 119: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
+	100, // 120: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
+	102, // 121: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
+	104, // 122: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
+	106, // 123: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
+	107, // 124: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
+	114, // 125: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
+	48,  // 126: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
+	51,  // 127: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
+	54,  // 128: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
+	57,  // 129: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
+	70,  // 130: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
+	72,  // 131: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
+	78,  // 132: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
+	76,  // 133: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
+	80,  // 134: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
+	74,  // 135: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
+	82,  // 136: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
+	84,  // 137: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
+	86,  // 138: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
+	95,  // 139: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
+	97,  // 140: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
+	99,  // 141: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
+	101, // 142: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
+	103, // 143: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
+	105, // 144: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
+	112, // 145: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
+	108, // 146: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
+	115, // 147: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
+	126, // [126:148] is the sub-list for method output_type
+	104, // [104:126] is the sub-list for method input_type
+	104, // [104:104] is the sub-list for extension type_name
+	104, // [104:104] is the sub-list for extension extendee
+	0,   // [0:104] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_job_proto_init() }
@@ -9009,16 +9746,16 @@ func file_holdfast_v1_job_proto_init() {
 		return
 	}
 	file_holdfast_v1_error_proto_init()
-	file_holdfast_v1_job_proto_msgTypes[13].OneofWrappers = []any{
+	file_holdfast_v1_job_proto_msgTypes[18].OneofWrappers = []any{
 		(*RestartStrategy_None)(nil),
 		(*RestartStrategy_FixedDelay)(nil),
 		(*RestartStrategy_ExponentialDelay)(nil),
 		(*RestartStrategy_FailureRate)(nil),
 	}
-	file_holdfast_v1_job_proto_msgTypes[36].OneofWrappers = []any{}
 	file_holdfast_v1_job_proto_msgTypes[41].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[66].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[83].OneofWrappers = []any{
+	file_holdfast_v1_job_proto_msgTypes[46].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[71].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[88].OneofWrappers = []any{
 		(*SeekTarget_Earliest)(nil),
 		(*SeekTarget_Latest)(nil),
 		(*SeekTarget_TimeMs)(nil),
@@ -9029,8 +9766,8 @@ func file_holdfast_v1_job_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_job_proto_rawDesc), len(file_holdfast_v1_job_proto_rawDesc)),
-			NumEnums:      21,
-			NumMessages:   94,
+			NumEnums:      22,
+			NumMessages:   99,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

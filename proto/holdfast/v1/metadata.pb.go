@@ -586,7 +586,13 @@ type OperatorSnapshot struct {
 	// The type that the keys of its state had, where the program did not declare it. Empty: nobody knows, or there were several.
 	KeyType string `protobuf:"bytes,60,opt,name=key_type,json=keyType,proto3" json:"key_type,omitempty"`
 	// How far event time had come in the slowest subtask, ms since 1970.
-	WatermarkMs   *int64 `protobuf:"zigzag64,10,opt,name=watermark_ms,json=watermarkMs,proto3,oneof" json:"watermark_ms,omitempty"`
+	WatermarkMs *int64 `protobuf:"zigzag64,10,opt,name=watermark_ms,json=watermarkMs,proto3,oneof" json:"watermark_ms,omitempty"`
+	// Data time, the lowest number for none. Absent: as watermark_ms.
+	DataTimeMs *int64 `protobuf:"zigzag64,11,opt,name=data_time_ms,json=dataTimeMs,proto3,oneof" json:"data_time_ms,omitempty"`
+	// Of a window, as in ClosedWindows.
+	ClosedThroughMs *int64 `protobuf:"zigzag64,12,opt,name=closed_through_ms,json=closedThroughMs,proto3,oneof" json:"closed_through_ms,omitempty"`
+	// Since the first generation of the job began.
+	Totals        *OperatorTotals `protobuf:"bytes,13,opt,name=totals,proto3" json:"totals,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -654,6 +660,27 @@ func (x *OperatorSnapshot) GetWatermarkMs() int64 {
 		return *x.WatermarkMs
 	}
 	return 0
+}
+
+func (x *OperatorSnapshot) GetDataTimeMs() int64 {
+	if x != nil && x.DataTimeMs != nil {
+		return *x.DataTimeMs
+	}
+	return 0
+}
+
+func (x *OperatorSnapshot) GetClosedThroughMs() int64 {
+	if x != nil && x.ClosedThroughMs != nil {
+		return *x.ClosedThroughMs
+	}
+	return 0
+}
+
+func (x *OperatorSnapshot) GetTotals() *OperatorTotals {
+	if x != nil {
+		return x.Totals
+	}
+	return nil
 }
 
 // SubtaskSnapshot is the state of one subtask.
@@ -1366,15 +1393,21 @@ const file_holdfast_v1_metadata_proto_rawDesc = "" +
 	"\x06sha256\x18\x05 \x01(\fR\x06sha256\x12.\n" +
 	"\acontent\x18\x06 \x01(\v2\x14.holdfast.v1.ContentR\acontent\x12'\n" +
 	"\x0fsequence_sha256\x18\a \x01(\fR\x0esequenceSha256\x12\x1c\n" +
-	"\tdiscarded\x18\b \x03(\x04R\tdiscarded\"\x88\x02\n" +
+	"\tdiscarded\x18\b \x03(\x04R\tdiscarded\"\xbc\x03\n" +
 	"\x10OperatorSnapshot\x121\n" +
 	"\boperator\x18\x01 \x01(\v2\x15.holdfast.v1.OperatorR\boperator\x123\n" +
 	"\tpositions\x18\x02 \x03(\v2\x15.holdfast.v1.PositionR\tpositions\x128\n" +
 	"\bsubtasks\x18\x03 \x03(\v2\x1c.holdfast.v1.SubtaskSnapshotR\bsubtasks\x12\x19\n" +
 	"\bkey_type\x18< \x01(\tR\akeyType\x12&\n" +
 	"\fwatermark_ms\x18\n" +
-	" \x01(\x12H\x00R\vwatermarkMs\x88\x01\x01B\x0f\n" +
-	"\r_watermark_ms\"\x8f\x02\n" +
+	" \x01(\x12H\x00R\vwatermarkMs\x88\x01\x01\x12%\n" +
+	"\fdata_time_ms\x18\v \x01(\x12H\x01R\n" +
+	"dataTimeMs\x88\x01\x01\x12/\n" +
+	"\x11closed_through_ms\x18\f \x01(\x12H\x02R\x0fclosedThroughMs\x88\x01\x01\x123\n" +
+	"\x06totals\x18\r \x01(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totalsB\x0f\n" +
+	"\r_watermark_msB\x0f\n" +
+	"\r_data_time_msB\x14\n" +
+	"\x12_closed_through_ms\"\x8f\x02\n" +
 	"\x0fSubtaskSnapshot\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\rR\x05index\x12&\n" +
 	"\x0fkey_group_start\x18\x02 \x01(\rR\rkeyGroupStart\x12\"\n" +
@@ -1460,8 +1493,9 @@ var file_holdfast_v1_metadata_proto_goTypes = []any{
 	(*SinkSpec)(nil),                // 17: holdfast.v1.SinkSpec
 	(*Operator)(nil),                // 18: holdfast.v1.Operator
 	(*Position)(nil),                // 19: holdfast.v1.Position
-	(*OperatorStateDescriptor)(nil), // 20: holdfast.v1.OperatorStateDescriptor
-	(*StateDescriptor)(nil),         // 21: holdfast.v1.StateDescriptor
+	(*OperatorTotals)(nil),          // 20: holdfast.v1.OperatorTotals
+	(*OperatorStateDescriptor)(nil), // 21: holdfast.v1.OperatorStateDescriptor
+	(*StateDescriptor)(nil),         // 22: holdfast.v1.StateDescriptor
 }
 var file_holdfast_v1_metadata_proto_depIdxs = []int32{
 	0,  // 0: holdfast.v1.CheckpointMetadata.kind:type_name -> holdfast.v1.SnapshotKind
@@ -1476,20 +1510,21 @@ var file_holdfast_v1_metadata_proto_depIdxs = []int32{
 	18, // 9: holdfast.v1.OperatorSnapshot.operator:type_name -> holdfast.v1.Operator
 	19, // 10: holdfast.v1.OperatorSnapshot.positions:type_name -> holdfast.v1.Position
 	7,  // 11: holdfast.v1.OperatorSnapshot.subtasks:type_name -> holdfast.v1.SubtaskSnapshot
-	8,  // 12: holdfast.v1.SubtaskSnapshot.snapshots:type_name -> holdfast.v1.StateSnapshot
-	12, // 13: holdfast.v1.SubtaskSnapshot.operator_state:type_name -> holdfast.v1.Content
-	11, // 14: holdfast.v1.StateSnapshot.files:type_name -> holdfast.v1.SnapshotFile
-	10, // 15: holdfast.v1.OperatorStates.states:type_name -> holdfast.v1.OperatorStateContent
-	20, // 16: holdfast.v1.OperatorStateContent.state:type_name -> holdfast.v1.OperatorStateDescriptor
-	12, // 17: holdfast.v1.SnapshotFile.handle:type_name -> holdfast.v1.Content
-	13, // 18: holdfast.v1.Content.file:type_name -> holdfast.v1.FileHandle
-	15, // 19: holdfast.v1.SnapshotHeader.states:type_name -> holdfast.v1.SnapshotState
-	21, // 20: holdfast.v1.SnapshotState.state:type_name -> holdfast.v1.StateDescriptor
-	21, // [21:21] is the sub-list for method output_type
-	21, // [21:21] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	20, // 12: holdfast.v1.OperatorSnapshot.totals:type_name -> holdfast.v1.OperatorTotals
+	8,  // 13: holdfast.v1.SubtaskSnapshot.snapshots:type_name -> holdfast.v1.StateSnapshot
+	12, // 14: holdfast.v1.SubtaskSnapshot.operator_state:type_name -> holdfast.v1.Content
+	11, // 15: holdfast.v1.StateSnapshot.files:type_name -> holdfast.v1.SnapshotFile
+	10, // 16: holdfast.v1.OperatorStates.states:type_name -> holdfast.v1.OperatorStateContent
+	21, // 17: holdfast.v1.OperatorStateContent.state:type_name -> holdfast.v1.OperatorStateDescriptor
+	12, // 18: holdfast.v1.SnapshotFile.handle:type_name -> holdfast.v1.Content
+	13, // 19: holdfast.v1.Content.file:type_name -> holdfast.v1.FileHandle
+	15, // 20: holdfast.v1.SnapshotHeader.states:type_name -> holdfast.v1.SnapshotState
+	22, // 21: holdfast.v1.SnapshotState.state:type_name -> holdfast.v1.StateDescriptor
+	22, // [22:22] is the sub-list for method output_type
+	22, // [22:22] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_metadata_proto_init() }

@@ -1600,7 +1600,9 @@ type SourceProgress struct {
 	// Absent where the client does not measure it.
 	Times *TaskTimes `protobuf:"bytes,5,opt,name=times,proto3" json:"times,omitempty"`
 	// Records that came too late for their windows and joins since the attempt began.
-	LateRecords   uint64 `protobuf:"varint,30,opt,name=late_records,json=lateRecords,proto3" json:"late_records,omitempty"`
+	LateRecords uint64 `protobuf:"varint,30,opt,name=late_records,json=lateRecords,proto3" json:"late_records,omitempty"`
+	// Of the operators of the chain, since the attempt began (docs/protocol.md, section 17).
+	Totals        []*OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1675,6 +1677,13 @@ func (x *SourceProgress) GetLateRecords() uint64 {
 		return x.LateRecords
 	}
 	return 0
+}
+
+func (x *SourceProgress) GetTotals() []*OperatorTotals {
+	if x != nil {
+		return x.Totals
+	}
+	return nil
 }
 
 // TaskTimes is what the time went into since the attempt began. The three add up to it.
@@ -1834,7 +1843,17 @@ type Assign struct {
 	// Time goes through the job: a source sends SourceTimes, and Watermark says how far time has come.
 	EventTime bool `protobuf:"varint,31,opt,name=event_time,json=eventTime,proto3" json:"event_time,omitempty"`
 	// Of operators whose keyed state is restored: its keys have this type, and others would not find it (docs/protocol.md, 4.11).
-	KeyTypes      []*KeyType `protobuf:"bytes,60,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
+	KeyTypes []*KeyType `protobuf:"bytes,60,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
+	// The host sends Watermark.data_time_ms and Watermark.tables_loading (docs/protocol.md, 15.9 and 15.10).
+	DataTime bool `protobuf:"varint,70,opt,name=data_time,json=dataTime,proto3" json:"data_time,omitempty"`
+	// JobSpec.strict_time.
+	StrictTime bool `protobuf:"varint,71,opt,name=strict_time,json=strictTime,proto3" json:"strict_time,omitempty"`
+	// The source feeds the table of a join: it sends no SourceTimes until it has read the table.
+	LoadsTable bool `protobuf:"varint,72,opt,name=loads_table,json=loadsTable,proto3" json:"loads_table,omitempty"`
+	// Of a source in a job with windows or joins by event time: how much older than an earlier record a record may be.
+	MaxOutOfOrdernessMs *uint64 `protobuf:"varint,73,opt,name=max_out_of_orderness_ms,json=maxOutOfOrdernessMs,proto3,oneof" json:"max_out_of_orderness_ms,omitempty"`
+	// Of windows whose lateness an earlier version of the program may have had otherwise.
+	ClosedWindows []*ClosedWindows `protobuf:"bytes,74,rep,name=closed_windows,json=closedWindows,proto3" json:"closed_windows,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2044,6 +2063,95 @@ func (x *Assign) GetKeyTypes() []*KeyType {
 	return nil
 }
 
+func (x *Assign) GetDataTime() bool {
+	if x != nil {
+		return x.DataTime
+	}
+	return false
+}
+
+func (x *Assign) GetStrictTime() bool {
+	if x != nil {
+		return x.StrictTime
+	}
+	return false
+}
+
+func (x *Assign) GetLoadsTable() bool {
+	if x != nil {
+		return x.LoadsTable
+	}
+	return false
+}
+
+func (x *Assign) GetMaxOutOfOrdernessMs() uint64 {
+	if x != nil && x.MaxOutOfOrdernessMs != nil {
+		return *x.MaxOutOfOrdernessMs
+	}
+	return 0
+}
+
+func (x *Assign) GetClosedWindows() []*ClosedWindows {
+	if x != nil {
+		return x.ClosedWindows
+	}
+	return nil
+}
+
+// ClosedWindows tells which windows of an operator have been given up for good, whatever its allowed lateness is now.
+type ClosedWindows struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
+	// Those whose last millisecond is not after this time.
+	ThroughMs     int64 `protobuf:"zigzag64,2,opt,name=through_ms,json=throughMs,proto3" json:"through_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClosedWindows) Reset() {
+	*x = ClosedWindows{}
+	mi := &file_holdfast_v1_operator_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClosedWindows) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClosedWindows) ProtoMessage() {}
+
+func (x *ClosedWindows) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_operator_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClosedWindows.ProtoReflect.Descriptor instead.
+func (*ClosedWindows) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *ClosedWindows) GetOperatorUid() string {
+	if x != nil {
+		return x.OperatorUid
+	}
+	return ""
+}
+
+func (x *ClosedWindows) GetThroughMs() int64 {
+	if x != nil {
+		return x.ThroughMs
+	}
+	return 0
+}
+
 // EdgeId is the number that stands in frames for an edge of the job graph on which records move between subtasks.
 type EdgeId struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2062,7 +2170,7 @@ type EdgeId struct {
 
 func (x *EdgeId) Reset() {
 	*x = EdgeId{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[15]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2074,7 +2182,7 @@ func (x *EdgeId) String() string {
 func (*EdgeId) ProtoMessage() {}
 
 func (x *EdgeId) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[15]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2087,7 +2195,7 @@ func (x *EdgeId) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EdgeId.ProtoReflect.Descriptor instead.
 func (*EdgeId) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *EdgeId) GetId() uint32 {
@@ -2145,7 +2253,7 @@ type RestoredOperatorState struct {
 
 func (x *RestoredOperatorState) Reset() {
 	*x = RestoredOperatorState{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[16]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2157,7 +2265,7 @@ func (x *RestoredOperatorState) String() string {
 func (*RestoredOperatorState) ProtoMessage() {}
 
 func (x *RestoredOperatorState) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[16]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2170,7 +2278,7 @@ func (x *RestoredOperatorState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoredOperatorState.ProtoReflect.Descriptor instead.
 func (*RestoredOperatorState) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RestoredOperatorState) GetFencingToken() uint64 {
@@ -2200,7 +2308,7 @@ type OperatorState struct {
 
 func (x *OperatorState) Reset() {
 	*x = OperatorState{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[17]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2212,7 +2320,7 @@ func (x *OperatorState) String() string {
 func (*OperatorState) ProtoMessage() {}
 
 func (x *OperatorState) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[17]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2225,7 +2333,7 @@ func (x *OperatorState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorState.ProtoReflect.Descriptor instead.
 func (*OperatorState) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *OperatorState) GetOperatorUid() string {
@@ -2260,7 +2368,7 @@ type SinkId struct {
 
 func (x *SinkId) Reset() {
 	*x = SinkId{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[18]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2272,7 +2380,7 @@ func (x *SinkId) String() string {
 func (*SinkId) ProtoMessage() {}
 
 func (x *SinkId) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[18]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2285,7 +2393,7 @@ func (x *SinkId) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkId.ProtoReflect.Descriptor instead.
 func (*SinkId) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SinkId) GetOperatorUid() string {
@@ -2314,7 +2422,7 @@ type StateId struct {
 
 func (x *StateId) Reset() {
 	*x = StateId{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[19]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2326,7 +2434,7 @@ func (x *StateId) String() string {
 func (*StateId) ProtoMessage() {}
 
 func (x *StateId) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[19]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2339,7 +2447,7 @@ func (x *StateId) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateId.ProtoReflect.Descriptor instead.
 func (*StateId) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *StateId) GetOperatorUid() string {
@@ -2377,7 +2485,7 @@ type Resume struct {
 
 func (x *Resume) Reset() {
 	*x = Resume{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[20]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2389,7 +2497,7 @@ func (x *Resume) String() string {
 func (*Resume) ProtoMessage() {}
 
 func (x *Resume) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[20]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2402,7 +2510,7 @@ func (x *Resume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resume.ProtoReflect.Descriptor instead.
 func (*Resume) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Resume) GetFencingToken() uint64 {
@@ -2445,7 +2553,7 @@ type Get struct {
 
 func (x *Get) Reset() {
 	*x = Get{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[21]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2457,7 +2565,7 @@ func (x *Get) String() string {
 func (*Get) ProtoMessage() {}
 
 func (x *Get) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[21]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2470,7 +2578,7 @@ func (x *Get) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Get.ProtoReflect.Descriptor instead.
 func (*Get) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Get) GetFencingToken() uint64 {
@@ -2517,7 +2625,7 @@ type KeySection struct {
 
 func (x *KeySection) Reset() {
 	*x = KeySection{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[22]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2529,7 +2637,7 @@ func (x *KeySection) String() string {
 func (*KeySection) ProtoMessage() {}
 
 func (x *KeySection) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[22]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2542,7 +2650,7 @@ func (x *KeySection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeySection.ProtoReflect.Descriptor instead.
 func (*KeySection) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *KeySection) GetStateId() uint32 {
@@ -2616,7 +2724,7 @@ type DueTimers struct {
 
 func (x *DueTimers) Reset() {
 	*x = DueTimers{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[23]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2628,7 +2736,7 @@ func (x *DueTimers) String() string {
 func (*DueTimers) ProtoMessage() {}
 
 func (x *DueTimers) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[23]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2641,7 +2749,7 @@ func (x *DueTimers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DueTimers.ProtoReflect.Descriptor instead.
 func (*DueTimers) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{23}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *DueTimers) GetUntilMs() int64 {
@@ -2681,7 +2789,7 @@ type Values struct {
 
 func (x *Values) Reset() {
 	*x = Values{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[24]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2693,7 +2801,7 @@ func (x *Values) String() string {
 func (*Values) ProtoMessage() {}
 
 func (x *Values) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[24]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2706,7 +2814,7 @@ func (x *Values) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Values.ProtoReflect.Descriptor instead.
 func (*Values) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{24}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Values) GetFencingToken() uint64 {
@@ -2764,7 +2872,7 @@ type ValueSection struct {
 
 func (x *ValueSection) Reset() {
 	*x = ValueSection{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[25]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2776,7 +2884,7 @@ func (x *ValueSection) String() string {
 func (*ValueSection) ProtoMessage() {}
 
 func (x *ValueSection) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[25]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2789,7 +2897,7 @@ func (x *ValueSection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ValueSection.ProtoReflect.Descriptor instead.
 func (*ValueSection) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{25}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ValueSection) GetStateId() uint32 {
@@ -2850,7 +2958,7 @@ type Timers struct {
 
 func (x *Timers) Reset() {
 	*x = Timers{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[26]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2862,7 +2970,7 @@ func (x *Timers) String() string {
 func (*Timers) ProtoMessage() {}
 
 func (x *Timers) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[26]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2875,7 +2983,7 @@ func (x *Timers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timers.ProtoReflect.Descriptor instead.
 func (*Timers) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{26}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Timers) GetLengths() []uint32 {
@@ -2919,7 +3027,7 @@ type Flush struct {
 
 func (x *Flush) Reset() {
 	*x = Flush{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[27]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2931,7 +3039,7 @@ func (x *Flush) String() string {
 func (*Flush) ProtoMessage() {}
 
 func (x *Flush) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[27]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2944,7 +3052,7 @@ func (x *Flush) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Flush.ProtoReflect.Descriptor instead.
 func (*Flush) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{27}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Flush) GetFencingToken() uint64 {
@@ -2988,7 +3096,7 @@ type FlushSection struct {
 
 func (x *FlushSection) Reset() {
 	*x = FlushSection{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[28]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3000,7 +3108,7 @@ func (x *FlushSection) String() string {
 func (*FlushSection) ProtoMessage() {}
 
 func (x *FlushSection) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[28]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3013,7 +3121,7 @@ func (x *FlushSection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushSection.ProtoReflect.Descriptor instead.
 func (*FlushSection) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{28}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *FlushSection) GetStateId() uint32 {
@@ -3083,7 +3191,7 @@ type SinkOutput struct {
 
 func (x *SinkOutput) Reset() {
 	*x = SinkOutput{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[29]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3095,7 +3203,7 @@ func (x *SinkOutput) String() string {
 func (*SinkOutput) ProtoMessage() {}
 
 func (x *SinkOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[29]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3108,7 +3216,7 @@ func (x *SinkOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkOutput.ProtoReflect.Descriptor instead.
 func (*SinkOutput) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{29}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *SinkOutput) GetFencingToken() uint64 {
@@ -3163,7 +3271,7 @@ type Input struct {
 
 func (x *Input) Reset() {
 	*x = Input{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[30]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3175,7 +3283,7 @@ func (x *Input) String() string {
 func (*Input) ProtoMessage() {}
 
 func (x *Input) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[30]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3188,7 +3296,7 @@ func (x *Input) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Input.ProtoReflect.Descriptor instead.
 func (*Input) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Input) GetFencingToken() uint64 {
@@ -3237,7 +3345,7 @@ type InputProcessed struct {
 
 func (x *InputProcessed) Reset() {
 	*x = InputProcessed{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[31]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3249,7 +3357,7 @@ func (x *InputProcessed) String() string {
 func (*InputProcessed) ProtoMessage() {}
 
 func (x *InputProcessed) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[31]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3262,7 +3370,7 @@ func (x *InputProcessed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InputProcessed.ProtoReflect.Descriptor instead.
 func (*InputProcessed) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{31}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *InputProcessed) GetFencingToken() uint64 {
@@ -3311,7 +3419,7 @@ type OutputBatch struct {
 
 func (x *OutputBatch) Reset() {
 	*x = OutputBatch{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[32]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3323,7 +3431,7 @@ func (x *OutputBatch) String() string {
 func (*OutputBatch) ProtoMessage() {}
 
 func (x *OutputBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[32]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3336,7 +3444,7 @@ func (x *OutputBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputBatch.ProtoReflect.Descriptor instead.
 func (*OutputBatch) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{32}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *OutputBatch) GetKeyLengths() []uint32 {
@@ -3420,17 +3528,19 @@ func (x *OutputBatch) GetRecordOffsets() []int64 {
 type Origin struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Uid of the source.
-	OperatorUid   string `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
-	Topic         string `protobuf:"bytes,2,opt,name=topic,proto3" json:"topic,omitempty"`
-	Partition     uint32 `protobuf:"varint,3,opt,name=partition,proto3" json:"partition,omitempty"`
-	Offset        int64  `protobuf:"varint,4,opt,name=offset,proto3" json:"offset,omitempty"`
+	OperatorUid string `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
+	Topic       string `protobuf:"bytes,2,opt,name=topic,proto3" json:"topic,omitempty"`
+	Partition   uint32 `protobuf:"varint,3,opt,name=partition,proto3" json:"partition,omitempty"`
+	Offset      int64  `protobuf:"varint,4,opt,name=offset,proto3" json:"offset,omitempty"`
+	// The records come from a revised result of a window (docs/protocol.md, 16.5).
+	Revision      bool `protobuf:"varint,5,opt,name=revision,proto3" json:"revision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Origin) Reset() {
 	*x = Origin{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[33]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3442,7 +3552,7 @@ func (x *Origin) String() string {
 func (*Origin) ProtoMessage() {}
 
 func (x *Origin) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[33]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3455,7 +3565,7 @@ func (x *Origin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Origin.ProtoReflect.Descriptor instead.
 func (*Origin) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{33}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Origin) GetOperatorUid() string {
@@ -3486,6 +3596,13 @@ func (x *Origin) GetOffset() int64 {
 	return 0
 }
 
+func (x *Origin) GetRevision() bool {
+	if x != nil {
+		return x.Revision
+	}
+	return false
+}
+
 type OutputHeaders struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Index of the record in the batch.
@@ -3497,7 +3614,7 @@ type OutputHeaders struct {
 
 func (x *OutputHeaders) Reset() {
 	*x = OutputHeaders{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[34]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3509,7 +3626,7 @@ func (x *OutputHeaders) String() string {
 func (*OutputHeaders) ProtoMessage() {}
 
 func (x *OutputHeaders) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[34]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3522,7 +3639,7 @@ func (x *OutputHeaders) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputHeaders.ProtoReflect.Descriptor instead.
 func (*OutputHeaders) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{34}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *OutputHeaders) GetRecord() uint32 {
@@ -3550,7 +3667,7 @@ type OutputHeader struct {
 
 func (x *OutputHeader) Reset() {
 	*x = OutputHeader{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[35]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3562,7 +3679,7 @@ func (x *OutputHeader) String() string {
 func (*OutputHeader) ProtoMessage() {}
 
 func (x *OutputHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[35]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3575,7 +3692,7 @@ func (x *OutputHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputHeader.ProtoReflect.Descriptor instead.
 func (*OutputHeader) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{35}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *OutputHeader) GetKey() string {
@@ -3603,7 +3720,7 @@ type SinkAck struct {
 
 func (x *SinkAck) Reset() {
 	*x = SinkAck{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[36]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3615,7 +3732,7 @@ func (x *SinkAck) String() string {
 func (*SinkAck) ProtoMessage() {}
 
 func (x *SinkAck) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[36]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3628,7 +3745,7 @@ func (x *SinkAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkAck.ProtoReflect.Descriptor instead.
 func (*SinkAck) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{36}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *SinkAck) GetFencingToken() uint64 {
@@ -3658,7 +3775,7 @@ type FlushAck struct {
 
 func (x *FlushAck) Reset() {
 	*x = FlushAck{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[37]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3670,7 +3787,7 @@ func (x *FlushAck) String() string {
 func (*FlushAck) ProtoMessage() {}
 
 func (x *FlushAck) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[37]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3683,7 +3800,7 @@ func (x *FlushAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushAck.ProtoReflect.Descriptor instead.
 func (*FlushAck) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{37}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *FlushAck) GetFencingToken() uint64 {
@@ -3723,7 +3840,7 @@ type Barrier struct {
 
 func (x *Barrier) Reset() {
 	*x = Barrier{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[38]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3735,7 +3852,7 @@ func (x *Barrier) String() string {
 func (*Barrier) ProtoMessage() {}
 
 func (x *Barrier) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[38]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3748,7 +3865,7 @@ func (x *Barrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Barrier.ProtoReflect.Descriptor instead.
 func (*Barrier) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{38}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Barrier) GetFencingToken() uint64 {
@@ -3808,7 +3925,7 @@ type BarrierPassed struct {
 
 func (x *BarrierPassed) Reset() {
 	*x = BarrierPassed{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[39]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3820,7 +3937,7 @@ func (x *BarrierPassed) String() string {
 func (*BarrierPassed) ProtoMessage() {}
 
 func (x *BarrierPassed) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[39]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3833,7 +3950,7 @@ func (x *BarrierPassed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BarrierPassed.ProtoReflect.Descriptor instead.
 func (*BarrierPassed) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{39}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *BarrierPassed) GetFencingToken() uint64 {
@@ -3877,14 +3994,16 @@ type CheckpointReady struct {
 	// The subtask cannot take part: the checkpoint is aborted with this reason.
 	Declined *Error `protobuf:"bytes,6,opt,name=declined,proto3" json:"declined,omitempty"`
 	// Of operators with keyed state: the type that the keys had up to the seal (docs/protocol.md, 6.12).
-	KeyTypes      []*KeyType `protobuf:"bytes,60,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
+	KeyTypes []*KeyType `protobuf:"bytes,60,rep,name=key_types,json=keyTypes,proto3" json:"key_types,omitempty"`
+	// Of the operators of the chain, from the start of the attempt to the seal (docs/protocol.md, section 17).
+	Totals        []*OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CheckpointReady) Reset() {
 	*x = CheckpointReady{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[40]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3896,7 +4015,7 @@ func (x *CheckpointReady) String() string {
 func (*CheckpointReady) ProtoMessage() {}
 
 func (x *CheckpointReady) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[40]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3909,7 +4028,7 @@ func (x *CheckpointReady) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointReady.ProtoReflect.Descriptor instead.
 func (*CheckpointReady) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{40}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *CheckpointReady) GetFencingToken() uint64 {
@@ -3961,6 +4080,13 @@ func (x *CheckpointReady) GetKeyTypes() []*KeyType {
 	return nil
 }
 
+func (x *CheckpointReady) GetTotals() []*OperatorTotals {
+	if x != nil {
+		return x.Totals
+	}
+	return nil
+}
+
 // CheckpointComplete: checkpoint n and all older ones are decided.
 type CheckpointComplete struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3972,7 +4098,7 @@ type CheckpointComplete struct {
 
 func (x *CheckpointComplete) Reset() {
 	*x = CheckpointComplete{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[41]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3984,7 +4110,7 @@ func (x *CheckpointComplete) String() string {
 func (*CheckpointComplete) ProtoMessage() {}
 
 func (x *CheckpointComplete) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[41]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3997,7 +4123,7 @@ func (x *CheckpointComplete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointComplete.ProtoReflect.Descriptor instead.
 func (*CheckpointComplete) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{41}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *CheckpointComplete) GetFencingToken() uint64 {
@@ -4025,7 +4151,7 @@ type CheckpointAborted struct {
 
 func (x *CheckpointAborted) Reset() {
 	*x = CheckpointAborted{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[42]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4037,7 +4163,7 @@ func (x *CheckpointAborted) String() string {
 func (*CheckpointAborted) ProtoMessage() {}
 
 func (x *CheckpointAborted) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[42]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4050,7 +4176,7 @@ func (x *CheckpointAborted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointAborted.ProtoReflect.Descriptor instead.
 func (*CheckpointAborted) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{42}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *CheckpointAborted) GetFencingToken() uint64 {
@@ -4086,7 +4212,7 @@ type Revoke struct {
 
 func (x *Revoke) Reset() {
 	*x = Revoke{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[43]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4098,7 +4224,7 @@ func (x *Revoke) String() string {
 func (*Revoke) ProtoMessage() {}
 
 func (x *Revoke) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[43]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4111,7 +4237,7 @@ func (x *Revoke) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Revoke.ProtoReflect.Descriptor instead.
 func (*Revoke) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{43}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Revoke) GetFencingToken() uint64 {
@@ -4140,7 +4266,7 @@ type Fenced struct {
 
 func (x *Fenced) Reset() {
 	*x = Fenced{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[44]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4152,7 +4278,7 @@ func (x *Fenced) String() string {
 func (*Fenced) ProtoMessage() {}
 
 func (x *Fenced) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[44]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4165,7 +4291,7 @@ func (x *Fenced) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fenced.ProtoReflect.Descriptor instead.
 func (*Fenced) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{44}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Fenced) GetFencingToken() uint64 {
@@ -4195,7 +4321,7 @@ type Refused struct {
 
 func (x *Refused) Reset() {
 	*x = Refused{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[45]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4207,7 +4333,7 @@ func (x *Refused) String() string {
 func (*Refused) ProtoMessage() {}
 
 func (x *Refused) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[45]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4220,7 +4346,7 @@ func (x *Refused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refused.ProtoReflect.Descriptor instead.
 func (*Refused) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{45}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Refused) GetFencingToken() uint64 {
@@ -4255,7 +4381,7 @@ type JobEnded struct {
 
 func (x *JobEnded) Reset() {
 	*x = JobEnded{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[46]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4267,7 +4393,7 @@ func (x *JobEnded) String() string {
 func (*JobEnded) ProtoMessage() {}
 
 func (x *JobEnded) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[46]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4280,7 +4406,7 @@ func (x *JobEnded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobEnded.ProtoReflect.Descriptor instead.
 func (*JobEnded) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{46}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *JobEnded) GetStatus() JobStatus {
@@ -4313,7 +4439,7 @@ type GoAway struct {
 
 func (x *GoAway) Reset() {
 	*x = GoAway{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[47]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4325,7 +4451,7 @@ func (x *GoAway) String() string {
 func (*GoAway) ProtoMessage() {}
 
 func (x *GoAway) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[47]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4338,7 +4464,7 @@ func (x *GoAway) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GoAway.ProtoReflect.Descriptor instead.
 func (*GoAway) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{47}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *GoAway) GetReason() *Error {
@@ -4375,7 +4501,7 @@ type Failed struct {
 
 func (x *Failed) Reset() {
 	*x = Failed{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[48]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4387,7 +4513,7 @@ func (x *Failed) String() string {
 func (*Failed) ProtoMessage() {}
 
 func (x *Failed) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[48]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4400,7 +4526,7 @@ func (x *Failed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failed.ProtoReflect.Descriptor instead.
 func (*Failed) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{48}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Failed) GetFencingToken() uint64 {
@@ -4438,7 +4564,7 @@ type EndOfInput struct {
 
 func (x *EndOfInput) Reset() {
 	*x = EndOfInput{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[49]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4450,7 +4576,7 @@ func (x *EndOfInput) String() string {
 func (*EndOfInput) ProtoMessage() {}
 
 func (x *EndOfInput) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[49]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4463,7 +4589,7 @@ func (x *EndOfInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndOfInput.ProtoReflect.Descriptor instead.
 func (*EndOfInput) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{49}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *EndOfInput) GetFencingToken() uint64 {
@@ -4490,13 +4616,15 @@ type Finished struct {
 	Positions []*Position `protobuf:"bytes,3,rep,name=positions,proto3" json:"positions,omitempty"`
 	// One for each operator state of the chain.
 	OperatorStates []*OperatorState `protobuf:"bytes,4,rep,name=operator_states,json=operatorStates,proto3" json:"operator_states,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Of the operators of the chain, since the attempt began (docs/protocol.md, section 17).
+	Totals        []*OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Finished) Reset() {
 	*x = Finished{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[50]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4508,7 +4636,7 @@ func (x *Finished) String() string {
 func (*Finished) ProtoMessage() {}
 
 func (x *Finished) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[50]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4521,7 +4649,7 @@ func (x *Finished) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finished.ProtoReflect.Descriptor instead.
 func (*Finished) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{50}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Finished) GetFencingToken() uint64 {
@@ -4552,6 +4680,13 @@ func (x *Finished) GetOperatorStates() []*OperatorState {
 	return nil
 }
 
+func (x *Finished) GetTotals() []*OperatorTotals {
+	if x != nil {
+		return x.Totals
+	}
+	return nil
+}
+
 // SourceTimes tells how far a source has come in time. Only where Assign.event_time is set.
 type SourceTimes struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
@@ -4568,7 +4703,7 @@ type SourceTimes struct {
 
 func (x *SourceTimes) Reset() {
 	*x = SourceTimes{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[51]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4580,7 +4715,7 @@ func (x *SourceTimes) String() string {
 func (*SourceTimes) ProtoMessage() {}
 
 func (x *SourceTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[51]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4593,7 +4728,7 @@ func (x *SourceTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceTimes.ProtoReflect.Descriptor instead.
 func (*SourceTimes) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{51}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SourceTimes) GetFencingToken() uint64 {
@@ -4631,14 +4766,16 @@ type SplitTime struct {
 	// The highest timestamp of the records that were processed. Absent: none was.
 	MaxTimestampMs *int64 `protobuf:"zigzag64,2,opt,name=max_timestamp_ms,json=maxTimestampMs,proto3,oneof" json:"max_timestamp_ms,omitempty"`
 	// Everything that the split has is read.
-	AtEnd         bool `protobuf:"varint,3,opt,name=at_end,json=atEnd,proto3" json:"at_end,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	AtEnd bool `protobuf:"varint,3,opt,name=at_end,json=atEnd,proto3" json:"at_end,omitempty"`
+	// The same, where a timestamp ahead of the clock counts as the moment when it was read. Absent: as max_timestamp_ms.
+	DataTimestampMs *int64 `protobuf:"zigzag64,4,opt,name=data_timestamp_ms,json=dataTimestampMs,proto3,oneof" json:"data_timestamp_ms,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *SplitTime) Reset() {
 	*x = SplitTime{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[52]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4650,7 +4787,7 @@ func (x *SplitTime) String() string {
 func (*SplitTime) ProtoMessage() {}
 
 func (x *SplitTime) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[52]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4663,7 +4800,7 @@ func (x *SplitTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitTime.ProtoReflect.Descriptor instead.
 func (*SplitTime) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{52}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SplitTime) GetSplit() uint32 {
@@ -4687,6 +4824,13 @@ func (x *SplitTime) GetAtEnd() bool {
 	return false
 }
 
+func (x *SplitTime) GetDataTimestampMs() int64 {
+	if x != nil && x.DataTimestampMs != nil {
+		return *x.DataTimestampMs
+	}
+	return 0
+}
+
 // Watermark tells that time has come this far. It is for the records after the inputs that came before it.
 type Watermark struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
@@ -4698,14 +4842,18 @@ type Watermark struct {
 	// The source is too far ahead of its alignment group: it should take no more records until a Watermark comes without this.
 	Pause bool `protobuf:"varint,4,opt,name=pause,proto3" json:"pause,omitempty"`
 	// Of a source that follows a sink: time has come this far once everything is processed that its splits have now.
-	TimeAtEndMs   *int64 `protobuf:"zigzag64,5,opt,name=time_at_end_ms,json=timeAtEndMs,proto3,oneof" json:"time_at_end_ms,omitempty"`
+	TimeAtEndMs *int64 `protobuf:"zigzag64,5,opt,name=time_at_end_ms,json=timeAtEndMs,proto3,oneof" json:"time_at_end_ms,omitempty"`
+	// How far the records alone have moved time; never after time_ms. Absent: as time_ms.
+	DataTimeMs *int64 `protobuf:"zigzag64,6,opt,name=data_time_ms,json=dataTimeMs,proto3,oneof" json:"data_time_ms,omitempty"`
+	// A table before this subtask has not been read yet in this attempt.
+	TablesLoading bool `protobuf:"varint,7,opt,name=tables_loading,json=tablesLoading,proto3" json:"tables_loading,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Watermark) Reset() {
 	*x = Watermark{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[53]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4717,7 +4865,7 @@ func (x *Watermark) String() string {
 func (*Watermark) ProtoMessage() {}
 
 func (x *Watermark) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[53]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4730,7 +4878,7 @@ func (x *Watermark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watermark.ProtoReflect.Descriptor instead.
 func (*Watermark) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{53}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Watermark) GetFencingToken() uint64 {
@@ -4768,20 +4916,38 @@ func (x *Watermark) GetTimeAtEndMs() int64 {
 	return 0
 }
 
+func (x *Watermark) GetDataTimeMs() int64 {
+	if x != nil && x.DataTimeMs != nil {
+		return *x.DataTimeMs
+	}
+	return 0
+}
+
+func (x *Watermark) GetTablesLoading() bool {
+	if x != nil {
+		return x.TablesLoading
+	}
+	return false
+}
+
 // WatermarkPassed tells that everything that was due is done, and what that put out is sent.
 type WatermarkPassed struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
 	// Those of Watermark.
-	TimeMs        int64 `protobuf:"zigzag64,2,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
-	Idle          bool  `protobuf:"varint,3,opt,name=idle,proto3" json:"idle,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	TimeMs int64 `protobuf:"zigzag64,2,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
+	Idle   bool  `protobuf:"varint,3,opt,name=idle,proto3" json:"idle,omitempty"`
+	// That of Watermark. The host needs it only after Resume.
+	DataTimeMs *int64 `protobuf:"zigzag64,4,opt,name=data_time_ms,json=dataTimeMs,proto3,oneof" json:"data_time_ms,omitempty"`
+	// State that is kept only for revisions is near a limit: the host moves data time up to the watermark.
+	StateNearLimit bool `protobuf:"varint,5,opt,name=state_near_limit,json=stateNearLimit,proto3" json:"state_near_limit,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *WatermarkPassed) Reset() {
 	*x = WatermarkPassed{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[54]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4793,7 +4959,7 @@ func (x *WatermarkPassed) String() string {
 func (*WatermarkPassed) ProtoMessage() {}
 
 func (x *WatermarkPassed) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[54]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4806,7 +4972,7 @@ func (x *WatermarkPassed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatermarkPassed.ProtoReflect.Descriptor instead.
 func (*WatermarkPassed) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{54}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *WatermarkPassed) GetFencingToken() uint64 {
@@ -4826,6 +4992,20 @@ func (x *WatermarkPassed) GetTimeMs() int64 {
 func (x *WatermarkPassed) GetIdle() bool {
 	if x != nil {
 		return x.Idle
+	}
+	return false
+}
+
+func (x *WatermarkPassed) GetDataTimeMs() int64 {
+	if x != nil && x.DataTimeMs != nil {
+		return *x.DataTimeMs
+	}
+	return 0
+}
+
+func (x *WatermarkPassed) GetStateNearLimit() bool {
+	if x != nil {
+		return x.StateNearLimit
 	}
 	return false
 }
@@ -4955,21 +5135,23 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\rR\tpartition\x12\x16\n" +
 	"\x06offset\x18\x03 \x01(\x03R\x06offset\x12!\n" +
-	"\foperator_uid\x18\x04 \x01(\tR\voperatorUid\"\xdb\x01\n" +
+	"\foperator_uid\x18\x04 \x01(\tR\voperatorUid\"\x90\x02\n" +
 	"\x0eSourceProgress\x12\x18\n" +
 	"\aattempt\x18\x01 \x01(\x04R\aattempt\x12\x18\n" +
 	"\arecords\x18\x02 \x01(\x04R\arecords\x12\x15\n" +
 	"\x03lag\x18\x03 \x01(\x04H\x00R\x03lag\x88\x01\x01\x12%\n" +
 	"\x0efailed_records\x18\x04 \x01(\x04R\rfailedRecords\x12,\n" +
 	"\x05times\x18\x05 \x01(\v2\x16.holdfast.v1.TaskTimesR\x05times\x12!\n" +
-	"\flate_records\x18\x1e \x01(\x04R\vlateRecordsB\x06\n" +
+	"\flate_records\x18\x1e \x01(\x04R\vlateRecords\x123\n" +
+	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totalsB\x06\n" +
 	"\x04_lag\"h\n" +
 	"\tTaskTimes\x12\x17\n" +
 	"\abusy_ms\x18\x01 \x01(\x04R\x06busyMs\x12\x17\n" +
 	"\aidle_ms\x18\x02 \x01(\x04R\x06idleMs\x12)\n" +
 	"\x10backpressured_ms\x18\x03 \x01(\x04R\x0fbackpressuredMs\"+\n" +
 	"\rHeartbeatEcho\x12\x1a\n" +
-	"\bsequence\x18\x01 \x01(\x04R\bsequence\"\xbe\b\n" +
+	"\bsequence\x18\x01 \x01(\x04R\bsequence\"\xb7\n" +
+	"\n" +
 	"\x06Assign\x12#\n" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12\x18\n" +
 	"\aattempt\x18\x02 \x01(\x04R\aattempt\x12!\n" +
@@ -4998,7 +5180,19 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\x12pieced_value_bytes\x18\x1e \x01(\rR\x10piecedValueBytes\x12\x1d\n" +
 	"\n" +
 	"event_time\x18\x1f \x01(\bR\teventTime\x121\n" +
-	"\tkey_types\x18< \x03(\v2\x14.holdfast.v1.KeyTypeR\bkeyTypes\"\xcd\x01\n" +
+	"\tkey_types\x18< \x03(\v2\x14.holdfast.v1.KeyTypeR\bkeyTypes\x12\x1b\n" +
+	"\tdata_time\x18F \x01(\bR\bdataTime\x12\x1f\n" +
+	"\vstrict_time\x18G \x01(\bR\n" +
+	"strictTime\x12\x1f\n" +
+	"\vloads_table\x18H \x01(\bR\n" +
+	"loadsTable\x129\n" +
+	"\x17max_out_of_orderness_ms\x18I \x01(\x04H\x00R\x13maxOutOfOrdernessMs\x88\x01\x01\x12A\n" +
+	"\x0eclosed_windows\x18J \x03(\v2\x1a.holdfast.v1.ClosedWindowsR\rclosedWindowsB\x1a\n" +
+	"\x18_max_out_of_orderness_ms\"Q\n" +
+	"\rClosedWindows\x12!\n" +
+	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12\x1d\n" +
+	"\n" +
+	"through_ms\x18\x02 \x01(\x12R\tthroughMs\"\xcd\x01\n" +
 	"\x06EdgeId\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12!\n" +
 	"\foperator_uid\x18\x02 \x01(\tR\voperatorUid\x12\x14\n" +
@@ -5118,12 +5312,13 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\aheaders\x18\b \x03(\v2\x1a.holdfast.v1.OutputHeadersR\aheaders\x12-\n" +
 	"\aorigins\x18\f \x03(\v2\x13.holdfast.v1.OriginR\aorigins\x12%\n" +
 	"\x0erecord_origins\x18\r \x03(\rR\rrecordOrigins\x12%\n" +
-	"\x0erecord_offsets\x18\x0e \x03(\x12R\rrecordOffsets\"w\n" +
+	"\x0erecord_offsets\x18\x0e \x03(\x12R\rrecordOffsets\"\x93\x01\n" +
 	"\x06Origin\x12!\n" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x1c\n" +
 	"\tpartition\x18\x03 \x01(\rR\tpartition\x12\x16\n" +
-	"\x06offset\x18\x04 \x01(\x03R\x06offset\"\\\n" +
+	"\x06offset\x18\x04 \x01(\x03R\x06offset\x12\x1a\n" +
+	"\brevision\x18\x05 \x01(\bR\brevision\"\\\n" +
 	"\rOutputHeaders\x12\x16\n" +
 	"\x06record\x18\x01 \x01(\rR\x06record\x123\n" +
 	"\aheaders\x18\x02 \x03(\v2\x19.holdfast.v1.OutputHeaderR\aheaders\"E\n" +
@@ -5150,7 +5345,7 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12#\n" +
 	"\rcheckpoint_id\x18\x02 \x01(\x04R\fcheckpointId\x12\x1b\n" +
 	"\tinput_seq\x18\x03 \x01(\x04R\binputSeq\x12!\n" +
-	"\finput_record\x18\x04 \x01(\rR\vinputRecord\"\xca\x02\n" +
+	"\finput_record\x18\x04 \x01(\rR\vinputRecord\"\xff\x02\n" +
 	"\x0fCheckpointReady\x12#\n" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12#\n" +
@@ -5158,7 +5353,8 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\tpositions\x18\x04 \x03(\v2\x15.holdfast.v1.PositionR\tpositions\x12C\n" +
 	"\x0foperator_states\x18\x05 \x03(\v2\x1a.holdfast.v1.OperatorStateR\x0eoperatorStates\x12.\n" +
 	"\bdeclined\x18\x06 \x01(\v2\x12.holdfast.v1.ErrorR\bdeclined\x121\n" +
-	"\tkey_types\x18< \x03(\v2\x14.holdfast.v1.KeyTypeR\bkeyTypes\"^\n" +
+	"\tkey_types\x18< \x03(\v2\x14.holdfast.v1.KeyTypeR\bkeyTypes\x123\n" +
+	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\"^\n" +
 	"\x12CheckpointComplete\x12#\n" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12#\n" +
 	"\rcheckpoint_id\x18\x02 \x01(\x04R\fcheckpointId\"\x89\x01\n" +
@@ -5190,34 +5386,45 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\n" +
 	"EndOfInput\x12#\n" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12.\n" +
-	"\x13after_checkpoint_id\x18\x02 \x01(\x04R\x11afterCheckpointId\"\xbb\x01\n" +
+	"\x13after_checkpoint_id\x18\x02 \x01(\x04R\x11afterCheckpointId\"\xf0\x01\n" +
 	"\bFinished\x12#\n" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x123\n" +
 	"\tpositions\x18\x03 \x03(\v2\x15.holdfast.v1.PositionR\tpositions\x12C\n" +
-	"\x0foperator_states\x18\x04 \x03(\v2\x1a.holdfast.v1.OperatorStateR\x0eoperatorStates\"\xb3\x01\n" +
+	"\x0foperator_states\x18\x04 \x03(\v2\x1a.holdfast.v1.OperatorStateR\x0eoperatorStates\x123\n" +
+	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\"\xb3\x01\n" +
 	"\vSourceTimes\x12#\n" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12.\n" +
 	"\x06splits\x18\x02 \x03(\v2\x16.holdfast.v1.SplitTimeR\x06splits\x12\x12\n" +
 	"\x04last\x18\x03 \x01(\bR\x04last\x12(\n" +
 	"\x0etime_at_end_ms\x18\x04 \x01(\x12H\x00R\vtimeAtEndMs\x88\x01\x01B\x11\n" +
-	"\x0f_time_at_end_ms\"|\n" +
+	"\x0f_time_at_end_ms\"\xc3\x01\n" +
 	"\tSplitTime\x12\x14\n" +
 	"\x05split\x18\x01 \x01(\rR\x05split\x12-\n" +
 	"\x10max_timestamp_ms\x18\x02 \x01(\x12H\x00R\x0emaxTimestampMs\x88\x01\x01\x12\x15\n" +
-	"\x06at_end\x18\x03 \x01(\bR\x05atEndB\x13\n" +
-	"\x11_max_timestamp_ms\"\xb0\x01\n" +
+	"\x06at_end\x18\x03 \x01(\bR\x05atEnd\x12/\n" +
+	"\x11data_timestamp_ms\x18\x04 \x01(\x12H\x01R\x0fdataTimestampMs\x88\x01\x01B\x13\n" +
+	"\x11_max_timestamp_msB\x14\n" +
+	"\x12_data_timestamp_ms\"\x8f\x02\n" +
 	"\tWatermark\x12#\n" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x12R\x06timeMs\x12\x12\n" +
 	"\x04idle\x18\x03 \x01(\bR\x04idle\x12\x14\n" +
 	"\x05pause\x18\x04 \x01(\bR\x05pause\x12(\n" +
-	"\x0etime_at_end_ms\x18\x05 \x01(\x12H\x00R\vtimeAtEndMs\x88\x01\x01B\x11\n" +
-	"\x0f_time_at_end_ms\"c\n" +
+	"\x0etime_at_end_ms\x18\x05 \x01(\x12H\x00R\vtimeAtEndMs\x88\x01\x01\x12%\n" +
+	"\fdata_time_ms\x18\x06 \x01(\x12H\x01R\n" +
+	"dataTimeMs\x88\x01\x01\x12%\n" +
+	"\x0etables_loading\x18\a \x01(\bR\rtablesLoadingB\x11\n" +
+	"\x0f_time_at_end_msB\x0f\n" +
+	"\r_data_time_ms\"\xc5\x01\n" +
 	"\x0fWatermarkPassed\x12#\n" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x12R\x06timeMs\x12\x12\n" +
-	"\x04idle\x18\x03 \x01(\bR\x04idle*\xc4\x01\n" +
+	"\x04idle\x18\x03 \x01(\bR\x04idle\x12%\n" +
+	"\fdata_time_ms\x18\x04 \x01(\x12H\x00R\n" +
+	"dataTimeMs\x88\x01\x01\x12(\n" +
+	"\x10state_near_limit\x18\x05 \x01(\bR\x0estateNearLimitB\x0f\n" +
+	"\r_data_time_ms*\xc4\x01\n" +
 	"\aFlushOp\x12\x18\n" +
 	"\x14FLUSH_OP_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fFLUSH_OP_PUT\x10\x01\x12\x13\n" +
@@ -5249,7 +5456,7 @@ func file_holdfast_v1_operator_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_operator_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_holdfast_v1_operator_proto_msgTypes = make([]protoimpl.MessageInfo, 55)
+var file_holdfast_v1_operator_proto_msgTypes = make([]protoimpl.MessageInfo, 56)
 var file_holdfast_v1_operator_proto_goTypes = []any{
 	(FlushOp)(0),                  // 0: holdfast.v1.FlushOp
 	(FailureClass)(0),             // 1: holdfast.v1.FailureClass
@@ -5268,144 +5475,150 @@ var file_holdfast_v1_operator_proto_goTypes = []any{
 	(*TaskTimes)(nil),             // 14: holdfast.v1.TaskTimes
 	(*HeartbeatEcho)(nil),         // 15: holdfast.v1.HeartbeatEcho
 	(*Assign)(nil),                // 16: holdfast.v1.Assign
-	(*EdgeId)(nil),                // 17: holdfast.v1.EdgeId
-	(*RestoredOperatorState)(nil), // 18: holdfast.v1.RestoredOperatorState
-	(*OperatorState)(nil),         // 19: holdfast.v1.OperatorState
-	(*SinkId)(nil),                // 20: holdfast.v1.SinkId
-	(*StateId)(nil),               // 21: holdfast.v1.StateId
-	(*Resume)(nil),                // 22: holdfast.v1.Resume
-	(*Get)(nil),                   // 23: holdfast.v1.Get
-	(*KeySection)(nil),            // 24: holdfast.v1.KeySection
-	(*DueTimers)(nil),             // 25: holdfast.v1.DueTimers
-	(*Values)(nil),                // 26: holdfast.v1.Values
-	(*ValueSection)(nil),          // 27: holdfast.v1.ValueSection
-	(*Timers)(nil),                // 28: holdfast.v1.Timers
-	(*Flush)(nil),                 // 29: holdfast.v1.Flush
-	(*FlushSection)(nil),          // 30: holdfast.v1.FlushSection
-	(*SinkOutput)(nil),            // 31: holdfast.v1.SinkOutput
-	(*Input)(nil),                 // 32: holdfast.v1.Input
-	(*InputProcessed)(nil),        // 33: holdfast.v1.InputProcessed
-	(*OutputBatch)(nil),           // 34: holdfast.v1.OutputBatch
-	(*Origin)(nil),                // 35: holdfast.v1.Origin
-	(*OutputHeaders)(nil),         // 36: holdfast.v1.OutputHeaders
-	(*OutputHeader)(nil),          // 37: holdfast.v1.OutputHeader
-	(*SinkAck)(nil),               // 38: holdfast.v1.SinkAck
-	(*FlushAck)(nil),              // 39: holdfast.v1.FlushAck
-	(*Barrier)(nil),               // 40: holdfast.v1.Barrier
-	(*BarrierPassed)(nil),         // 41: holdfast.v1.BarrierPassed
-	(*CheckpointReady)(nil),       // 42: holdfast.v1.CheckpointReady
-	(*CheckpointComplete)(nil),    // 43: holdfast.v1.CheckpointComplete
-	(*CheckpointAborted)(nil),     // 44: holdfast.v1.CheckpointAborted
-	(*Revoke)(nil),                // 45: holdfast.v1.Revoke
-	(*Fenced)(nil),                // 46: holdfast.v1.Fenced
-	(*Refused)(nil),               // 47: holdfast.v1.Refused
-	(*JobEnded)(nil),              // 48: holdfast.v1.JobEnded
-	(*GoAway)(nil),                // 49: holdfast.v1.GoAway
-	(*Failed)(nil),                // 50: holdfast.v1.Failed
-	(*EndOfInput)(nil),            // 51: holdfast.v1.EndOfInput
-	(*Finished)(nil),              // 52: holdfast.v1.Finished
-	(*SourceTimes)(nil),           // 53: holdfast.v1.SourceTimes
-	(*SplitTime)(nil),             // 54: holdfast.v1.SplitTime
-	(*Watermark)(nil),             // 55: holdfast.v1.Watermark
-	(*WatermarkPassed)(nil),       // 56: holdfast.v1.WatermarkPassed
-	(*Limits)(nil),                // 57: holdfast.v1.Limits
-	(*SeekTarget)(nil),            // 58: holdfast.v1.SeekTarget
-	(*Error)(nil),                 // 59: holdfast.v1.Error
-	(*KeyType)(nil),               // 60: holdfast.v1.KeyType
-	(Partitioning)(0),             // 61: holdfast.v1.Partitioning
-	(CheckpointKind)(0),           // 62: holdfast.v1.CheckpointKind
-	(BarrierThen)(0),              // 63: holdfast.v1.BarrierThen
-	(*Position)(nil),              // 64: holdfast.v1.Position
-	(JobStatus)(0),                // 65: holdfast.v1.JobStatus
+	(*ClosedWindows)(nil),         // 17: holdfast.v1.ClosedWindows
+	(*EdgeId)(nil),                // 18: holdfast.v1.EdgeId
+	(*RestoredOperatorState)(nil), // 19: holdfast.v1.RestoredOperatorState
+	(*OperatorState)(nil),         // 20: holdfast.v1.OperatorState
+	(*SinkId)(nil),                // 21: holdfast.v1.SinkId
+	(*StateId)(nil),               // 22: holdfast.v1.StateId
+	(*Resume)(nil),                // 23: holdfast.v1.Resume
+	(*Get)(nil),                   // 24: holdfast.v1.Get
+	(*KeySection)(nil),            // 25: holdfast.v1.KeySection
+	(*DueTimers)(nil),             // 26: holdfast.v1.DueTimers
+	(*Values)(nil),                // 27: holdfast.v1.Values
+	(*ValueSection)(nil),          // 28: holdfast.v1.ValueSection
+	(*Timers)(nil),                // 29: holdfast.v1.Timers
+	(*Flush)(nil),                 // 30: holdfast.v1.Flush
+	(*FlushSection)(nil),          // 31: holdfast.v1.FlushSection
+	(*SinkOutput)(nil),            // 32: holdfast.v1.SinkOutput
+	(*Input)(nil),                 // 33: holdfast.v1.Input
+	(*InputProcessed)(nil),        // 34: holdfast.v1.InputProcessed
+	(*OutputBatch)(nil),           // 35: holdfast.v1.OutputBatch
+	(*Origin)(nil),                // 36: holdfast.v1.Origin
+	(*OutputHeaders)(nil),         // 37: holdfast.v1.OutputHeaders
+	(*OutputHeader)(nil),          // 38: holdfast.v1.OutputHeader
+	(*SinkAck)(nil),               // 39: holdfast.v1.SinkAck
+	(*FlushAck)(nil),              // 40: holdfast.v1.FlushAck
+	(*Barrier)(nil),               // 41: holdfast.v1.Barrier
+	(*BarrierPassed)(nil),         // 42: holdfast.v1.BarrierPassed
+	(*CheckpointReady)(nil),       // 43: holdfast.v1.CheckpointReady
+	(*CheckpointComplete)(nil),    // 44: holdfast.v1.CheckpointComplete
+	(*CheckpointAborted)(nil),     // 45: holdfast.v1.CheckpointAborted
+	(*Revoke)(nil),                // 46: holdfast.v1.Revoke
+	(*Fenced)(nil),                // 47: holdfast.v1.Fenced
+	(*Refused)(nil),               // 48: holdfast.v1.Refused
+	(*JobEnded)(nil),              // 49: holdfast.v1.JobEnded
+	(*GoAway)(nil),                // 50: holdfast.v1.GoAway
+	(*Failed)(nil),                // 51: holdfast.v1.Failed
+	(*EndOfInput)(nil),            // 52: holdfast.v1.EndOfInput
+	(*Finished)(nil),              // 53: holdfast.v1.Finished
+	(*SourceTimes)(nil),           // 54: holdfast.v1.SourceTimes
+	(*SplitTime)(nil),             // 55: holdfast.v1.SplitTime
+	(*Watermark)(nil),             // 56: holdfast.v1.Watermark
+	(*WatermarkPassed)(nil),       // 57: holdfast.v1.WatermarkPassed
+	(*Limits)(nil),                // 58: holdfast.v1.Limits
+	(*SeekTarget)(nil),            // 59: holdfast.v1.SeekTarget
+	(*Error)(nil),                 // 60: holdfast.v1.Error
+	(*OperatorTotals)(nil),        // 61: holdfast.v1.OperatorTotals
+	(*KeyType)(nil),               // 62: holdfast.v1.KeyType
+	(Partitioning)(0),             // 63: holdfast.v1.Partitioning
+	(CheckpointKind)(0),           // 64: holdfast.v1.CheckpointKind
+	(BarrierThen)(0),              // 65: holdfast.v1.BarrierThen
+	(*Position)(nil),              // 66: holdfast.v1.Position
+	(JobStatus)(0),                // 67: holdfast.v1.JobStatus
 }
 var file_holdfast_v1_operator_proto_depIdxs = []int32{
 	4,  // 0: holdfast.v1.OperatorMessage.hello:type_name -> holdfast.v1.Hello
 	8,  // 1: holdfast.v1.OperatorMessage.splits_found:type_name -> holdfast.v1.SplitsFound
 	11, // 2: holdfast.v1.OperatorMessage.heartbeat:type_name -> holdfast.v1.Heartbeat
-	23, // 3: holdfast.v1.OperatorMessage.get:type_name -> holdfast.v1.Get
-	29, // 4: holdfast.v1.OperatorMessage.flush:type_name -> holdfast.v1.Flush
-	31, // 5: holdfast.v1.OperatorMessage.sink_output:type_name -> holdfast.v1.SinkOutput
-	41, // 6: holdfast.v1.OperatorMessage.barrier_passed:type_name -> holdfast.v1.BarrierPassed
-	42, // 7: holdfast.v1.OperatorMessage.checkpoint_ready:type_name -> holdfast.v1.CheckpointReady
-	50, // 8: holdfast.v1.OperatorMessage.failed:type_name -> holdfast.v1.Failed
-	52, // 9: holdfast.v1.OperatorMessage.finished:type_name -> holdfast.v1.Finished
-	51, // 10: holdfast.v1.OperatorMessage.end_of_input:type_name -> holdfast.v1.EndOfInput
-	33, // 11: holdfast.v1.OperatorMessage.input_processed:type_name -> holdfast.v1.InputProcessed
-	53, // 12: holdfast.v1.OperatorMessage.source_times:type_name -> holdfast.v1.SourceTimes
-	56, // 13: holdfast.v1.OperatorMessage.watermark_passed:type_name -> holdfast.v1.WatermarkPassed
+	24, // 3: holdfast.v1.OperatorMessage.get:type_name -> holdfast.v1.Get
+	30, // 4: holdfast.v1.OperatorMessage.flush:type_name -> holdfast.v1.Flush
+	32, // 5: holdfast.v1.OperatorMessage.sink_output:type_name -> holdfast.v1.SinkOutput
+	42, // 6: holdfast.v1.OperatorMessage.barrier_passed:type_name -> holdfast.v1.BarrierPassed
+	43, // 7: holdfast.v1.OperatorMessage.checkpoint_ready:type_name -> holdfast.v1.CheckpointReady
+	51, // 8: holdfast.v1.OperatorMessage.failed:type_name -> holdfast.v1.Failed
+	53, // 9: holdfast.v1.OperatorMessage.finished:type_name -> holdfast.v1.Finished
+	52, // 10: holdfast.v1.OperatorMessage.end_of_input:type_name -> holdfast.v1.EndOfInput
+	34, // 11: holdfast.v1.OperatorMessage.input_processed:type_name -> holdfast.v1.InputProcessed
+	54, // 12: holdfast.v1.OperatorMessage.source_times:type_name -> holdfast.v1.SourceTimes
+	57, // 13: holdfast.v1.OperatorMessage.watermark_passed:type_name -> holdfast.v1.WatermarkPassed
 	6,  // 14: holdfast.v1.HostMessage.welcome:type_name -> holdfast.v1.Welcome
 	7,  // 15: holdfast.v1.HostMessage.discover_splits:type_name -> holdfast.v1.DiscoverSplits
 	16, // 16: holdfast.v1.HostMessage.assign:type_name -> holdfast.v1.Assign
-	22, // 17: holdfast.v1.HostMessage.resume:type_name -> holdfast.v1.Resume
+	23, // 17: holdfast.v1.HostMessage.resume:type_name -> holdfast.v1.Resume
 	10, // 18: holdfast.v1.HostMessage.add_splits:type_name -> holdfast.v1.AddSplits
 	15, // 19: holdfast.v1.HostMessage.heartbeat_echo:type_name -> holdfast.v1.HeartbeatEcho
-	26, // 20: holdfast.v1.HostMessage.values:type_name -> holdfast.v1.Values
-	39, // 21: holdfast.v1.HostMessage.flush_ack:type_name -> holdfast.v1.FlushAck
-	40, // 22: holdfast.v1.HostMessage.barrier:type_name -> holdfast.v1.Barrier
-	43, // 23: holdfast.v1.HostMessage.checkpoint_complete:type_name -> holdfast.v1.CheckpointComplete
-	44, // 24: holdfast.v1.HostMessage.checkpoint_aborted:type_name -> holdfast.v1.CheckpointAborted
-	45, // 25: holdfast.v1.HostMessage.revoke:type_name -> holdfast.v1.Revoke
-	46, // 26: holdfast.v1.HostMessage.fenced:type_name -> holdfast.v1.Fenced
-	47, // 27: holdfast.v1.HostMessage.refused:type_name -> holdfast.v1.Refused
-	48, // 28: holdfast.v1.HostMessage.job_ended:type_name -> holdfast.v1.JobEnded
-	49, // 29: holdfast.v1.HostMessage.go_away:type_name -> holdfast.v1.GoAway
-	18, // 30: holdfast.v1.HostMessage.restored_operator_state:type_name -> holdfast.v1.RestoredOperatorState
-	38, // 31: holdfast.v1.HostMessage.sink_ack:type_name -> holdfast.v1.SinkAck
-	32, // 32: holdfast.v1.HostMessage.input:type_name -> holdfast.v1.Input
-	55, // 33: holdfast.v1.HostMessage.watermark:type_name -> holdfast.v1.Watermark
+	27, // 20: holdfast.v1.HostMessage.values:type_name -> holdfast.v1.Values
+	40, // 21: holdfast.v1.HostMessage.flush_ack:type_name -> holdfast.v1.FlushAck
+	41, // 22: holdfast.v1.HostMessage.barrier:type_name -> holdfast.v1.Barrier
+	44, // 23: holdfast.v1.HostMessage.checkpoint_complete:type_name -> holdfast.v1.CheckpointComplete
+	45, // 24: holdfast.v1.HostMessage.checkpoint_aborted:type_name -> holdfast.v1.CheckpointAborted
+	46, // 25: holdfast.v1.HostMessage.revoke:type_name -> holdfast.v1.Revoke
+	47, // 26: holdfast.v1.HostMessage.fenced:type_name -> holdfast.v1.Fenced
+	48, // 27: holdfast.v1.HostMessage.refused:type_name -> holdfast.v1.Refused
+	49, // 28: holdfast.v1.HostMessage.job_ended:type_name -> holdfast.v1.JobEnded
+	50, // 29: holdfast.v1.HostMessage.go_away:type_name -> holdfast.v1.GoAway
+	19, // 30: holdfast.v1.HostMessage.restored_operator_state:type_name -> holdfast.v1.RestoredOperatorState
+	39, // 31: holdfast.v1.HostMessage.sink_ack:type_name -> holdfast.v1.SinkAck
+	33, // 32: holdfast.v1.HostMessage.input:type_name -> holdfast.v1.Input
+	56, // 33: holdfast.v1.HostMessage.watermark:type_name -> holdfast.v1.Watermark
 	5,  // 34: holdfast.v1.Hello.resume:type_name -> holdfast.v1.ResumeAttempt
-	57, // 35: holdfast.v1.Welcome.limits:type_name -> holdfast.v1.Limits
+	58, // 35: holdfast.v1.Welcome.limits:type_name -> holdfast.v1.Limits
 	9,  // 36: holdfast.v1.DiscoverSplits.known:type_name -> holdfast.v1.Split
-	58, // 37: holdfast.v1.DiscoverSplits.sought:type_name -> holdfast.v1.SeekTarget
+	59, // 37: holdfast.v1.DiscoverSplits.sought:type_name -> holdfast.v1.SeekTarget
 	9,  // 38: holdfast.v1.SplitsFound.splits:type_name -> holdfast.v1.Split
-	59, // 39: holdfast.v1.SplitsFound.error:type_name -> holdfast.v1.Error
+	60, // 39: holdfast.v1.SplitsFound.error:type_name -> holdfast.v1.Error
 	9,  // 40: holdfast.v1.AddSplits.splits:type_name -> holdfast.v1.Split
 	13, // 41: holdfast.v1.Heartbeat.source:type_name -> holdfast.v1.SourceProgress
 	12, // 42: holdfast.v1.Heartbeat.in_hand:type_name -> holdfast.v1.RecordPlace
 	14, // 43: holdfast.v1.SourceProgress.times:type_name -> holdfast.v1.TaskTimes
-	9,  // 44: holdfast.v1.Assign.splits:type_name -> holdfast.v1.Split
-	21, // 45: holdfast.v1.Assign.state_ids:type_name -> holdfast.v1.StateId
-	20, // 46: holdfast.v1.Assign.sinks:type_name -> holdfast.v1.SinkId
-	12, // 47: holdfast.v1.Assign.failed_records:type_name -> holdfast.v1.RecordPlace
-	17, // 48: holdfast.v1.Assign.inputs:type_name -> holdfast.v1.EdgeId
-	17, // 49: holdfast.v1.Assign.outputs:type_name -> holdfast.v1.EdgeId
-	60, // 50: holdfast.v1.Assign.key_types:type_name -> holdfast.v1.KeyType
-	61, // 51: holdfast.v1.EdgeId.partitioning:type_name -> holdfast.v1.Partitioning
-	19, // 52: holdfast.v1.RestoredOperatorState.states:type_name -> holdfast.v1.OperatorState
-	24, // 53: holdfast.v1.Get.sections:type_name -> holdfast.v1.KeySection
-	25, // 54: holdfast.v1.KeySection.due:type_name -> holdfast.v1.DueTimers
-	27, // 55: holdfast.v1.Values.sections:type_name -> holdfast.v1.ValueSection
-	28, // 56: holdfast.v1.ValueSection.timers:type_name -> holdfast.v1.Timers
-	30, // 57: holdfast.v1.Flush.sections:type_name -> holdfast.v1.FlushSection
-	34, // 58: holdfast.v1.SinkOutput.batch:type_name -> holdfast.v1.OutputBatch
-	34, // 59: holdfast.v1.Input.batch:type_name -> holdfast.v1.OutputBatch
-	36, // 60: holdfast.v1.OutputBatch.headers:type_name -> holdfast.v1.OutputHeaders
-	35, // 61: holdfast.v1.OutputBatch.origins:type_name -> holdfast.v1.Origin
-	37, // 62: holdfast.v1.OutputHeaders.headers:type_name -> holdfast.v1.OutputHeader
-	62, // 63: holdfast.v1.Barrier.kind:type_name -> holdfast.v1.CheckpointKind
-	63, // 64: holdfast.v1.Barrier.then:type_name -> holdfast.v1.BarrierThen
-	64, // 65: holdfast.v1.CheckpointReady.positions:type_name -> holdfast.v1.Position
-	19, // 66: holdfast.v1.CheckpointReady.operator_states:type_name -> holdfast.v1.OperatorState
-	59, // 67: holdfast.v1.CheckpointReady.declined:type_name -> holdfast.v1.Error
-	60, // 68: holdfast.v1.CheckpointReady.key_types:type_name -> holdfast.v1.KeyType
-	59, // 69: holdfast.v1.CheckpointAborted.reason:type_name -> holdfast.v1.Error
-	59, // 70: holdfast.v1.Revoke.reason:type_name -> holdfast.v1.Error
-	59, // 71: holdfast.v1.Refused.error:type_name -> holdfast.v1.Error
-	65, // 72: holdfast.v1.JobEnded.status:type_name -> holdfast.v1.JobStatus
-	59, // 73: holdfast.v1.JobEnded.reason:type_name -> holdfast.v1.Error
-	59, // 74: holdfast.v1.GoAway.reason:type_name -> holdfast.v1.Error
-	1,  // 75: holdfast.v1.Failed.failure_class:type_name -> holdfast.v1.FailureClass
-	59, // 76: holdfast.v1.Failed.error:type_name -> holdfast.v1.Error
-	64, // 77: holdfast.v1.Finished.positions:type_name -> holdfast.v1.Position
-	19, // 78: holdfast.v1.Finished.operator_states:type_name -> holdfast.v1.OperatorState
-	54, // 79: holdfast.v1.SourceTimes.splits:type_name -> holdfast.v1.SplitTime
-	2,  // 80: holdfast.v1.OperatorService.Run:input_type -> holdfast.v1.OperatorMessage
-	3,  // 81: holdfast.v1.OperatorService.Run:output_type -> holdfast.v1.HostMessage
-	81, // [81:82] is the sub-list for method output_type
-	80, // [80:81] is the sub-list for method input_type
-	80, // [80:80] is the sub-list for extension type_name
-	80, // [80:80] is the sub-list for extension extendee
-	0,  // [0:80] is the sub-list for field type_name
+	61, // 44: holdfast.v1.SourceProgress.totals:type_name -> holdfast.v1.OperatorTotals
+	9,  // 45: holdfast.v1.Assign.splits:type_name -> holdfast.v1.Split
+	22, // 46: holdfast.v1.Assign.state_ids:type_name -> holdfast.v1.StateId
+	21, // 47: holdfast.v1.Assign.sinks:type_name -> holdfast.v1.SinkId
+	12, // 48: holdfast.v1.Assign.failed_records:type_name -> holdfast.v1.RecordPlace
+	18, // 49: holdfast.v1.Assign.inputs:type_name -> holdfast.v1.EdgeId
+	18, // 50: holdfast.v1.Assign.outputs:type_name -> holdfast.v1.EdgeId
+	62, // 51: holdfast.v1.Assign.key_types:type_name -> holdfast.v1.KeyType
+	17, // 52: holdfast.v1.Assign.closed_windows:type_name -> holdfast.v1.ClosedWindows
+	63, // 53: holdfast.v1.EdgeId.partitioning:type_name -> holdfast.v1.Partitioning
+	20, // 54: holdfast.v1.RestoredOperatorState.states:type_name -> holdfast.v1.OperatorState
+	25, // 55: holdfast.v1.Get.sections:type_name -> holdfast.v1.KeySection
+	26, // 56: holdfast.v1.KeySection.due:type_name -> holdfast.v1.DueTimers
+	28, // 57: holdfast.v1.Values.sections:type_name -> holdfast.v1.ValueSection
+	29, // 58: holdfast.v1.ValueSection.timers:type_name -> holdfast.v1.Timers
+	31, // 59: holdfast.v1.Flush.sections:type_name -> holdfast.v1.FlushSection
+	35, // 60: holdfast.v1.SinkOutput.batch:type_name -> holdfast.v1.OutputBatch
+	35, // 61: holdfast.v1.Input.batch:type_name -> holdfast.v1.OutputBatch
+	37, // 62: holdfast.v1.OutputBatch.headers:type_name -> holdfast.v1.OutputHeaders
+	36, // 63: holdfast.v1.OutputBatch.origins:type_name -> holdfast.v1.Origin
+	38, // 64: holdfast.v1.OutputHeaders.headers:type_name -> holdfast.v1.OutputHeader
+	64, // 65: holdfast.v1.Barrier.kind:type_name -> holdfast.v1.CheckpointKind
+	65, // 66: holdfast.v1.Barrier.then:type_name -> holdfast.v1.BarrierThen
+	66, // 67: holdfast.v1.CheckpointReady.positions:type_name -> holdfast.v1.Position
+	20, // 68: holdfast.v1.CheckpointReady.operator_states:type_name -> holdfast.v1.OperatorState
+	60, // 69: holdfast.v1.CheckpointReady.declined:type_name -> holdfast.v1.Error
+	62, // 70: holdfast.v1.CheckpointReady.key_types:type_name -> holdfast.v1.KeyType
+	61, // 71: holdfast.v1.CheckpointReady.totals:type_name -> holdfast.v1.OperatorTotals
+	60, // 72: holdfast.v1.CheckpointAborted.reason:type_name -> holdfast.v1.Error
+	60, // 73: holdfast.v1.Revoke.reason:type_name -> holdfast.v1.Error
+	60, // 74: holdfast.v1.Refused.error:type_name -> holdfast.v1.Error
+	67, // 75: holdfast.v1.JobEnded.status:type_name -> holdfast.v1.JobStatus
+	60, // 76: holdfast.v1.JobEnded.reason:type_name -> holdfast.v1.Error
+	60, // 77: holdfast.v1.GoAway.reason:type_name -> holdfast.v1.Error
+	1,  // 78: holdfast.v1.Failed.failure_class:type_name -> holdfast.v1.FailureClass
+	60, // 79: holdfast.v1.Failed.error:type_name -> holdfast.v1.Error
+	66, // 80: holdfast.v1.Finished.positions:type_name -> holdfast.v1.Position
+	20, // 81: holdfast.v1.Finished.operator_states:type_name -> holdfast.v1.OperatorState
+	61, // 82: holdfast.v1.Finished.totals:type_name -> holdfast.v1.OperatorTotals
+	55, // 83: holdfast.v1.SourceTimes.splits:type_name -> holdfast.v1.SplitTime
+	2,  // 84: holdfast.v1.OperatorService.Run:input_type -> holdfast.v1.OperatorMessage
+	3,  // 85: holdfast.v1.OperatorService.Run:output_type -> holdfast.v1.HostMessage
+	85, // [85:86] is the sub-list for method output_type
+	84, // [84:85] is the sub-list for method input_type
+	84, // [84:84] is the sub-list for extension type_name
+	84, // [84:84] is the sub-list for extension extendee
+	0,  // [0:84] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_operator_proto_init() }
@@ -5457,21 +5670,23 @@ func file_holdfast_v1_operator_proto_init() {
 	file_holdfast_v1_operator_proto_msgTypes[2].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[7].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[11].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[22].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[14].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[23].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[26].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[28].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[35].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[51].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[24].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[27].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[29].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[36].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[52].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[53].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[54].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[55].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_operator_proto_rawDesc), len(file_holdfast_v1_operator_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   55,
+			NumMessages:   56,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

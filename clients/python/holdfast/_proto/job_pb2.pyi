@@ -14,6 +14,15 @@ class RecordErrorAction(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     RECORD_ERROR_ACTION_SKIP: _ClassVar[RecordErrorAction]
     RECORD_ERROR_ACTION_DEAD_LETTER: _ClassVar[RecordErrorAction]
 
+class OperatorKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = ()
+    OPERATOR_KIND_UNSPECIFIED: _ClassVar[OperatorKind]
+    OPERATOR_KIND_WINDOW: _ClassVar[OperatorKind]
+    OPERATOR_KIND_WINDOW_JOIN: _ClassVar[OperatorKind]
+    OPERATOR_KIND_INTERVAL_JOIN: _ClassVar[OperatorKind]
+    OPERATOR_KIND_TABLE_JOIN: _ClassVar[OperatorKind]
+    OPERATOR_KIND_TABLE_JOIN_AS_OF: _ClassVar[OperatorKind]
+
 class Partitioning(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
     PARTITIONING_UNSPECIFIED: _ClassVar[Partitioning]
@@ -164,6 +173,12 @@ class BarrierThen(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
 RECORD_ERROR_ACTION_UNSPECIFIED: RecordErrorAction
 RECORD_ERROR_ACTION_SKIP: RecordErrorAction
 RECORD_ERROR_ACTION_DEAD_LETTER: RecordErrorAction
+OPERATOR_KIND_UNSPECIFIED: OperatorKind
+OPERATOR_KIND_WINDOW: OperatorKind
+OPERATOR_KIND_WINDOW_JOIN: OperatorKind
+OPERATOR_KIND_INTERVAL_JOIN: OperatorKind
+OPERATOR_KIND_TABLE_JOIN: OperatorKind
+OPERATOR_KIND_TABLE_JOIN_AS_OF: OperatorKind
 PARTITIONING_UNSPECIFIED: Partitioning
 PARTITIONING_FORWARD: Partitioning
 PARTITIONING_HASH: Partitioning
@@ -254,23 +269,27 @@ BARRIER_THEN_SUSPEND: BarrierThen
 BARRIER_THEN_DRAIN: BarrierThen
 
 class JobSpec(_message.Message):
-    __slots__ = ("name", "operators", "checkpoint", "restart_strategy", "state_backend", "record_error_action")
+    __slots__ = ("name", "operators", "checkpoint", "restart_strategy", "state_backend", "record_error_action", "strict_time", "max_idle_lag_ms")
     NAME_FIELD_NUMBER: _ClassVar[int]
     OPERATORS_FIELD_NUMBER: _ClassVar[int]
     CHECKPOINT_FIELD_NUMBER: _ClassVar[int]
     RESTART_STRATEGY_FIELD_NUMBER: _ClassVar[int]
     STATE_BACKEND_FIELD_NUMBER: _ClassVar[int]
     RECORD_ERROR_ACTION_FIELD_NUMBER: _ClassVar[int]
+    STRICT_TIME_FIELD_NUMBER: _ClassVar[int]
+    MAX_IDLE_LAG_MS_FIELD_NUMBER: _ClassVar[int]
     name: str
     operators: _containers.RepeatedCompositeFieldContainer[Operator]
     checkpoint: CheckpointConfig
     restart_strategy: RestartStrategy
     state_backend: StateBackend
     record_error_action: RecordErrorAction
-    def __init__(self, name: _Optional[str] = ..., operators: _Optional[_Iterable[_Union[Operator, _Mapping]]] = ..., checkpoint: _Optional[_Union[CheckpointConfig, _Mapping]] = ..., restart_strategy: _Optional[_Union[RestartStrategy, _Mapping]] = ..., state_backend: _Optional[_Union[StateBackend, _Mapping]] = ..., record_error_action: _Optional[_Union[RecordErrorAction, str]] = ...) -> None: ...
+    strict_time: bool
+    max_idle_lag_ms: int
+    def __init__(self, name: _Optional[str] = ..., operators: _Optional[_Iterable[_Union[Operator, _Mapping]]] = ..., checkpoint: _Optional[_Union[CheckpointConfig, _Mapping]] = ..., restart_strategy: _Optional[_Union[RestartStrategy, _Mapping]] = ..., state_backend: _Optional[_Union[StateBackend, _Mapping]] = ..., record_error_action: _Optional[_Union[RecordErrorAction, str]] = ..., strict_time: _Optional[bool] = ..., max_idle_lag_ms: _Optional[int] = ...) -> None: ...
 
 class Operator(_message.Message):
-    __slots__ = ("uid", "name", "parallelism", "max_parallelism", "inputs", "states", "source", "operator_states", "sink", "elsewhere", "starts_chain", "auto_parallelism", "new_chain", "watermarks")
+    __slots__ = ("uid", "name", "parallelism", "max_parallelism", "inputs", "states", "source", "operator_states", "sink", "elsewhere", "starts_chain", "auto_parallelism", "new_chain", "watermarks", "definition")
     UID_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     PARALLELISM_FIELD_NUMBER: _ClassVar[int]
@@ -285,6 +304,7 @@ class Operator(_message.Message):
     AUTO_PARALLELISM_FIELD_NUMBER: _ClassVar[int]
     NEW_CHAIN_FIELD_NUMBER: _ClassVar[int]
     WATERMARKS_FIELD_NUMBER: _ClassVar[int]
+    DEFINITION_FIELD_NUMBER: _ClassVar[int]
     uid: str
     name: str
     parallelism: int
@@ -299,7 +319,90 @@ class Operator(_message.Message):
     auto_parallelism: bool
     new_chain: bool
     watermarks: WatermarkStrategy
-    def __init__(self, uid: _Optional[str] = ..., name: _Optional[str] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., inputs: _Optional[_Iterable[_Union[OperatorInput, _Mapping]]] = ..., states: _Optional[_Iterable[_Union[StateDescriptor, _Mapping]]] = ..., source: _Optional[_Union[SourceSpec, _Mapping]] = ..., operator_states: _Optional[_Iterable[_Union[OperatorStateDescriptor, _Mapping]]] = ..., sink: _Optional[_Union[SinkSpec, _Mapping]] = ..., elsewhere: _Optional[_Union[Elsewhere, _Mapping]] = ..., starts_chain: _Optional[bool] = ..., auto_parallelism: _Optional[bool] = ..., new_chain: _Optional[bool] = ..., watermarks: _Optional[_Union[WatermarkStrategy, _Mapping]] = ...) -> None: ...
+    definition: OperatorDefinition
+    def __init__(self, uid: _Optional[str] = ..., name: _Optional[str] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., inputs: _Optional[_Iterable[_Union[OperatorInput, _Mapping]]] = ..., states: _Optional[_Iterable[_Union[StateDescriptor, _Mapping]]] = ..., source: _Optional[_Union[SourceSpec, _Mapping]] = ..., operator_states: _Optional[_Iterable[_Union[OperatorStateDescriptor, _Mapping]]] = ..., sink: _Optional[_Union[SinkSpec, _Mapping]] = ..., elsewhere: _Optional[_Union[Elsewhere, _Mapping]] = ..., starts_chain: _Optional[bool] = ..., auto_parallelism: _Optional[bool] = ..., new_chain: _Optional[bool] = ..., watermarks: _Optional[_Union[WatermarkStrategy, _Mapping]] = ..., definition: _Optional[_Union[OperatorDefinition, _Mapping]] = ...) -> None: ...
+
+class OperatorDefinition(_message.Message):
+    __slots__ = ("kind", "windows", "aggregates", "allowed_lateness_ms", "late_output", "early_results_ms", "lower_ms", "upper_ms", "left_outer", "wrapped_states")
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    WINDOWS_FIELD_NUMBER: _ClassVar[int]
+    AGGREGATES_FIELD_NUMBER: _ClassVar[int]
+    ALLOWED_LATENESS_MS_FIELD_NUMBER: _ClassVar[int]
+    LATE_OUTPUT_FIELD_NUMBER: _ClassVar[int]
+    EARLY_RESULTS_MS_FIELD_NUMBER: _ClassVar[int]
+    LOWER_MS_FIELD_NUMBER: _ClassVar[int]
+    UPPER_MS_FIELD_NUMBER: _ClassVar[int]
+    LEFT_OUTER_FIELD_NUMBER: _ClassVar[int]
+    WRAPPED_STATES_FIELD_NUMBER: _ClassVar[int]
+    kind: OperatorKind
+    windows: WindowDefinition
+    aggregates: _containers.RepeatedCompositeFieldContainer[AggregateDefinition]
+    allowed_lateness_ms: int
+    late_output: bool
+    early_results_ms: int
+    lower_ms: int
+    upper_ms: int
+    left_outer: bool
+    wrapped_states: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, kind: _Optional[_Union[OperatorKind, str]] = ..., windows: _Optional[_Union[WindowDefinition, _Mapping]] = ..., aggregates: _Optional[_Iterable[_Union[AggregateDefinition, _Mapping]]] = ..., allowed_lateness_ms: _Optional[int] = ..., late_output: _Optional[bool] = ..., early_results_ms: _Optional[int] = ..., lower_ms: _Optional[int] = ..., upper_ms: _Optional[int] = ..., left_outer: _Optional[bool] = ..., wrapped_states: _Optional[_Iterable[str]] = ...) -> None: ...
+
+class WindowDefinition(_message.Message):
+    __slots__ = ("size_ms", "slide_ms", "offset_ms", "time_zone", "gap_ms", "count", "count_slide", "processing_time")
+    SIZE_MS_FIELD_NUMBER: _ClassVar[int]
+    SLIDE_MS_FIELD_NUMBER: _ClassVar[int]
+    OFFSET_MS_FIELD_NUMBER: _ClassVar[int]
+    TIME_ZONE_FIELD_NUMBER: _ClassVar[int]
+    GAP_MS_FIELD_NUMBER: _ClassVar[int]
+    COUNT_FIELD_NUMBER: _ClassVar[int]
+    COUNT_SLIDE_FIELD_NUMBER: _ClassVar[int]
+    PROCESSING_TIME_FIELD_NUMBER: _ClassVar[int]
+    size_ms: int
+    slide_ms: int
+    offset_ms: int
+    time_zone: str
+    gap_ms: int
+    count: int
+    count_slide: int
+    processing_time: bool
+    def __init__(self, size_ms: _Optional[int] = ..., slide_ms: _Optional[int] = ..., offset_ms: _Optional[int] = ..., time_zone: _Optional[str] = ..., gap_ms: _Optional[int] = ..., count: _Optional[int] = ..., count_slide: _Optional[int] = ..., processing_time: _Optional[bool] = ...) -> None: ...
+
+class AggregateDefinition(_message.Message):
+    __slots__ = ("name", "kind")
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    kind: str
+    def __init__(self, name: _Optional[str] = ..., kind: _Optional[str] = ...) -> None: ...
+
+class OperatorTotals(_message.Message):
+    __slots__ = ("operator_uid", "records_in", "records_out", "late", "late_emitted", "skipped", "dead_lettered", "revised", "notices")
+    OPERATOR_UID_FIELD_NUMBER: _ClassVar[int]
+    RECORDS_IN_FIELD_NUMBER: _ClassVar[int]
+    RECORDS_OUT_FIELD_NUMBER: _ClassVar[int]
+    LATE_FIELD_NUMBER: _ClassVar[int]
+    LATE_EMITTED_FIELD_NUMBER: _ClassVar[int]
+    SKIPPED_FIELD_NUMBER: _ClassVar[int]
+    DEAD_LETTERED_FIELD_NUMBER: _ClassVar[int]
+    REVISED_FIELD_NUMBER: _ClassVar[int]
+    NOTICES_FIELD_NUMBER: _ClassVar[int]
+    operator_uid: str
+    records_in: int
+    records_out: int
+    late: int
+    late_emitted: int
+    skipped: int
+    dead_lettered: int
+    revised: int
+    notices: _containers.RepeatedCompositeFieldContainer[Notice]
+    def __init__(self, operator_uid: _Optional[str] = ..., records_in: _Optional[int] = ..., records_out: _Optional[int] = ..., late: _Optional[int] = ..., late_emitted: _Optional[int] = ..., skipped: _Optional[int] = ..., dead_lettered: _Optional[int] = ..., revised: _Optional[int] = ..., notices: _Optional[_Iterable[_Union[Notice, _Mapping]]] = ...) -> None: ...
+
+class Notice(_message.Message):
+    __slots__ = ("kind", "text")
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    TEXT_FIELD_NUMBER: _ClassVar[int]
+    kind: str
+    text: str
+    def __init__(self, kind: _Optional[str] = ..., text: _Optional[str] = ...) -> None: ...
 
 class WatermarkStrategy(_message.Message):
     __slots__ = ("max_out_of_orderness_ms", "idle_ms", "quiet_ms", "never_quiet", "own_timestamps", "alignment_group", "max_drift_ms", "follows_sink")
@@ -330,14 +433,16 @@ class Elsewhere(_message.Message):
     def __init__(self, input_type: _Optional[str] = ..., output_type: _Optional[str] = ...) -> None: ...
 
 class OperatorInput(_message.Message):
-    __slots__ = ("operator_uid", "partitioning", "key_type")
+    __slots__ = ("operator_uid", "partitioning", "key_type", "table")
     OPERATOR_UID_FIELD_NUMBER: _ClassVar[int]
     PARTITIONING_FIELD_NUMBER: _ClassVar[int]
     KEY_TYPE_FIELD_NUMBER: _ClassVar[int]
+    TABLE_FIELD_NUMBER: _ClassVar[int]
     operator_uid: str
     partitioning: Partitioning
     key_type: str
-    def __init__(self, operator_uid: _Optional[str] = ..., partitioning: _Optional[_Union[Partitioning, str]] = ..., key_type: _Optional[str] = ...) -> None: ...
+    table: bool
+    def __init__(self, operator_uid: _Optional[str] = ..., partitioning: _Optional[_Union[Partitioning, str]] = ..., key_type: _Optional[str] = ..., table: _Optional[bool] = ...) -> None: ...
 
 class KeyType(_message.Message):
     __slots__ = ("operator_uid", "type")
@@ -348,7 +453,7 @@ class KeyType(_message.Message):
     def __init__(self, operator_uid: _Optional[str] = ..., type: _Optional[str] = ...) -> None: ...
 
 class StateDescriptor(_message.Message):
-    __slots__ = ("name", "kind", "type", "type_version", "ttl", "map_key_type", "migrates")
+    __slots__ = ("name", "kind", "type", "type_version", "ttl", "map_key_type", "migrates", "only_if_restored")
     NAME_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
     TYPE_FIELD_NUMBER: _ClassVar[int]
@@ -356,6 +461,7 @@ class StateDescriptor(_message.Message):
     TTL_FIELD_NUMBER: _ClassVar[int]
     MAP_KEY_TYPE_FIELD_NUMBER: _ClassVar[int]
     MIGRATES_FIELD_NUMBER: _ClassVar[int]
+    ONLY_IF_RESTORED_FIELD_NUMBER: _ClassVar[int]
     name: str
     kind: StateKind
     type: str
@@ -363,7 +469,8 @@ class StateDescriptor(_message.Message):
     ttl: StateTtl
     map_key_type: str
     migrates: _containers.RepeatedCompositeFieldContainer[MigratedType]
-    def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StateKind, str]] = ..., type: _Optional[str] = ..., type_version: _Optional[int] = ..., ttl: _Optional[_Union[StateTtl, _Mapping]] = ..., map_key_type: _Optional[str] = ..., migrates: _Optional[_Iterable[_Union[MigratedType, _Mapping]]] = ...) -> None: ...
+    only_if_restored: bool
+    def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StateKind, str]] = ..., type: _Optional[str] = ..., type_version: _Optional[int] = ..., ttl: _Optional[_Union[StateTtl, _Mapping]] = ..., map_key_type: _Optional[str] = ..., migrates: _Optional[_Iterable[_Union[MigratedType, _Mapping]]] = ..., only_if_restored: _Optional[bool] = ...) -> None: ...
 
 class MigratedType(_message.Message):
     __slots__ = ("type_version", "type")
@@ -649,7 +756,7 @@ class ListResponse(_message.Message):
     def __init__(self, jobs: _Optional[_Iterable[_Union[JobSummary, _Mapping]]] = ...) -> None: ...
 
 class JobSummary(_message.Message):
-    __slots__ = ("job_id", "name", "status", "created_ms", "ended_ms", "subtasks", "subtasks_running", "latest_completed_checkpoint", "restarts", "submission_id", "checkpoints_held", "generation", "release")
+    __slots__ = ("job_id", "name", "status", "created_ms", "ended_ms", "subtasks", "subtasks_running", "latest_completed_checkpoint", "restarts", "submission_id", "checkpoints_held", "generation", "release", "late", "skipped", "dead_lettered")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     STATUS_FIELD_NUMBER: _ClassVar[int]
@@ -663,6 +770,9 @@ class JobSummary(_message.Message):
     CHECKPOINTS_HELD_FIELD_NUMBER: _ClassVar[int]
     GENERATION_FIELD_NUMBER: _ClassVar[int]
     RELEASE_FIELD_NUMBER: _ClassVar[int]
+    LATE_FIELD_NUMBER: _ClassVar[int]
+    SKIPPED_FIELD_NUMBER: _ClassVar[int]
+    DEAD_LETTERED_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     name: str
     status: JobStatus
@@ -676,7 +786,10 @@ class JobSummary(_message.Message):
     checkpoints_held: str
     generation: int
     release: str
-    def __init__(self, job_id: _Optional[str] = ..., name: _Optional[str] = ..., status: _Optional[_Union[JobStatus, str]] = ..., created_ms: _Optional[int] = ..., ended_ms: _Optional[int] = ..., subtasks: _Optional[int] = ..., subtasks_running: _Optional[int] = ..., latest_completed_checkpoint: _Optional[int] = ..., restarts: _Optional[int] = ..., submission_id: _Optional[str] = ..., checkpoints_held: _Optional[str] = ..., generation: _Optional[int] = ..., release: _Optional[str] = ...) -> None: ...
+    late: int
+    skipped: int
+    dead_lettered: int
+    def __init__(self, job_id: _Optional[str] = ..., name: _Optional[str] = ..., status: _Optional[_Union[JobStatus, str]] = ..., created_ms: _Optional[int] = ..., ended_ms: _Optional[int] = ..., subtasks: _Optional[int] = ..., subtasks_running: _Optional[int] = ..., latest_completed_checkpoint: _Optional[int] = ..., restarts: _Optional[int] = ..., submission_id: _Optional[str] = ..., checkpoints_held: _Optional[str] = ..., generation: _Optional[int] = ..., release: _Optional[str] = ..., late: _Optional[int] = ..., skipped: _Optional[int] = ..., dead_lettered: _Optional[int] = ...) -> None: ...
 
 class DescribeRequest(_message.Message):
     __slots__ = ("job",)
@@ -691,7 +804,7 @@ class DescribeResponse(_message.Message):
     def __init__(self, job: _Optional[_Union[JobDescription, _Mapping]] = ...) -> None: ...
 
 class JobDescription(_message.Message):
-    __slots__ = ("summary", "spec", "subtasks", "reason", "exceptions", "checkpoint_counts", "standby_slots", "sinks", "generations", "locked", "waits_for", "parallelism_overrides")
+    __slots__ = ("summary", "spec", "subtasks", "reason", "exceptions", "checkpoint_counts", "standby_slots", "sinks", "generations", "locked", "waits_for", "parallelism_overrides", "totals")
     SUMMARY_FIELD_NUMBER: _ClassVar[int]
     SPEC_FIELD_NUMBER: _ClassVar[int]
     SUBTASKS_FIELD_NUMBER: _ClassVar[int]
@@ -704,6 +817,7 @@ class JobDescription(_message.Message):
     LOCKED_FIELD_NUMBER: _ClassVar[int]
     WAITS_FOR_FIELD_NUMBER: _ClassVar[int]
     PARALLELISM_OVERRIDES_FIELD_NUMBER: _ClassVar[int]
+    TOTALS_FIELD_NUMBER: _ClassVar[int]
     summary: JobSummary
     spec: JobSpec
     subtasks: _containers.RepeatedCompositeFieldContainer[SubtaskDescription]
@@ -716,7 +830,8 @@ class JobDescription(_message.Message):
     locked: bool
     waits_for: str
     parallelism_overrides: _containers.RepeatedCompositeFieldContainer[ParallelismOverride]
-    def __init__(self, summary: _Optional[_Union[JobSummary, _Mapping]] = ..., spec: _Optional[_Union[JobSpec, _Mapping]] = ..., subtasks: _Optional[_Iterable[_Union[SubtaskDescription, _Mapping]]] = ..., reason: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., exceptions: _Optional[_Iterable[_Union[ExceptionRecord, _Mapping]]] = ..., checkpoint_counts: _Optional[_Union[CheckpointCounts, _Mapping]] = ..., standby_slots: _Optional[int] = ..., sinks: _Optional[_Iterable[_Union[SinkDescription, _Mapping]]] = ..., generations: _Optional[_Iterable[_Union[Generation, _Mapping]]] = ..., locked: _Optional[bool] = ..., waits_for: _Optional[str] = ..., parallelism_overrides: _Optional[_Iterable[_Union[ParallelismOverride, _Mapping]]] = ...) -> None: ...
+    totals: _containers.RepeatedCompositeFieldContainer[OperatorTotals]
+    def __init__(self, summary: _Optional[_Union[JobSummary, _Mapping]] = ..., spec: _Optional[_Union[JobSpec, _Mapping]] = ..., subtasks: _Optional[_Iterable[_Union[SubtaskDescription, _Mapping]]] = ..., reason: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., exceptions: _Optional[_Iterable[_Union[ExceptionRecord, _Mapping]]] = ..., checkpoint_counts: _Optional[_Union[CheckpointCounts, _Mapping]] = ..., standby_slots: _Optional[int] = ..., sinks: _Optional[_Iterable[_Union[SinkDescription, _Mapping]]] = ..., generations: _Optional[_Iterable[_Union[Generation, _Mapping]]] = ..., locked: _Optional[bool] = ..., waits_for: _Optional[str] = ..., parallelism_overrides: _Optional[_Iterable[_Union[ParallelismOverride, _Mapping]]] = ..., totals: _Optional[_Iterable[_Union[OperatorTotals, _Mapping]]] = ...) -> None: ...
 
 class ParallelismOverride(_message.Message):
     __slots__ = ("operator_uid", "parallelism", "declared", "auto")
@@ -831,7 +946,7 @@ class SubtaskDescription(_message.Message):
     def __init__(self, operator_uid: _Optional[str] = ..., index: _Optional[int] = ..., status: _Optional[_Union[SubtaskStatus, str]] = ..., attempt: _Optional[int] = ..., fencing_token: _Optional[int] = ..., last_seq: _Optional[int] = ..., node_id: _Optional[str] = ..., instance_id: _Optional[str] = ..., restored_checkpoint: _Optional[int] = ..., positions: _Optional[_Iterable[_Union[Position, _Mapping]]] = ..., states: _Optional[_Iterable[_Union[StateSize, _Mapping]]] = ..., key_group_start: _Optional[int] = ..., key_group_end: _Optional[int] = ..., process_id: _Optional[str] = ..., node_name: _Optional[str] = ..., splits: _Optional[int] = ..., flow: _Optional[_Union[SubtaskFlow, _Mapping]] = ...) -> None: ...
 
 class SubtaskFlow(_message.Message):
-    __slots__ = ("records_in_per_second", "bytes_in_per_second", "records_out_per_second", "bytes_out_per_second", "busy_ms_per_second", "idle_ms_per_second", "backpressured_ms_per_second", "queue_percent", "hot_keys", "watermark_ms", "held_back_by", "late_records")
+    __slots__ = ("records_in_per_second", "bytes_in_per_second", "records_out_per_second", "bytes_out_per_second", "busy_ms_per_second", "idle_ms_per_second", "backpressured_ms_per_second", "queue_percent", "hot_keys", "watermark_ms", "held_back_by", "late_records", "data_time_ms", "totals")
     RECORDS_IN_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
     BYTES_IN_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
     RECORDS_OUT_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
@@ -844,6 +959,8 @@ class SubtaskFlow(_message.Message):
     WATERMARK_MS_FIELD_NUMBER: _ClassVar[int]
     HELD_BACK_BY_FIELD_NUMBER: _ClassVar[int]
     LATE_RECORDS_FIELD_NUMBER: _ClassVar[int]
+    DATA_TIME_MS_FIELD_NUMBER: _ClassVar[int]
+    TOTALS_FIELD_NUMBER: _ClassVar[int]
     records_in_per_second: float
     bytes_in_per_second: float
     records_out_per_second: float
@@ -856,7 +973,9 @@ class SubtaskFlow(_message.Message):
     watermark_ms: int
     held_back_by: str
     late_records: int
-    def __init__(self, records_in_per_second: _Optional[float] = ..., bytes_in_per_second: _Optional[float] = ..., records_out_per_second: _Optional[float] = ..., bytes_out_per_second: _Optional[float] = ..., busy_ms_per_second: _Optional[int] = ..., idle_ms_per_second: _Optional[int] = ..., backpressured_ms_per_second: _Optional[int] = ..., queue_percent: _Optional[int] = ..., hot_keys: _Optional[_Iterable[_Union[HotKey, _Mapping]]] = ..., watermark_ms: _Optional[int] = ..., held_back_by: _Optional[str] = ..., late_records: _Optional[int] = ...) -> None: ...
+    data_time_ms: int
+    totals: _containers.RepeatedCompositeFieldContainer[OperatorTotals]
+    def __init__(self, records_in_per_second: _Optional[float] = ..., bytes_in_per_second: _Optional[float] = ..., records_out_per_second: _Optional[float] = ..., bytes_out_per_second: _Optional[float] = ..., busy_ms_per_second: _Optional[int] = ..., idle_ms_per_second: _Optional[int] = ..., backpressured_ms_per_second: _Optional[int] = ..., queue_percent: _Optional[int] = ..., hot_keys: _Optional[_Iterable[_Union[HotKey, _Mapping]]] = ..., watermark_ms: _Optional[int] = ..., held_back_by: _Optional[str] = ..., late_records: _Optional[int] = ..., data_time_ms: _Optional[int] = ..., totals: _Optional[_Iterable[_Union[OperatorTotals, _Mapping]]] = ...) -> None: ...
 
 class HotKey(_message.Message):
     __slots__ = ("key", "percent")
@@ -1179,7 +1298,7 @@ class StateHandle(_message.Message):
     def __init__(self, file: _Optional[str] = ..., size: _Optional[int] = ..., sha256: _Optional[bytes] = ..., inline: _Optional[bytes] = ..., format: _Optional[str] = ..., name: _Optional[str] = ..., shared: _Optional[bool] = ..., divided: _Optional[bool] = ...) -> None: ...
 
 class SubtaskAck(_message.Message):
-    __slots__ = ("subtask_id", "operator_uid", "subtask_index", "fencing_token", "acked_ms", "positions", "state_bytes", "flushed_bytes", "times", "handles", "uploaded_bytes", "output_records", "output_bytes", "in_flight_bytes", "key_types")
+    __slots__ = ("subtask_id", "operator_uid", "subtask_index", "fencing_token", "acked_ms", "positions", "state_bytes", "flushed_bytes", "times", "handles", "uploaded_bytes", "output_records", "output_bytes", "in_flight_bytes", "key_types", "totals")
     SUBTASK_ID_FIELD_NUMBER: _ClassVar[int]
     OPERATOR_UID_FIELD_NUMBER: _ClassVar[int]
     SUBTASK_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -1195,6 +1314,7 @@ class SubtaskAck(_message.Message):
     OUTPUT_BYTES_FIELD_NUMBER: _ClassVar[int]
     IN_FLIGHT_BYTES_FIELD_NUMBER: _ClassVar[int]
     KEY_TYPES_FIELD_NUMBER: _ClassVar[int]
+    TOTALS_FIELD_NUMBER: _ClassVar[int]
     subtask_id: int
     operator_uid: str
     subtask_index: int
@@ -1210,10 +1330,11 @@ class SubtaskAck(_message.Message):
     output_bytes: int
     in_flight_bytes: int
     key_types: _containers.RepeatedCompositeFieldContainer[KeyType]
-    def __init__(self, subtask_id: _Optional[int] = ..., operator_uid: _Optional[str] = ..., subtask_index: _Optional[int] = ..., fencing_token: _Optional[int] = ..., acked_ms: _Optional[int] = ..., positions: _Optional[_Iterable[_Union[Position, _Mapping]]] = ..., state_bytes: _Optional[int] = ..., flushed_bytes: _Optional[int] = ..., times: _Optional[_Union[SubtaskCheckpointTimes, _Mapping]] = ..., handles: _Optional[_Iterable[_Union[StateHandle, _Mapping]]] = ..., uploaded_bytes: _Optional[int] = ..., output_records: _Optional[int] = ..., output_bytes: _Optional[int] = ..., in_flight_bytes: _Optional[int] = ..., key_types: _Optional[_Iterable[_Union[KeyType, _Mapping]]] = ...) -> None: ...
+    totals: _containers.RepeatedCompositeFieldContainer[OperatorTotals]
+    def __init__(self, subtask_id: _Optional[int] = ..., operator_uid: _Optional[str] = ..., subtask_index: _Optional[int] = ..., fencing_token: _Optional[int] = ..., acked_ms: _Optional[int] = ..., positions: _Optional[_Iterable[_Union[Position, _Mapping]]] = ..., state_bytes: _Optional[int] = ..., flushed_bytes: _Optional[int] = ..., times: _Optional[_Union[SubtaskCheckpointTimes, _Mapping]] = ..., handles: _Optional[_Iterable[_Union[StateHandle, _Mapping]]] = ..., uploaded_bytes: _Optional[int] = ..., output_records: _Optional[int] = ..., output_bytes: _Optional[int] = ..., in_flight_bytes: _Optional[int] = ..., key_types: _Optional[_Iterable[_Union[KeyType, _Mapping]]] = ..., totals: _Optional[_Iterable[_Union[OperatorTotals, _Mapping]]] = ...) -> None: ...
 
 class SubtaskCheckpointTimes(_message.Message):
-    __slots__ = ("start_delay_us", "sync_us", "async_us", "alignment_us", "watermark_ms", "passed_watermark_ms", "passed_idle")
+    __slots__ = ("start_delay_us", "sync_us", "async_us", "alignment_us", "watermark_ms", "passed_watermark_ms", "passed_idle", "data_time_ms", "passed_data_time_ms", "passed_settled")
     START_DELAY_US_FIELD_NUMBER: _ClassVar[int]
     SYNC_US_FIELD_NUMBER: _ClassVar[int]
     ASYNC_US_FIELD_NUMBER: _ClassVar[int]
@@ -1221,6 +1342,9 @@ class SubtaskCheckpointTimes(_message.Message):
     WATERMARK_MS_FIELD_NUMBER: _ClassVar[int]
     PASSED_WATERMARK_MS_FIELD_NUMBER: _ClassVar[int]
     PASSED_IDLE_FIELD_NUMBER: _ClassVar[int]
+    DATA_TIME_MS_FIELD_NUMBER: _ClassVar[int]
+    PASSED_DATA_TIME_MS_FIELD_NUMBER: _ClassVar[int]
+    PASSED_SETTLED_FIELD_NUMBER: _ClassVar[int]
     start_delay_us: int
     sync_us: int
     async_us: int
@@ -1228,7 +1352,10 @@ class SubtaskCheckpointTimes(_message.Message):
     watermark_ms: int
     passed_watermark_ms: int
     passed_idle: bool
-    def __init__(self, start_delay_us: _Optional[int] = ..., sync_us: _Optional[int] = ..., async_us: _Optional[int] = ..., alignment_us: _Optional[int] = ..., watermark_ms: _Optional[int] = ..., passed_watermark_ms: _Optional[int] = ..., passed_idle: _Optional[bool] = ...) -> None: ...
+    data_time_ms: int
+    passed_data_time_ms: int
+    passed_settled: bool
+    def __init__(self, start_delay_us: _Optional[int] = ..., sync_us: _Optional[int] = ..., async_us: _Optional[int] = ..., alignment_us: _Optional[int] = ..., watermark_ms: _Optional[int] = ..., passed_watermark_ms: _Optional[int] = ..., passed_idle: _Optional[bool] = ..., data_time_ms: _Optional[int] = ..., passed_data_time_ms: _Optional[int] = ..., passed_settled: _Optional[bool] = ...) -> None: ...
 
 class WatchRequest(_message.Message):
     __slots__ = ("job",)

@@ -259,20 +259,22 @@ class RecordPlace(_message.Message):
     def __init__(self, topic: _Optional[str] = ..., partition: _Optional[int] = ..., offset: _Optional[int] = ..., operator_uid: _Optional[str] = ...) -> None: ...
 
 class SourceProgress(_message.Message):
-    __slots__ = ("attempt", "records", "lag", "failed_records", "times", "late_records")
+    __slots__ = ("attempt", "records", "lag", "failed_records", "times", "late_records", "totals")
     ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     RECORDS_FIELD_NUMBER: _ClassVar[int]
     LAG_FIELD_NUMBER: _ClassVar[int]
     FAILED_RECORDS_FIELD_NUMBER: _ClassVar[int]
     TIMES_FIELD_NUMBER: _ClassVar[int]
     LATE_RECORDS_FIELD_NUMBER: _ClassVar[int]
+    TOTALS_FIELD_NUMBER: _ClassVar[int]
     attempt: int
     records: int
     lag: int
     failed_records: int
     times: TaskTimes
     late_records: int
-    def __init__(self, attempt: _Optional[int] = ..., records: _Optional[int] = ..., lag: _Optional[int] = ..., failed_records: _Optional[int] = ..., times: _Optional[_Union[TaskTimes, _Mapping]] = ..., late_records: _Optional[int] = ...) -> None: ...
+    totals: _containers.RepeatedCompositeFieldContainer[_job_pb2.OperatorTotals]
+    def __init__(self, attempt: _Optional[int] = ..., records: _Optional[int] = ..., lag: _Optional[int] = ..., failed_records: _Optional[int] = ..., times: _Optional[_Union[TaskTimes, _Mapping]] = ..., late_records: _Optional[int] = ..., totals: _Optional[_Iterable[_Union[_job_pb2.OperatorTotals, _Mapping]]] = ...) -> None: ...
 
 class TaskTimes(_message.Message):
     __slots__ = ("busy_ms", "idle_ms", "backpressured_ms")
@@ -291,7 +293,7 @@ class HeartbeatEcho(_message.Message):
     def __init__(self, sequence: _Optional[int] = ...) -> None: ...
 
 class Assign(_message.Message):
-    __slots__ = ("fencing_token", "attempt", "operator_uid", "subtask_index", "parallelism", "max_parallelism", "key_group_start", "key_group_end", "splits", "state_ids", "restored_checkpoint_id", "latest_completed_id", "checkpoints_enabled", "co_partitioned", "operator_state_messages", "sinks", "accept_gap", "partitioning_accepted", "report_records", "failed_records", "inputs", "outputs", "pieced_value_bytes", "event_time", "key_types")
+    __slots__ = ("fencing_token", "attempt", "operator_uid", "subtask_index", "parallelism", "max_parallelism", "key_group_start", "key_group_end", "splits", "state_ids", "restored_checkpoint_id", "latest_completed_id", "checkpoints_enabled", "co_partitioned", "operator_state_messages", "sinks", "accept_gap", "partitioning_accepted", "report_records", "failed_records", "inputs", "outputs", "pieced_value_bytes", "event_time", "key_types", "data_time", "strict_time", "loads_table", "max_out_of_orderness_ms", "closed_windows")
     FENCING_TOKEN_FIELD_NUMBER: _ClassVar[int]
     ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     OPERATOR_UID_FIELD_NUMBER: _ClassVar[int]
@@ -317,6 +319,11 @@ class Assign(_message.Message):
     PIECED_VALUE_BYTES_FIELD_NUMBER: _ClassVar[int]
     EVENT_TIME_FIELD_NUMBER: _ClassVar[int]
     KEY_TYPES_FIELD_NUMBER: _ClassVar[int]
+    DATA_TIME_FIELD_NUMBER: _ClassVar[int]
+    STRICT_TIME_FIELD_NUMBER: _ClassVar[int]
+    LOADS_TABLE_FIELD_NUMBER: _ClassVar[int]
+    MAX_OUT_OF_ORDERNESS_MS_FIELD_NUMBER: _ClassVar[int]
+    CLOSED_WINDOWS_FIELD_NUMBER: _ClassVar[int]
     fencing_token: int
     attempt: int
     operator_uid: str
@@ -342,7 +349,20 @@ class Assign(_message.Message):
     pieced_value_bytes: int
     event_time: bool
     key_types: _containers.RepeatedCompositeFieldContainer[_job_pb2.KeyType]
-    def __init__(self, fencing_token: _Optional[int] = ..., attempt: _Optional[int] = ..., operator_uid: _Optional[str] = ..., subtask_index: _Optional[int] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., key_group_start: _Optional[int] = ..., key_group_end: _Optional[int] = ..., splits: _Optional[_Iterable[_Union[Split, _Mapping]]] = ..., state_ids: _Optional[_Iterable[_Union[StateId, _Mapping]]] = ..., restored_checkpoint_id: _Optional[int] = ..., latest_completed_id: _Optional[int] = ..., checkpoints_enabled: _Optional[bool] = ..., co_partitioned: _Optional[bool] = ..., operator_state_messages: _Optional[int] = ..., sinks: _Optional[_Iterable[_Union[SinkId, _Mapping]]] = ..., accept_gap: _Optional[bool] = ..., partitioning_accepted: _Optional[bool] = ..., report_records: _Optional[bool] = ..., failed_records: _Optional[_Iterable[_Union[RecordPlace, _Mapping]]] = ..., inputs: _Optional[_Iterable[_Union[EdgeId, _Mapping]]] = ..., outputs: _Optional[_Iterable[_Union[EdgeId, _Mapping]]] = ..., pieced_value_bytes: _Optional[int] = ..., event_time: _Optional[bool] = ..., key_types: _Optional[_Iterable[_Union[_job_pb2.KeyType, _Mapping]]] = ...) -> None: ...
+    data_time: bool
+    strict_time: bool
+    loads_table: bool
+    max_out_of_orderness_ms: int
+    closed_windows: _containers.RepeatedCompositeFieldContainer[ClosedWindows]
+    def __init__(self, fencing_token: _Optional[int] = ..., attempt: _Optional[int] = ..., operator_uid: _Optional[str] = ..., subtask_index: _Optional[int] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., key_group_start: _Optional[int] = ..., key_group_end: _Optional[int] = ..., splits: _Optional[_Iterable[_Union[Split, _Mapping]]] = ..., state_ids: _Optional[_Iterable[_Union[StateId, _Mapping]]] = ..., restored_checkpoint_id: _Optional[int] = ..., latest_completed_id: _Optional[int] = ..., checkpoints_enabled: _Optional[bool] = ..., co_partitioned: _Optional[bool] = ..., operator_state_messages: _Optional[int] = ..., sinks: _Optional[_Iterable[_Union[SinkId, _Mapping]]] = ..., accept_gap: _Optional[bool] = ..., partitioning_accepted: _Optional[bool] = ..., report_records: _Optional[bool] = ..., failed_records: _Optional[_Iterable[_Union[RecordPlace, _Mapping]]] = ..., inputs: _Optional[_Iterable[_Union[EdgeId, _Mapping]]] = ..., outputs: _Optional[_Iterable[_Union[EdgeId, _Mapping]]] = ..., pieced_value_bytes: _Optional[int] = ..., event_time: _Optional[bool] = ..., key_types: _Optional[_Iterable[_Union[_job_pb2.KeyType, _Mapping]]] = ..., data_time: _Optional[bool] = ..., strict_time: _Optional[bool] = ..., loads_table: _Optional[bool] = ..., max_out_of_orderness_ms: _Optional[int] = ..., closed_windows: _Optional[_Iterable[_Union[ClosedWindows, _Mapping]]] = ...) -> None: ...
+
+class ClosedWindows(_message.Message):
+    __slots__ = ("operator_uid", "through_ms")
+    OPERATOR_UID_FIELD_NUMBER: _ClassVar[int]
+    THROUGH_MS_FIELD_NUMBER: _ClassVar[int]
+    operator_uid: str
+    through_ms: int
+    def __init__(self, operator_uid: _Optional[str] = ..., through_ms: _Optional[int] = ...) -> None: ...
 
 class EdgeId(_message.Message):
     __slots__ = ("id", "operator_uid", "input", "from_uid", "partitioning", "parallelism")
@@ -581,16 +601,18 @@ class OutputBatch(_message.Message):
     def __init__(self, key_lengths: _Optional[_Iterable[int]] = ..., keys: _Optional[bytes] = ..., value_lengths: _Optional[_Iterable[int]] = ..., values: _Optional[bytes] = ..., timestamps_ms: _Optional[_Iterable[int]] = ..., topics: _Optional[_Iterable[int]] = ..., partitions: _Optional[_Iterable[int]] = ..., headers: _Optional[_Iterable[_Union[OutputHeaders, _Mapping]]] = ..., origins: _Optional[_Iterable[_Union[Origin, _Mapping]]] = ..., record_origins: _Optional[_Iterable[int]] = ..., record_offsets: _Optional[_Iterable[int]] = ...) -> None: ...
 
 class Origin(_message.Message):
-    __slots__ = ("operator_uid", "topic", "partition", "offset")
+    __slots__ = ("operator_uid", "topic", "partition", "offset", "revision")
     OPERATOR_UID_FIELD_NUMBER: _ClassVar[int]
     TOPIC_FIELD_NUMBER: _ClassVar[int]
     PARTITION_FIELD_NUMBER: _ClassVar[int]
     OFFSET_FIELD_NUMBER: _ClassVar[int]
+    REVISION_FIELD_NUMBER: _ClassVar[int]
     operator_uid: str
     topic: str
     partition: int
     offset: int
-    def __init__(self, operator_uid: _Optional[str] = ..., topic: _Optional[str] = ..., partition: _Optional[int] = ..., offset: _Optional[int] = ...) -> None: ...
+    revision: bool
+    def __init__(self, operator_uid: _Optional[str] = ..., topic: _Optional[str] = ..., partition: _Optional[int] = ..., offset: _Optional[int] = ..., revision: _Optional[bool] = ...) -> None: ...
 
 class OutputHeaders(_message.Message):
     __slots__ = ("record", "headers")
@@ -655,7 +677,7 @@ class BarrierPassed(_message.Message):
     def __init__(self, fencing_token: _Optional[int] = ..., checkpoint_id: _Optional[int] = ..., input_seq: _Optional[int] = ..., input_record: _Optional[int] = ...) -> None: ...
 
 class CheckpointReady(_message.Message):
-    __slots__ = ("fencing_token", "seq", "checkpoint_id", "positions", "operator_states", "declined", "key_types")
+    __slots__ = ("fencing_token", "seq", "checkpoint_id", "positions", "operator_states", "declined", "key_types", "totals")
     FENCING_TOKEN_FIELD_NUMBER: _ClassVar[int]
     SEQ_FIELD_NUMBER: _ClassVar[int]
     CHECKPOINT_ID_FIELD_NUMBER: _ClassVar[int]
@@ -663,6 +685,7 @@ class CheckpointReady(_message.Message):
     OPERATOR_STATES_FIELD_NUMBER: _ClassVar[int]
     DECLINED_FIELD_NUMBER: _ClassVar[int]
     KEY_TYPES_FIELD_NUMBER: _ClassVar[int]
+    TOTALS_FIELD_NUMBER: _ClassVar[int]
     fencing_token: int
     seq: int
     checkpoint_id: int
@@ -670,7 +693,8 @@ class CheckpointReady(_message.Message):
     operator_states: _containers.RepeatedCompositeFieldContainer[OperatorState]
     declined: _error_pb2.Error
     key_types: _containers.RepeatedCompositeFieldContainer[_job_pb2.KeyType]
-    def __init__(self, fencing_token: _Optional[int] = ..., seq: _Optional[int] = ..., checkpoint_id: _Optional[int] = ..., positions: _Optional[_Iterable[_Union[_job_pb2.Position, _Mapping]]] = ..., operator_states: _Optional[_Iterable[_Union[OperatorState, _Mapping]]] = ..., declined: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., key_types: _Optional[_Iterable[_Union[_job_pb2.KeyType, _Mapping]]] = ...) -> None: ...
+    totals: _containers.RepeatedCompositeFieldContainer[_job_pb2.OperatorTotals]
+    def __init__(self, fencing_token: _Optional[int] = ..., seq: _Optional[int] = ..., checkpoint_id: _Optional[int] = ..., positions: _Optional[_Iterable[_Union[_job_pb2.Position, _Mapping]]] = ..., operator_states: _Optional[_Iterable[_Union[OperatorState, _Mapping]]] = ..., declined: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., key_types: _Optional[_Iterable[_Union[_job_pb2.KeyType, _Mapping]]] = ..., totals: _Optional[_Iterable[_Union[_job_pb2.OperatorTotals, _Mapping]]] = ...) -> None: ...
 
 class CheckpointComplete(_message.Message):
     __slots__ = ("fencing_token", "checkpoint_id")
@@ -753,16 +777,18 @@ class EndOfInput(_message.Message):
     def __init__(self, fencing_token: _Optional[int] = ..., after_checkpoint_id: _Optional[int] = ...) -> None: ...
 
 class Finished(_message.Message):
-    __slots__ = ("fencing_token", "seq", "positions", "operator_states")
+    __slots__ = ("fencing_token", "seq", "positions", "operator_states", "totals")
     FENCING_TOKEN_FIELD_NUMBER: _ClassVar[int]
     SEQ_FIELD_NUMBER: _ClassVar[int]
     POSITIONS_FIELD_NUMBER: _ClassVar[int]
     OPERATOR_STATES_FIELD_NUMBER: _ClassVar[int]
+    TOTALS_FIELD_NUMBER: _ClassVar[int]
     fencing_token: int
     seq: int
     positions: _containers.RepeatedCompositeFieldContainer[_job_pb2.Position]
     operator_states: _containers.RepeatedCompositeFieldContainer[OperatorState]
-    def __init__(self, fencing_token: _Optional[int] = ..., seq: _Optional[int] = ..., positions: _Optional[_Iterable[_Union[_job_pb2.Position, _Mapping]]] = ..., operator_states: _Optional[_Iterable[_Union[OperatorState, _Mapping]]] = ...) -> None: ...
+    totals: _containers.RepeatedCompositeFieldContainer[_job_pb2.OperatorTotals]
+    def __init__(self, fencing_token: _Optional[int] = ..., seq: _Optional[int] = ..., positions: _Optional[_Iterable[_Union[_job_pb2.Position, _Mapping]]] = ..., operator_states: _Optional[_Iterable[_Union[OperatorState, _Mapping]]] = ..., totals: _Optional[_Iterable[_Union[_job_pb2.OperatorTotals, _Mapping]]] = ...) -> None: ...
 
 class SourceTimes(_message.Message):
     __slots__ = ("fencing_token", "splits", "last", "time_at_end_ms")
@@ -777,35 +803,45 @@ class SourceTimes(_message.Message):
     def __init__(self, fencing_token: _Optional[int] = ..., splits: _Optional[_Iterable[_Union[SplitTime, _Mapping]]] = ..., last: _Optional[bool] = ..., time_at_end_ms: _Optional[int] = ...) -> None: ...
 
 class SplitTime(_message.Message):
-    __slots__ = ("split", "max_timestamp_ms", "at_end")
+    __slots__ = ("split", "max_timestamp_ms", "at_end", "data_timestamp_ms")
     SPLIT_FIELD_NUMBER: _ClassVar[int]
     MAX_TIMESTAMP_MS_FIELD_NUMBER: _ClassVar[int]
     AT_END_FIELD_NUMBER: _ClassVar[int]
+    DATA_TIMESTAMP_MS_FIELD_NUMBER: _ClassVar[int]
     split: int
     max_timestamp_ms: int
     at_end: bool
-    def __init__(self, split: _Optional[int] = ..., max_timestamp_ms: _Optional[int] = ..., at_end: _Optional[bool] = ...) -> None: ...
+    data_timestamp_ms: int
+    def __init__(self, split: _Optional[int] = ..., max_timestamp_ms: _Optional[int] = ..., at_end: _Optional[bool] = ..., data_timestamp_ms: _Optional[int] = ...) -> None: ...
 
 class Watermark(_message.Message):
-    __slots__ = ("fencing_token", "time_ms", "idle", "pause", "time_at_end_ms")
+    __slots__ = ("fencing_token", "time_ms", "idle", "pause", "time_at_end_ms", "data_time_ms", "tables_loading")
     FENCING_TOKEN_FIELD_NUMBER: _ClassVar[int]
     TIME_MS_FIELD_NUMBER: _ClassVar[int]
     IDLE_FIELD_NUMBER: _ClassVar[int]
     PAUSE_FIELD_NUMBER: _ClassVar[int]
     TIME_AT_END_MS_FIELD_NUMBER: _ClassVar[int]
+    DATA_TIME_MS_FIELD_NUMBER: _ClassVar[int]
+    TABLES_LOADING_FIELD_NUMBER: _ClassVar[int]
     fencing_token: int
     time_ms: int
     idle: bool
     pause: bool
     time_at_end_ms: int
-    def __init__(self, fencing_token: _Optional[int] = ..., time_ms: _Optional[int] = ..., idle: _Optional[bool] = ..., pause: _Optional[bool] = ..., time_at_end_ms: _Optional[int] = ...) -> None: ...
+    data_time_ms: int
+    tables_loading: bool
+    def __init__(self, fencing_token: _Optional[int] = ..., time_ms: _Optional[int] = ..., idle: _Optional[bool] = ..., pause: _Optional[bool] = ..., time_at_end_ms: _Optional[int] = ..., data_time_ms: _Optional[int] = ..., tables_loading: _Optional[bool] = ...) -> None: ...
 
 class WatermarkPassed(_message.Message):
-    __slots__ = ("fencing_token", "time_ms", "idle")
+    __slots__ = ("fencing_token", "time_ms", "idle", "data_time_ms", "state_near_limit")
     FENCING_TOKEN_FIELD_NUMBER: _ClassVar[int]
     TIME_MS_FIELD_NUMBER: _ClassVar[int]
     IDLE_FIELD_NUMBER: _ClassVar[int]
+    DATA_TIME_MS_FIELD_NUMBER: _ClassVar[int]
+    STATE_NEAR_LIMIT_FIELD_NUMBER: _ClassVar[int]
     fencing_token: int
     time_ms: int
     idle: bool
-    def __init__(self, fencing_token: _Optional[int] = ..., time_ms: _Optional[int] = ..., idle: _Optional[bool] = ...) -> None: ...
+    data_time_ms: int
+    state_near_limit: bool
+    def __init__(self, fencing_token: _Optional[int] = ..., time_ms: _Optional[int] = ..., idle: _Optional[bool] = ..., data_time_ms: _Optional[int] = ..., state_near_limit: _Optional[bool] = ...) -> None: ...

@@ -223,13 +223,14 @@ class SubmittedJob(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., slots: _Optional[int] = ...) -> None: ...
 
 class Step(_message.Message):
-    __slots__ = ("uid", "name", "inputs", "parallelism", "max_parallelism", "new_chain", "kafka_source", "given_source", "function", "window", "join", "elsewhere", "kafka_sink")
+    __slots__ = ("uid", "name", "inputs", "parallelism", "max_parallelism", "new_chain", "on_error", "kafka_source", "given_source", "function", "window", "join", "elsewhere", "kafka_sink")
     UID_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     INPUTS_FIELD_NUMBER: _ClassVar[int]
     PARALLELISM_FIELD_NUMBER: _ClassVar[int]
     MAX_PARALLELISM_FIELD_NUMBER: _ClassVar[int]
     NEW_CHAIN_FIELD_NUMBER: _ClassVar[int]
+    ON_ERROR_FIELD_NUMBER: _ClassVar[int]
     KAFKA_SOURCE_FIELD_NUMBER: _ClassVar[int]
     GIVEN_SOURCE_FIELD_NUMBER: _ClassVar[int]
     FUNCTION_FIELD_NUMBER: _ClassVar[int]
@@ -243,6 +244,7 @@ class Step(_message.Message):
     parallelism: int
     max_parallelism: int
     new_chain: bool
+    on_error: RecordErrors
     kafka_source: KafkaSource
     given_source: GivenSource
     function: Function
@@ -250,7 +252,23 @@ class Step(_message.Message):
     join: Join
     elsewhere: Elsewhere
     kafka_sink: KafkaSink
-    def __init__(self, uid: _Optional[str] = ..., name: _Optional[str] = ..., inputs: _Optional[_Iterable[_Union[Input, _Mapping]]] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., new_chain: _Optional[bool] = ..., kafka_source: _Optional[_Union[KafkaSource, _Mapping]] = ..., given_source: _Optional[_Union[GivenSource, _Mapping]] = ..., function: _Optional[_Union[Function, _Mapping]] = ..., window: _Optional[_Union[Window, _Mapping]] = ..., join: _Optional[_Union[Join, _Mapping]] = ..., elsewhere: _Optional[_Union[Elsewhere, _Mapping]] = ..., kafka_sink: _Optional[_Union[KafkaSink, _Mapping]] = ...) -> None: ...
+    def __init__(self, uid: _Optional[str] = ..., name: _Optional[str] = ..., inputs: _Optional[_Iterable[_Union[Input, _Mapping]]] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., new_chain: _Optional[bool] = ..., on_error: _Optional[_Union[RecordErrors, _Mapping]] = ..., kafka_source: _Optional[_Union[KafkaSource, _Mapping]] = ..., given_source: _Optional[_Union[GivenSource, _Mapping]] = ..., function: _Optional[_Union[Function, _Mapping]] = ..., window: _Optional[_Union[Window, _Mapping]] = ..., join: _Optional[_Union[Join, _Mapping]] = ..., elsewhere: _Optional[_Union[Elsewhere, _Mapping]] = ..., kafka_sink: _Optional[_Union[KafkaSink, _Mapping]] = ...) -> None: ...
+
+class RecordErrors(_message.Message):
+    __slots__ = ("action", "dead_letter_topic", "dead_letters", "initial_backoff_ms", "max_backoff_ms", "timeout_ms")
+    ACTION_FIELD_NUMBER: _ClassVar[int]
+    DEAD_LETTER_TOPIC_FIELD_NUMBER: _ClassVar[int]
+    DEAD_LETTERS_FIELD_NUMBER: _ClassVar[int]
+    INITIAL_BACKOFF_MS_FIELD_NUMBER: _ClassVar[int]
+    MAX_BACKOFF_MS_FIELD_NUMBER: _ClassVar[int]
+    TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
+    action: str
+    dead_letter_topic: str
+    dead_letters: KafkaSink
+    initial_backoff_ms: int
+    max_backoff_ms: int
+    timeout_ms: int
+    def __init__(self, action: _Optional[str] = ..., dead_letter_topic: _Optional[str] = ..., dead_letters: _Optional[_Union[KafkaSink, _Mapping]] = ..., initial_backoff_ms: _Optional[int] = ..., max_backoff_ms: _Optional[int] = ..., timeout_ms: _Optional[int] = ...) -> None: ...
 
 class Input(_message.Message):
     __slots__ = ("step", "output", "partitioning", "key_type", "argument")
@@ -397,20 +415,22 @@ class State(_message.Message):
     def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StateKind, str]] = ..., type: _Optional[str] = ..., map_key_type: _Optional[str] = ..., type_version: _Optional[int] = ..., migrates: _Optional[_Mapping[int, str]] = ..., ttl_ms: _Optional[int] = ..., ttl_refresh_on_read: _Optional[bool] = ..., ttl_return_expired: _Optional[bool] = ...) -> None: ...
 
 class Window(_message.Message):
-    __slots__ = ("assigner", "aggregate", "type", "allowed_lateness_ms", "early_results_ms", "fold")
+    __slots__ = ("assigner", "aggregate", "type", "allowed_lateness_ms", "early_results_ms", "fold", "aggregate_kind")
     ASSIGNER_FIELD_NUMBER: _ClassVar[int]
     AGGREGATE_FIELD_NUMBER: _ClassVar[int]
     TYPE_FIELD_NUMBER: _ClassVar[int]
     ALLOWED_LATENESS_MS_FIELD_NUMBER: _ClassVar[int]
     EARLY_RESULTS_MS_FIELD_NUMBER: _ClassVar[int]
     FOLD_FIELD_NUMBER: _ClassVar[int]
+    AGGREGATE_KIND_FIELD_NUMBER: _ClassVar[int]
     assigner: WindowAssigner
     aggregate: Aggregate
     type: str
     allowed_lateness_ms: int
     early_results_ms: int
     fold: int
-    def __init__(self, assigner: _Optional[_Union[WindowAssigner, _Mapping]] = ..., aggregate: _Optional[_Union[Aggregate, str]] = ..., type: _Optional[str] = ..., allowed_lateness_ms: _Optional[int] = ..., early_results_ms: _Optional[int] = ..., fold: _Optional[int] = ...) -> None: ...
+    aggregate_kind: str
+    def __init__(self, assigner: _Optional[_Union[WindowAssigner, _Mapping]] = ..., aggregate: _Optional[_Union[Aggregate, str]] = ..., type: _Optional[str] = ..., allowed_lateness_ms: _Optional[int] = ..., early_results_ms: _Optional[int] = ..., fold: _Optional[int] = ..., aggregate_kind: _Optional[str] = ...) -> None: ...
 
 class WindowAssigner(_message.Message):
     __slots__ = ("size_ms", "slide_ms", "offset_ms", "time_zone", "gap_ms", "count", "count_slide", "processing_time")
@@ -488,7 +508,7 @@ class Column(_message.Message):
     def __init__(self, data: _Optional[bytes] = ..., lengths: _Optional[_Iterable[int]] = ...) -> None: ...
 
 class Records(_message.Message):
-    __slots__ = ("count", "values", "keys", "timestamps", "headers", "topics", "partitions", "offsets", "window_starts", "window_ends", "rights")
+    __slots__ = ("count", "values", "keys", "timestamps", "headers", "topics", "partitions", "offsets", "window_starts", "window_ends", "rights", "revisions")
     COUNT_FIELD_NUMBER: _ClassVar[int]
     VALUES_FIELD_NUMBER: _ClassVar[int]
     KEYS_FIELD_NUMBER: _ClassVar[int]
@@ -500,6 +520,7 @@ class Records(_message.Message):
     WINDOW_STARTS_FIELD_NUMBER: _ClassVar[int]
     WINDOW_ENDS_FIELD_NUMBER: _ClassVar[int]
     RIGHTS_FIELD_NUMBER: _ClassVar[int]
+    REVISIONS_FIELD_NUMBER: _ClassVar[int]
     count: int
     values: Column
     keys: Column
@@ -511,7 +532,8 @@ class Records(_message.Message):
     window_starts: _containers.RepeatedScalarFieldContainer[int]
     window_ends: _containers.RepeatedScalarFieldContainer[int]
     rights: Column
-    def __init__(self, count: _Optional[int] = ..., values: _Optional[_Union[Column, _Mapping]] = ..., keys: _Optional[_Union[Column, _Mapping]] = ..., timestamps: _Optional[_Iterable[int]] = ..., headers: _Optional[_Union[Column, _Mapping]] = ..., topics: _Optional[_Union[Column, _Mapping]] = ..., partitions: _Optional[_Iterable[int]] = ..., offsets: _Optional[_Iterable[int]] = ..., window_starts: _Optional[_Iterable[int]] = ..., window_ends: _Optional[_Iterable[int]] = ..., rights: _Optional[_Union[Column, _Mapping]] = ...) -> None: ...
+    revisions: Column
+    def __init__(self, count: _Optional[int] = ..., values: _Optional[_Union[Column, _Mapping]] = ..., keys: _Optional[_Union[Column, _Mapping]] = ..., timestamps: _Optional[_Iterable[int]] = ..., headers: _Optional[_Union[Column, _Mapping]] = ..., topics: _Optional[_Union[Column, _Mapping]] = ..., partitions: _Optional[_Iterable[int]] = ..., offsets: _Optional[_Iterable[int]] = ..., window_starts: _Optional[_Iterable[int]] = ..., window_ends: _Optional[_Iterable[int]] = ..., rights: _Optional[_Union[Column, _Mapping]] = ..., revisions: _Optional[_Union[Column, _Mapping]] = ...) -> None: ...
 
 class Call(_message.Message):
     __slots__ = ("id", "kind", "instance", "step", "open", "records", "argument", "keys", "key_indexes", "states", "watermark", "processing_time", "checkpoint_id")
@@ -623,13 +645,15 @@ class Timers(_message.Message):
     def __init__(self, key_indexes: _Optional[_Iterable[int]] = ..., times: _Optional[_Iterable[int]] = ..., operations: _Optional[_Iterable[_Union[TimerOperation, str]]] = ..., names: _Optional[_Union[Column, _Mapping]] = ...) -> None: ...
 
 class Failure(_message.Message):
-    __slots__ = ("record", "message", "exception", "stack")
+    __slots__ = ("record", "message", "exception", "stack", "no_retry")
     RECORD_FIELD_NUMBER: _ClassVar[int]
     MESSAGE_FIELD_NUMBER: _ClassVar[int]
     EXCEPTION_FIELD_NUMBER: _ClassVar[int]
     STACK_FIELD_NUMBER: _ClassVar[int]
+    NO_RETRY_FIELD_NUMBER: _ClassVar[int]
     record: int
     message: str
     exception: str
     stack: str
-    def __init__(self, record: _Optional[int] = ..., message: _Optional[str] = ..., exception: _Optional[str] = ..., stack: _Optional[str] = ...) -> None: ...
+    no_retry: bool
+    def __init__(self, record: _Optional[int] = ..., message: _Optional[str] = ..., exception: _Optional[str] = ..., stack: _Optional[str] = ..., no_retry: _Optional[bool] = ...) -> None: ...

@@ -144,6 +144,7 @@ export interface Step {
   parallelism: number;
   maxParallelism: number;
   newChain: boolean;
+  onError: RecordErrors | undefined;
   kafkaSource?: KafkaSource | undefined;
   givenSource?: GivenSource | undefined;
   function?: FunctionMessage | undefined;
@@ -151,6 +152,15 @@ export interface Step {
   join?: Join | undefined;
   elsewhere?: Elsewhere | undefined;
   kafkaSink?: KafkaSink | undefined;
+}
+
+export interface RecordErrors {
+  action: string;
+  deadLetterTopic: string;
+  deadLetters: KafkaSink | undefined;
+  initialBackoffMs: bigint;
+  maxBackoffMs: bigint;
+  timeoutMs: bigint;
 }
 
 export interface Input {
@@ -243,6 +253,7 @@ export interface Window {
   allowedLatenessMs: bigint;
   earlyResultsMs: bigint;
   fold?: number | undefined;
+  aggregateKind: string;
 }
 
 export interface WindowAssigner {
@@ -301,6 +312,7 @@ export interface Records {
   windowStarts: bigint[];
   windowEnds: bigint[];
   rights: Column | undefined;
+  revisions: Column | undefined;
 }
 
 export interface Call {
@@ -370,6 +382,7 @@ export interface Failure {
   message: string;
   exception: string;
   stack: string;
+  noRetry: boolean;
 }
 
 function createBaseRunRequest(): RunRequest {
@@ -1287,6 +1300,7 @@ function createBaseStep(): Step {
     parallelism: 0,
     maxParallelism: 0,
     newChain: false,
+    onError: undefined,
     kafkaSource: undefined,
     givenSource: undefined,
     function: undefined,
@@ -1316,6 +1330,9 @@ export const Step: MessageFns<Step> = {
     }
     if (message.newChain !== false) {
       writer.uint32(48).bool(message.newChain);
+    }
+    if (message.onError !== undefined) {
+      RecordErrors.encode(message.onError, writer.uint32(58).fork()).join();
     }
     if (message.kafkaSource !== undefined) {
       KafkaSource.encode(message.kafkaSource, writer.uint32(82).fork()).join();
@@ -1402,6 +1419,14 @@ export const Step: MessageFns<Step> = {
             message.newChain = reader.bool();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.onError = RecordErrors.decode(reader, reader.uint32());
+            continue;
+          }
           case 10: {
             if (tag !== 82) {
               break;
@@ -1481,6 +1506,9 @@ export const Step: MessageFns<Step> = {
     message.parallelism = object.parallelism ?? 0;
     message.maxParallelism = object.maxParallelism ?? 0;
     message.newChain = object.newChain ?? false;
+    message.onError = (object.onError !== undefined && object.onError !== null)
+      ? RecordErrors.fromPartial(object.onError)
+      : undefined;
     message.kafkaSource = (object.kafkaSource !== undefined && object.kafkaSource !== null)
       ? KafkaSource.fromPartial(object.kafkaSource)
       : undefined;
@@ -1500,6 +1528,143 @@ export const Step: MessageFns<Step> = {
     message.kafkaSink = (object.kafkaSink !== undefined && object.kafkaSink !== null)
       ? KafkaSink.fromPartial(object.kafkaSink)
       : undefined;
+    return message;
+  },
+};
+
+function createBaseRecordErrors(): RecordErrors {
+  return {
+    action: "",
+    deadLetterTopic: "",
+    deadLetters: undefined,
+    initialBackoffMs: 0n,
+    maxBackoffMs: 0n,
+    timeoutMs: 0n,
+  };
+}
+
+export const RecordErrors: MessageFns<RecordErrors> = {
+  encode(message: RecordErrors, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.action !== "") {
+      writer.uint32(10).string(message.action);
+    }
+    if (message.deadLetterTopic !== "") {
+      writer.uint32(18).string(message.deadLetterTopic);
+    }
+    if (message.deadLetters !== undefined) {
+      KafkaSink.encode(message.deadLetters, writer.uint32(26).fork()).join();
+    }
+    if (message.initialBackoffMs !== 0n) {
+      if (BigInt.asUintN(64, message.initialBackoffMs) !== message.initialBackoffMs) {
+        throw new globalThis.Error("value provided for field message.initialBackoffMs of type uint64 too large");
+      }
+      writer.uint32(32).uint64(message.initialBackoffMs);
+    }
+    if (message.maxBackoffMs !== 0n) {
+      if (BigInt.asUintN(64, message.maxBackoffMs) !== message.maxBackoffMs) {
+        throw new globalThis.Error("value provided for field message.maxBackoffMs of type uint64 too large");
+      }
+      writer.uint32(40).uint64(message.maxBackoffMs);
+    }
+    if (message.timeoutMs !== 0n) {
+      if (BigInt.asUintN(64, message.timeoutMs) !== message.timeoutMs) {
+        throw new globalThis.Error("value provided for field message.timeoutMs of type uint64 too large");
+      }
+      writer.uint32(48).uint64(message.timeoutMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RecordErrors {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRecordErrors();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.action = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.deadLetterTopic = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.deadLetters = KafkaSink.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.initialBackoffMs = reader.uint64() as bigint;
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.maxBackoffMs = reader.uint64() as bigint;
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.timeoutMs = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<RecordErrors>): RecordErrors {
+    return RecordErrors.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RecordErrors>): RecordErrors {
+    const message = createBaseRecordErrors();
+    message.action = object.action ?? "";
+    message.deadLetterTopic = object.deadLetterTopic ?? "";
+    message.deadLetters = (object.deadLetters !== undefined && object.deadLetters !== null)
+      ? KafkaSink.fromPartial(object.deadLetters)
+      : undefined;
+    message.initialBackoffMs = (object.initialBackoffMs !== undefined && object.initialBackoffMs !== null)
+      ? BigInt(object.initialBackoffMs)
+      : 0n;
+    message.maxBackoffMs = (object.maxBackoffMs !== undefined && object.maxBackoffMs !== null)
+      ? BigInt(object.maxBackoffMs)
+      : 0n;
+    message.timeoutMs = (object.timeoutMs !== undefined && object.timeoutMs !== null) ? BigInt(object.timeoutMs) : 0n;
     return message;
   },
 };
@@ -2658,7 +2823,15 @@ export const State_MigratesEntry: MessageFns<State_MigratesEntry> = {
 };
 
 function createBaseWindow(): Window {
-  return { assigner: undefined, aggregate: 0, type: "", allowedLatenessMs: 0n, earlyResultsMs: 0n, fold: undefined };
+  return {
+    assigner: undefined,
+    aggregate: 0,
+    type: "",
+    allowedLatenessMs: 0n,
+    earlyResultsMs: 0n,
+    fold: undefined,
+    aggregateKind: "",
+  };
 }
 
 export const Window: MessageFns<Window> = {
@@ -2686,6 +2859,9 @@ export const Window: MessageFns<Window> = {
     }
     if (message.fold !== undefined) {
       writer.uint32(48).uint32(message.fold);
+    }
+    if (message.aggregateKind !== "") {
+      writer.uint32(58).string(message.aggregateKind);
     }
     return writer;
   },
@@ -2751,6 +2927,14 @@ export const Window: MessageFns<Window> = {
             message.fold = reader.uint32();
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.aggregateKind = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2780,6 +2964,7 @@ export const Window: MessageFns<Window> = {
       ? BigInt(object.earlyResultsMs)
       : 0n;
     message.fold = object.fold ?? undefined;
+    message.aggregateKind = object.aggregateKind ?? "";
     return message;
   },
 };
@@ -3421,6 +3606,7 @@ function createBaseRecords(): Records {
     windowStarts: [],
     windowEnds: [],
     rights: undefined,
+    revisions: undefined,
   };
 }
 
@@ -3490,6 +3676,9 @@ export const Records: MessageFns<Records> = {
     }
     if (message.rights !== undefined) {
       Column.encode(message.rights, writer.uint32(90).fork()).join();
+    }
+    if (message.revisions !== undefined) {
+      Column.encode(message.revisions, writer.uint32(98).fork()).join();
     }
     return writer;
   },
@@ -3645,6 +3834,14 @@ export const Records: MessageFns<Records> = {
             message.rights = Column.decode(reader, reader.uint32());
             continue;
           }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.revisions = Column.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3680,6 +3877,9 @@ export const Records: MessageFns<Records> = {
     message.windowEnds = object.windowEnds?.map((e) => BigInt(e)) || [];
     message.rights = (object.rights !== undefined && object.rights !== null)
       ? Column.fromPartial(object.rights)
+      : undefined;
+    message.revisions = (object.revisions !== undefined && object.revisions !== null)
+      ? Column.fromPartial(object.revisions)
       : undefined;
     return message;
   },
@@ -4647,7 +4847,7 @@ export const Timers: MessageFns<Timers> = {
 };
 
 function createBaseFailure(): Failure {
-  return { record: 0, message: "", exception: "", stack: "" };
+  return { record: 0, message: "", exception: "", stack: "", noRetry: false };
 }
 
 export const Failure: MessageFns<Failure> = {
@@ -4663,6 +4863,9 @@ export const Failure: MessageFns<Failure> = {
     }
     if (message.stack !== "") {
       writer.uint32(34).string(message.stack);
+    }
+    if (message.noRetry !== false) {
+      writer.uint32(40).bool(message.noRetry);
     }
     return writer;
   },
@@ -4712,6 +4915,14 @@ export const Failure: MessageFns<Failure> = {
             message.stack = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.noRetry = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4733,6 +4944,7 @@ export const Failure: MessageFns<Failure> = {
     message.message = object.message ?? "";
     message.exception = object.exception ?? "";
     message.stack = object.stack ?? "";
+    message.noRetry = object.noRetry ?? false;
     return message;
   },
 };

@@ -1137,6 +1137,8 @@ type Step struct {
 	MaxParallelism uint32 `protobuf:"varint,5,opt,name=max_parallelism,json=maxParallelism,proto3" json:"max_parallelism,omitempty"`
 	// It begins a chain, whatever comes before it.
 	NewChain bool `protobuf:"varint,6,opt,name=new_chain,json=newChain,proto3" json:"new_chain,omitempty"`
+	// What becomes of records on which this step fails. Not set: what the job says.
+	OnError *RecordErrors `protobuf:"bytes,7,opt,name=on_error,json=onError,proto3" json:"on_error,omitempty"`
 	// Types that are valid to be assigned to Kind:
 	//
 	//	*Step_KafkaSource
@@ -1221,6 +1223,13 @@ func (x *Step) GetNewChain() bool {
 		return x.NewChain
 	}
 	return false
+}
+
+func (x *Step) GetOnError() *RecordErrors {
+	if x != nil {
+		return x.OnError
+	}
+	return nil
 }
 
 func (x *Step) GetKind() isStep_Kind {
@@ -1339,6 +1348,94 @@ func (*Step_Elsewhere) isStep_Kind() {}
 
 func (*Step_KafkaSink) isStep_Kind() {}
 
+// RecordErrors is the policy of one step for records that fail (docs/failed-records.md).
+type RecordErrors struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// fail, retry, skip or dead-letter.
+	Action string `protobuf:"bytes,1,opt,name=action,proto3" json:"action,omitempty"`
+	// Of dead-letter: a topic on the cluster of the source, or a sink.
+	DeadLetterTopic string     `protobuf:"bytes,2,opt,name=dead_letter_topic,json=deadLetterTopic,proto3" json:"dead_letter_topic,omitempty"`
+	DeadLetters     *KafkaSink `protobuf:"bytes,3,opt,name=dead_letters,json=deadLetters,proto3" json:"dead_letters,omitempty"`
+	// Of retry; 0: what the keys execution.record-errors.retry.* say.
+	InitialBackoffMs uint64 `protobuf:"varint,4,opt,name=initial_backoff_ms,json=initialBackoffMs,proto3" json:"initial_backoff_ms,omitempty"`
+	MaxBackoffMs     uint64 `protobuf:"varint,5,opt,name=max_backoff_ms,json=maxBackoffMs,proto3" json:"max_backoff_ms,omitempty"`
+	TimeoutMs        uint64 `protobuf:"varint,6,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *RecordErrors) Reset() {
+	*x = RecordErrors{}
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordErrors) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordErrors) ProtoMessage() {}
+
+func (x *RecordErrors) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordErrors.ProtoReflect.Descriptor instead.
+func (*RecordErrors) Descriptor() ([]byte, []int) {
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *RecordErrors) GetAction() string {
+	if x != nil {
+		return x.Action
+	}
+	return ""
+}
+
+func (x *RecordErrors) GetDeadLetterTopic() string {
+	if x != nil {
+		return x.DeadLetterTopic
+	}
+	return ""
+}
+
+func (x *RecordErrors) GetDeadLetters() *KafkaSink {
+	if x != nil {
+		return x.DeadLetters
+	}
+	return nil
+}
+
+func (x *RecordErrors) GetInitialBackoffMs() uint64 {
+	if x != nil {
+		return x.InitialBackoffMs
+	}
+	return 0
+}
+
+func (x *RecordErrors) GetMaxBackoffMs() uint64 {
+	if x != nil {
+		return x.MaxBackoffMs
+	}
+	return 0
+}
+
+func (x *RecordErrors) GetTimeoutMs() uint64 {
+	if x != nil {
+		return x.TimeoutMs
+	}
+	return 0
+}
+
 // Input is an output of an earlier step, and how its records find a subtask.
 type Input struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1357,7 +1454,7 @@ type Input struct {
 
 func (x *Input) Reset() {
 	*x = Input{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[9]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1369,7 +1466,7 @@ func (x *Input) String() string {
 func (*Input) ProtoMessage() {}
 
 func (x *Input) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[9]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1382,7 +1479,7 @@ func (x *Input) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Input.ProtoReflect.Descriptor instead.
 func (*Input) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{9}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Input) GetStep() uint32 {
@@ -1445,7 +1542,7 @@ type KafkaSource struct {
 
 func (x *KafkaSource) Reset() {
 	*x = KafkaSource{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[10]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1457,7 +1554,7 @@ func (x *KafkaSource) String() string {
 func (*KafkaSource) ProtoMessage() {}
 
 func (x *KafkaSource) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[10]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1470,7 +1567,7 @@ func (x *KafkaSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KafkaSource.ProtoReflect.Descriptor instead.
 func (*KafkaSource) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{10}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *KafkaSource) GetTopics() []string {
@@ -1560,7 +1657,7 @@ type Offsets struct {
 
 func (x *Offsets) Reset() {
 	*x = Offsets{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[11]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1572,7 +1669,7 @@ func (x *Offsets) String() string {
 func (*Offsets) ProtoMessage() {}
 
 func (x *Offsets) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[11]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1585,7 +1682,7 @@ func (x *Offsets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offsets.ProtoReflect.Descriptor instead.
 func (*Offsets) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{11}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Offsets) GetMode() string {
@@ -1628,7 +1725,7 @@ type PartitionOffset struct {
 
 func (x *PartitionOffset) Reset() {
 	*x = PartitionOffset{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[12]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1640,7 +1737,7 @@ func (x *PartitionOffset) String() string {
 func (*PartitionOffset) ProtoMessage() {}
 
 func (x *PartitionOffset) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[12]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1653,7 +1750,7 @@ func (x *PartitionOffset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartitionOffset.ProtoReflect.Descriptor instead.
 func (*PartitionOffset) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{12}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *PartitionOffset) GetTopic() string {
@@ -1689,7 +1786,7 @@ type GivenSource struct {
 
 func (x *GivenSource) Reset() {
 	*x = GivenSource{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[13]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1701,7 +1798,7 @@ func (x *GivenSource) String() string {
 func (*GivenSource) ProtoMessage() {}
 
 func (x *GivenSource) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[13]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1714,7 +1811,7 @@ func (x *GivenSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GivenSource.ProtoReflect.Descriptor instead.
 func (*GivenSource) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *GivenSource) GetRecords() *Records {
@@ -1749,7 +1846,7 @@ type Watermarks struct {
 
 func (x *Watermarks) Reset() {
 	*x = Watermarks{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[14]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1761,7 +1858,7 @@ func (x *Watermarks) String() string {
 func (*Watermarks) ProtoMessage() {}
 
 func (x *Watermarks) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[14]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1774,7 +1871,7 @@ func (x *Watermarks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watermarks.ProtoReflect.Descriptor instead.
 func (*Watermarks) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Watermarks) GetOutOfOrdernessMs() uint64 {
@@ -1847,7 +1944,7 @@ type Function struct {
 
 func (x *Function) Reset() {
 	*x = Function{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[15]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1859,7 +1956,7 @@ func (x *Function) String() string {
 func (*Function) ProtoMessage() {}
 
 func (x *Function) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[15]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1872,7 +1969,7 @@ func (x *Function) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Function.ProtoReflect.Descriptor instead.
 func (*Function) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Function) GetStates() []*State {
@@ -1971,7 +2068,7 @@ type State struct {
 
 func (x *State) Reset() {
 	*x = State{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[16]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1983,7 +2080,7 @@ func (x *State) String() string {
 func (*State) ProtoMessage() {}
 
 func (x *State) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[16]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1996,7 +2093,7 @@ func (x *State) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use State.ProtoReflect.Descriptor instead.
 func (*State) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *State) GetName() string {
@@ -2073,14 +2170,17 @@ type Window struct {
 	// Results so far, each time that the clock has gone on by so much; 0: none.
 	EarlyResultsMs uint64 `protobuf:"varint,5,opt,name=early_results_ms,json=earlyResultsMs,proto3" json:"early_results_ms,omitempty"`
 	// An index into Plan.steps: the function that adds values to accumulators. A result is then a list of accumulators.
-	Fold          *uint32 `protobuf:"varint,6,opt,name=fold,proto3,oneof" json:"fold,omitempty"`
+	Fold *uint32 `protobuf:"varint,6,opt,name=fold,proto3,oneof" json:"fold,omitempty"`
+	// What the program computes from the values or accumulators of a window, for AGGREGATE_UNSPECIFIED: sum, min, max, reduce, aggregate or
+	// values. A new version that computes something else cannot take over open windows. Empty: unknown.
+	AggregateKind string `protobuf:"bytes,7,opt,name=aggregate_kind,json=aggregateKind,proto3" json:"aggregate_kind,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Window) Reset() {
 	*x = Window{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[17]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2092,7 +2192,7 @@ func (x *Window) String() string {
 func (*Window) ProtoMessage() {}
 
 func (x *Window) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[17]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2105,7 +2205,7 @@ func (x *Window) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Window.ProtoReflect.Descriptor instead.
 func (*Window) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Window) GetAssigner() *WindowAssigner {
@@ -2150,6 +2250,13 @@ func (x *Window) GetFold() uint32 {
 	return 0
 }
 
+func (x *Window) GetAggregateKind() string {
+	if x != nil {
+		return x.AggregateKind
+	}
+	return ""
+}
+
 // WindowAssigner says which windows there are: by size_ms, by gap_ms or by count.
 type WindowAssigner struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -2172,7 +2279,7 @@ type WindowAssigner struct {
 
 func (x *WindowAssigner) Reset() {
 	*x = WindowAssigner{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[18]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2184,7 +2291,7 @@ func (x *WindowAssigner) String() string {
 func (*WindowAssigner) ProtoMessage() {}
 
 func (x *WindowAssigner) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[18]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2197,7 +2304,7 @@ func (x *WindowAssigner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WindowAssigner.ProtoReflect.Descriptor instead.
 func (*WindowAssigner) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *WindowAssigner) GetSizeMs() uint64 {
@@ -2276,7 +2383,7 @@ type Join struct {
 
 func (x *Join) Reset() {
 	*x = Join{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[19]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2288,7 +2395,7 @@ func (x *Join) String() string {
 func (*Join) ProtoMessage() {}
 
 func (x *Join) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[19]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2301,7 +2408,7 @@ func (x *Join) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Join.ProtoReflect.Descriptor instead.
 func (*Join) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Join) GetKind() JoinKind {
@@ -2366,7 +2473,7 @@ type Elsewhere struct {
 
 func (x *Elsewhere) Reset() {
 	*x = Elsewhere{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[20]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2378,7 +2485,7 @@ func (x *Elsewhere) String() string {
 func (*Elsewhere) ProtoMessage() {}
 
 func (x *Elsewhere) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[20]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2391,7 +2498,7 @@ func (x *Elsewhere) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Elsewhere.ProtoReflect.Descriptor instead.
 func (*Elsewhere) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Elsewhere) GetInputType() string {
@@ -2437,7 +2544,7 @@ type KafkaSink struct {
 
 func (x *KafkaSink) Reset() {
 	*x = KafkaSink{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[21]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2449,7 +2556,7 @@ func (x *KafkaSink) String() string {
 func (*KafkaSink) ProtoMessage() {}
 
 func (x *KafkaSink) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[21]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2462,7 +2569,7 @@ func (x *KafkaSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KafkaSink.ProtoReflect.Descriptor instead.
 func (*KafkaSink) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *KafkaSink) GetTopics() []string {
@@ -2499,7 +2606,7 @@ type Column struct {
 
 func (x *Column) Reset() {
 	*x = Column{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[22]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2511,7 +2618,7 @@ func (x *Column) String() string {
 func (*Column) ProtoMessage() {}
 
 func (x *Column) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[22]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2524,7 +2631,7 @@ func (x *Column) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Column.ProtoReflect.Descriptor instead.
 func (*Column) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Column) GetData() []byte {
@@ -2559,14 +2666,17 @@ type Records struct {
 	WindowStarts []int64 `protobuf:"varint,9,rep,packed,name=window_starts,json=windowStarts,proto3" json:"window_starts,omitempty"`
 	WindowEnds   []int64 `protobuf:"varint,10,rep,packed,name=window_ends,json=windowEnds,proto3" json:"window_ends,omitempty"`
 	// Of the pairs of joins, whose left sides are the values. For the fold of a window: the accumulators so far.
-	Rights        *Column `protobuf:"bytes,11,opt,name=rights,proto3" json:"rights,omitempty"`
+	Rights *Column `protobuf:"bytes,11,opt,name=rights,proto3" json:"rights,omitempty"`
+	// Of the results of windows. Null: a first result. Otherwise it is a revision, and the row lists the sessions that it replaces,
+	// each as its start and its end in 8 bytes little endian.
+	Revisions     *Column `protobuf:"bytes,12,opt,name=revisions,proto3" json:"revisions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Records) Reset() {
 	*x = Records{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[23]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2578,7 +2688,7 @@ func (x *Records) String() string {
 func (*Records) ProtoMessage() {}
 
 func (x *Records) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[23]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2591,7 +2701,7 @@ func (x *Records) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Records.ProtoReflect.Descriptor instead.
 func (*Records) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{23}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Records) GetCount() uint32 {
@@ -2671,6 +2781,13 @@ func (x *Records) GetRights() *Column {
 	return nil
 }
 
+func (x *Records) GetRevisions() *Column {
+	if x != nil {
+		return x.Revisions
+	}
+	return nil
+}
+
 // Call asks the program for one Answer.
 type Call struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2702,7 +2819,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[24]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2714,7 +2831,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[24]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2727,7 +2844,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{24}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Call) GetId() uint64 {
@@ -2841,7 +2958,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[25]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2853,7 +2970,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[25]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2866,7 +2983,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{25}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Open) GetJobName() string {
@@ -2938,7 +3055,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[26]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2950,7 +3067,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[26]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2963,7 +3080,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{26}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Answer) GetId() uint64 {
@@ -3030,7 +3147,7 @@ type Output struct {
 
 func (x *Output) Reset() {
 	*x = Output{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[27]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3042,7 +3159,7 @@ func (x *Output) String() string {
 func (*Output) ProtoMessage() {}
 
 func (x *Output) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[27]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3055,7 +3172,7 @@ func (x *Output) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Output.ProtoReflect.Descriptor instead.
 func (*Output) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{27}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Output) GetOutput() uint32 {
@@ -3097,7 +3214,7 @@ type Changes struct {
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[28]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3109,7 +3226,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[28]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3122,7 +3239,7 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{28}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Changes) GetState() uint32 {
@@ -3176,7 +3293,7 @@ type Timers struct {
 
 func (x *Timers) Reset() {
 	*x = Timers{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[29]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3188,7 +3305,7 @@ func (x *Timers) String() string {
 func (*Timers) ProtoMessage() {}
 
 func (x *Timers) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[29]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3201,7 +3318,7 @@ func (x *Timers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timers.ProtoReflect.Descriptor instead.
 func (*Timers) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{29}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Timers) GetKeyIndexes() []uint32 {
@@ -3239,15 +3356,17 @@ type Failure struct {
 	Record  uint32 `protobuf:"varint,1,opt,name=record,proto3" json:"record,omitempty"`
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	// The name of its type.
-	Exception     string `protobuf:"bytes,3,opt,name=exception,proto3" json:"exception,omitempty"`
-	Stack         string `protobuf:"bytes,4,opt,name=stack,proto3" json:"stack,omitempty"`
+	Exception string `protobuf:"bytes,3,opt,name=exception,proto3" json:"exception,omitempty"`
+	Stack     string `protobuf:"bytes,4,opt,name=stack,proto3" json:"stack,omitempty"`
+	// The policy of the step is to retry, but not after this exception: the policy of the job applies.
+	NoRetry       bool `protobuf:"varint,5,opt,name=no_retry,json=noRetry,proto3" json:"no_retry,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[30]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3259,7 +3378,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[30]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3272,7 +3391,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Failure) GetRecord() uint32 {
@@ -3301,6 +3420,13 @@ func (x *Failure) GetStack() string {
 		return x.Stack
 	}
 	return ""
+}
+
+func (x *Failure) GetNoRetry() bool {
+	if x != nil {
+		return x.NoRetry
+	}
+	return false
 }
 
 var File_holdfast_simple_v1_simple_proto protoreflect.FileDescriptor
@@ -3361,14 +3487,15 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\";\n" +
 	"\fSubmittedJob\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x14\n" +
-	"\x05slots\x18\x02 \x01(\rR\x05slots\"\xfc\x04\n" +
+	"\x05slots\x18\x02 \x01(\rR\x05slots\"\xb9\x05\n" +
 	"\x04Step\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x121\n" +
 	"\x06inputs\x18\x03 \x03(\v2\x19.holdfast.simple.v1.InputR\x06inputs\x12 \n" +
 	"\vparallelism\x18\x04 \x01(\rR\vparallelism\x12'\n" +
 	"\x0fmax_parallelism\x18\x05 \x01(\rR\x0emaxParallelism\x12\x1b\n" +
-	"\tnew_chain\x18\x06 \x01(\bR\bnewChain\x12D\n" +
+	"\tnew_chain\x18\x06 \x01(\bR\bnewChain\x12;\n" +
+	"\bon_error\x18\a \x01(\v2 .holdfast.simple.v1.RecordErrorsR\aonError\x12D\n" +
 	"\fkafka_source\x18\n" +
 	" \x01(\v2\x1f.holdfast.simple.v1.KafkaSourceH\x00R\vkafkaSource\x12D\n" +
 	"\fgiven_source\x18\v \x01(\v2\x1f.holdfast.simple.v1.GivenSourceH\x00R\vgivenSource\x12:\n" +
@@ -3378,7 +3505,15 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\telsewhere\x18\x0f \x01(\v2\x1d.holdfast.simple.v1.ElsewhereH\x00R\telsewhere\x12>\n" +
 	"\n" +
 	"kafka_sink\x18\x10 \x01(\v2\x1d.holdfast.simple.v1.KafkaSinkH\x00R\tkafkaSinkB\x06\n" +
-	"\x04kind\"\xb0\x01\n" +
+	"\x04kind\"\x87\x02\n" +
+	"\fRecordErrors\x12\x16\n" +
+	"\x06action\x18\x01 \x01(\tR\x06action\x12*\n" +
+	"\x11dead_letter_topic\x18\x02 \x01(\tR\x0fdeadLetterTopic\x12@\n" +
+	"\fdead_letters\x18\x03 \x01(\v2\x1d.holdfast.simple.v1.KafkaSinkR\vdeadLetters\x12,\n" +
+	"\x12initial_backoff_ms\x18\x04 \x01(\x04R\x10initialBackoffMs\x12$\n" +
+	"\x0emax_backoff_ms\x18\x05 \x01(\x04R\fmaxBackoffMs\x12\x1d\n" +
+	"\n" +
+	"timeout_ms\x18\x06 \x01(\x04R\ttimeoutMs\"\xb0\x01\n" +
 	"\x05Input\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\rR\x04step\x12\x16\n" +
 	"\x06output\x18\x02 \x01(\rR\x06output\x12D\n" +
@@ -3455,14 +3590,15 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x12ttl_return_expired\x18\t \x01(\bR\x10ttlReturnExpired\x1a;\n" +
 	"\rMigratesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x95\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbc\x02\n" +
 	"\x06Window\x12>\n" +
 	"\bassigner\x18\x01 \x01(\v2\".holdfast.simple.v1.WindowAssignerR\bassigner\x12;\n" +
 	"\taggregate\x18\x02 \x01(\x0e2\x1d.holdfast.simple.v1.AggregateR\taggregate\x12\x12\n" +
 	"\x04type\x18\x03 \x01(\tR\x04type\x12.\n" +
 	"\x13allowed_lateness_ms\x18\x04 \x01(\x04R\x11allowedLatenessMs\x12(\n" +
 	"\x10early_results_ms\x18\x05 \x01(\x04R\x0eearlyResultsMs\x12\x17\n" +
-	"\x04fold\x18\x06 \x01(\rH\x00R\x04fold\x88\x01\x01B\a\n" +
+	"\x04fold\x18\x06 \x01(\rH\x00R\x04fold\x88\x01\x01\x12%\n" +
+	"\x0eaggregate_kind\x18\a \x01(\tR\raggregateKindB\a\n" +
 	"\x05_fold\"\xf5\x01\n" +
 	"\x0eWindowAssigner\x12\x17\n" +
 	"\asize_ms\x18\x01 \x01(\x04R\x06sizeMs\x12\x19\n" +
@@ -3502,7 +3638,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"6\n" +
 	"\x06Column\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x18\n" +
-	"\alengths\x18\x02 \x03(\x11R\alengths\"\xc1\x03\n" +
+	"\alengths\x18\x02 \x03(\x11R\alengths\"\xfb\x03\n" +
 	"\aRecords\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x122\n" +
 	"\x06values\x18\x02 \x01(\v2\x1a.holdfast.simple.v1.ColumnR\x06values\x12.\n" +
@@ -3520,7 +3656,8 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\vwindow_ends\x18\n" +
 	" \x03(\x03R\n" +
 	"windowEnds\x122\n" +
-	"\x06rights\x18\v \x01(\v2\x1a.holdfast.simple.v1.ColumnR\x06rights\"\xea\x03\n" +
+	"\x06rights\x18\v \x01(\v2\x1a.holdfast.simple.v1.ColumnR\x06rights\x128\n" +
+	"\trevisions\x18\f \x01(\v2\x1a.holdfast.simple.v1.ColumnR\trevisions\"\xea\x03\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x120\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x1c.holdfast.simple.v1.CallKindR\x04kind\x12\x1a\n" +
@@ -3576,12 +3713,13 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\n" +
 	"operations\x18\x03 \x03(\x0e2\".holdfast.simple.v1.TimerOperationR\n" +
 	"operations\x120\n" +
-	"\x05names\x18\x04 \x01(\v2\x1a.holdfast.simple.v1.ColumnR\x05names\"o\n" +
+	"\x05names\x18\x04 \x01(\v2\x1a.holdfast.simple.v1.ColumnR\x05names\"\x8a\x01\n" +
 	"\aFailure\x12\x16\n" +
 	"\x06record\x18\x01 \x01(\rR\x06record\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x1c\n" +
 	"\texception\x18\x03 \x01(\tR\texception\x12\x14\n" +
-	"\x05stack\x18\x04 \x01(\tR\x05stack*\xb7\x01\n" +
+	"\x05stack\x18\x04 \x01(\tR\x05stack\x12\x19\n" +
+	"\bno_retry\x18\x05 \x01(\bR\anoRetry*\xb7\x01\n" +
 	"\fPartitioning\x12\x1c\n" +
 	"\x18PARTITIONING_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13PARTITIONING_BY_KEY\x10\x01\x12\x1f\n" +
@@ -3648,7 +3786,7 @@ func file_holdfast_simple_v1_simple_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_simple_v1_simple_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_holdfast_simple_v1_simple_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_holdfast_simple_v1_simple_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
 var file_holdfast_simple_v1_simple_proto_goTypes = []any{
 	(Partitioning)(0),       // 0: holdfast.simple.v1.Partitioning
 	(StateKind)(0),          // 1: holdfast.simple.v1.StateKind
@@ -3666,103 +3804,107 @@ var file_holdfast_simple_v1_simple_proto_goTypes = []any{
 	(*Plan)(nil),            // 13: holdfast.simple.v1.Plan
 	(*SubmittedJob)(nil),    // 14: holdfast.simple.v1.SubmittedJob
 	(*Step)(nil),            // 15: holdfast.simple.v1.Step
-	(*Input)(nil),           // 16: holdfast.simple.v1.Input
-	(*KafkaSource)(nil),     // 17: holdfast.simple.v1.KafkaSource
-	(*Offsets)(nil),         // 18: holdfast.simple.v1.Offsets
-	(*PartitionOffset)(nil), // 19: holdfast.simple.v1.PartitionOffset
-	(*GivenSource)(nil),     // 20: holdfast.simple.v1.GivenSource
-	(*Watermarks)(nil),      // 21: holdfast.simple.v1.Watermarks
-	(*Function)(nil),        // 22: holdfast.simple.v1.Function
-	(*State)(nil),           // 23: holdfast.simple.v1.State
-	(*Window)(nil),          // 24: holdfast.simple.v1.Window
-	(*WindowAssigner)(nil),  // 25: holdfast.simple.v1.WindowAssigner
-	(*Join)(nil),            // 26: holdfast.simple.v1.Join
-	(*Elsewhere)(nil),       // 27: holdfast.simple.v1.Elsewhere
-	(*KafkaSink)(nil),       // 28: holdfast.simple.v1.KafkaSink
-	(*Column)(nil),          // 29: holdfast.simple.v1.Column
-	(*Records)(nil),         // 30: holdfast.simple.v1.Records
-	(*Call)(nil),            // 31: holdfast.simple.v1.Call
-	(*Open)(nil),            // 32: holdfast.simple.v1.Open
-	(*Answer)(nil),          // 33: holdfast.simple.v1.Answer
-	(*Output)(nil),          // 34: holdfast.simple.v1.Output
-	(*Changes)(nil),         // 35: holdfast.simple.v1.Changes
-	(*Timers)(nil),          // 36: holdfast.simple.v1.Timers
-	(*Failure)(nil),         // 37: holdfast.simple.v1.Failure
-	nil,                     // 38: holdfast.simple.v1.Plan.SettingsEntry
-	nil,                     // 39: holdfast.simple.v1.Plan.EnvironmentEntry
-	nil,                     // 40: holdfast.simple.v1.KafkaSource.PropertiesEntry
-	nil,                     // 41: holdfast.simple.v1.State.MigratesEntry
-	nil,                     // 42: holdfast.simple.v1.KafkaSink.PropertiesEntry
-	nil,                     // 43: holdfast.simple.v1.Open.CustomParallelismEntry
+	(*RecordErrors)(nil),    // 16: holdfast.simple.v1.RecordErrors
+	(*Input)(nil),           // 17: holdfast.simple.v1.Input
+	(*KafkaSource)(nil),     // 18: holdfast.simple.v1.KafkaSource
+	(*Offsets)(nil),         // 19: holdfast.simple.v1.Offsets
+	(*PartitionOffset)(nil), // 20: holdfast.simple.v1.PartitionOffset
+	(*GivenSource)(nil),     // 21: holdfast.simple.v1.GivenSource
+	(*Watermarks)(nil),      // 22: holdfast.simple.v1.Watermarks
+	(*Function)(nil),        // 23: holdfast.simple.v1.Function
+	(*State)(nil),           // 24: holdfast.simple.v1.State
+	(*Window)(nil),          // 25: holdfast.simple.v1.Window
+	(*WindowAssigner)(nil),  // 26: holdfast.simple.v1.WindowAssigner
+	(*Join)(nil),            // 27: holdfast.simple.v1.Join
+	(*Elsewhere)(nil),       // 28: holdfast.simple.v1.Elsewhere
+	(*KafkaSink)(nil),       // 29: holdfast.simple.v1.KafkaSink
+	(*Column)(nil),          // 30: holdfast.simple.v1.Column
+	(*Records)(nil),         // 31: holdfast.simple.v1.Records
+	(*Call)(nil),            // 32: holdfast.simple.v1.Call
+	(*Open)(nil),            // 33: holdfast.simple.v1.Open
+	(*Answer)(nil),          // 34: holdfast.simple.v1.Answer
+	(*Output)(nil),          // 35: holdfast.simple.v1.Output
+	(*Changes)(nil),         // 36: holdfast.simple.v1.Changes
+	(*Timers)(nil),          // 37: holdfast.simple.v1.Timers
+	(*Failure)(nil),         // 38: holdfast.simple.v1.Failure
+	nil,                     // 39: holdfast.simple.v1.Plan.SettingsEntry
+	nil,                     // 40: holdfast.simple.v1.Plan.EnvironmentEntry
+	nil,                     // 41: holdfast.simple.v1.KafkaSource.PropertiesEntry
+	nil,                     // 42: holdfast.simple.v1.State.MigratesEntry
+	nil,                     // 43: holdfast.simple.v1.KafkaSink.PropertiesEntry
+	nil,                     // 44: holdfast.simple.v1.Open.CustomParallelismEntry
 }
 var file_holdfast_simple_v1_simple_proto_depIdxs = []int32{
 	13, // 0: holdfast.simple.v1.RunRequest.plan:type_name -> holdfast.simple.v1.Plan
-	33, // 1: holdfast.simple.v1.RunRequest.answer:type_name -> holdfast.simple.v1.Answer
+	34, // 1: holdfast.simple.v1.RunRequest.answer:type_name -> holdfast.simple.v1.Answer
 	9,  // 2: holdfast.simple.v1.RunRequest.heartbeat:type_name -> holdfast.simple.v1.Heartbeat
 	10, // 3: holdfast.simple.v1.RunRequest.stop:type_name -> holdfast.simple.v1.Stop
-	31, // 4: holdfast.simple.v1.RunResponse.call:type_name -> holdfast.simple.v1.Call
+	32, // 4: holdfast.simple.v1.RunResponse.call:type_name -> holdfast.simple.v1.Call
 	9,  // 5: holdfast.simple.v1.RunResponse.heartbeat:type_name -> holdfast.simple.v1.Heartbeat
 	11, // 6: holdfast.simple.v1.RunResponse.log:type_name -> holdfast.simple.v1.Log
 	12, // 7: holdfast.simple.v1.RunResponse.end:type_name -> holdfast.simple.v1.End
 	15, // 8: holdfast.simple.v1.Plan.steps:type_name -> holdfast.simple.v1.Step
-	38, // 9: holdfast.simple.v1.Plan.settings:type_name -> holdfast.simple.v1.Plan.SettingsEntry
-	39, // 10: holdfast.simple.v1.Plan.environment:type_name -> holdfast.simple.v1.Plan.EnvironmentEntry
-	28, // 11: holdfast.simple.v1.Plan.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
+	39, // 9: holdfast.simple.v1.Plan.settings:type_name -> holdfast.simple.v1.Plan.SettingsEntry
+	40, // 10: holdfast.simple.v1.Plan.environment:type_name -> holdfast.simple.v1.Plan.EnvironmentEntry
+	29, // 11: holdfast.simple.v1.Plan.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
 	14, // 12: holdfast.simple.v1.Plan.submitted:type_name -> holdfast.simple.v1.SubmittedJob
-	16, // 13: holdfast.simple.v1.Step.inputs:type_name -> holdfast.simple.v1.Input
-	17, // 14: holdfast.simple.v1.Step.kafka_source:type_name -> holdfast.simple.v1.KafkaSource
-	20, // 15: holdfast.simple.v1.Step.given_source:type_name -> holdfast.simple.v1.GivenSource
-	22, // 16: holdfast.simple.v1.Step.function:type_name -> holdfast.simple.v1.Function
-	24, // 17: holdfast.simple.v1.Step.window:type_name -> holdfast.simple.v1.Window
-	26, // 18: holdfast.simple.v1.Step.join:type_name -> holdfast.simple.v1.Join
-	27, // 19: holdfast.simple.v1.Step.elsewhere:type_name -> holdfast.simple.v1.Elsewhere
-	28, // 20: holdfast.simple.v1.Step.kafka_sink:type_name -> holdfast.simple.v1.KafkaSink
-	0,  // 21: holdfast.simple.v1.Input.partitioning:type_name -> holdfast.simple.v1.Partitioning
-	40, // 22: holdfast.simple.v1.KafkaSource.properties:type_name -> holdfast.simple.v1.KafkaSource.PropertiesEntry
-	18, // 23: holdfast.simple.v1.KafkaSource.start:type_name -> holdfast.simple.v1.Offsets
-	18, // 24: holdfast.simple.v1.KafkaSource.stop:type_name -> holdfast.simple.v1.Offsets
-	21, // 25: holdfast.simple.v1.KafkaSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
-	19, // 26: holdfast.simple.v1.Offsets.offsets:type_name -> holdfast.simple.v1.PartitionOffset
-	30, // 27: holdfast.simple.v1.GivenSource.records:type_name -> holdfast.simple.v1.Records
-	21, // 28: holdfast.simple.v1.GivenSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
-	23, // 29: holdfast.simple.v1.Function.states:type_name -> holdfast.simple.v1.State
-	23, // 30: holdfast.simple.v1.Function.operator_states:type_name -> holdfast.simple.v1.State
-	1,  // 31: holdfast.simple.v1.State.kind:type_name -> holdfast.simple.v1.StateKind
-	41, // 32: holdfast.simple.v1.State.migrates:type_name -> holdfast.simple.v1.State.MigratesEntry
-	25, // 33: holdfast.simple.v1.Window.assigner:type_name -> holdfast.simple.v1.WindowAssigner
-	2,  // 34: holdfast.simple.v1.Window.aggregate:type_name -> holdfast.simple.v1.Aggregate
-	3,  // 35: holdfast.simple.v1.Join.kind:type_name -> holdfast.simple.v1.JoinKind
-	25, // 36: holdfast.simple.v1.Join.assigner:type_name -> holdfast.simple.v1.WindowAssigner
-	23, // 37: holdfast.simple.v1.Elsewhere.states:type_name -> holdfast.simple.v1.State
-	42, // 38: holdfast.simple.v1.KafkaSink.properties:type_name -> holdfast.simple.v1.KafkaSink.PropertiesEntry
-	29, // 39: holdfast.simple.v1.Records.values:type_name -> holdfast.simple.v1.Column
-	29, // 40: holdfast.simple.v1.Records.keys:type_name -> holdfast.simple.v1.Column
-	29, // 41: holdfast.simple.v1.Records.headers:type_name -> holdfast.simple.v1.Column
-	29, // 42: holdfast.simple.v1.Records.topics:type_name -> holdfast.simple.v1.Column
-	29, // 43: holdfast.simple.v1.Records.rights:type_name -> holdfast.simple.v1.Column
-	4,  // 44: holdfast.simple.v1.Call.kind:type_name -> holdfast.simple.v1.CallKind
-	32, // 45: holdfast.simple.v1.Call.open:type_name -> holdfast.simple.v1.Open
-	30, // 46: holdfast.simple.v1.Call.records:type_name -> holdfast.simple.v1.Records
-	29, // 47: holdfast.simple.v1.Call.keys:type_name -> holdfast.simple.v1.Column
-	29, // 48: holdfast.simple.v1.Call.states:type_name -> holdfast.simple.v1.Column
-	43, // 49: holdfast.simple.v1.Open.custom_parallelism:type_name -> holdfast.simple.v1.Open.CustomParallelismEntry
-	34, // 50: holdfast.simple.v1.Answer.outputs:type_name -> holdfast.simple.v1.Output
-	35, // 51: holdfast.simple.v1.Answer.changes:type_name -> holdfast.simple.v1.Changes
-	36, // 52: holdfast.simple.v1.Answer.timers:type_name -> holdfast.simple.v1.Timers
-	37, // 53: holdfast.simple.v1.Answer.failure:type_name -> holdfast.simple.v1.Failure
-	30, // 54: holdfast.simple.v1.Output.records:type_name -> holdfast.simple.v1.Records
-	5,  // 55: holdfast.simple.v1.Changes.operations:type_name -> holdfast.simple.v1.Operation
-	29, // 56: holdfast.simple.v1.Changes.values:type_name -> holdfast.simple.v1.Column
-	29, // 57: holdfast.simple.v1.Changes.map_keys:type_name -> holdfast.simple.v1.Column
-	6,  // 58: holdfast.simple.v1.Timers.operations:type_name -> holdfast.simple.v1.TimerOperation
-	29, // 59: holdfast.simple.v1.Timers.names:type_name -> holdfast.simple.v1.Column
-	7,  // 60: holdfast.simple.v1.SimpleService.Run:input_type -> holdfast.simple.v1.RunRequest
-	8,  // 61: holdfast.simple.v1.SimpleService.Run:output_type -> holdfast.simple.v1.RunResponse
-	61, // [61:62] is the sub-list for method output_type
-	60, // [60:61] is the sub-list for method input_type
-	60, // [60:60] is the sub-list for extension type_name
-	60, // [60:60] is the sub-list for extension extendee
-	0,  // [0:60] is the sub-list for field type_name
+	17, // 13: holdfast.simple.v1.Step.inputs:type_name -> holdfast.simple.v1.Input
+	16, // 14: holdfast.simple.v1.Step.on_error:type_name -> holdfast.simple.v1.RecordErrors
+	18, // 15: holdfast.simple.v1.Step.kafka_source:type_name -> holdfast.simple.v1.KafkaSource
+	21, // 16: holdfast.simple.v1.Step.given_source:type_name -> holdfast.simple.v1.GivenSource
+	23, // 17: holdfast.simple.v1.Step.function:type_name -> holdfast.simple.v1.Function
+	25, // 18: holdfast.simple.v1.Step.window:type_name -> holdfast.simple.v1.Window
+	27, // 19: holdfast.simple.v1.Step.join:type_name -> holdfast.simple.v1.Join
+	28, // 20: holdfast.simple.v1.Step.elsewhere:type_name -> holdfast.simple.v1.Elsewhere
+	29, // 21: holdfast.simple.v1.Step.kafka_sink:type_name -> holdfast.simple.v1.KafkaSink
+	29, // 22: holdfast.simple.v1.RecordErrors.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
+	0,  // 23: holdfast.simple.v1.Input.partitioning:type_name -> holdfast.simple.v1.Partitioning
+	41, // 24: holdfast.simple.v1.KafkaSource.properties:type_name -> holdfast.simple.v1.KafkaSource.PropertiesEntry
+	19, // 25: holdfast.simple.v1.KafkaSource.start:type_name -> holdfast.simple.v1.Offsets
+	19, // 26: holdfast.simple.v1.KafkaSource.stop:type_name -> holdfast.simple.v1.Offsets
+	22, // 27: holdfast.simple.v1.KafkaSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
+	20, // 28: holdfast.simple.v1.Offsets.offsets:type_name -> holdfast.simple.v1.PartitionOffset
+	31, // 29: holdfast.simple.v1.GivenSource.records:type_name -> holdfast.simple.v1.Records
+	22, // 30: holdfast.simple.v1.GivenSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
+	24, // 31: holdfast.simple.v1.Function.states:type_name -> holdfast.simple.v1.State
+	24, // 32: holdfast.simple.v1.Function.operator_states:type_name -> holdfast.simple.v1.State
+	1,  // 33: holdfast.simple.v1.State.kind:type_name -> holdfast.simple.v1.StateKind
+	42, // 34: holdfast.simple.v1.State.migrates:type_name -> holdfast.simple.v1.State.MigratesEntry
+	26, // 35: holdfast.simple.v1.Window.assigner:type_name -> holdfast.simple.v1.WindowAssigner
+	2,  // 36: holdfast.simple.v1.Window.aggregate:type_name -> holdfast.simple.v1.Aggregate
+	3,  // 37: holdfast.simple.v1.Join.kind:type_name -> holdfast.simple.v1.JoinKind
+	26, // 38: holdfast.simple.v1.Join.assigner:type_name -> holdfast.simple.v1.WindowAssigner
+	24, // 39: holdfast.simple.v1.Elsewhere.states:type_name -> holdfast.simple.v1.State
+	43, // 40: holdfast.simple.v1.KafkaSink.properties:type_name -> holdfast.simple.v1.KafkaSink.PropertiesEntry
+	30, // 41: holdfast.simple.v1.Records.values:type_name -> holdfast.simple.v1.Column
+	30, // 42: holdfast.simple.v1.Records.keys:type_name -> holdfast.simple.v1.Column
+	30, // 43: holdfast.simple.v1.Records.headers:type_name -> holdfast.simple.v1.Column
+	30, // 44: holdfast.simple.v1.Records.topics:type_name -> holdfast.simple.v1.Column
+	30, // 45: holdfast.simple.v1.Records.rights:type_name -> holdfast.simple.v1.Column
+	30, // 46: holdfast.simple.v1.Records.revisions:type_name -> holdfast.simple.v1.Column
+	4,  // 47: holdfast.simple.v1.Call.kind:type_name -> holdfast.simple.v1.CallKind
+	33, // 48: holdfast.simple.v1.Call.open:type_name -> holdfast.simple.v1.Open
+	31, // 49: holdfast.simple.v1.Call.records:type_name -> holdfast.simple.v1.Records
+	30, // 50: holdfast.simple.v1.Call.keys:type_name -> holdfast.simple.v1.Column
+	30, // 51: holdfast.simple.v1.Call.states:type_name -> holdfast.simple.v1.Column
+	44, // 52: holdfast.simple.v1.Open.custom_parallelism:type_name -> holdfast.simple.v1.Open.CustomParallelismEntry
+	35, // 53: holdfast.simple.v1.Answer.outputs:type_name -> holdfast.simple.v1.Output
+	36, // 54: holdfast.simple.v1.Answer.changes:type_name -> holdfast.simple.v1.Changes
+	37, // 55: holdfast.simple.v1.Answer.timers:type_name -> holdfast.simple.v1.Timers
+	38, // 56: holdfast.simple.v1.Answer.failure:type_name -> holdfast.simple.v1.Failure
+	31, // 57: holdfast.simple.v1.Output.records:type_name -> holdfast.simple.v1.Records
+	5,  // 58: holdfast.simple.v1.Changes.operations:type_name -> holdfast.simple.v1.Operation
+	30, // 59: holdfast.simple.v1.Changes.values:type_name -> holdfast.simple.v1.Column
+	30, // 60: holdfast.simple.v1.Changes.map_keys:type_name -> holdfast.simple.v1.Column
+	6,  // 61: holdfast.simple.v1.Timers.operations:type_name -> holdfast.simple.v1.TimerOperation
+	30, // 62: holdfast.simple.v1.Timers.names:type_name -> holdfast.simple.v1.Column
+	7,  // 63: holdfast.simple.v1.SimpleService.Run:input_type -> holdfast.simple.v1.RunRequest
+	8,  // 64: holdfast.simple.v1.SimpleService.Run:output_type -> holdfast.simple.v1.RunResponse
+	64, // [64:65] is the sub-list for method output_type
+	63, // [63:64] is the sub-list for method input_type
+	63, // [63:63] is the sub-list for extension type_name
+	63, // [63:63] is the sub-list for extension extendee
+	0,  // [0:63] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_simple_v1_simple_proto_init() }
@@ -3791,14 +3933,14 @@ func file_holdfast_simple_v1_simple_proto_init() {
 		(*Step_Elsewhere)(nil),
 		(*Step_KafkaSink)(nil),
 	}
-	file_holdfast_simple_v1_simple_proto_msgTypes[17].OneofWrappers = []any{}
+	file_holdfast_simple_v1_simple_proto_msgTypes[18].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_simple_v1_simple_proto_rawDesc), len(file_holdfast_simple_v1_simple_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   37,
+			NumMessages:   38,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

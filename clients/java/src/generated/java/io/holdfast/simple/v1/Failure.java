@@ -97,6 +97,18 @@ public  final class Failure extends
     checkByteStringIsUtf8(value);
     stack_ = value.toStringUtf8();
   }
+  public static final int NO_RETRY_FIELD_NUMBER = 5;
+  private boolean noRetry_;
+  @java.lang.Override
+  public boolean getNoRetry() {
+    return noRetry_;
+  }
+  private void setNoRetry(boolean value) {
+    noRetry_ = value;
+  }
+  private void clearNoRetry() {
+    noRetry_ = false;
+  }
   public static io.holdfast.simple.v1.Failure parseFrom(
       java.nio.ByteBuffer data)
       throws com.google.protobuf.InvalidProtocolBufferException {
@@ -276,6 +288,20 @@ public  final class Failure extends
       instance.setStackBytes(value);
       return this;
     }
+    @java.lang.Override
+    public boolean getNoRetry() {
+      return instance.getNoRetry();
+    }
+    public Builder setNoRetry(boolean value) {
+      copyOnWrite();
+      instance.setNoRetry(value);
+      return this;
+    }
+    public Builder clearNoRetry() {
+      copyOnWrite();
+      instance.clearNoRetry();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -295,10 +321,11 @@ public  final class Failure extends
             "message_",
             "exception_",
             "stack_",
+            "noRetry_",
           };
           java.lang.String info =
-              "\u0000\u0004\u0000\u0000\u0001\u0004\u0004\u0000\u0000\u0000\u0001\u000b\u0002\u0208" +
-              "\u0003\u0208\u0004\u0208";
+              "\u0000\u0005\u0000\u0000\u0001\u0005\u0005\u0000\u0000\u0000\u0001\u000b\u0002\u0208" +
+              "\u0003\u0208\u0004\u0208\u0005\u0007";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

@@ -16,4 +16,5 @@ public interface FailureOrBuilder extends
   java.lang.String getStack();
   com.google.protobuf.ByteString
       getStackBytes();
+  boolean getNoRetry();
 }

@@ -388,6 +388,37 @@ public  final class Records extends
     rights_ = null;
     bitField0_ = (bitField0_ & ~0x00000010);
   }
+  public static final int REVISIONS_FIELD_NUMBER = 12;
+  private io.holdfast.simple.v1.Column revisions_;
+  @java.lang.Override
+  public boolean hasRevisions() {
+    return ((bitField0_ & 0x00000020) != 0);
+  }
+  @java.lang.Override
+  public io.holdfast.simple.v1.Column getRevisions() {
+    return revisions_ == null ? io.holdfast.simple.v1.Column.getDefaultInstance() : revisions_;
+  }
+  private void setRevisions(io.holdfast.simple.v1.Column value) {
+    java.util.Objects.requireNonNull(value);
+    revisions_ = value;
+    bitField0_ |= 0x00000020;
+  }
+  @java.lang.SuppressWarnings("ReferenceEquality")
+  private void mergeRevisions(io.holdfast.simple.v1.Column value) {
+    java.util.Objects.requireNonNull(value);
+    if (revisions_ != null &&
+        revisions_ != io.holdfast.simple.v1.Column.getDefaultInstance()) {
+      revisions_ =
+        io.holdfast.simple.v1.Column.newBuilder(revisions_).mergeFrom(value).buildPartial();
+    } else {
+      revisions_ = value;
+    }
+    bitField0_ |= 0x00000020;
+  }
+  private void clearRevisions() {
+    revisions_ = null;
+    bitField0_ = (bitField0_ & ~0x00000020);
+  }
   public static io.holdfast.simple.v1.Records parseFrom(
       java.nio.ByteBuffer data)
       throws com.google.protobuf.InvalidProtocolBufferException {
@@ -809,6 +840,34 @@ public  final class Records extends
       instance.clearRights();
       return this;
     }
+    @java.lang.Override
+    public boolean hasRevisions() {
+      return instance.hasRevisions();
+    }
+    @java.lang.Override
+    public io.holdfast.simple.v1.Column getRevisions() {
+      return instance.getRevisions();
+    }
+    public Builder setRevisions(io.holdfast.simple.v1.Column value) {
+      copyOnWrite();
+      instance.setRevisions(value);
+      return this;
+      }
+    public Builder setRevisions(
+        io.holdfast.simple.v1.Column.Builder builderForValue) {
+      copyOnWrite();
+      instance.setRevisions(builderForValue.build());
+      return this;
+    }
+    public Builder mergeRevisions(io.holdfast.simple.v1.Column value) {
+      copyOnWrite();
+      instance.mergeRevisions(value);
+      return this;
+    }
+    public Builder clearRevisions() {  copyOnWrite();
+      instance.clearRevisions();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -836,11 +895,12 @@ public  final class Records extends
             "windowStarts_",
             "windowEnds_",
             "rights_",
+            "revisions_",
           };
           java.lang.String info =
-              "\u0000\u000b\u0000\u0001\u0001\u000b\u000b\u0000\u0005\u0000\u0001\u000b\u0002\u1009" +
-              "\u0000\u0003\u1009\u0001\u0004%\u0005\u1009\u0002\u0006\u1009\u0003\u0007/\b%\t%" +
-              "\n%\u000b\u1009\u0004";
+              "\u0000\f\u0000\u0001\u0001\f\f\u0000\u0005\u0000\u0001\u000b\u0002\u1009\u0000\u0003" +
+              "\u1009\u0001\u0004%\u0005\u1009\u0002\u0006\u1009\u0003\u0007/\b%\t%\n%\u000b\u1009" +
+              "\u0004\f\u1009\u0005";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

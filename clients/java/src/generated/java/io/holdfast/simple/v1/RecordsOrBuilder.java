@@ -32,4 +32,6 @@ public interface RecordsOrBuilder extends
   long getWindowEnds(int index);
   boolean hasRights();
   io.holdfast.simple.v1.Column getRights();
+  boolean hasRevisions();
+  io.holdfast.simple.v1.Column getRevisions();
 }

@@ -13,6 +13,7 @@ public  final class Step extends
     name_ = "";
     inputs_ = emptyProtobufList();
   }
+  private int bitField0_;
   private int kindCase_ = 0;
   private java.lang.Object kind_;
   public enum KindCase
@@ -202,6 +203,37 @@ public  final class Step extends
   }
   private void clearNewChain() {
     newChain_ = false;
+  }
+  public static final int ON_ERROR_FIELD_NUMBER = 7;
+  private io.holdfast.simple.v1.RecordErrors onError_;
+  @java.lang.Override
+  public boolean hasOnError() {
+    return ((bitField0_ & 0x00000001) != 0);
+  }
+  @java.lang.Override
+  public io.holdfast.simple.v1.RecordErrors getOnError() {
+    return onError_ == null ? io.holdfast.simple.v1.RecordErrors.getDefaultInstance() : onError_;
+  }
+  private void setOnError(io.holdfast.simple.v1.RecordErrors value) {
+    java.util.Objects.requireNonNull(value);
+    onError_ = value;
+    bitField0_ |= 0x00000001;
+  }
+  @java.lang.SuppressWarnings("ReferenceEquality")
+  private void mergeOnError(io.holdfast.simple.v1.RecordErrors value) {
+    java.util.Objects.requireNonNull(value);
+    if (onError_ != null &&
+        onError_ != io.holdfast.simple.v1.RecordErrors.getDefaultInstance()) {
+      onError_ =
+        io.holdfast.simple.v1.RecordErrors.newBuilder(onError_).mergeFrom(value).buildPartial();
+    } else {
+      onError_ = value;
+    }
+    bitField0_ |= 0x00000001;
+  }
+  private void clearOnError() {
+    onError_ = null;
+    bitField0_ = (bitField0_ & ~0x00000001);
   }
   public static final int KAFKA_SOURCE_FIELD_NUMBER = 10;
   @java.lang.Override
@@ -705,6 +737,34 @@ public  final class Step extends
       return this;
     }
     @java.lang.Override
+    public boolean hasOnError() {
+      return instance.hasOnError();
+    }
+    @java.lang.Override
+    public io.holdfast.simple.v1.RecordErrors getOnError() {
+      return instance.getOnError();
+    }
+    public Builder setOnError(io.holdfast.simple.v1.RecordErrors value) {
+      copyOnWrite();
+      instance.setOnError(value);
+      return this;
+      }
+    public Builder setOnError(
+        io.holdfast.simple.v1.RecordErrors.Builder builderForValue) {
+      copyOnWrite();
+      instance.setOnError(builderForValue.build());
+      return this;
+    }
+    public Builder mergeOnError(io.holdfast.simple.v1.RecordErrors value) {
+      copyOnWrite();
+      instance.mergeOnError(value);
+      return this;
+    }
+    public Builder clearOnError() {  copyOnWrite();
+      instance.clearOnError();
+      return this;
+    }
+    @java.lang.Override
     public boolean hasKafkaSource() {
       return instance.hasKafkaSource();
     }
@@ -924,6 +984,7 @@ public  final class Step extends
           java.lang.Object[] objects = new java.lang.Object[] {
             "kind_",
             "kindCase_",
+            "bitField0_",
             "uid_",
             "name_",
             "inputs_",
@@ -931,6 +992,7 @@ public  final class Step extends
             "parallelism_",
             "maxParallelism_",
             "newChain_",
+            "onError_",
             io.holdfast.simple.v1.KafkaSource.class,
             io.holdfast.simple.v1.GivenSource.class,
             io.holdfast.simple.v1.Function.class,
@@ -940,9 +1002,9 @@ public  final class Step extends
             io.holdfast.simple.v1.KafkaSink.class,
           };
           java.lang.String info =
-              "\u0000\r\u0001\u0000\u0001\u0010\r\u0000\u0001\u0000\u0001\u0208\u0002\u0208\u0003" +
-              "\u001b\u0004\u000b\u0005\u000b\u0006\u0007\n<\u0000\u000b<\u0000\f<\u0000\r<\u0000" +
-              "\u000e<\u0000\u000f<\u0000\u0010<\u0000";
+              "\u0000\u000e\u0001\u0001\u0001\u0010\u000e\u0000\u0001\u0000\u0001\u0208\u0002\u0208" +
+              "\u0003\u001b\u0004\u000b\u0005\u000b\u0006\u0007\u0007\u1009\u0000\n<\u0000\u000b" +
+              "<\u0000\f<\u0000\r<\u0000\u000e<\u0000\u000f<\u0000\u0010<\u0000";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

@@ -19,6 +19,8 @@ public interface StepOrBuilder extends
   int getParallelism();
   int getMaxParallelism();
   boolean getNewChain();
+  boolean hasOnError();
+  io.holdfast.simple.v1.RecordErrors getOnError();
   boolean hasKafkaSource();
   io.holdfast.simple.v1.KafkaSource getKafkaSource();
   boolean hasGivenSource();

@@ -10,6 +10,7 @@ public  final class Window extends
     WindowOrBuilder {
   private Window() {
     type_ = "";
+    aggregateKind_ = "";
   }
   private int bitField0_;
   public static final int ASSIGNER_FIELD_NUMBER = 1;
@@ -128,6 +129,30 @@ public  final class Window extends
   private void clearFold() {
     bitField0_ = (bitField0_ & ~0x00000002);
     fold_ = 0;
+  }
+  public static final int AGGREGATE_KIND_FIELD_NUMBER = 7;
+  private java.lang.String aggregateKind_;
+  @java.lang.Override
+  public java.lang.String getAggregateKind() {
+    return aggregateKind_;
+  }
+  @java.lang.Override
+  public com.google.protobuf.ByteString
+      getAggregateKindBytes() {
+    return com.google.protobuf.ByteString.copyFromUtf8(aggregateKind_);
+  }
+  private void setAggregateKind(
+      java.lang.String value) {
+    java.util.Objects.requireNonNull(value);
+    aggregateKind_ = value;
+  }
+  private void clearAggregateKind() {
+    aggregateKind_ = getDefaultInstance().getAggregateKind();
+  }
+  private void setAggregateKindBytes(
+      com.google.protobuf.ByteString value) {
+    checkByteStringIsUtf8(value);
+    aggregateKind_ = value.toStringUtf8();
   }
   public static io.holdfast.simple.v1.Window parseFrom(
       java.nio.ByteBuffer data)
@@ -339,6 +364,32 @@ public  final class Window extends
       instance.clearFold();
       return this;
     }
+    @java.lang.Override
+    public java.lang.String getAggregateKind() {
+      return instance.getAggregateKind();
+    }
+    @java.lang.Override
+    public com.google.protobuf.ByteString
+        getAggregateKindBytes() {
+      return instance.getAggregateKindBytes();
+    }
+    public Builder setAggregateKind(
+        java.lang.String value) {
+      copyOnWrite();
+      instance.setAggregateKind(value);
+      return this;
+    }
+    public Builder clearAggregateKind() {
+      copyOnWrite();
+      instance.clearAggregateKind();
+      return this;
+    }
+    public Builder setAggregateKindBytes(
+        com.google.protobuf.ByteString value) {
+      copyOnWrite();
+      instance.setAggregateKindBytes(value);
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -361,10 +412,11 @@ public  final class Window extends
             "allowedLatenessMs_",
             "earlyResultsMs_",
             "fold_",
+            "aggregateKind_",
           };
           java.lang.String info =
-              "\u0000\u0006\u0000\u0001\u0001\u0006\u0006\u0000\u0000\u0000\u0001\u1009\u0000\u0002" +
-              "\f\u0003\u0208\u0004\u0003\u0005\u0003\u0006\u100b\u0001";
+              "\u0000\u0007\u0000\u0001\u0001\u0007\u0007\u0000\u0000\u0000\u0001\u1009\u0000\u0002" +
+              "\f\u0003\u0208\u0004\u0003\u0005\u0003\u0006\u100b\u0001\u0007\u0208";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

@@ -17,4 +17,7 @@ public interface WindowOrBuilder extends
   long getEarlyResultsMs();
   boolean hasFold();
   int getFold();
+  java.lang.String getAggregateKind();
+  com.google.protobuf.ByteString
+      getAggregateKindBytes();
 }
