@@ -262,6 +262,7 @@ model: ## the models of docs/model: small configurations and most mutations, as 
 	python3 docs/model/host_state_model.py
 	python3 docs/model/release_model.py
 	python3 docs/model/exchange_model.py
+	python3 docs/model/time_model.py
 
 .PHONY: model-full
 model-full: ## every configuration and every mutation of the models (half an hour of one core)
@@ -269,6 +270,7 @@ model-full: ## every configuration and every mutation of the models (half an hou
 	python3 docs/model/host_state_model.py --full
 	python3 docs/model/release_model.py --full
 	python3 docs/model/exchange_model.py --full
+	python3 docs/model/time_model.py
 
 .PHONY: bench
 bench: build-bench ## benchmarks: figures, no verdict; those of the commands need about twelve minutes

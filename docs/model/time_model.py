@@ -1,0 +1,57 @@
+#!/usr/bin/env python3
+# Licensed under the Apache License, Version 2.0; see LICENSE.
+"""Explicit-state model of event time: the watermark, data time, revisions and tables.
+
+  python3 time_model.py                  all configurations and all mutations
+  python3 time_model.py --config pause   one configuration
+  python3 time_model.py --mutation NAME  break a rule, print the shortest trace that shows it
+  python3 time_model.py --list           configurations and mutations
+
+The exit code is 0 if every configuration holds and every mutation is caught, 1 if not. README.md has the rules; numbers
+such as T3 are theirs. Standard library only.
+"""
+import sys
+
+sys.dont_write_bytecode = True
+
+from runner import Runner
+from time_table import Table
+from time_windows import Windows
+
+CONFIGS = {
+    'pause': (Windows, dict(splits=((0, 0, 1, 2),)), 'one split, whose producer pauses at any time; one restart'),
+    'two-splits': (Windows, dict(splits=((0, 1, 1), (0, 2))), 'two splits of one source; one restart'),
+    'two-sources': (Windows, dict(splits=((0, 2), (0, 0, 1)), sources=(0, 1), quiet=False),
+                    'two sources of which one is backfilled, and the clock moves nothing'),
+    'yesterday': (Windows, dict(splits=((0,), (2,)), quiet=False, restarts=0), 'one split ends long before the other'),
+    'future': (Windows, dict(splits=((0, 9, 1, 1),), restarts=0), 'one record is ahead of the clock'),
+    'limit': (Windows, dict(splits=((0, 1, 1), (0, 2)), limit=1), 'the state has room for one closed window'),
+    'late-output': (Windows, dict(splits=((0, 0, 1, 2),), late_output=True), 'the window has a late output'),
+    'table': (Table, {}, 'a table join before a window, with a backlog on both sides at any restart'),
+}
+
+MUTATIONS = {
+    'clock_moves_data': ('pause', 'T2: data time follows the watermark'),
+    'idle_not_holding': ('two-splits', 'T2: an idle split that had records does not hold data time'),
+    'future_counts': ('future', 'T2: a timestamp ahead of the clock moves data time'),
+    'data_not_restored': ('limit', 'T2: a checkpoint does not have data time'),
+    'dropped_by_watermark': ('pause', 'T3: content is dropped when the watermark passes'),
+    'revision_forgotten': ('pause', 'T3: content is dropped before its pending revision is emitted'),
+    'late_output_revised': ('late-output', 'T3: a window with a late output is revised'),
+    'dropped_unnoticed': ('limit', 'T4: content is dropped at a limit, and data time stays'),
+    'revision_added': ('pause', 'T5: a later window adds revisions up'),
+    'never_settles': ('yesterday', 'T6: time stays at the slowest split'),
+    'jumps_to_other_source': ('two-sources', 'T6: time moves to the newest split of any source'),
+    'first_start_only': ('table', 'T7: values wait for the table only while the watermark is at its beginning'),
+    'loading_holds_nothing': ('table', 'T7: time moves while values wait for the table'),
+    'table_moves_time': ('table', 'T7: a table that is read moves time while the stream is idle'),
+}
+
+
+def make(config, mutation):
+    model, bounds, _ = CONFIGS[config]
+    return model(mutation=mutation, **bounds)
+
+
+if __name__ == '__main__':
+    sys.exit(Runner(__doc__, {name: c[2] for name, c in CONFIGS.items()}, MUTATIONS, (), {}, make).main())
