@@ -56,10 +56,8 @@ func TestPrograms(t *testing.T) {
 // python runs the program with the client of each release, and with this one.
 func python(t *testing.T, env []string, directory string) {
 	t.Helper()
-	releases, err := filepath.Glob("python/*.whl")
-	if err != nil || len(releases) == 0 {
-		t.Fatalf("no client of a release (%v)", err)
-	}
+	// The oldest comes first: it cannot ask for a fresh start, and would continue the jobs of another client.
+	releases := []string{"python/7dd8138.whl", "python/2099ae3b.whl"}
 	for _, client := range append(releases, filepath.Join(check.Root(), "clients", "python")) {
 		t.Run(filepath.Base(client), func(t *testing.T) {
 			brokers := kafka(t, "words", "results-1", "results-2", "results-3")

@@ -204,7 +204,11 @@ func TestPending_RollingUpgrade(t *testing.T) {
 	for _, l := range languages {
 		t.Run(l.name, func(t *testing.T) {
 			command := l.build(t, release)
-			c := start(t, release+"/bin", t.TempDir(), "HOLDFAST_ADDRESS=", patient)
+			home := t.TempDir()
+			if err := os.Mkdir(home+"/files", 0o700); err != nil {
+				t.Fatal(err)
+			}
+			c := start(t, release+"/bin", home, "HOLDFAST_ADDRESS=", patient)
 			k := startTopics(t, "127.0.0.1:0")
 			k.write(t, "before")
 			p := c.pending(t, command, k, l.name, l.backend)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# write.sh CHECKOUT - lets a release write the stores that later builds must open.
+# write.sh CHECKOUT [COMMIT] - lets a release write the stores that later builds must open.
 #
 # CHECKOUT is a work tree of the release with `make build` done, for example of `git worktree add --detach`. Its
 # binaries run three nodes on 127.77.0.1 to 127.77.0.3, and the programs of compat/programs, built against its client,
@@ -10,7 +10,7 @@
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 release=$(cd "${1:?usage: write.sh CHECKOUT}" && pwd)
-commit=$(git -C "$release" rev-parse --short=7 HEAD)
+commit=${2:-$(git -C "$release" rev-parse --short=8 HEAD)}
 
 mkdir -p "$release/compat/programs"
 cp -r "$here/../programs/go" "$release/compat/programs/"
