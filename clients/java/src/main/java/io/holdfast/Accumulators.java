@@ -51,14 +51,17 @@ final class Accumulators {
 
     private Accumulators() {}
 
-    /** The type in which the function's accumulators can be stored; null if they would not come back as they are, or cannot be merged. */
+    /**
+     * Returns the type in which the function's accumulators are stored; null if plain JSON would not give them back, or if they cannot
+     * be merged. The answer decides what open windows hold, so it must stay the same from one release to the next.
+     */
     static <A> TypeInformation<A> typeOf(AggregateFunction<?, A, ?> function, boolean merges) {
         try {
             TypeInformation<A> type = TypeInformation.ofType(function.getClass().getMethod("createAccumulator").getGenericReturnType());
             A fresh = function.createAccumulator();
             boolean lacksMerge = merges && function.getClass().getMethod("merge", Object.class, Object.class).getDeclaringClass()
                     == AggregateFunction.class;
-            return !lacksMerge && fresh != null && alike(fresh, type.decode(type.encode(fresh))) ? type : null;
+            return !lacksMerge && fresh != null && alike(fresh, type.decode(type.asUnchecked().encode(fresh))) ? type : null;
         } catch (IOException | ReflectiveOperationException | RuntimeException e) {
             return null; // what the function itself throws comes again with its first window
         }

@@ -27,7 +27,8 @@ public final class AttachedJob {
     /** Gives the operator a function that gets the key, and may have timers. */
     public <K, I, O> AttachedJob process(String uid, TypeInformation<K> keys, TypeInformation<I> in, TypeInformation<O> out,
             KeyedProcessFunction<K, I, O> function) {
-        return add(uid, keys.asKey(), in, out, function, (f, value, stage) -> f.processElement(value, stage.context(), stage));
+        return add(uid, KeyedStream.asKey(keys, env), in, out, function,
+                (f, value, stage) -> f.processElement(value, stage.context(), stage));
     }
 
     /** Waits until the job has the operators, and works until it ends, as {@link StreamExecutionEnvironment#execute} does. */

@@ -1,16 +1,21 @@
 package io.holdfast;
 
 import io.holdfast.functions.*;
+import io.holdfast.kafka.JsonSerializationSchema;
+import io.holdfast.kafka.KafkaRecordSerializationSchema;
 import io.holdfast.kafka.KafkaSink;
 import io.holdfast.runtime.Node;
 import io.holdfast.runtime.Printer;
+import io.holdfast.runtime.SchemaContext;
 import io.holdfast.simple.v1.*;
 import io.holdfast.state.MapStateDescriptor;
 import io.holdfast.state.StateDescriptor;
 import io.holdfast.time.*;
 import io.holdfast.time.WindowAssigner;
+import io.holdfast.types.Fields;
 import io.holdfast.types.TypeInformation;
 import io.holdfast.types.Types;
+import java.time.Duration;
 import java.util.*;
 
 /** Values of one type. Each method adds to the job, and leaves this stream as it is. */
@@ -30,9 +35,19 @@ public class DataStream<T> {
         return transform(function, (f, value, out) -> out.collect(f.map(value)));
     }
 
+    /** The same, with the type of the results. */
+    public <R> SingleOutputStreamOperator<R> map(MapFunction<T, R> function, TypeInformation<R> resultType) {
+        return map(function).returns(resultType);
+    }
+
     /** Any number of values for each. */
     public <R> SingleOutputStreamOperator<R> flatMap(FlatMapFunction<T, R> function) {
         return transform(function, FlatMapFunction::flatMap);
+    }
+
+    /** The same, with the type of the results. */
+    public <R> SingleOutputStreamOperator<R> flatMap(FlatMapFunction<T, R> function, TypeInformation<R> resultType) {
+        return flatMap(function).returns(resultType);
     }
 
     /** The values for which the function is true. */
@@ -57,6 +72,11 @@ public class DataStream<T> {
     /** The same, with the type of the keys. */
     public <K> KeyedStream<T, K> keyBy(KeySelector<T, K> selector, TypeInformation<K> keyType) {
         return new KeyedStream<>(this, Partitioning.PARTITIONING_BY_KEY, selector, keyType);
+    }
+
+    /** Keys a stream of tuples by the field at a position, from 0. Unlike in Flink 1, the key is that field and no tuple of it. */
+    public KeyedStream<T, Object> keyBy(int position) {
+        return keyBy(value -> Fields.get(value, Fields.at(position)), Types.ANY);
     }
 
     /** Keys a stream whose topic is partitioned by this key already. No value moves. */
@@ -112,17 +132,34 @@ public class DataStream<T> {
 
     /** Says how the source tells the time. Only functions without state, such as map and filter, may lie between. */
     public SingleOutputStreamOperator<T> assignTimestampsAndWatermarks(WatermarkStrategy<T> strategy) {
-        SingleOutputStreamOperator<T> same = this.<Class<?>, T>transform(Void.class, (f, v, out) -> out.collect(v)).returns(type);
+        if (edges.size() > 1) { // each source of a union tells its own time
+            List<Node.Edge> timed = new ArrayList<>();
+            edges.forEach(edge -> timed.addAll(new DataStream<>(env, List.of(edge), type).assignTimestampsAndWatermarks(strategy).edges));
+            return new DataStream<>(env, timed, type).passedOn();
+        }
+        SingleOutputStreamOperator<T> same = passedOn();
         same.node.follows = edges.get(0).from();
         return same.timed(strategy, same.node);
+    }
+
+    /** The same in the form of Flink 1. */
+    public SingleOutputStreamOperator<T> assignTimestampsAndWatermarks(BoundedOutOfOrdernessTimestampExtractor<T> extractor) {
+        // Unlike a strategy, an extractor does not keep the watermark one more millisecond behind.
+        Duration bound = Duration.ofMillis(Math.max(extractor.getMaxOutOfOrdernessInMillis() - 1, 0));
+        return assignTimestampsAndWatermarks(WatermarkStrategy.<T>forBoundedOutOfOrderness(bound)
+                .withTimestampAssigner((value, recordTime) -> extractor.extractTimestamp(value)));
+    }
+
+    private SingleOutputStreamOperator<T> passedOn() {
+        return this.<Class<?>, T>transform(Void.class, (f, value, out) -> out.collect(value)).returns(type);
     }
 
     /** Leaves an operator to another program. On a keyed stream it may have these states. */
     public <R> SingleOutputStreamOperator<R> elsewhere(String uid, TypeInformation<T> in, TypeInformation<R> out,
             StateDescriptor<?>... states) {
-        Node step = env.graph.add(new Node(List.of(new Node.Argument(edges, in, null))));
+        Node step = env.graph.add(new Node(List.of(new Node.Argument(edges, in.asPlain(), null))));
         step.step.setUid(uid).setElsewhere(Elsewhere.newBuilder().setInputType(in.name()).setOutputType(out.name())
-                .addAllStates(Arrays.stream(states).map(StateDescriptor::toProto).toList()));
+                .addAllStates(Arrays.stream(states).map(state -> state.toProto(env.modes())).toList()));
         return env.behind(step, out);
     }
 
@@ -133,9 +170,19 @@ public class DataStream<T> {
 
     /** The same, with a name before each line. */
     public DataStreamSink<T> print(String name) {
+        return print(name, false);
+    }
+
+    /** Writes each value as a line of standard error. */
+    public DataStreamSink<T> printToErr() {
+        return print("", true);
+    }
+
+    private DataStreamSink<T> print(String name, boolean stdErr) {
         SingleOutputStreamOperator<byte[]> lines = transform(Printer.FORMAT, (f, value, out) -> out.collect(f.map(value)));
         lines.node.follows = edges.get(0).from();
-        return new DataStreamSink<>(lines.returns(Types.BYTES).addSink(new Printer(name)).step(), lines.node);
+        lines.node.onlyReads = true;
+        return new DataStreamSink<>(lines.returns(Types.BYTES).addSink(new Printer(name, stdErr)).step(), lines.node);
     }
 
     /** Gives each value to a function, at least once. */
@@ -147,8 +194,22 @@ public class DataStream<T> {
         return new DataStreamSink<>(node, node);
     }
 
+    /** Writes the values to one of the sinks that {@link Sink} names. */
+    public DataStreamSink<T> sinkTo(Sink<T> sink) {
+        if (sink instanceof KafkaSink<T> kafka) {
+            return sinkTo(kafka);
+        } else if (sink instanceof PrintSink<T> lines) {
+            return print(lines.name(), lines.stdErr());
+        } else if (sink instanceof DiscardingSink<T> nowhere) {
+            return filter(any -> false).addSink(nowhere);
+        }
+        throw new IllegalArgumentException("expected a KafkaSink, a PrintSink or a DiscardingSink, and found " + sink
+                + ": write a SinkFunction, and give it to addSink");
+    }
+
     /** Writes the values to Kafka. */
-    public DataStreamSink<T> sinkTo(KafkaSink<T> sink) {
+    public DataStreamSink<T> sinkTo(KafkaSink<T> to) {
+        KafkaSink<T> sink = to.in(env.modes());
         SingleOutputStreamOperator<Object> records = transform(sink.getRecordSerializer(), (f, value, out) -> {
             Object record = f.serialize(value, out.sinkContext(), out.context().timestamp());
             if (record != null) {
@@ -156,6 +217,10 @@ public class DataStream<T> {
             }
         });
         records.node.follows = edges.get(0).from();
+        records.node.onlyReads = sink.getRecordSerializer() instanceof KafkaRecordSerializationSchema.Builder<T> built
+                && built.keys() == null && built.values() instanceof JsonSerializationSchema<?>;
+        records.node.opener = (f, stage) ->
+                ((KafkaRecordSerializationSchema<?>) f).open(new SchemaContext(stage.modes()), stage.sinkContext());
         Node step = env.graph.add(new Node(List.of(new Node.Argument(records.edges, null, null))));
         step.step.setKafkaSink(sink.toProto());
         step.follows = records.node;

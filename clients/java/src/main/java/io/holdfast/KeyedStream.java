@@ -12,6 +12,7 @@ import io.holdfast.types.TypeInformation;
 import java.lang.invoke.MethodType;
 import java.lang.invoke.SerializedLambda;
 import java.lang.reflect.Method;
+import java.time.Duration;
 import java.util.Arrays;
 
 /** A stream whose values have keys. The function right behind it may have keyed state and timers. */
@@ -19,8 +20,12 @@ public final class KeyedStream<T, K> extends DataStream<T> implements Reducible<
     final TypeInformation<K> keyType;
 
     KeyedStream(DataStream<T> of, Partitioning partitioning, KeySelector<T, K> selector, TypeInformation<K> keyType) {
-        super(of.env, of.routed(new Node.Routing(partitioning, selector, keyType.asKey(), null)), of.type);
-        this.keyType = keyType.asKey();
+        super(of.env, of.routed(new Node.Routing(partitioning, selector, asKey(keyType, of.env), null)), of.type);
+        this.keyType = asKey(keyType, of.env);
+    }
+
+    static <K> TypeInformation<K> asKey(TypeInformation<K> type, StreamExecutionEnvironment env) {
+        return env.modes().flink() ? type.asExactKey() : type.asKey();
     }
 
     /** Any number of values for each, by a function that knows the key and the time. */
@@ -37,6 +42,16 @@ public final class KeyedStream<T, K> extends DataStream<T> implements Reducible<
     /** Puts the values of each key into windows of time. */
     public WindowedStream<T, K, TimeWindow> window(WindowAssigner windows) {
         return new WindowedStream<>(this, windows.toProto(), Batch::window);
+    }
+
+    /** Tumbling windows in the form of Flink 1: by event time, unless {@code setStreamTimeCharacteristic} says otherwise. */
+    public WindowedStream<T, K, TimeWindow> timeWindow(Duration size) {
+        return timeWindow(size, size);
+    }
+
+    /** The same for sliding windows. */
+    public WindowedStream<T, K, TimeWindow> timeWindow(Duration size, Duration slide) {
+        return window(env.processingTime ? SlidingProcessingTimeWindows.of(size, slide) : SlidingEventTimeWindows.of(size, slide));
     }
 
     /** Puts the values of each key into windows of so many. */

@@ -77,7 +77,11 @@ public interface Reducible<T> {
             return n + (Double) b;
         } else if (a instanceof Float n) {
             return n + (Float) b;
+        } else if (a instanceof Short n) {
+            return (short) (n + (Short) b);
+        } else if (a instanceof Byte n) {
+            return (byte) (n + (Byte) b);
         }
-        throw new IllegalArgumentException("sum is for int, long, float and double, not for " + a + ": use reduce");
+        throw new IllegalArgumentException("sum is for byte, short, int, long, float and double, not for " + a + ": use reduce");
     }
 }

@@ -2,7 +2,6 @@ package io.holdfast;
 
 import io.holdfast.functions.OutputTag;
 import io.holdfast.runtime.Node;
-import io.holdfast.simple.v1.Step;
 import io.holdfast.time.SerializableTimestampAssigner;
 import io.holdfast.time.WatermarkStrategy;
 import io.holdfast.types.TypeHint;
@@ -86,24 +85,15 @@ public final class SingleOutputStreamOperator<T> extends DataStream<T> {
 
     /** Gives the strategy to the source of this stream, and returns the stream with its times. */
     SingleOutputStreamOperator<T> timed(WatermarkStrategy<T> strategy, Node owner) {
-        Node source = node;
-        while (source.input() != null && source.step.hasFunction()) {
-            source = source.input().from();
-        }
-        Step.Builder step = source.step;
-        if (!step.hasKafkaSource() && !step.hasGivenSource()) {
-            throw new IllegalStateException("a source tells the time: assign timestamps before a union, a window or a join");
-        } else if (strategy.watermarks() != null && step.hasKafkaSource()) {
-            step.setKafkaSource(step.getKafkaSource().toBuilder().setWatermarks(strategy.watermarks()));
-        } else if (strategy.watermarks() != null) {
-            step.setGivenSource(step.getGivenSource().toBuilder().setWatermarks(strategy.watermarks()));
-        }
+        Node last = env.graph.timing.tell(node, strategy.watermarks(), strategy.assigner() != null, env.modes());
+        SingleOutputStreamOperator<T> told = last == node ? this : new SingleOutputStreamOperator<T>(env, last, last).returns(type);
         if (strategy.assigner() == null) {
-            return this;
+            return told;
         }
-        Node assigner = this.<SerializableTimestampAssigner<T>, T>transform(strategy.assigner(), (f, v, out) -> out.collect(v, f)).node;
+        Node assigner = told.<SerializableTimestampAssigner<T>, T>transform(strategy.assigner(), (f, v, out) -> out.collect(v, f)).node;
         assigner.declare(f -> f.setAssignsTimestamps(true).setTime(true));
-        assigner.follows = node;
-        return new SingleOutputStreamOperator<T>(env, assigner, owner).returns(type);
+        assigner.follows = last;
+        assigner.onlyReads = true;
+        return new SingleOutputStreamOperator<T>(env, assigner, last == node ? owner : last).returns(type);
     }
 }

@@ -2,11 +2,14 @@ package io.holdfast;
 
 import com.google.protobuf.ByteString;
 import io.holdfast.functions.Configuration;
+import io.holdfast.functions.ExecutionConfig;
+import io.holdfast.functions.Source;
 import io.holdfast.kafka.*;
 import io.holdfast.kafka.KafkaSink;
 import io.holdfast.kafka.KafkaSource;
 import io.holdfast.runtime.*;
 import io.holdfast.simple.v1.*;
+import io.holdfast.time.TimeCharacteristic;
 import io.holdfast.time.WatermarkStrategy;
 import io.holdfast.types.TypeInformation;
 import io.holdfast.types.Types;
@@ -17,7 +20,11 @@ import java.util.*;
 /** Collects the streams and settings of a job, and runs it. One thread builds a job; any may call {@link #stop}. */
 public final class StreamExecutionEnvironment {
     final Plan.Builder plan = Plan.newBuilder();
-    Graph graph = new Graph();
+    private final ExecutionConfig config =
+            new ExecutionConfig(on -> set("pipeline.object-reuse", on.toString()), () -> modes().objectReuse());
+    Graph graph = new Graph(this::modes, config);
+    /** The windows of {@code timeWindow} go by the clock. */
+    boolean processingTime;
     Map<String, String> variables = System.getenv();
     private volatile Session session;
     private volatile boolean stopped;
@@ -36,8 +43,47 @@ public final class StreamExecutionEnvironment {
 
     /** Adds settings. */
     public StreamExecutionEnvironment configure(Configuration configuration) {
+        boolean before = modes().flink();
         plan.putAllSettings(configuration.toMap());
+        if (modes().flink() != before && !graph.isEmpty()) {
+            throw new IllegalStateException("Flink's semantics decide how streams are built: set them before the first source is added");
+        }
         return this;
+    }
+
+    /**
+     * Makes the names of Flink's API mean what they mean in Flink, and selects strict time ({@code pipeline.flink-semantics}). Call it
+     * before the first source is added. docs/migration.md says what it changes.
+     */
+    public StreamExecutionEnvironment enableFlinkSemantics() {
+        return configure(new Configuration().setString("pipeline.flink-semantics", "true"));
+    }
+
+    /**
+     * Lets only records move event time ({@code pipeline.strict-time}). Each window then has one result, which does not depend on the
+     * pace of the input, and the last window waits for a later record. docs/time.md compares it with the default.
+     */
+    public StreamExecutionEnvironment enableStrictTime() {
+        return set("pipeline.strict-time", "true");
+    }
+
+    /** Object reuse and the global job parameters. */
+    public ExecutionConfig getConfig() {
+        return config;
+    }
+
+    /** Has no effect: results do not depend on which operators are chained. {@code startNewChain} separates two of them. */
+    public StreamExecutionEnvironment disableOperatorChaining() {
+        return this;
+    }
+
+    /** Chooses the clock of {@code timeWindow}, as in Flink 1. */
+    public void setStreamTimeCharacteristic(TimeCharacteristic time) {
+        if (time == TimeCharacteristic.IngestionTime) {
+            throw new IllegalArgumentException("there is no ingestion time: use EventTime, which goes by the timestamps of Kafka's records "
+                    + "unless the job assigns others");
+        }
+        processingTime = time == TimeCharacteristic.ProcessingTime;
     }
 
     /** The number of subtasks of each operator that names none. */
@@ -84,7 +130,7 @@ public final class StreamExecutionEnvironment {
 
     /** The same, and the record goes to this sink as it was read. */
     public StreamExecutionEnvironment setDeadLetterSink(KafkaSink<?> sink) {
-        plan.setDeadLetters(sink.toProto());
+        plan.setDeadLetters(sink.in(modes()).toProto());
         return this;
     }
 
@@ -93,9 +139,19 @@ public final class StreamExecutionEnvironment {
         return fromSource(source, WatermarkStrategy.noWatermarks(), "");
     }
 
+    /** As {@link #fromSource(KafkaSource, WatermarkStrategy, String)}, for a source that is declared as in Flink. */
+    @SuppressWarnings("unchecked")
+    public <T> SingleOutputStreamOperator<T> fromSource(Source<T, ?, ?> source, WatermarkStrategy<T> time, String name) {
+        if (!(source instanceof KafkaSource<?> kafka)) {
+            throw new IllegalArgumentException("expected a KafkaSource, the only source that the nodes can read, and found " + source);
+        }
+        return fromSource((KafkaSource<T>) kafka, time, name);
+    }
+
     /** The values of a Kafka source, with their times. The name is for people; positions belong to the uid. */
     @SuppressWarnings("unchecked")
-    public <T> SingleOutputStreamOperator<T> fromSource(KafkaSource<T> source, WatermarkStrategy<T> time, String name) {
+    public <T> SingleOutputStreamOperator<T> fromSource(KafkaSource<T> from, WatermarkStrategy<T> time, String name) {
+        KafkaSource<T> source = from.in(modes());
         Node step = graph.add(new Node(List.of()));
         step.step.setName(name).setKafkaSource(source.toProto());
         SingleOutputStreamOperator<T> values;
@@ -110,10 +166,13 @@ public final class StreamExecutionEnvironment {
                 }
             });
             values.returns((TypeInformation<T>) schema.getProducedType());
+            values.node.opener = (f, stage) -> ((DeserializationSchema<?>) f).open(new SchemaContext(stage.modes()));
+            values.node.handsOver = schema instanceof JsonDeserializationSchema<?>;
         } else {
             KafkaRecordDeserializationSchema<T> schema = (KafkaRecordDeserializationSchema<T>) source.getDeserializer();
             values = behind(step, Types.BYTES, schema, (f, bytes, out) -> f.deserialize(out.batch().consumerRecord(bytes), out));
             values.returns(schema.getProducedType());
+            values.node.opener = (f, stage) -> ((KafkaRecordDeserializationSchema<?>) f).open(new SchemaContext(stage.modes()));
         }
         return values.timed(time, step);
     }
@@ -144,6 +203,18 @@ public final class StreamExecutionEnvironment {
         return behind(step, TypeInformation.ofType(Object.class));
     }
 
+    /** The name of {@code fromData} in Flink 1. */
+    @SafeVarargs
+    @SuppressWarnings("varargs")
+    public final <T> SingleOutputStreamOperator<T> fromElements(T... values) {
+        return fromData(Arrays.asList(values));
+    }
+
+    /** The name of {@code fromData} in Flink 1. */
+    public <T> SingleOutputStreamOperator<T> fromCollection(Collection<T> values) {
+        return fromData(values);
+    }
+
     /** Makes this a program with functions for the job of another one, which has left operators {@code elsewhere}. */
     public AttachedJob attach(String jobName) {
         return new AttachedJob(this, jobName);
@@ -161,7 +232,7 @@ public final class StreamExecutionEnvironment {
      */
     public void execute(String jobName) throws Exception {
         Session running = new Session(graph, variables);
-        graph = new Graph();
+        graph = new Graph(this::modes, config);
         session = running;
         if (stopped) {
             running.stop();
@@ -199,7 +270,13 @@ public final class StreamExecutionEnvironment {
 
     /** The output of a step of the nodes as it is. */
     <T> SingleOutputStreamOperator<T> behind(Node step, TypeInformation<T> type) {
-        return this.<Class<?>, T, T>behind(step, type, Void.class, (f, value, out) -> out.collect(value)).returns(type);
+        SingleOutputStreamOperator<T> values = this.<Class<?>, T, T>behind(step, type, Void.class, (f, value, out) -> out.collect(value));
+        values.node.handsOver = true;
+        return values.returns(type);
+    }
+
+    Modes modes() {
+        return Modes.of(plan.getSettingsMap(), variables);
     }
 
     static int positive(int parallelism) {

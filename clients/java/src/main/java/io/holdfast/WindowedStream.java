@@ -95,7 +95,7 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
     }
 
     private <V, R> SingleOutputStreamOperator<R> listed(Finish<List<T>, V> finish, ProcessWindowFunction<V, R, K, W> function) {
-        return results(Aggregate.AGGREGATE_UNSPECIFIED, stream.argument(), null, stream.type.asList(), finish, function);
+        return results(Aggregate.AGGREGATE_UNSPECIFIED, stream.argument(), null, stream.type.asExact().asList(), finish, function);
     }
 
     /** Windows that keep accumulators of a type; without one, and by count, their values. */
@@ -106,8 +106,8 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
         }
         Node.Logic<Accumulators.Fold<T, A, V>, List<T>, A> logic = (f, values, out) -> out.collect(
                 Objects.requireNonNull(f.add(out.batch().right(type), values), "the accumulator of a window is null"));
-        Node step = stream.env.graph.detached(stream.type.asList(), type, fold, logic);
-        return results(Aggregate.AGGREGATE_UNSPECIFIED, stream.argument(), step, type.asList(),
+        Node step = stream.env.graph.detached(stream.type.asExact().asList(), type, fold, logic);
+        return results(Aggregate.AGGREGATE_UNSPECIFIED, stream.argument(), step, type.asExact().asList(),
                 accumulators -> Collections.singletonList(fold.result(accumulators)), function);
     }
 
@@ -121,6 +121,7 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
         step.fold = fold;
         step.step.setParallelism(parallelism).setWindow(window.setAggregate(kind).setType(in.type().name()).build());
         SingleOutputStreamOperator<List<V>> finished = env.behind(step, kept, finish, (f, value, out) -> out.collect(f.finish(value)));
+        finished.node.handsOver = true;
         // Always one step with that, so the key and the window are those of the record in hand.
         Node node = finished.<ProcessWindowFunction<V, R, K, W>, R>transform(function,
                 (f, values, out) -> f.process(out.batch().recordKey(stream.keyType), context(f, out), values, out)).node;

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /** The test helper, and what only a test that moves time can show. */
-class LocalJobsTest extends Jobs {
+class LocalJobsTest extends ValueJobs {
     private final StreamTest.Input<Event> input = test.input();
 
     @Override

@@ -76,8 +76,9 @@ class PlanTest {
         assertTrue(refusal(() -> TumblingEventTimeWindows.of(Duration.ofSeconds(-1))).contains("at least 1 ms"));
         assertTrue(refusal(() -> words.keyBy(String::length).connect(words.keyBy(w -> w)).map(null)).contains("of one type"));
         assertTrue(refusal(() -> words.join(words).apply((a, b) -> a)).contains("where and equalTo"));
-        assertTrue(refusal(() -> words.union(words).assignTimestampsAndWatermarks(WatermarkStrategy.forMonotonousTimestamps()))
-                .contains("before a union"));
+        assertTrue(refusal(() -> words.countWindowAll(2).sum(0).assignTimestampsAndWatermarks(WatermarkStrategy.forMonotonousTimestamps()))
+                .contains("before a window"));
+        assertTrue(refusal(env::enableFlinkSemantics).contains("before the first source"));
         assertTrue(refusal(() -> KafkaSink.builder().build()).contains("setTopics"));
         assertTrue(refusal(() -> KafkaSource.builder().build()).contains("setValueOnlyDeserializer"));
     }

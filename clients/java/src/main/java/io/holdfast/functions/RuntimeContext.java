@@ -29,4 +29,14 @@ public interface RuntimeContext {
     default RuntimeContext getTaskInfo() {
         return this;
     }
+
+    /** What {@code env.getConfig()} returns. */
+    default ExecutionConfig getExecutionConfig() {
+        throw new UnsupportedOperationException("this context belongs to no job");
+    }
+
+    /** What the program has given to {@link ExecutionConfig#setGlobalJobParameters}. */
+    default java.util.Map<String, String> getGlobalJobParameters() {
+        return getExecutionConfig().getGlobalJobParameters().toMap();
+    }
 }

@@ -6,6 +6,12 @@ import java.io.IOException;
 
 /** Makes a value of the value of a record. */
 public interface DeserializationSchema<T> extends Function {
+    /** The argument of {@code open}, which a schema passes on to the schemas that it uses. */
+    interface InitializationContext {}
+
+    /** Called in each subtask before the first record. */
+    default void open(InitializationContext context) throws Exception {}
+
     /** The message is null in a tombstone. Returning null leaves the record out. */
     T deserialize(byte[] message) throws IOException;
 

@@ -1,17 +1,44 @@
 package io.holdfast.kafka;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.holdfast.functions.SerializableSupplier;
+import io.holdfast.runtime.BeanJson;
 import io.holdfast.types.TypeInformation;
 import io.holdfast.types.Types;
 import java.io.IOException;
 
-/** Reads JSON as {@link Types#POJO} does, and leaves tombstones out. */
-public record JsonDeserializationSchema<T>(TypeInformation<T> getProducedType) implements DeserializationSchema<T> {
+/**
+ * Reads JSON into the fields, as {@link Types#POJO} does, and leaves tombstones out. In a job with Flink's semantics it uses the
+ * setters and refuses unknown properties, as Flink's does.
+ *
+ * @param mapping no part of the API: use the other constructors
+ */
+public record JsonDeserializationSchema<T>(TypeInformation<T> getProducedType, BeanJson mapping) implements DeserializationSchema<T> {
     public JsonDeserializationSchema(Class<T> type) {
         this(Types.POJO(type));
     }
 
+    public JsonDeserializationSchema(TypeInformation<T> type) {
+        this(type, new BeanJson(null));
+    }
+
+    /** Reads with a mapper of your own. */
+    public JsonDeserializationSchema(Class<T> type, SerializableSupplier<ObjectMapper> mapper) {
+        this(Types.POJO(type), mapper);
+    }
+
+    /** Reads with a mapper of your own. */
+    public JsonDeserializationSchema(TypeInformation<T> type, SerializableSupplier<ObjectMapper> mapper) {
+        this(type, new BeanJson(mapper));
+    }
+
+    @Override
+    public void open(InitializationContext context) {
+        mapping.open(context);
+    }
+
     @Override
     public T deserialize(byte[] message) throws IOException {
-        return getProducedType.decode(message);
+        return mapping.read(message, getProducedType);
     }
 }

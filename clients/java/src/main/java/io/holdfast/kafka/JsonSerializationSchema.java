@@ -1,15 +1,31 @@
 package io.holdfast.kafka;
 
-import io.holdfast.types.TypeInformation;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.holdfast.functions.SerializableSupplier;
+import io.holdfast.runtime.BeanJson;
 import io.holdfast.types.Types;
 import java.io.IOException;
 
-/** Writes JSON as {@link Types#POJO} does. */
+/** Writes JSON of the fields, as {@link Types#POJO} does. In a job with Flink's semantics it uses the getters, as Flink's does. */
 public class JsonSerializationSchema<T> implements SerializationSchema<T> {
-    private static final TypeInformation<Object> JSON = Types.POJO(Object.class);
+    private final BeanJson mapping;
+
+    public JsonSerializationSchema() {
+        this(null);
+    }
+
+    /** Writes with a mapper of your own. */
+    public JsonSerializationSchema(SerializableSupplier<ObjectMapper> mapper) {
+        mapping = new BeanJson(mapper);
+    }
+
+    @Override
+    public void open(InitializationContext context) {
+        mapping.open(context);
+    }
 
     @Override
     public byte[] serialize(T element) throws IOException {
-        return JSON.encode(element);
+        return mapping.write(element);
     }
 }

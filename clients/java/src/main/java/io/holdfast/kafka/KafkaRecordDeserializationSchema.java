@@ -7,6 +7,29 @@ import java.io.IOException;
 
 /** Makes any number of values of a whole record. */
 public interface KafkaRecordDeserializationSchema<T> extends Function {
+    /** Reads the values of records with a schema, and leaves out those for which it returns null. */
+    static <T> KafkaRecordDeserializationSchema<T> valueOnly(DeserializationSchema<T> schema) {
+        return new KafkaRecordDeserializationSchema<>() {
+            @Override
+            public void open(DeserializationSchema.InitializationContext context) throws Exception {
+                schema.open(context);
+            }
+
+            @Override
+            public void deserialize(ConsumerRecord<byte[], byte[]> record, Collector<T> out) throws IOException {
+                java.util.Optional.ofNullable(schema.deserialize(record.value())).ifPresent(out::collect);
+            }
+
+            @Override
+            public TypeInformation<T> getProducedType() {
+                return schema.getProducedType();
+            }
+        };
+    }
+
+    /** Called in each subtask before the first record. */
+    default void open(DeserializationSchema.InitializationContext context) throws Exception {}
+
     /** Called for each record. */
     void deserialize(ConsumerRecord<byte[], byte[]> record, Collector<T> out) throws IOException;
 

@@ -1,6 +1,7 @@
 package io.holdfast.kafka;
 
 import io.holdfast.functions.Function;
+import io.holdfast.runtime.SchemaCalls;
 import java.io.IOException;
 import java.util.Objects;
 
@@ -9,26 +10,52 @@ public interface KafkaRecordSerializationSchema<T> extends Function {
     /** Where the serializer runs. */
     record KafkaSinkContext(int getParallelInstanceId, int getNumberOfParallelInstances) {}
 
-    /** Makes records for one topic, of a schema for values and perhaps one for keys. It is its own builder. */
-    record Builder<T>(String topic, SerializationSchema<? super T> keys, SerializationSchema<? super T> values)
+    /**
+     * Makes records for one topic, of a schema for values and perhaps one for keys. It is its own builder, and its setters return
+     * copies. In a job with Flink's semantics a call also counts if its result is not used.
+     *
+     * @param calls no part of the API: the settings if each call counts
+     */
+    record Builder<T>(String topic, SerializationSchema<? super T> keys, SerializationSchema<? super T> values, SchemaCalls calls)
             implements KafkaRecordSerializationSchema<T> {
+        public Builder(String topic, SerializationSchema<? super T> keys, SerializationSchema<? super T> values) {
+            this(topic, keys, values, new SchemaCalls(topic, keys, values));
+        }
+
         public Builder<T> setTopic(String name) {
-            return new Builder<>(name, keys, values);
+            calls.topic = name;
+            return new Builder<>(name, keys, values, calls);
         }
 
         public <V extends T> Builder<V> setKeySerializationSchema(SerializationSchema<V> schema) {
-            return new Builder<>(topic, schema, values);
+            calls.keys = schema;
+            return new Builder<>(topic, schema, values, calls);
         }
 
         public <V extends T> Builder<V> setValueSerializationSchema(SerializationSchema<V> schema) {
-            return new Builder<>(topic, keys, schema);
+            calls.values = schema;
+            return new Builder<>(topic, keys, schema, calls);
         }
 
-        /** This schema, once it is complete. */
+        /** Returns the schema. Later calls of this builder do not change it. */
         public KafkaRecordSerializationSchema<T> build() {
-            Objects.requireNonNull(topic, "setTopic was not called");
-            Objects.requireNonNull(values, "setValueSerializationSchema was not called");
-            return this;
+            Builder<T> all = asInFlink();
+            Objects.requireNonNull(all.topic, "setTopic was not called");
+            Objects.requireNonNull(all.values, "setValueSerializationSchema was not called");
+            return topic == null || values == null ? all : new Builder<>(topic, keys, values, all.calls);
+        }
+
+        @SuppressWarnings("unchecked")
+        Builder<T> asInFlink() {
+            return new Builder<>(calls.topic, (SerializationSchema<T>) calls.keys, (SerializationSchema<T>) calls.values);
+        }
+
+        @Override
+        public void open(SerializationSchema.InitializationContext context, KafkaSinkContext sinkContext) throws Exception {
+            values.open(context);
+            if (keys != null && keys != values) {
+                keys.open(context);
+            }
         }
 
         @Override
@@ -41,6 +68,9 @@ public interface KafkaRecordSerializationSchema<T> extends Function {
     static <T> Builder<T> builder() {
         return new Builder<>(null, null, null);
     }
+
+    /** Called in each subtask before the first value. */
+    default void open(SerializationSchema.InitializationContext context, KafkaSinkContext sinkContext) throws Exception {}
 
     /** Returning null leaves the value out. The timestamp is null where the job has no event time. */
     ProducerRecord<byte[], byte[]> serialize(T element, KafkaSinkContext context, Long timestamp) throws IOException;

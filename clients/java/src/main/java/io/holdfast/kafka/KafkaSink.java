@@ -1,17 +1,20 @@
 package io.holdfast.kafka;
 
+import io.holdfast.functions.Sink;
+import io.holdfast.runtime.Modes;
 import java.util.*;
 
 /** Writes topics. It is its own builder; docs/kafka.md has the properties. */
-public final class KafkaSink<T> {
-    private final io.holdfast.simple.v1.KafkaSink.Builder sink = io.holdfast.simple.v1.KafkaSink.newBuilder();
-    private KafkaRecordSerializationSchema<T> serializer;
+public final class KafkaSink<T> implements Sink<T> {
+    private final Settings<io.holdfast.simple.v1.KafkaSink.Builder> settings;
 
-    private KafkaSink() {}
+    private KafkaSink(Settings<io.holdfast.simple.v1.KafkaSink.Builder> settings) {
+        this.settings = settings;
+    }
 
     /** Begins a sink without a guarantee. */
     public static <T> KafkaSink<T> builder() {
-        return new KafkaSink<>();
+        return new KafkaSink<>(new Settings<>(io.holdfast.simple.v1.KafkaSink.newBuilder()));
     }
 
     /** The addresses are those that the nodes reach. */
@@ -21,17 +24,17 @@ public final class KafkaSink<T> {
 
     /** All topics that a serializer of your own names. The first takes the records that name none. */
     public KafkaSink<T> setTopics(String... topics) {
-        sink.clearTopics().addAllTopics(List.of(topics));
+        settings.change().clearTopics().addAllTopics(List.of(topics));
         return this;
     }
 
     public KafkaSink<T> setRecordSerializer(KafkaRecordSerializationSchema<T> schema) {
-        serializer = schema;
+        settings.setSchema(schema);
         return schema instanceof KafkaRecordSerializationSchema.Builder<T> built ? setTopics(built.topic()) : this;
     }
 
     public KafkaSink<T> setDeliveryGuarantee(DeliveryGuarantee guarantee) {
-        sink.setGuarantee(guarantee.name().toLowerCase(Locale.ROOT).replace('_', '-'));
+        settings.change().setGuarantee(guarantee.name().toLowerCase(Locale.ROOT).replace('_', '-'));
         return this;
     }
 
@@ -41,30 +44,51 @@ public final class KafkaSink<T> {
     }
 
     public KafkaSink<T> setProperty(String name, String value) {
-        sink.putProperties(name, value);
+        settings.change().putProperties(name, value);
         return this;
     }
 
     public KafkaSink<T> setKafkaProducerConfig(Properties properties) {
-        sink.putAllProperties(KafkaSource.texts(properties));
+        settings.change().putAllProperties(KafkaSource.texts(properties));
         return this;
     }
 
-    /** This sink, once it is complete. */
+    /** Returns the sink, once it is complete. */
     public KafkaSink<T> build() {
-        if (sink.getTopicsCount() == 0) {
-            throw new IllegalStateException("a Kafka sink must know its topics before it runs: call setTopics");
+        toProto();
+        return new KafkaSink<>(settings.build());
+    }
+
+    /** Returns a sink with the settings that count in a job. The stream calls it. */
+    @SuppressWarnings("unchecked")
+    public KafkaSink<T> in(Modes modes) {
+        Settings.Snapshot chosen = settings.in(modes, "KafkaSink");
+        KafkaSink<T> sink = new KafkaSink<>(new Settings<>(((io.holdfast.simple.v1.KafkaSink) chosen.proto()).toBuilder()));
+        sink.settings.setSchema(chosen.schema());
+        if (chosen.schema() instanceof KafkaRecordSerializationSchema.Builder<?> built) {
+            KafkaRecordSerializationSchema.Builder<?> all = built.asInFlink();
+            List<Object> released = Arrays.asList(built.topic(), built.keys(), built.values());
+            String difference = "the record schema for the topic " + built.topic()
+                    + " lacks a setting: a setter of its builder returns a copy, which was not used. Chain the calls";
+            if (!released.equals(modes.choose(released, Arrays.asList(all.topic(), all.keys(), all.values()), difference))) {
+                sink.setRecordSerializer((KafkaRecordSerializationSchema<T>) all);
+            }
         }
-        return this;
+        return sink;
     }
 
     /** A sink for dead letters needs none. */
+    @SuppressWarnings("unchecked")
     public KafkaRecordSerializationSchema<T> getRecordSerializer() {
-        return Objects.requireNonNull(serializer, "setRecordSerializer was not called");
+        return (KafkaRecordSerializationSchema<T>) Objects.requireNonNull(settings.now().schema(), "setRecordSerializer was not called");
     }
 
     /** The sink as a plan has it. */
     public io.holdfast.simple.v1.KafkaSink toProto() {
-        return build().sink.build();
+        io.holdfast.simple.v1.KafkaSink sink = (io.holdfast.simple.v1.KafkaSink) settings.now().proto();
+        if (sink.getTopicsCount() == 0) {
+            throw new IllegalStateException("a Kafka sink must know its topics before it runs: call setTopics");
+        }
+        return sink;
     }
 }

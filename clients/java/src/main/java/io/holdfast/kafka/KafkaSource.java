@@ -1,19 +1,27 @@
 package io.holdfast.kafka;
 
 import io.holdfast.functions.Function;
+import io.holdfast.functions.Source;
+import io.holdfast.runtime.Modes;
 import java.util.*;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /** Reads topics. It is its own builder; docs/kafka.md has the properties. */
-public final class KafkaSource<T> {
-    private final io.holdfast.simple.v1.KafkaSource.Builder source = io.holdfast.simple.v1.KafkaSource.newBuilder();
-    private Function deserializer;
+public final class KafkaSource<T> implements Source<T, Object, Object> {
+    private final Settings<io.holdfast.simple.v1.KafkaSource.Builder> settings;
 
-    private KafkaSource() {}
+    private KafkaSource(Settings<io.holdfast.simple.v1.KafkaSource.Builder> settings) {
+        this.settings = settings;
+    }
+
+    private KafkaSource() {
+        this(new Settings<>(io.holdfast.simple.v1.KafkaSource.newBuilder()));
+    }
 
     /** Reads a topic from the offsets of {@code group.id}, else from where {@code auto.offset.reset} says. */
     public KafkaSource(String topic, DeserializationSchema<T> schema, Properties properties) {
+        this();
         setTopics(topic).setValueOnlyDeserializer(schema).setProperties(properties);
     }
 
@@ -36,64 +44,73 @@ public final class KafkaSource<T> {
     }
 
     public KafkaSource<T> setTopics(List<String> topics) {
-        source.clearTopics().addAllTopics(topics);
+        settings.change().clearTopics().addAllTopics(topics);
         return this;
     }
 
     /** All topics whose whole name matches. The nodes read the pattern as RE2, and without its flags. */
     public KafkaSource<T> setTopicPattern(Pattern pattern) {
-        source.setTopicPattern(pattern.pattern());
+        settings.change().setTopicPattern(pattern.pattern());
         return this;
     }
 
     /** Where a job without a checkpoint begins. */
     public KafkaSource<T> setStartingOffsets(OffsetsInitializer offsets) {
-        source.setStart(offsets.toProto());
+        settings.change().setStart(offsets.toProto());
         return this;
     }
 
     /** Makes the source end before these offsets. */
     public KafkaSource<T> setBounded(OffsetsInitializer offsets) {
-        source.setStop(offsets.toProto());
+        settings.change().setStop(offsets.toProto());
         return this;
     }
 
     public KafkaSource<T> setProperty(String name, String value) {
-        source.putProperties(name, value);
+        settings.change().putProperties(name, value);
         return this;
     }
 
     public KafkaSource<T> setProperties(Properties properties) {
-        source.putAllProperties(texts(properties));
+        settings.change().putAllProperties(texts(properties));
         return this;
     }
 
     public KafkaSource<T> setValueOnlyDeserializer(DeserializationSchema<T> schema) {
-        deserializer = schema;
+        settings.setSchema(schema);
         return this;
     }
 
     /** For keys, headers and positions too, which costs more than values alone. */
     public KafkaSource<T> setDeserializer(KafkaRecordDeserializationSchema<T> schema) {
-        deserializer = schema;
+        settings.setSchema(schema);
         return this;
     }
 
-    /** This source, once it is complete. */
+    /** Returns the source, once it is complete. */
     public KafkaSource<T> build() {
-        Objects.requireNonNull(deserializer, "neither setValueOnlyDeserializer nor setDeserializer was called");
-        return this;
+        getDeserializer();
+        return new KafkaSource<>(settings.build());
+    }
+
+    /** Returns a source with the settings that count in a job. The environment calls it. */
+    public KafkaSource<T> in(Modes modes) {
+        Settings.Snapshot chosen = settings.in(modes, "KafkaSource");
+        KafkaSource<T> source = new KafkaSource<>(new Settings<>(((io.holdfast.simple.v1.KafkaSource) chosen.proto()).toBuilder()));
+        source.settings.setSchema(chosen.schema());
+        return source;
     }
 
     /** One of the two kinds of schema. */
     public Function getDeserializer() {
-        return build().deserializer;
+        return Objects.requireNonNull(settings.now().schema(), "neither setValueOnlyDeserializer nor setDeserializer was called");
     }
 
     /** The source as a plan has it. */
     public io.holdfast.simple.v1.KafkaSource toProto() {
-        boolean whole = !(deserializer instanceof DeserializationSchema<?>);
-        return source.setWithKeys(whole).setWithHeaders(whole).setWithPositions(whole).setWithTimestamps(whole).build();
+        boolean whole = !(settings.now().schema() instanceof DeserializationSchema<?>);
+        return ((io.holdfast.simple.v1.KafkaSource) settings.now().proto()).toBuilder()
+                .setWithKeys(whole).setWithHeaders(whole).setWithPositions(whole).setWithTimestamps(whole).build();
     }
 
     /** With the defaults of the properties, and with values that are no texts, as numbers often are. */

@@ -67,7 +67,7 @@ public final class Batch {
 
     /** The right side of a pair; for the fold of a window, its accumulator so far. */
     public <T> T right(TypeInformation<T> type) throws IOException {
-        return rights.get(index, type);
+        return rights.get(index, type.asExact());
     }
 
     /** The window of a result. */

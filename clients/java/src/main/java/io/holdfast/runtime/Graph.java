@@ -1,6 +1,7 @@
 package io.holdfast.runtime;
 
 import io.holdfast.functions.*;
+import io.holdfast.functions.ExecutionConfig;
 import io.holdfast.kafka.KafkaRecordSerializationSchema;
 import io.holdfast.simple.v1.Input;
 import io.holdfast.simple.v1.Step;
@@ -9,14 +10,31 @@ import io.holdfast.types.Types;
 import java.lang.reflect.Method;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Supplier;
 
 /** The nodes of a program, and the steps of a plan that it makes of them. */
 public final class Graph {
+    public final Timing timing = new Timing(this);
+    final ExecutionConfig config;
+    /** Null until the graph is compiled. */
+    Modes modes;
     private final List<Node> nodes = new ArrayList<>();
     private final List<Node> heads = new ArrayList<>();
+    private final Supplier<Modes> settings;
+
+    /** The supplier is asked when the graph is compiled. */
+    public Graph(Supplier<Modes> settings, ExecutionConfig config) {
+        this.settings = settings;
+        this.config = config;
+    }
+
+    public boolean isEmpty() {
+        return nodes.isEmpty();
+    }
 
     /** Adds a node behind those whose output it takes. */
     public Node add(Node node) {
+        node.graph = this;
         nodes.add(node);
         return node;
     }
@@ -24,7 +42,7 @@ public final class Graph {
     /** Adds a function for an operator of another program's job. */
     public void attach(String uid, TypeInformation<?> keys, TypeInformation<?> in, TypeInformation<?> out, Object function,
             Node.Logic<?, ?, ?> logic) {
-        Node node = detached(in, out, function, logic);
+        Node node = detached(in, out.asPlain(), function, logic);
         node.attachedKeys = keys == null ? Types.BYTES : keys;
         node.step.setUid(uid);
         node.declare(f -> f.setInputType(in.name()).setKeyType(keys == null ? "" : keys.name()));
@@ -43,6 +61,8 @@ public final class Graph {
         if (nodes.isEmpty()) {
             throw new IllegalStateException("the job has no steps: begin with fromSource or fromData, anew after each execute");
         }
+        modes = settings.get();
+        timing.prune(nodes);
         for (Node node : nodes) {
             if (node.function != null) {
                 declare(node);
@@ -53,6 +73,7 @@ public final class Graph {
                 begin(node);
             }
         }
+        Timing.align(heads);
         return heads.stream().map(head -> head.step.build()).toList();
     }
 
@@ -87,18 +108,18 @@ public final class Graph {
                 return false;
             }
         }
-        // A function may change what it is given. So only one gets the object, and others get copies in steps of their own.
-        boolean taken = in.from().links.stream().anyMatch(link -> link.next() != null && !onlyReads(link.next()));
-        return !in.from().head.step.getFunction().getAssignsTimestamps() && (onlyReads(node) || !taken);
+        // Of the functions that may change what they are given, only one is fused: with object reuse they would share the value.
+        boolean taken = in.from().links.stream().anyMatch(link -> link.next() != null && !serializes(link.next()));
+        return !in.from().head.step.getFunction().getAssignsTimestamps() && (serializes(node) || !taken);
     }
 
-    private static boolean onlyReads(Node node) {
+    private static boolean serializes(Node node) {
         return node.function instanceof KafkaRecordSerializationSchema<?> || node.function == Printer.FORMAT;
     }
 
     private static void fuse(Node node) {
         Node from = node.input().from();
-        from.links.add(onlyReads(node) ? 0 : from.links.size(), new Node.Link(node.input().tag(), node, 0, null, null));
+        from.links.add(serializes(node) ? 0 : from.links.size(), new Node.Link(node.input().tag(), node, 0, null, null));
         node.head = from.head;
         node.head.declare(f -> f.mergeFrom(node.step.getFunction()));
     }

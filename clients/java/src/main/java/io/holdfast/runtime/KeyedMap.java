@@ -5,18 +5,36 @@ import io.holdfast.state.MapState;
 import io.holdfast.types.TypeInformation;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.util.*;
 
-/** A map state. Keys are equal if their bytes are, and come in the order of their bytes. */
+/** A map state. Keys are equal if their bytes are, and come in the order of their bytes, or in that of Flink's RocksDB. */
 final class KeyedMap<K, V> extends KeyedState implements MapState<K, V> {
     private final TypeInformation<K> keyType;
     private final TypeInformation<V> type;
+    private final Comparator<byte[]> order;
     private final Map<Integer, Map<byte[], byte[]>> maps = new HashMap<>();
 
     KeyedMap(Task task, int index, TypeInformation<K> keyType, TypeInformation<V> type) {
         super(task, index);
-        this.keyType = keyType;
+        boolean flink = task.node.graph.modes.flink();
+        this.keyType = flink ? keyType.asExact() : keyType.asPlain();
         this.type = type;
+        order = flink ? orderInRocksDb(keyType.name()) : Arrays::compareUnsigned;
+    }
+
+    /** Flink writes numbers with their highest byte first, and the length of a text before it. */
+    private static Comparator<byte[]> orderInRocksDb(String keyType) {
+        return switch (keyType) {
+            case "int64", "float64" -> (a, b) -> Long.compareUnsigned(littleEndian(a), littleEndian(b));
+            case "string" -> Comparator.<byte[]>comparingInt(text -> text.length).thenComparing(Arrays::compareUnsigned);
+            default -> Arrays::compareUnsigned;
+        };
+    }
+
+    private static long littleEndian(byte[] number) {
+        return ByteBuffer.wrap(number).order(ByteOrder.LITTLE_ENDIAN).getLong();
     }
 
     @Override
@@ -28,7 +46,7 @@ final class KeyedMap<K, V> extends KeyedState implements MapState<K, V> {
         int key = task.batch.key();
         if (!maps.containsKey(key)) {
             List<byte[]> parts = Objects.requireNonNullElse(brought.get(key, Port.BYTES_LIST), List.of());
-            Map<byte[], byte[]> map = new TreeMap<>(Arrays::compareUnsigned);
+            Map<byte[], byte[]> map = new TreeMap<>(order);
             for (int i = 0; i < parts.size(); i += 2) {
                 map.put(parts.get(i), parts.get(i + 1));
             }
@@ -83,7 +101,7 @@ final class KeyedMap<K, V> extends KeyedState implements MapState<K, V> {
 
     @Override
     public void clear() {
-        maps.put(task.batch.key(), new TreeMap<>(Arrays::compareUnsigned));
+        maps.put(task.batch.key(), new TreeMap<>(order));
         change(task.batch.key(), Operation.OPERATION_SET, null, null);
     }
 

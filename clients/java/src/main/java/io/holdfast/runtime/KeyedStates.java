@@ -30,9 +30,13 @@ final class KeyedStates implements RuntimeContext {
     void declareFields(Object function) throws IllegalAccessException {
         for (Field field : Fields.all(function.getClass()).toList()) {
             if (field.get(function) instanceof StateDescriptor<?> descriptor && !task.has(descriptor.toProto().getName())) {
-                task.indexOf(descriptor.toProto(), true);
+                task.indexOf(declaration(descriptor), true);
             }
         }
+    }
+
+    private io.holdfast.simple.v1.State declaration(StateDescriptor<?> descriptor) {
+        return descriptor.toProto(task.node.graph.modes);
     }
 
     void begin(Call call) {
@@ -52,7 +56,7 @@ final class KeyedStates implements RuntimeContext {
         if (!keyed) {
             throw new IllegalStateException("the state " + descriptor.toProto().getName() + " needs a key: call keyBy right before");
         }
-        return (S) known.computeIfAbsent(descriptor, any -> states.computeIfAbsent(task.indexOf(descriptor.toProto(), true), i -> {
+        return (S) known.computeIfAbsent(descriptor, any -> states.computeIfAbsent(task.indexOf(declaration(descriptor), true), i -> {
             S state = make.apply(i);
             state.begin(task.batch.call);
             return state;
@@ -61,17 +65,17 @@ final class KeyedStates implements RuntimeContext {
 
     @Override
     public <T> ValueState<T> getState(ValueStateDescriptor<T> descriptor) {
-        return state(descriptor, index -> new KeyedValue<>(task, index, descriptor.getType(), descriptor.getDefaultValue()));
+        return state(descriptor, index -> new KeyedValue<>(task, index, descriptor.getType().asExact(), descriptor.getDefaultValue()));
     }
 
     @Override
     public <T> ListState<T> getListState(ListStateDescriptor<T> descriptor) {
-        return state(descriptor, index -> new KeyedList<>(task, index, descriptor.getType()));
+        return state(descriptor, index -> new KeyedList<>(task, index, descriptor.getType().asExact()));
     }
 
     @Override
     public <K, V> MapState<K, V> getMapState(MapStateDescriptor<K, V> descriptor) {
-        return state(descriptor, index -> new KeyedMap<>(task, index, descriptor.getKeyType(), descriptor.getType()));
+        return state(descriptor, index -> new KeyedMap<>(task, index, descriptor.getKeyType(), descriptor.getType().asExact()));
     }
 
     @Override
@@ -85,7 +89,7 @@ final class KeyedStates implements RuntimeContext {
     }
 
     private <T> ValueState<T> accumulator(StateDescriptor<T> descriptor) {
-        return state(descriptor, index -> new KeyedValue<>(task, index, descriptor.getType(), null));
+        return state(descriptor, index -> new KeyedValue<>(task, index, descriptor.getType().asExact(), null));
     }
 
     @Override
@@ -96,6 +100,11 @@ final class KeyedStates implements RuntimeContext {
     @Override
     public int getNumberOfParallelSubtasks() {
         return task.open.getParallelism();
+    }
+
+    @Override
+    public ExecutionConfig getExecutionConfig() {
+        return task.node.graph.config;
     }
 
     private record Reducing<T>(ValueState<T> result, ReduceFunction<T> function) implements ReducingState<T> {

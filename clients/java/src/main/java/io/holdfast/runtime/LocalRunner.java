@@ -19,6 +19,7 @@ public final class LocalRunner {
         void fire() throws Exception;
     }
 
+    final Graph graph;
     final List<Step> steps;
     /** By step: time passes in one after the other. */
     final long[] watermarks;
@@ -28,6 +29,7 @@ public final class LocalRunner {
     private Row emitted;
 
     public LocalRunner(Graph graph) throws Exception {
+        this.graph = graph;
         steps = graph.compile();
         watermarks = steps.stream().mapToLong(any -> Long.MIN_VALUE).toArray();
         for (int i = 0; i < steps.size(); i++) {
@@ -45,7 +47,8 @@ public final class LocalRunner {
             Records given = steps.get(i).getGivenSource().getRecords();
             ColumnReader values = new ColumnReader(given.getValues());
             for (int row = 0; row < given.getCount(); row++) {
-                send(graph.head(i), values.get(row, Types.BYTES), 0);
+                emit(i, 0, new Row(null, values.get(row, Types.BYTES), 0, null, null));
+                advance(Long.MIN_VALUE, clock);
             }
         }
     }
@@ -55,7 +58,11 @@ public final class LocalRunner {
     }
 
     public void send(Node source, byte[] value, long time) throws Exception {
-        emit(source.index, 0, new Row(null, value, time, null, null));
+        for (int i = 0; i < steps.size(); i++) {
+            if (graph.head(i).original == source) {
+                emit(i, 0, new Row(null, value, time, null, null));
+            }
+        }
         advance(Long.MIN_VALUE, clock);
     }
 

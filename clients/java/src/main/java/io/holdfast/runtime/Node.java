@@ -23,7 +23,16 @@ public final class Node {
     public record Edge(Node from, String tag, Routing routing) {}
 
     /** A stream that a node takes. What {@code project} makes of a value is sent in its place, if there is such a function. */
-    public record Argument(List<Edge> edges, TypeInformation<?> type, MapFunction<?, ?> project) {}
+    public record Argument(List<Edge> edges, TypeInformation<?> type, MapFunction<?, ?> project) {
+        public Argument {
+            type = type == null ? null : type.asExact();
+        }
+    }
+
+    /** Prepares the copy of a function that is no rich function, such as a schema. */
+    public interface Opener {
+        void open(Object function, Stage<?> stage) throws Exception;
+    }
 
     /** Where an output goes: to a node of the same step, or else out of the step. */
     record Link(String tag, Node next, int output, Routing routing, Argument argument) {}
@@ -37,6 +46,15 @@ public final class Node {
     public Node follows;
     /** Of a window: the function that makes its accumulators, if it has one. */
     public Node fold;
+    /** Null for most functions. */
+    public Opener opener;
+    /** The function neither changes nor keeps its input, and passes it to no other function. It needs no copy. */
+    public boolean onlyReads;
+    /** The function has made its output of bytes, and does not keep it. The next function needs no copy. */
+    public boolean handsOver;
+    /** The node that the program has made: this one, unless it is a copy for another watermark strategy. */
+    Node original = this;
+    Graph graph;
     final List<Argument> arguments;
     final List<Link> links = new ArrayList<>();
     Object function;

@@ -59,7 +59,7 @@ final class OperatorStates implements OperatorStateStore, FunctionInitialization
     }
 
     private <T> ListState<T> list(ListStateDescriptor<T> descriptor, StateKind kind) {
-        TypeInformation<List<T>> type = descriptor.getType().asList();
+        TypeInformation<List<T>> type = descriptor.getType().asExact().asList();
         return state(descriptor, kind, stored -> new HeldList<>(type, type.decode(stored)));
     }
 
@@ -78,7 +78,8 @@ final class OperatorStates implements OperatorStateStore, FunctionInitialization
         return state(descriptor, StateKind.STATE_KIND_BROADCAST, stored -> {
             Map<K, V> map = new LinkedHashMap<>();
             for (Iterator<byte[]> parts = Port.BYTES_LIST.decode(stored).iterator(); parts.hasNext();) {
-                map.put(descriptor.getKeyType().decode(parts.next()), descriptor.getType().decode(parts.next()));
+                K key = descriptor.getKeyType().asExact().decode(parts.next());
+                map.put(key, descriptor.getType().asExact().decode(parts.next()));
             }
             return new HeldMap<>(descriptor, map);
         });
@@ -146,8 +147,8 @@ final class OperatorStates implements OperatorStateStore, FunctionInitialization
         public byte[] encode() throws IOException {
             List<byte[]> parts = new ArrayList<>();
             for (Map.Entry<K, V> entry : map.entrySet()) {
-                parts.add(descriptor.getKeyType().encode(entry.getKey()));
-                parts.add(descriptor.getType().encode(entry.getValue()));
+                parts.add(descriptor.getKeyType().asExact().encode(entry.getKey()));
+                parts.add(descriptor.getType().asExact().encode(entry.getValue()));
             }
             return Port.BYTES_LIST.encode(parts);
         }

@@ -26,6 +26,7 @@ final class Port {
     private final ColumnWriter keys = new ColumnWriter();
     private final ColumnWriter topics = new ColumnWriter();
     private final ColumnWriter headers = new ColumnWriter();
+    private final KeyWatch watch = new KeyWatch();
     private int count;
     /** So many rows at the beginning have the values of their causes. If all do, the answer needs none. */
     private int unchanged;
@@ -60,6 +61,9 @@ final class Port {
         byte[] bytes = kept ? null : type.encode(project == null ? value : project.map(value));
         Object key = selector == null ? null : Objects.requireNonNull(selector.getKey(value), "a key is null");
         byte[] keyBytes = keyType == null ? null : keyType.encode(key);
+        if (keyType != null) {
+            watch.see(key, keyBytes);
+        }
         long size = (kept ? task.batch.values.length(task.batch.index) : Task.size(bytes)) + Task.size(keyBytes);
         Task.checkSize(size);
         if (partitioner != null) {

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.holdfast.functions.*;
 import java.io.*;
+import java.io.PrintStream;
 
 /** The sink of {@code print}. It writes a batch of lines at a time. */
 public final class Printer extends RichSinkFunction<byte[]> implements Flushable {
@@ -11,11 +12,13 @@ public final class Printer extends RichSinkFunction<byte[]> implements Flushable
     public static final MapFunction<Object, byte[]> FORMAT = value -> String.valueOf(value).getBytes(UTF_8);
 
     private final String name;
+    private final boolean stdErr;
     private transient ByteArrayOutputStream lines;
     private transient byte[] prefix;
 
-    public Printer(String name) {
+    public Printer(String name, boolean stdErr) {
         this.name = name;
+        this.stdErr = stdErr;
     }
 
     @Override
@@ -36,10 +39,11 @@ public final class Printer extends RichSinkFunction<byte[]> implements Flushable
 
     @Override
     public void flush() throws IOException {
-        lines.writeTo(System.out);
+        PrintStream out = stdErr ? System.err : System.out;
+        lines.writeTo(out);
         lines.reset();
-        if (System.out.checkError()) {
-            throw new IOException("standard output cannot be written");
+        if (out.checkError()) {
+            throw new IOException("standard " + (stdErr ? "error" : "output") + " cannot be written");
         }
     }
 }

@@ -14,7 +14,7 @@ public final class Stage<O> implements Collector<O> {
         }
     }
 
-    private record Target(String tag, Stage<Object> next, Port port) {}
+    private record Target(String tag, Stage<Object> next, Port port, boolean copies) {}
 
     final Object function;
     private final Task task;
@@ -37,7 +37,8 @@ public final class Stage<O> implements Collector<O> {
         for (int i = 0; i < targets.length; i++) {
             Node.Link link = node.links.get(i);
             Port port = link.next() == null ? new Port(task, link) : null;
-            targets[i] = new Target(link.tag(), port == null ? new Stage<>(task, link.next()) : null, port);
+            boolean copies = port == null && !modes().objectReuse() && !link.next().onlyReads && !node.handsOver;
+            targets[i] = new Target(link.tag(), port == null ? new Stage<>(task, link.next()) : null, port, copies);
             if (port != null) {
                 task.ports.add(port);
             }
@@ -60,6 +61,9 @@ public final class Stage<O> implements Collector<O> {
         }
         if (function instanceof AbstractRichFunction rich) {
             rich.open(new OpenContext() {});
+        }
+        if (node.opener != null) {
+            node.opener.open(function, this);
         }
     }
 
@@ -84,7 +88,7 @@ public final class Stage<O> implements Collector<O> {
                     continue;
                 }
                 if (target.next != null) {
-                    target.next.process(0, value);
+                    target.next.process(0, target.copies ? Values.copy(value) : value);
                 } else {
                     target.port.add(value);
                 }
@@ -112,6 +116,10 @@ public final class Stage<O> implements Collector<O> {
 
     public KafkaRecordSerializationSchema.KafkaSinkContext sinkContext() {
         return new KafkaRecordSerializationSchema.KafkaSinkContext(task.open.getSubtaskIndex(), task.open.getParallelism());
+    }
+
+    public Modes modes() {
+        return node.graph.modes;
     }
 
     public Batch batch() {

@@ -1,37 +1,49 @@
 package io.holdfast.state;
 
-import io.holdfast.runtime.Durations;
+import io.holdfast.simple.v1.State;
 import java.time.Duration;
+import java.util.function.UnaryOperator;
 
-/** How long the values of a state live, by the clock of the nodes. It is immutable, and its own builder. */
-public final class StateTtlConfig {
+/**
+ * How long the values of a state live, by the clock of the nodes. Its setters return copies. Those of a variable of the type
+ * {@code StateTtlConfig.Builder} change that builder, as in Flink, and so do all in a job with Flink's semantics.
+ */
+public final class StateTtlConfig extends TtlBuilder.Builder implements TtlBuilder {
     /** What renews a value. */
     public enum UpdateType { OnCreateAndWrite, OnReadAndWrite }
 
     /** Whether a value that has expired is seen until it is removed. */
     public enum StateVisibility { NeverReturnExpired, ReturnExpiredIfNotCleanedUp }
 
-    final io.holdfast.simple.v1.State declaration;
+    private StateTtlConfig(Duration ttl) {
+        super(ttl);
+    }
 
-    private StateTtlConfig(io.holdfast.simple.v1.State.Builder declaration) {
-        this.declaration = declaration.build();
+    StateTtlConfig(State declaration, State.Builder asInFlink) {
+        super(declaration, asInFlink);
     }
 
     /** Writing renews a value, and one that has expired is never seen. */
     public static StateTtlConfig newBuilder(Duration ttl) {
-        return new StateTtlConfig(io.holdfast.simple.v1.State.newBuilder().setTtlMs(Durations.positive("a time to live", ttl)));
+        return new StateTtlConfig(ttl);
     }
 
     public StateTtlConfig setUpdateType(UpdateType type) {
-        return new StateTtlConfig(declaration.toBuilder().setTtlRefreshOnRead(type == UpdateType.OnReadAndWrite));
+        return with(state -> state.setTtlRefreshOnRead(type == UpdateType.OnReadAndWrite));
     }
 
     public StateTtlConfig setStateVisibility(StateVisibility visibility) {
-        return new StateTtlConfig(declaration.toBuilder().setTtlReturnExpired(visibility != StateVisibility.NeverReturnExpired));
+        return with(state -> state.setTtlReturnExpired(visibility != StateVisibility.NeverReturnExpired));
     }
 
-    /** This configuration. */
+    @Override
     public StateTtlConfig build() {
-        return this;
+        return super.build();
+    }
+
+    private StateTtlConfig with(UnaryOperator<State.Builder> change) {
+        synchronized (asInFlink) {
+            return new StateTtlConfig(change.apply(declaration.toBuilder()).build(), change.apply(asInFlink));
+        }
     }
 }

@@ -1,5 +1,6 @@
 package io.holdfast.types;
 
+import io.holdfast.runtime.Shape;
 import java.lang.reflect.Field;
 import java.util.*;
 import java.util.concurrent.ConcurrentHashMap;
@@ -17,25 +18,41 @@ public final class Fields {
         return position < POSITIONS.size() ? POSITIONS.get(position) : "f" + position;
     }
 
-    /** The value of the field. */
+    /** Returns the value of the field. A name with dots, such as {@code order.total}, leads through several objects. */
     public static Object get(Object of, String name) {
+        int dot = name.indexOf('.');
+        if (dot >= 0) {
+            return get(get(of, name.substring(0, dot)), name.substring(dot + 1));
+        }
+        return isItself(of, name) ? of : read(find(of.getClass(), name), of);
+    }
+
+    /** Sets the field, and returns the value that has it. For a record that is a new one. */
+    public static Object set(Object of, String name, Object value) {
+        int dot = name.indexOf('.');
+        if (dot >= 0) {
+            return set(of, name.substring(0, dot), set(get(of, name.substring(0, dot)), name.substring(dot + 1), value));
+        } else if (isItself(of, name)) {
+            return value;
+        }
+        Field field = find(of.getClass(), name);
         try {
-            return isItself(of, name) ? of : find(of.getClass(), name).get(of);
-        } catch (IllegalAccessException e) {
-            throw new IllegalArgumentException(e);
+            if (of instanceof Record) {
+                Shape shape = Shape.of(of.getClass());
+                return shape.construct(shape.fields.stream().map(each -> each.equals(field) ? value : read(each, of)).toArray());
+            }
+            field.set(of, value);
+            return of;
+        } catch (ReflectiveOperationException e) {
+            throw new IllegalArgumentException("the field " + name + " of " + of.getClass().getName() + " cannot be set: use reduce", e);
         }
     }
 
-    /** Sets the field, and returns what has it. */
-    public static Object set(Object of, String name, Object value) {
-        if (isItself(of, name)) {
-            return value;
-        }
+    static Object read(Field field, Object of) {
         try {
-            find(of.getClass(), name).set(of, value);
-            return of;
+            return field.get(of);
         } catch (IllegalAccessException e) {
-            throw new IllegalArgumentException(name + " of " + of.getClass().getName() + " is final: use reduce", e);
+            throw new IllegalArgumentException(e);
         }
     }
 

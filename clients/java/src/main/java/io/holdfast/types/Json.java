@@ -1,5 +1,7 @@
 package io.holdfast.types;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.fasterxml.jackson.annotation.JsonAutoDetect;
 import com.fasterxml.jackson.annotation.PropertyAccessor;
 import com.fasterxml.jackson.databind.*;
@@ -11,13 +13,16 @@ import com.fasterxml.jackson.databind.type.CollectionType;
 import com.fasterxml.jackson.databind.type.MapType;
 import com.fasterxml.jackson.databind.util.StdConverter;
 import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.lang.reflect.Type;
 import java.util.*;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /** Values as JSON of their fields. A class of its own, so that programs without JSON never load Jackson. */
 final class Json {
-    private static final ObjectMapper MAPPER = JsonMapper.builder()
+    static final ObjectMapper MAPPER = JsonMapper.builder()
             .visibility(PropertyAccessor.ALL, JsonAutoDetect.Visibility.NONE)
             .visibility(PropertyAccessor.FIELD, JsonAutoDetect.Visibility.ANY)
             .visibility(PropertyAccessor.CREATOR, JsonAutoDetect.Visibility.ANY)
@@ -26,14 +31,15 @@ final class Json {
             .disable(SerializationFeature.FAIL_ON_EMPTY_BEANS, SerializationFeature.WRITE_DATES_AS_TIMESTAMPS)
             .addModules(new JavaTimeModule(), new SimpleModule().setSerializerModifier(new WithoutComparators()))
             .build();
+    /** Begins a value in the form {@link Exact}. The space marks extended JSON (docs/protocol.md, 5.9). */
+    private static final byte[] MARK = " {\"$java\":".getBytes(UTF_8);
 
     /** Refuses a collection with a comparator, which would come back in another order. */
     private static final class WithoutComparators extends BeanSerializerModifier {
         private static final StdConverter<Object, Object> CHECK = new StdConverter<>() {
             @Override
             public Object convert(Object all) {
-                if (null != (all instanceof SortedSet<?> set ? set.comparator()
-                        : all instanceof SortedMap<?, ?> map ? map.comparator() : ((PriorityQueue<?>) all).comparator())) {
+                if (comparatorOf(all) != null) {
                     throw new IllegalArgumentException("a " + all.getClass().getSimpleName() + " would lose its comparator: "
                             + "make its elements Comparable, or give the type an encoding with TypeInformation.of");
                 }
@@ -59,11 +65,79 @@ final class Json {
         }
     }
 
-    private Json() {}
+    private final ObjectReader reader;
+    private final Predicate<Object> plain;
 
+    private Json(JavaType type) {
+        reader = MAPPER.readerFor(type);
+        plain = Plain.test(type);
+    }
+
+    @SuppressWarnings("unchecked")
     static <T> TypeInformation<T> of(Type type) {
-        ObjectReader reader = MAPPER.readerFor(MAPPER.constructType(type));
-        return new TypeInformation<>("json", type, MAPPER::writeValueAsBytes, reader::readValue);
+        Json json = new Json(MAPPER.constructType(type));
+        return new TypeInformation<>("json", type, MAPPER::writeValueAsBytes, json.reader::readValue, json::encode,
+                (data, at, length) -> (T) json.decode(data, at, length));
+    }
+
+    static Comparator<?> comparatorOf(Object all) {
+        return all instanceof SortedSet<?> set ? set.comparator() : all instanceof SortedMap<?, ?> map ? map.comparator()
+                : all instanceof PriorityQueue<?> queue ? queue.comparator() : null;
+    }
+
+    private byte[] encode(Object value, Form form) throws IOException {
+        byte[] json;
+        try {
+            json = MAPPER.writeValueAsBytes(value);
+        } catch (JsonMappingException refused) {
+            if (form != Form.EXACT) {
+                throw refused;
+            }
+            try {
+                return marked(value, null);
+            } catch (Loss loss) {
+                throw Tagged.refusal(value, loss);
+            }
+        }
+        Loss loss = form == Form.UNCHECKED || plain.test(value) ? null : lossOf(value, json);
+        try {
+            if (loss != null && form == Form.EXACT) {
+                return marked(value, json);
+            }
+        } catch (Loss stillLost) {
+            loss = stillLost;
+        }
+        if (loss != null) {
+            loss.warn(value, form);
+        }
+        return json;
+    }
+
+    private Loss lossOf(Object value, byte[] json) {
+        try {
+            return Loss.between(value, reader.readValue(json));
+        } catch (IOException | RuntimeException e) {
+            return new Loss("Jackson cannot read it back, as happens without a constructor that has no arguments");
+        }
+    }
+
+    /** Writes the exact form. The plain fields of an object follow it, so that other languages and older releases still find them. */
+    private static byte[] marked(Object value, byte[] json) throws IOException {
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        out.writeBytes(MARK);
+        out.writeBytes(Exact.encode(value));
+        if (json != null && json.length > 2 && json[0] == '{' && !(value instanceof Map<?, ?>)) {
+            out.write(',');
+            out.write(json, 1, json.length - 1);
+        } else {
+            out.write('}');
+        }
+        return out.toByteArray();
+    }
+
+    private Object decode(byte[] data, int at, int length) throws IOException {
+        boolean marked = length > MARK.length && data[at] == ' ' && Arrays.equals(data, at, at + MARK.length, MARK, 0, MARK.length);
+        return marked ? Exact.decode(data, at + MARK.length, length - MARK.length) : reader.readValue(data, at, length);
     }
 
     /** A generic class with these arguments. Where JSON cannot hold one of them, the values are tagged instead. */

@@ -2,6 +2,7 @@ package io.holdfast.types;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.holdfast.runtime.Shape;
 import java.io.IOException;
 import java.util.*;
 import java.util.concurrent.ConcurrentHashMap;
@@ -14,43 +15,87 @@ final class Tagged {
     private static final int SET = 34;
     private static final int MAP = 35;
     private static final int NAMED = 36;
+    private static final int EXACT = 37;
     private static final TypeInformation<List<Object>> PARTS = Types.ANY.asList();
-    private static final TypeInformation<List<byte[]>> NAME_AND_VALUE = Types.BYTES.asList();
+    private static final TypeInformation<List<byte[]>> BYTES_LIST = Types.BYTES.asList();
     private static final Map<String, Class<?>> CLASSES = new ConcurrentHashMap<>();
-    private static final Map<Class<?>, TypeInformation.Encoder<Object>> ENCODERS = new ConcurrentHashMap<>();
+    private static final Map<Class<?>, TypeInformation.FormEncoder<Object>> ENCODERS = new ConcurrentHashMap<>();
 
     private Tagged() {}
 
-    static byte[] encode(Object value) throws IOException {
+    static byte[] encode(Object value, Form form) throws IOException {
         Class<?> type = value instanceof Enum<?> constant ? constant.getDeclaringClass() : value.getClass();
-        TypeInformation.Encoder<Object> encoder = ENCODERS.get(type);
+        TypeInformation.FormEncoder<Object> encoder = ENCODERS.get(type);
         if (encoder == null) {
             encoder = encoder(value, type);
             ENCODERS.put(type, encoder);
         }
-        return encoder.encode(value);
+        return encoder.encode(value, form);
     }
 
-    /** That for all values of a class. */
-    private static TypeInformation.Encoder<Object> encoder(Object one, Class<?> type) throws IOException {
+    /** Makes the encoder for all values of a class. */
+    private static TypeInformation.FormEncoder<Object> encoder(Object one, Class<?> type) throws IOException {
         if (one instanceof Tuple && type.getSuperclass() == Tuple.class) {
-            return value -> tag(TUPLE, PARTS.encode(((Tuple) value).fields()));
-        } else if (one instanceof List<?> || one instanceof Set<?> && !(one instanceof SortedSet<?>)) {
-            return value -> tag(value instanceof List<?> ? LIST : SET, PARTS.encode(new ArrayList<>((Collection<?>) value)));
+            return (value, form) -> parts(TUPLE, ((Tuple) value).fields(), form);
+        } else if (one instanceof List<?>) {
+            return container(LIST, type, ArrayList.class);
+        } else if (one instanceof Set<?> && !(one instanceof SortedSet<?>)) {
+            return container(SET, type, LinkedHashSet.class);
         } else if (one instanceof Map<?, ?> && !(one instanceof SortedMap<?, ?>)) {
-            return value -> tag(MAP, PARTS.encode(
-                    ((Map<?, ?>) value).entrySet().stream().flatMap(e -> Stream.of(e.getKey(), e.getValue())).toList()));
+            return container(MAP, type, LinkedHashMap.class);
         }
         TypeInformation<Object> named = TypeInformation.ofType(type);
         int simple = Types.SIMPLE.indexOf(named);
         if (simple >= 0) {
-            return value -> tag(simple, named.encode(value));
-        } else if (named == Types.ANY || type.getName().startsWith("org.apache.avro.")) {
+            return (value, form) -> tag(simple, named.encode(value));
+        } else if (type.getName().startsWith("org.apache.avro.")) {
             throw new IOException("a " + type.getName() + " does not tell its whole type: name it, as with returns(...)");
+        } else if (named == Types.ANY) {
+            return (value, form) -> {
+                try {
+                    if (form == Form.UNCHECKED) {
+                        throw new Loss("its class does not tell its whole type");
+                    }
+                    return tag(EXACT, Exact.encode(value));
+                } catch (Loss loss) {
+                    throw refusal(value, loss);
+                }
+            };
         }
         CLASSES.putIfAbsent(type.getName(), type);
         byte[] name = type.getName().getBytes(UTF_8);
-        return value -> tag(NAMED, NAME_AND_VALUE.encode(List.of(name, named.encode(value))));
+        return (value, form) -> tag(NAMED, BYTES_LIST.encode(List.of(name, named.encode(value, form))));
+    }
+
+    static IOException refusal(Object value, Loss loss) {
+        return new IOException("a " + value.getClass().getName() + " cannot be sent or stored: " + loss.getMessage()
+                + ". Change the class, or give the type an encoding with TypeInformation.of(encoder, decoder)");
+    }
+
+    /** Makes the encoder of a list, a set or a map. Under its tag it is read as an instance of {@code read}. */
+    private static TypeInformation.FormEncoder<Object> container(int tag, Class<?> type, Class<?> read) {
+        boolean keepsClass = Shape.of(type).mayArriveAs(read);
+        return (value, form) -> {
+            try {
+                if (!keepsClass && form == Form.EXACT) {
+                    return tag(EXACT, Exact.encode(value));
+                } else if (!keepsClass && form == Form.PLAIN) {
+                    new Loss("it comes back as a " + read.getName()).warn(value, form);
+                }
+            } catch (Loss loss) {
+                loss.warn(value, form);
+            }
+            return parts(tag, value instanceof Map<?, ?> map
+                    ? map.entrySet().stream().flatMap(e -> Stream.of(e.getKey(), e.getValue())).toList() : (Collection<?>) value, form);
+        };
+    }
+
+    private static byte[] parts(int tag, Collection<?> parts, Form form) throws IOException {
+        List<byte[]> encoded = new ArrayList<>(parts.size());
+        for (Object part : parts) {
+            encoded.add(Types.ANY.encode(part, form));
+        }
+        return tag(tag, BYTES_LIST.encode(encoded));
     }
 
     static Object decode(byte[] data, int at, int length) throws IOException {
@@ -63,7 +108,8 @@ final class Tagged {
             case LIST -> PARTS.decode(data, at + 1, length - 1);
             case SET -> new LinkedHashSet<>(PARTS.decode(data, at + 1, length - 1));
             case MAP -> map(PARTS.decode(data, at + 1, length - 1));
-            case NAMED -> named(NAME_AND_VALUE.decode(data, at + 1, length - 1));
+            case NAMED -> named(BYTES_LIST.decode(data, at + 1, length - 1));
+            case EXACT -> Exact.decode(data, at + 1, length - 1);
             default -> throw new IOException("a value was written with another type than Types.ANY, as which it is read");
         };
     }
@@ -93,7 +139,10 @@ final class Tagged {
     }
 
     private static Object named(List<byte[]> parts) throws IOException {
-        String name = new String(parts.get(0), UTF_8);
+        return TypeInformation.of(classOf(new String(parts.get(0), UTF_8))).asExact().decode(parts.get(1));
+    }
+
+    static Class<?> classOf(String name) throws IOException {
         try {
             if (!CLASSES.containsKey(name)) {
                 CLASSES.put(name, Class.forName(name, false, Thread.currentThread().getContextClassLoader()));
@@ -101,6 +150,6 @@ final class Tagged {
         } catch (ClassNotFoundException e) {
             throw new IOException("a stored value is a " + name + ", and the program has no such class", e);
         }
-        return TypeInformation.of(CLASSES.get(name)).decode(parts.get(1));
+        return CLASSES.get(name);
     }
 }

@@ -1,6 +1,7 @@
 package io.holdfast.types;
 
 import com.fasterxml.jackson.annotation.JsonFormat;
+import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonPropertyOrder;
 import java.io.Serializable;
 import java.util.List;
@@ -22,6 +23,12 @@ public abstract class Tuple implements Serializable {
             case 4 -> new Tuple4<>();
             default -> throw new IllegalArgumentException("tuples have 2 to 4 fields, not " + arity + ": use a record");
         };
+    }
+
+    /** The number of fields. */
+    @JsonIgnore
+    public int getArity() {
+        return fields().size();
     }
 
     /** The field at a position, from 0. */

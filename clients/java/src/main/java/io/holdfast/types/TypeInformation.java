@@ -21,6 +21,11 @@ public final class TypeInformation<T> {
         T decode(byte[] data, int offset, int length) throws IOException;
     }
 
+    /** An encoder whose bytes depend on the {@link Form}. */
+    interface FormEncoder<T> {
+        byte[] encode(T value, Form form) throws IOException;
+    }
+
     private static final Map<Class<?>, TypeInformation<?>> OF_CLASSES = new ConcurrentHashMap<>();
 
     /** What JSON reads such a value as; null where it cannot be a part of a JSON value. */
@@ -28,12 +33,23 @@ public final class TypeInformation<T> {
     private final String name;
     private final Encoder<T> encoder;
     private final Decoder<T> decoder;
+    /** Null where each value has only one form. */
+    private final FormEncoder<T> forms;
+    /** Reads all forms. It is not the default, since bytes from outside the job must not choose the classes that are made. */
+    private final Decoder<T> exactDecoder;
+    private TypeInformation<T> exact;
 
     TypeInformation(String name, Type javaType, Encoder<T> encoder, Decoder<T> decoder) {
+        this(name, javaType, encoder, decoder, null, decoder);
+    }
+
+    TypeInformation(String name, Type javaType, Encoder<T> encoder, Decoder<T> decoder, FormEncoder<T> forms, Decoder<T> exactDecoder) {
         this.name = name;
         this.javaType = javaType;
         this.encoder = encoder;
         this.decoder = decoder;
+        this.forms = forms;
+        this.exactDecoder = exactDecoder;
     }
 
     /** An encoding of your own, which other programs see as {@code bytes}. */
@@ -73,12 +89,20 @@ public final class TypeInformation<T> {
         if (type == Object.class || isAbstract || type.getTypeParameters().length > 0) {
             return Types.ANY;
         }
+        if (!isGenerated(type)) {
+            return Json.of(boxed);
+        }
+        return Message.class.isAssignableFrom(type) ? ofMessage(type.asSubclass(Message.class)) : Avro.ofClass(type);
+    }
+
+    /** Reports whether protobuf or Avro has generated a class. */
+    static boolean isGenerated(Class<?> type) {
         for (Class<?> base = type; base != null; base = base.getSuperclass()) {
             if (base.getName().equals("org.apache.avro.specific.SpecificRecordBase")) { // by name: Avro is optional
-                return Avro.ofClass(type);
+                return true;
             }
         }
-        return Message.class.isAssignableFrom(type) ? ofMessage(type.asSubclass(Message.class)) : Json.of(boxed);
+        return Message.class.isAssignableFrom(type);
     }
 
     private static TypeInformation<Message> ofMessage(Class<? extends Message> type) {
@@ -90,6 +114,11 @@ public final class TypeInformation<T> {
     /** The type as all clients name it: string, bytes, int64, float64, bool, json or proto:NAME. */
     public String name() {
         return name;
+    }
+
+    /** The type that JSON is read as; null for an encoding that is not JSON and cannot be a part of it. */
+    public Type getJavaType() {
+        return javaType;
     }
 
     /** Equal types read each other's bytes as the same values. */
@@ -118,12 +147,48 @@ public final class TypeInformation<T> {
         return data == null ? null : decoder.decode(data, 0, data.length);
     }
 
-    /** The encoding as a key of a stream: JSON counts as text, a message as bytes, and -0 is 0. */
+    byte[] encode(T value, Form form) throws IOException {
+        return value == null || forms == null ? encode(value) : forms.encode(value, form);
+    }
+
+    /**
+     * Returns the encoding that a job uses between its steps and in its state. Where plain JSON would lose the class or the content
+     * of a part of the value, it adds them. Use it only for bytes that your job has written.
+     */
+    public TypeInformation<T> asExact() {
+        if (exact == null) {
+            exact = in(Form.EXACT);
+        }
+        return exact;
+    }
+
+    /** Returns the encoding for other programs: plain JSON, with a warning at the first value that does not come back as it was. */
+    public TypeInformation<T> asPlain() {
+        return in(Form.PLAIN);
+    }
+
+    /** Returns the encoding that never adds to plain JSON and never warns, to find out what plain JSON can hold. */
+    public TypeInformation<T> asUnchecked() {
+        return in(Form.UNCHECKED);
+    }
+
+    private TypeInformation<T> in(Form form) {
+        return forms == null ? this
+                : new TypeInformation<>(name, javaType, value -> forms.encode(value, form), form == Form.EXACT ? exactDecoder : decoder);
+    }
+
+    /** Returns the encoding as a key of a stream: JSON is plain and counts as text, a message counts as bytes, and -0 is 0. */
     public TypeInformation<T> asKey() {
         if (name.equals("float64")) {
             return new TypeInformation<>(name, javaType, key -> Types.floatKey(((Number) key).doubleValue()), decoder);
         }
-        return new TypeInformation<>(name.equals("json") ? "string" : name.replaceAll("proto:.*", "bytes"), null, encoder, decoder);
+        return asPlain().asExactKey();
+    }
+
+    /** Returns the encoding as a key that keeps all classes and contents, and in which -0 is not 0, as {@code equals} has it. */
+    public TypeInformation<T> asExactKey() {
+        return new TypeInformation<>(name.equals("json") ? "string" : name.replaceAll("proto:.*", "bytes"), null,
+                asExact().encoder, asExact().decoder);
     }
 
     /** Lists of such values as list state is stored: the length of each, -1 for null, and its bytes. */

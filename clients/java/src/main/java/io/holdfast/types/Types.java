@@ -2,6 +2,7 @@ package io.holdfast.types;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.holdfast.runtime.Warnings;
 import java.io.IOException;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
@@ -29,7 +30,8 @@ public final class Types {
     /** Stored as float64. */
     public static final TypeInformation<Float> FLOAT = fraction(Float.class, bits -> (float) Double.longBitsToDouble(bits));
     /** Any value, with its class. Streams have this type unless {@code returns} names another. Only Java reads it. */
-    public static final TypeInformation<Object> ANY = TypeInformation.of(Tagged::encode, Tagged::decode);
+    public static final TypeInformation<Object> ANY =
+            new TypeInformation<>("bytes", null, value -> Tagged.encode(value, Form.EXACT), Tagged::decode, Tagged::encode, Tagged::decode);
 
     /** The index is the tag in {@link #ANY}, which is stored: add at the end only. */
     static final List<TypeInformation<?>> SIMPLE = List.of(STRING, LONG, INT, DOUBLE, BOOLEAN, BYTES, FLOAT,
@@ -60,8 +62,9 @@ public final class Types {
     }
 
     static byte[] floatKey(double key) throws IOException {
-        if (Double.isNaN(key)) {
-            throw new IOException("NaN cannot be a key");
+        if (key == 0 && 1 / key < 0) {
+            Warnings.once("the keys -0.0 and 0.0 count as one key, though they are not equal in Java. "
+                    + "With enableFlinkSemantics() they are two");
         }
         return DOUBLE.encode(key + 0.0);
     }

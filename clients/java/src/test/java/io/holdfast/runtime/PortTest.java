@@ -69,8 +69,10 @@ class PortTest {
     private static List<Output> outputs(List<byte[]> values) throws Exception {
         Node.Logic<FlatMapFunction<String, String>, String, String> logic = FlatMapFunction::flatMap;
         List<Output> outputs = new ArrayList<>();
-        Task task = new Task(new Graph().detached(Types.STRING, Types.STRING, FUNCTION, logic), Open.getDefaultInstance(),
-                answer -> outputs.addAll(answer.getOutputsList()));
+        Graph graph = new Graph(() -> new Modes(false, false, false), null);
+        graph.detached(Types.STRING, Types.STRING, FUNCTION, logic);
+        graph.compile();
+        Task task = new Task(graph.head(0), Open.getDefaultInstance(), answer -> outputs.addAll(answer.getOutputsList()));
         task.handle(Call.newBuilder().setKind(CallKind.CALL_KIND_OPEN).build());
         ColumnWriter column = new ColumnWriter();
         values.forEach(column::add);

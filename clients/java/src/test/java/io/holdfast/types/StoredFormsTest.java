@@ -42,6 +42,28 @@ class StoredFormsTest {
         stored(Types.TUPLE(Types.STRING, Types.LONG), Tuple2.of("a", 1L), "[\"a\",1]".getBytes(UTF_8));
     }
 
+    static class Shape {
+        int sides = 4;
+    }
+
+    static class Square extends Shape {
+        Object size = 2L;
+        List<Order> orders = new java.util.LinkedList<>(List.of(new Order("a", Instant.EPOCH, null)));
+    }
+
+    @Test
+    void exactJson() throws IOException {
+        String exact = """
+                 {"$java":["@Square",{"size":2,"orders":["java.util.LinkedList",[["@Order",\
+                {"id":"a","at":["java.time.Instant","1970-01-01T00:00:00Z"],"parts":null}]],{}],"sides":4}],\
+                "sides":4,"size":2,"orders":[{"id":"a","at":"1970-01-01T00:00:00Z","parts":null}]}\
+                """.replace("@", getClass().getName() + "$");
+        TypeInformation<Shape> type = TypeInformation.of(Shape.class).asExact();
+        assertEquals(exact, new String(type.encode(new Square()), UTF_8));
+        assertNull(Loss.between(new Square(), type.decode(exact.getBytes(UTF_8))));
+        stored(Types.ANY, new java.util.TreeSet<>(Set.of("a")), "%[\"java.util.TreeSet\",[\"a\"],{}]".getBytes(UTF_8));
+    }
+
     private static void any(Object value, String hex) throws IOException {
         stored(Types.ANY, value, HexFormat.of().parseHex(hex));
     }

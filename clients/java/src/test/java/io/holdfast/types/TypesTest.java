@@ -170,7 +170,7 @@ class TypesTest {
     void keysThatAreEqualHaveEqualBytes() throws IOException {
         assertArrayEquals(Types.DOUBLE.asKey().encode(0.0), Types.DOUBLE.asKey().encode(-0.0));
         assertArrayEquals(Types.LONG.encode(-7L), Types.INT.encode(-7));
-        assertThrows(IOException.class, () -> Types.FLOAT.asKey().encode(Float.NaN));
+        assertArrayEquals(Types.FLOAT.asKey().encode(Float.NaN), Types.DOUBLE.asKey().encode(Double.longBitsToDouble(-1)));
         assertEquals("string", TypeInformation.of(Colour.class).asKey().name());
     }
 
@@ -194,7 +194,7 @@ class TypesTest {
         assertThrows(IOException.class, () -> Types.STRING.encode("\ude00a"));
         assertThrows(IOException.class, () -> Types.INT.decode(Types.LONG.encode(1L << 31)));
         assertThrows(IOException.class, () -> Types.LONG.decode(new byte[4]));
-        assertThrows(IOException.class, () -> Types.ANY.encode(new Box<>(anyLine())));
-        assertThrows(IOException.class, () -> Types.ANY.encode(new TreeMap<>()));
+        assertThrows(IOException.class, () -> Types.ANY.encode(new Box<>(Thread.currentThread())));
+        assertThrows(IOException.class, () -> Types.ANY.encode(new TreeMap<>(Comparator.reverseOrder())));
     }
 }

@@ -1,0 +1,7 @@
+package io.holdfast.functions;
+
+/**
+ * The type of what {@code sinkTo} takes: a {@link io.holdfast.kafka.KafkaSink}, a {@link PrintSink} or a {@link DiscardingSink}. For
+ * a sink of your own, write a {@link SinkFunction}.
+ */
+public interface Sink<T> {}

@@ -1,0 +1,43 @@
+package io.holdfast.runtime;
+
+import java.lang.reflect.Field;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.Map;
+
+/** Finds keys that are equal by {@code equals} and have different bytes, which makes two keys of them. It remembers the recent ones. */
+final class KeyWatch {
+    private static final int REMEMBERED = 4096;
+
+    private record Seen(Object key, byte[] bytes) {}
+
+    private final Map<Object, Seen> recent = new HashMap<>();
+    private boolean reported;
+
+    void see(Object key, byte[] bytes) throws ReflectiveOperationException {
+        if (key instanceof String || key instanceof Number || key instanceof byte[] || reported) {
+            return;
+        }
+        Seen seen = recent.get(key);
+        if (seen == null) {
+            if (recent.size() == REMEMBERED) {
+                recent.clear();
+            }
+            Object kept = Values.copy(key);
+            recent.put(kept, new Seen(kept, bytes));
+        } else if (!Arrays.equals(seen.bytes, bytes)) {
+            reported = true;
+            Warnings.once("two keys of " + key.getClass().getName() + " are equal by equals, but differ in " + difference(seen.key, key)
+                    + ", and so count as two keys. Key the stream by only those fields that equals compares, and by no sets or maps");
+        }
+    }
+
+    private static String difference(Object a, Object b) throws IllegalAccessException {
+        for (Field field : a.getClass() == b.getClass() ? Shape.of(a.getClass()).fields : java.util.List.<Field>of()) {
+            if (!java.util.Objects.deepEquals(field.get(a), field.get(b))) {
+                return "the field " + field.getName();
+            }
+        }
+        return "the class or the order of their parts";
+    }
+}

@@ -1,0 +1,111 @@
+package io.holdfast.runtime;
+
+import java.lang.reflect.*;
+import java.util.*;
+import java.util.stream.Stream;
+
+/** What reflection knows about a class of values: its fields, and how to make an instance. */
+public final class Shape {
+    private static final Set<Class<?>> SCALARS = Set.of(String.class, Long.class, Integer.class, Short.class, Byte.class, Double.class,
+            Float.class, Boolean.class, Character.class, java.math.BigDecimal.class, java.math.BigInteger.class, UUID.class);
+    private static final ClassValue<Shape> OF_CLASSES = new ClassValue<>() {
+        @Override
+        protected Shape computeValue(Class<?> type) {
+            return new Shape(type);
+        }
+    };
+
+    /** The fields of an instance that reflection may use, transient ones included. A record has them in the order of its components. */
+    public final List<Field> allFields;
+    /** The fields that are stored: neither transient nor made by the compiler. */
+    public final List<Field> fields;
+    /** Whether the class belongs to the JDK, whose fields are closed to reflection. */
+    public final boolean ofJdk;
+    /** Whether {@link #allFields} is the whole content. It is not if the class extends one of the JDK that has fields. */
+    public final boolean open;
+    private final Class<?> type;
+    /** The canonical constructor of a record, else the one without arguments; null if there is none. */
+    private final Constructor<?> constructor;
+    private volatile Constructor<?> blank;
+
+    private Shape(Class<?> type) {
+        this.type = type;
+        ofJdk = isOfJdk(type);
+        List<Field> declared = Stream.<Class<?>>iterate(type, Objects::nonNull, Class::getSuperclass)
+                .flatMap(each -> Arrays.stream(each.getDeclaredFields())).filter(field -> !Modifier.isStatic(field.getModifiers()))
+                .toList();
+        List<Field> usable = declared.stream().filter(field -> !isOfJdk(field.getDeclaringClass()) && field.trySetAccessible()).toList();
+        allFields = !type.isRecord() ? usable : Arrays.stream(type.getRecordComponents())
+                .flatMap(part -> usable.stream().filter(field -> field.getName().equals(part.getName()))).toList();
+        fields = allFields.stream().filter(field -> !Modifier.isTransient(field.getModifiers()) && !field.isSynthetic()).toList();
+        open = !ofJdk && !type.isHidden() && !type.isArray() && usable.size() == declared.size();
+        constructor = findConstructor();
+    }
+
+    public static Shape of(Class<?> type) {
+        return OF_CLASSES.get(type);
+    }
+
+    /** Reports whether a class is a number, a text or a UUID. */
+    public static boolean isScalar(Class<?> type) {
+        return type.isPrimitive() || SCALARS.contains(type);
+    }
+
+    private static boolean isOfJdk(Class<?> type) {
+        return !type.isArray() && (type.getClassLoader() == null || type.getClassLoader() == ClassLoader.getPlatformClassLoader());
+    }
+
+    private Constructor<?> findConstructor() {
+        try {
+            Constructor<?> found = type.getDeclaredConstructor(!type.isRecord() ? new Class<?>[0]
+                    : Arrays.stream(type.getRecordComponents()).map(RecordComponent::getType).toArray(Class<?>[]::new));
+            boolean usable = ofJdk ? Modifier.isPublic(found.getModifiers() & type.getModifiers()) : found.trySetAccessible();
+            return usable ? found : null;
+        } catch (NoSuchMethodException e) {
+            return null;
+        }
+    }
+
+    /** Reports whether the class is a record, or has a constructor without arguments. */
+    public boolean hasConstructor() {
+        return constructor != null;
+    }
+
+    /** Makes a record of its components, or without any an instance of another class. */
+    public Object construct(Object... components) throws ReflectiveOperationException {
+        return constructor != null ? constructor.newInstance(components) : allocate();
+    }
+
+    /** Makes an instance without running a constructor of the class. The JDK's factory is named by reflection, since javac warns of it. */
+    public Object allocate() throws ReflectiveOperationException {
+        if (blank == null) {
+            Class<?> factory = Class.forName("sun.reflect.ReflectionFactory");
+            blank = (Constructor<?>) factory.getMethod("newConstructorForSerialization", Class.class, Constructor.class)
+                    .invoke(factory.getMethod("getReflectionFactory").invoke(null), type, Object.class.getConstructor());
+        }
+        return blank.newInstance();
+    }
+
+    /**
+     * Returns the class in which a collection or a map arrives. That is its own, except for those that no program can construct,
+     * such as {@code List.of()} and views: they arrive as the usual list, set or map.
+     */
+    public Class<?> arrivesAs() {
+        if (constructor != null) {
+            return type;
+        } else if (Map.class.isAssignableFrom(type)) {
+            return SortedMap.class.isAssignableFrom(type) ? TreeMap.class : LinkedHashMap.class;
+        } else if (Set.class.isAssignableFrom(type)) {
+            return SortedSet.class.isAssignableFrom(type) ? TreeSet.class : LinkedHashSet.class;
+        }
+        return ArrayList.class;
+    }
+
+    /** Reports whether a collection or a map of this class has kept its class if it arrives as the other one. */
+    public boolean mayArriveAs(Class<?> other) {
+        if (EnumSet.class.isAssignableFrom(type) || type == EnumMap.class) {
+            return false; // they can be made again from their elements
+        }
+        return arrivesAs().isAssignableFrom(other) || constructor == null && other == HashSet.class && arrivesAs() == LinkedHashSet.class;
+    }
+}

@@ -1,0 +1,116 @@
+package io.holdfast.runtime;
+
+import io.holdfast.simple.v1.Input;
+import io.holdfast.simple.v1.Partitioning;
+import io.holdfast.simple.v1.Step;
+import io.holdfast.simple.v1.Watermarks;
+import java.util.*;
+
+/**
+ * Fits watermark strategies to sources. A program may assign timestamps anywhere behind functions without state, but it is the source
+ * that makes the watermarks: of one strategy, and of timestamps that are assigned in its own subtasks.
+ */
+public final class Timing {
+    /** What the strategies of a source have brought so far. */
+    private static final class Told {
+        boolean assigns;
+        Watermarks watermarks;
+        int readings = 1;
+    }
+
+    private final Graph graph;
+    private final Map<Node, Told> sources = new HashMap<>();
+    /** The nodes that have been copied for another strategy. They are left out if nothing else takes their output. */
+    private final Set<Node> copied = new HashSet<>();
+
+    Timing(Graph graph) {
+        this.graph = graph;
+    }
+
+    /**
+     * Gives a strategy to the source of a node, and returns the node behind which its assigner belongs. Where the source has another
+     * strategy, that is a copy of the node, behind a second reading of the source. The watermarks are null for the defaults.
+     */
+    public Node tell(Node node, Watermarks watermarks, boolean assigns, Modes modes) {
+        Node source = sourceOf(node);
+        if (!source.step.hasKafkaSource() && !source.step.hasGivenSource()) {
+            throw new IllegalStateException("a source tells the time: assign timestamps before a window, a join or connect");
+        } else if (watermarks == null && !assigns) {
+            return node;
+        }
+        Told told = sources.get(source);
+        if (told != null && (modes.flink() || assigns && told.assigns)) {
+            Node copy = copy(node, assigns, "-time-" + ++told.readings);
+            return tell(copy, watermarks, assigns, modes);
+        } else if (told != null && watermarks != null && told.watermarks != null && !watermarks.equals(told.watermarks)) {
+            Warnings.once("a source has two watermark strategies, and the second replaces the first on all of its branches. "
+                    + "Call env.enableFlinkSemantics() to give each branch its own");
+        }
+        told = sources.computeIfAbsent(source, any -> new Told());
+        told.assigns |= assigns;
+        if (watermarks != null) {
+            told.watermarks = watermarks;
+            if (source.step.hasKafkaSource()) {
+                source.step.setKafkaSource(source.step.getKafkaSource().toBuilder().setWatermarks(watermarks));
+            } else {
+                source.step.setGivenSource(source.step.getGivenSource().toBuilder().setWatermarks(watermarks));
+            }
+        }
+        return node;
+    }
+
+    private static Node sourceOf(Node node) {
+        return node.input() != null && node.step.hasFunction() ? sourceOf(node.input().from()) : node;
+    }
+
+    /** Copies the way from the source to a node. Of the assigners on it, only the last is kept, and none if another one follows. */
+    private Node copy(Node node, boolean assignerFollows, String suffix) {
+        copied.add(node);
+        boolean assigns = node.step.getFunction().getAssignsTimestamps();
+        Node.Edge in = node.input();
+        Node from = in == null ? null : copy(in.from(), assignerFollows || assigns, suffix);
+        if (assigns && assignerFollows) {
+            return from;
+        }
+        Node copy = graph.add(new Node(in == null ? List.of() : List.of(new Node.Argument(
+                List.of(new Node.Edge(from, in.tag(), in.routing())), node.arguments.get(0).type(), null))));
+        copy.step.mergeFrom(node.step.build()).setUid(node.step.getUid().isEmpty() ? "" : node.step.getUid() + suffix);
+        copy.function = node.function;
+        copy.logic = node.logic;
+        copy.opener = node.opener;
+        copy.onlyReads = node.onlyReads;
+        copy.handsOver = node.handsOver;
+        copy.follows = node.follows == null ? null : from;
+        copy.original = node.original;
+        return copy;
+    }
+
+    /** Removes the nodes whose copies have taken their place. */
+    void prune(List<Node> nodes) {
+        for (int i = nodes.size() - 1; i >= 0; i--) {
+            if (nodes.get(i).consumers == 0 && copied.contains(nodes.get(i))) {
+                nodes.remove(i).arguments.forEach(argument -> argument.edges().forEach(edge -> edge.from().consumers--));
+            }
+        }
+    }
+
+    /** Moves the steps between a source and its assigner into the subtasks of the source. */
+    static void align(List<Node> heads) {
+        for (Node head : heads) {
+            if (!head.step.getFunction().getAssignsTimestamps()) {
+                continue;
+            }
+            Node source = sourceOf(head);
+            for (Node node = head; node != source; node = node.input().from().head) {
+                Step.Builder step = node.step;
+                Input in = step.getInputs(0);
+                boolean dealt = in.getPartitioning() == Partitioning.PARTITIONING_REBALANCE;
+                if (dealt || step.getParallelism() != 0 && step.getParallelism() != source.parallelism()) {
+                    Warnings.once("functions before assignTimestampsAndWatermarks run in the subtasks of their source. To give them "
+                            + "another parallelism or to rebalance their input, assign the timestamps first");
+                }
+                step.setParallelism(source.parallelism()).setInputs(0, dealt ? in.toBuilder().clearPartitioning().build() : in);
+            }
+        }
+    }
+}

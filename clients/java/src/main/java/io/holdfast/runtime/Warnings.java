@@ -1,0 +1,31 @@
+package io.holdfast.runtime;
+
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.helpers.NOPLogger;
+
+/** Reports what makes a result differ from what the program's author expects. Each text is logged once in a process. */
+public final class Warnings {
+    private static final Set<String> GIVEN = ConcurrentHashMap.newKeySet();
+
+    private Warnings() {}
+
+    /** Logs a text, which must not contain values of records: their number has no bound. */
+    public static void once(String text) {
+        if (!GIVEN.add(text)) {
+            return;
+        }
+        Logger log = LoggerFactory.getLogger("io.holdfast");
+        if (log instanceof NOPLogger) { // the program has no logging library
+            System.err.println("WARN io.holdfast - " + text);
+        }
+        log.warn("{}", text);
+    }
+
+    /** Returns the texts that were logged so far. */
+    public static Set<String> given() {
+        return Set.copyOf(GIVEN);
+    }
+}

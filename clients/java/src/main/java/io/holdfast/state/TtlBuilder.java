@@ -1,0 +1,85 @@
+package io.holdfast.state;
+
+import io.holdfast.runtime.Durations;
+import io.holdfast.simple.v1.State;
+import java.time.Duration;
+
+/**
+ * Gives {@link StateTtlConfig} its member {@code Builder}. Programs write {@code StateTtlConfig.Builder}, and never this name. The
+ * class is declared here because {@code newBuilder} returns a StateTtlConfig, which must therefore be a Builder, and no class can
+ * extend one that it declares.
+ */
+public interface TtlBuilder {
+    /**
+     * Builds a {@link StateTtlConfig}, and changes itself as Flink's does. Its methods take an {@code Enum}, so that those of
+     * StateTtlConfig, which return copies, overload them: the declared type of a variable chooses between the two.
+     */
+    class Builder {
+        /** What the settings are if each call counts, also one whose result is not used. Copies of one builder share it. */
+        final State.Builder asInFlink;
+        State declaration;
+
+        /** Writing renews a value, and one that has expired is never seen. */
+        public Builder(Duration ttl) {
+            declaration = State.newBuilder().setTtlMs(Durations.positive("a time to live", ttl)).build();
+            asInFlink = declaration.toBuilder();
+        }
+
+        Builder(State declaration, State.Builder asInFlink) {
+            this.declaration = declaration;
+            this.asInFlink = asInFlink;
+        }
+
+        public Builder setUpdateType(Enum<StateTtlConfig.UpdateType> type) {
+            declaration = build(asInFlink).setUpdateType((StateTtlConfig.UpdateType) type).declaration;
+            return this;
+        }
+
+        public Builder setStateVisibility(Enum<StateTtlConfig.StateVisibility> visibility) {
+            declaration = build(asInFlink).setStateVisibility((StateTtlConfig.StateVisibility) visibility).declaration;
+            return this;
+        }
+
+        public Builder updateTtlOnCreateAndWrite() {
+            return setUpdateType(StateTtlConfig.UpdateType.OnCreateAndWrite);
+        }
+
+        public Builder updateTtlOnReadAndWrite() {
+            return setUpdateType(StateTtlConfig.UpdateType.OnReadAndWrite);
+        }
+
+        public Builder neverReturnExpired() {
+            return setStateVisibility(StateTtlConfig.StateVisibility.NeverReturnExpired);
+        }
+
+        public Builder returnExpiredIfNotCleanedUp() {
+            return setStateVisibility(StateTtlConfig.StateVisibility.ReturnExpiredIfNotCleanedUp);
+        }
+
+        /** Has no effect: the nodes always remove what has expired. */
+        public Builder cleanupFullSnapshot() {
+            return this;
+        }
+
+        /** Has no effect: the nodes always remove what has expired. */
+        public Builder cleanupIncrementally(int cleanupSize, boolean runCleanupForEveryRecord) {
+            return this;
+        }
+
+        /** Has no effect: the nodes always remove what has expired. */
+        public Builder cleanupInRocksdbCompactFilter(long queryTimeAfterNumEntries) {
+            return this;
+        }
+
+        /** Returns the settings so far. Later calls of this builder do not change them. */
+        public StateTtlConfig build() {
+            synchronized (asInFlink) {
+                return build(asInFlink.clone());
+            }
+        }
+
+        private StateTtlConfig build(State.Builder shared) {
+            return new StateTtlConfig(declaration, shared);
+        }
+    }
+}

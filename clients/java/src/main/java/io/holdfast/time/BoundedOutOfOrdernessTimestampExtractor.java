@@ -1,0 +1,20 @@
+package io.holdfast.time;
+
+import io.holdfast.functions.Function;
+import java.time.Duration;
+
+/** Flink 1's form of {@link WatermarkStrategy#forBoundedOutOfOrderness} with an assigner. */
+public abstract class BoundedOutOfOrdernessTimestampExtractor<T> implements Function {
+    private final Duration bound;
+
+    public BoundedOutOfOrdernessTimestampExtractor(Duration maxOutOfOrderness) {
+        bound = maxOutOfOrderness;
+    }
+
+    /** Returns the time of a value, in ms since 1970. */
+    public abstract long extractTimestamp(T element);
+
+    public long getMaxOutOfOrdernessInMillis() {
+        return bound.toMillis();
+    }
+}

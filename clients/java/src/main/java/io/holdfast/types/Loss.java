@@ -1,0 +1,94 @@
+package io.holdfast.types;
+
+import io.holdfast.runtime.Shape;
+import io.holdfast.runtime.Warnings;
+import java.io.IOException;
+import java.lang.reflect.Field;
+import java.util.*;
+
+/** Says which part of a value does not come back from its bytes as it was. The message has classes and fields, and no content. */
+final class Loss extends IOException {
+    private static final int TREE_DEPTH = 32;
+
+    private final String what;
+    private final transient Field field;
+
+    Loss(String what) {
+        this(what, null);
+    }
+
+    private Loss(String what, Field field) {
+        super((field == null ? "" : "the field " + field.getName() + " of " + field.getDeclaringClass().getName() + ": ") + what);
+        this.what = what;
+        this.field = field;
+    }
+
+    /** Returns this loss with the field in which it was found. The innermost field counts. */
+    Loss in(Field outer) {
+        return field != null ? this : new Loss(what, outer);
+    }
+
+    @Override
+    public synchronized Throwable fillInStackTrace() {
+        return this; // most are only the reason to write a value in the exact form
+    }
+
+    void warn(Object value, Form form) {
+        Warnings.once("a " + value.getClass().getName() + " does not arrive as it was sent: " + getMessage() + ". " + (form == Form.PLAIN
+                ? "Keys and values for other programs are plain JSON: make them of fields that JSON can hold"
+                : "Make the field transient, or give the type an encoding with TypeInformation.of(encoder, decoder)"));
+    }
+
+    /** Compares a value with what came back from its bytes, by classes and fields. Returns null if nothing was lost. */
+    static Loss between(Object sent, Object arrived) {
+        return new Comparison().of(sent, arrived, 0);
+    }
+
+    private static final class Comparison {
+        /** Null until the value is so deep that it may refer to itself. */
+        private Set<Object> seen;
+
+        Loss of(Object sent, Object arrived, int depth) {
+            if (sent == arrived) {
+                return null;
+            } else if (sent == null || arrived == null) {
+                return new Loss(sent == null ? "null comes back as a value" : "its content comes back as null");
+            }
+            seen = seen == null && depth > TREE_DEPTH ? Collections.newSetFromMap(new IdentityHashMap<>()) : seen;
+            Shape shape = Shape.of(sent.getClass());
+            boolean container = sent instanceof Collection<?> || sent instanceof Map<?, ?>;
+            if (container ? !shape.mayArriveAs(arrived.getClass()) && sent.getClass() != arrived.getClass()
+                    : sent.getClass() != arrived.getClass()) {
+                return new Loss("a " + sent.getClass().getName() + " comes back as a " + arrived.getClass().getName());
+            } else if (seen != null && !Shape.isScalar(sent.getClass()) && !seen.add(sent)) {
+                return null;
+            }
+            Loss loss = null;
+            if (container || sent instanceof Object[] || sent instanceof Optional<?> || sent instanceof Map.Entry<?, ?> && shape.ofJdk) {
+                loss = ofParts(Exact.partsOf(sent), Exact.partsOf(arrived), depth);
+            } else if (!shape.open && !Objects.deepEquals(sent, arrived) && !(Exact.printsItsContent(sent)
+                    && sent.toString().equals(arrived.toString()))) {
+                loss = new Loss("a " + sent.getClass().getName() + " comes back with another content");
+            }
+            return loss != null || sent.getClass() != arrived.getClass() ? loss : ofFields(shape, sent, arrived, depth);
+        }
+
+        private Loss ofParts(List<?> sent, List<?> arrived, int depth) {
+            Loss loss = sent.size() == arrived.size() ? null : new Loss("it comes back with another number of elements");
+            for (int i = 0; loss == null && i < sent.size(); i++) {
+                loss = of(sent.get(i), arrived.get(i), depth + 1);
+            }
+            return loss;
+        }
+
+        private Loss ofFields(Shape shape, Object sent, Object arrived, int depth) {
+            for (Field each : shape.fields) {
+                Loss loss = of(Fields.read(each, sent), Fields.read(each, arrived), depth + 1);
+                if (loss != null) {
+                    return loss.in(each);
+                }
+            }
+            return null;
+        }
+    }
+}
