@@ -31,6 +31,12 @@ public final class DataStreamSink<T> {
         return this;
     }
 
+    /** Says what becomes of values that the sink or its serializer fails on, in place of the job's policy. */
+    public DataStreamSink<T> onRecordError(RecordErrorAction action) {
+        step.onError(action.policy, first);
+        return this;
+    }
+
     Node step() {
         return step;
     }

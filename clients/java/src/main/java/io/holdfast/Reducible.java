@@ -10,27 +10,27 @@ public interface Reducible<T> {
 
     /** The first value, with the sum of this field. */
     default SingleOutputStreamOperator<T> sum(String field) {
-        return reduce((a, b) -> with(a, field, add(Fields.get(a, field), Fields.get(b, field))));
+        return reduce(new FieldReducer<>("sum", (a, b) -> with(a, field, add(Fields.get(a, field), Fields.get(b, field)))));
     }
 
     /** The first value, with the least of this field. */
     default SingleOutputStreamOperator<T> min(String field) {
-        return reduce((a, b) -> compare(b, a, field) < 0 ? with(a, field, Fields.get(b, field)) : a);
+        return reduce(new FieldReducer<>("min", (a, b) -> compare(b, a, field) < 0 ? with(a, field, Fields.get(b, field)) : a));
     }
 
     /** The first value, with the greatest of this field. */
     default SingleOutputStreamOperator<T> max(String field) {
-        return reduce((a, b) -> compare(b, a, field) > 0 ? with(a, field, Fields.get(b, field)) : a);
+        return reduce(new FieldReducer<>("max", (a, b) -> compare(b, a, field) > 0 ? with(a, field, Fields.get(b, field)) : a));
     }
 
     /** The first of the values in which this field is least. */
     default SingleOutputStreamOperator<T> minBy(String field) {
-        return reduce((a, b) -> compare(b, a, field) < 0 ? b : a);
+        return reduce(new FieldReducer<>("min", (a, b) -> compare(b, a, field) < 0 ? b : a));
     }
 
     /** The first of the values in which this field is greatest. */
     default SingleOutputStreamOperator<T> maxBy(String field) {
-        return reduce((a, b) -> compare(b, a, field) > 0 ? b : a);
+        return reduce(new FieldReducer<>("max", (a, b) -> compare(b, a, field) > 0 ? b : a));
     }
 
     /** As {@link #sum(String)}, by a position from 0. */

@@ -51,6 +51,15 @@ public final class SingleOutputStreamOperator<T> extends DataStream<T> {
         return this;
     }
 
+    /**
+     * Says what becomes of records on which this operator fails, in place of the job's policy. The operator includes the key selector
+     * of a {@code keyBy} right behind it. It runs in a step of its own, so give operators with state a uid before you add a policy.
+     */
+    public SingleOutputStreamOperator<T> onRecordError(RecordErrorAction action) {
+        node.onError(action.policy, named);
+        return this;
+    }
+
     /** Names the type of the values. Generic classes of your own and Avro's generic records need that. */
     public SingleOutputStreamOperator<T> returns(TypeInformation<T> valueType) {
         type = Objects.requireNonNull(valueType, "the type is null");

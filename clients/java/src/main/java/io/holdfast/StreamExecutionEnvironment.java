@@ -21,11 +21,13 @@ import java.util.*;
 public final class StreamExecutionEnvironment {
     final Plan.Builder plan = Plan.newBuilder();
     private final ExecutionConfig config =
-            new ExecutionConfig(on -> set("pipeline.object-reuse", on.toString()), () -> modes().objectReuse());
-    Graph graph = new Graph(this::modes, config);
+            new ExecutionConfig(on -> set("pipeline.object-reuse", on.toString()), () -> currentModes().objectReuse());
+    Graph graph = new Graph(this::currentModes, config);
     /** The windows of {@code timeWindow} go by the clock. */
     boolean processingTime;
     Map<String, String> variables = System.getenv();
+    private Policy policy;
+    private boolean modesUsed;
     private volatile Session session;
     private volatile boolean stopped;
 
@@ -43,9 +45,9 @@ public final class StreamExecutionEnvironment {
 
     /** Adds settings. */
     public StreamExecutionEnvironment configure(Configuration configuration) {
-        boolean before = modes().flink();
+        boolean before = currentModes().flink();
         plan.putAllSettings(configuration.toMap());
-        if (modes().flink() != before && !graph.isEmpty()) {
+        if (currentModes().flink() != before && modesUsed) {
             throw new IllegalStateException("Flink's semantics decide how streams are built: set them before the first source is added");
         }
         return this;
@@ -118,20 +120,38 @@ public final class StreamExecutionEnvironment {
         return set("state.backend.type", name);
     }
 
-    /** Undoes what a record did on which the program's code throws, and goes on without it. */
+    /** Says what becomes of records on which the program's code throws, for the operators that have no policy of their own. */
+    public StreamExecutionEnvironment onRecordError(RecordErrorAction action) {
+        RecordErrors how = action.policy.declared();
+        policy = action.policy;
+        if (how.hasDeadLetters()) {
+            plan.setDeadLetters(how.getDeadLetters());
+            return this;
+        } else if (!how.getDeadLetterTopic().isEmpty()) {
+            set("execution.record-errors.dead-letter-topic", how.getDeadLetterTopic());
+        }
+        Map.of("initial-backoff", how.getInitialBackoffMs(), "max-backoff", how.getMaxBackoffMs(), "timeout", how.getTimeoutMs())
+                .forEach((key, millis) -> {
+                    if (millis > 0) {
+                        set("execution.record-errors.retry." + key, millis + " ms");
+                    }
+                });
+        return set("execution.record-errors.action", how.getAction());
+    }
+
+    /** Undoes what a record did on which the program's code throws, and continues without it. */
     public StreamExecutionEnvironment skipFailedRecords() {
-        return set("execution.record-errors.action", "skip");
+        return onRecordError(RecordErrorAction.skip());
     }
 
     /** The same, and the record goes to this topic on the cluster of its source. */
     public StreamExecutionEnvironment setDeadLetterTopic(String topic) {
-        return set("execution.record-errors.action", "dead-letter").set("execution.record-errors.dead-letter-topic", topic);
+        return onRecordError(RecordErrorAction.deadLetter(topic));
     }
 
     /** The same, and the record goes to this sink as it was read. */
     public StreamExecutionEnvironment setDeadLetterSink(KafkaSink<?> sink) {
-        plan.setDeadLetters(sink.in(modes()).toProto());
-        return this;
+        return onRecordError(RecordErrorAction.deadLetter(sink.in(modes())));
     }
 
     /** The values of a Kafka source. */
@@ -231,8 +251,9 @@ public final class StreamExecutionEnvironment {
      * @throws JobExecutionException if the job is refused, fails or is cancelled, or the program is stopped
      */
     public void execute(String jobName) throws Exception {
-        Session running = new Session(graph, variables);
-        graph = new Graph(this::modes, config);
+        Session running = new Session(finished(), variables);
+        graph = new Graph(this::currentModes, config);
+        modesUsed = false;
         session = running;
         if (stopped) {
             running.stop();
@@ -275,7 +296,21 @@ public final class StreamExecutionEnvironment {
         return values.returns(type);
     }
 
+    /** Returns the graph, with the policy of the job. */
+    Graph finished() {
+        String action = plan.getSettingsOrDefault("execution.record-errors.action", "fail");
+        boolean current = policy != null && (plan.hasDeadLetters() || policy.declared().getAction().equals(action));
+        graph.policy = current ? policy : new Policy(RecordErrors.newBuilder().setAction(action).build(), List.of());
+        return graph;
+    }
+
+    /** Returns the modes for a stream that is built by them. From then on Flink's semantics cannot change. */
     Modes modes() {
+        modesUsed = true;
+        return currentModes();
+    }
+
+    private Modes currentModes() {
         return Modes.of(plan.getSettingsMap(), variables);
     }
 

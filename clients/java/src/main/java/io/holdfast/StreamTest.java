@@ -8,7 +8,8 @@ import java.util.*;
 
 /**
  * Runs a job in the calling thread, without a cluster, at parallelism 1. Time passes when the test says so, and what a function
- * throws is thrown by the call that caused it. Build the whole job before the first value is sent.
+ * throws is thrown by the call that caused it, unless a policy says otherwise. Build the whole job before the first value is sent.
+ * Where it cannot give the result that a cluster gives, it throws an {@link UnsupportedOperationException} that says so.
  */
 public final class StreamTest implements AutoCloseable {
     /** A source to which the test sends values. */
@@ -63,12 +64,25 @@ public final class StreamTest implements AutoCloseable {
 
     /** Moves event time to this watermark, in ms. {@code Long.MAX_VALUE} is the end of the input. */
     public void watermark(long time) throws Exception {
-        runner().advance(time, runner().clock());
+        runner().advance(time, time, runner().clock());
+    }
+
+    /**
+     * Moves the watermark as the clock does while the input is silent. Windows up to this time give their results, and a value that
+     * is sent for one of them later gives a revision, until {@link #watermark} has passed the window too.
+     */
+    public void idleUntil(long time) throws Exception {
+        runner().advance(time, Long.MIN_VALUE, runner().clock());
+    }
+
+    /** Returns the exceptions of the records that were skipped or became dead letters so far. */
+    public List<Exception> failures() throws Exception {
+        return List.copyOf(runner().failures);
     }
 
     /** Moves the clock, which begins at 0, for timers, windows and times to live. */
     public void advance(Duration time) throws Exception {
-        runner().advance(Long.MIN_VALUE, runner().clock() + time.toMillis());
+        runner().advance(Long.MIN_VALUE, Long.MIN_VALUE, runner().clock() + time.toMillis());
     }
 
     /** Takes a checkpoint, and goes on from it with new copies of the functions. */
@@ -86,7 +100,7 @@ public final class StreamTest implements AutoCloseable {
 
     private LocalRunner runner() throws Exception {
         if (runner == null) {
-            runner = new LocalRunner(env.graph);
+            runner = new LocalRunner(env.finished());
         }
         return runner;
     }

@@ -3,6 +3,8 @@ package io.holdfast;
 import io.holdfast.functions.*;
 import io.holdfast.runtime.*;
 import io.holdfast.simple.v1.Aggregate;
+import io.holdfast.time.Revision;
+import io.holdfast.time.TimeWindow;
 import io.holdfast.time.Window;
 import io.holdfast.types.TypeInformation;
 import java.time.Duration;
@@ -63,7 +65,8 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
 
     /** What the second function makes of the one value to which the first has reduced a window. */
     public <R> SingleOutputStreamOperator<R> reduce(ReduceFunction<T> reduce, ProcessWindowFunction<T, R, K, W> function) {
-        return folded(new Accumulators.Reduced<>(reduce), stream.type, function);
+        return folded(reduce instanceof FieldReducer<T> ofField ? ofField.kind() : "reduce", new Accumulators.Reduced<>(reduce),
+                stream.type, function);
     }
 
     /** The function's result for each window. */
@@ -77,7 +80,7 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
         // Flink merges no accumulators of sliding windows, so functions for them often have a merge that does not work.
         boolean slides = window.getAssigner().getSlideMs() != 0 && window.getAssigner().getSlideMs() != window.getAssigner().getSizeMs();
         TypeInformation<A> type = slides ? null : Accumulators.typeOf(aggregate, window.getAssigner().getGapMs() > 0);
-        return folded(new Accumulators.Aggregated<>(aggregate), type, function);
+        return folded("aggregate", new Accumulators.Aggregated<>(aggregate), type, function);
     }
 
     /** What the function makes of one number, which the nodes have kept up to date. */
@@ -85,6 +88,7 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
         if (lateTag != null) {
             throw new IllegalStateException("an Aggregation gets only numbers, so it has no late values: use an AggregateFunction");
         }
+        window.clearAggregateKind();
         return results(aggregation.kind, new Node.Argument(stream.edges, aggregation.type, aggregation.number), null, aggregation.type,
                 List::of, new Applied<>(function));
     }
@@ -95,11 +99,12 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
     }
 
     private <V, R> SingleOutputStreamOperator<R> listed(Finish<List<T>, V> finish, ProcessWindowFunction<V, R, K, W> function) {
+        window.setAggregateKind("values");
         return results(Aggregate.AGGREGATE_UNSPECIFIED, stream.argument(), null, stream.type.asExact().asList(), finish, function);
     }
 
     /** Windows that keep accumulators of a type; without one, and by count, their values. */
-    private <A, V, R> SingleOutputStreamOperator<R> folded(Accumulators.Fold<T, A, V> fold, TypeInformation<A> type,
+    private <A, V, R> SingleOutputStreamOperator<R> folded(String kind, Accumulators.Fold<T, A, V> fold, TypeInformation<A> type,
             ProcessWindowFunction<V, R, K, W> function) {
         if (type == null || window.getAssigner().getCount() > 0) {
             return listed(values -> Collections.singletonList(fold.result(List.of(fold.add(null, values)))), function);
@@ -107,6 +112,7 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
         Node.Logic<Accumulators.Fold<T, A, V>, List<T>, A> logic = (f, values, out) -> out.collect(
                 Objects.requireNonNull(f.add(out.batch().right(type), values), "the accumulator of a window is null"));
         Node step = stream.env.graph.detached(stream.type.asExact().asList(), type, fold, logic);
+        window.setAggregateKind(kind);
         return results(Aggregate.AGGREGATE_UNSPECIFIED, stream.argument(), step, type.asExact().asList(),
                 accumulators -> Collections.singletonList(fold.result(accumulators)), function);
     }
@@ -145,6 +151,16 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
             @Override
             public long currentWatermark() {
                 return stage.context().currentWatermark();
+            }
+
+            @Override
+            public boolean isRevision() {
+                return Revision.of(stage) != null;
+            }
+
+            @Override
+            public List<TimeWindow> replaces() {
+                return isRevision() ? Revision.of(stage).replaces() : List.of();
             }
 
             @Override

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
  */
 @EnabledIfEnvironmentVariable(named = "HOLDFAST_TEST_CLUSTER", matches = ".+")
 @Timeout(300)
-class ClusterJobsTest extends ValueJobs {
+class ClusterJobsTest extends FlinkJobs {
     private static final String KAFKA = System.getenv("HOLDFAST_TEST_KAFKA");
     private static final AtomicInteger TOPICS = new AtomicInteger();
     private static final AtomicBoolean CHECKPOINTED = new AtomicBoolean();

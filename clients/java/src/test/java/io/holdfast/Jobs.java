@@ -213,9 +213,9 @@ abstract class Jobs {
 
     @Test
     void aTableIsReadBeforeItIsJoined() throws Exception {
+        KeyedStream<String, String> keys = env.fromData("a", "b", "c").keyBy(key -> key);
         KeyedStream<String, String> rows = env.fromData("a=old", "a=new", "b=gone", "b=").keyBy(row -> row.substring(0, 1));
-        List<?> joined = test.output(env.fromData("a", "b", "c").keyBy(key -> key).joinTable(rows).deleteWhere(row -> row.endsWith("="))
-                .apply((key, row) -> row));
+        List<?> joined = test.output(keys.joinTable(rows).deleteWhere(row -> row.endsWith("=")).apply((key, row) -> row));
         run();
         has(joined, "a=new");
     }

@@ -4,8 +4,7 @@ import static org.junit.jupiter.api.Assertions.*;
 
 import io.holdfast.functions.*;
 import io.holdfast.state.*;
-import io.holdfast.time.ProcessingTimeSessionWindows;
-import io.holdfast.time.TumblingEventTimeWindows;
+import io.holdfast.time.*;
 import io.holdfast.types.Types;
 import java.io.IOException;
 import java.time.Duration;
@@ -14,7 +13,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /** The test helper, and what only a test that moves time can show. */
-class LocalJobsTest extends ValueJobs {
+class LocalJobsTest extends FlinkJobs {
     private final StreamTest.Input<Event> input = test.input();
 
     @Override
@@ -132,5 +131,79 @@ class LocalJobsTest extends ValueJobs {
         input.stream().filter(event -> event.number() == 1).keyBy(Event::key).map(function);
         assertTrue(assertThrows(IllegalStateException.class, () -> send("a", 0, 0)).getMessage().contains("call keyBy"));
         assertTrue(assertThrows(IllegalStateException.class, () -> send("a", 0, 1)).getMessage().contains("get it in open"));
+    }
+
+    private static final class Revisions extends ProcessWindowFunction<Event, String, String, TimeWindow> {
+        @Override
+        public void process(String key, Context context, Iterable<Event> sum, Collector<String> out) {
+            out.collect(context.window() + " " + sum.iterator().next().number() + (context.isRevision() ? " " + context.replaces() : ""));
+        }
+    }
+
+    @Test
+    void valuesThatComeAfterAPauseReviseTheirWindows() throws Exception {
+        KeyedStream<Event, String> keyed = input.stream().keyBy(Event::key);
+        ReduceFunction<Event> sum = (a, b) -> new Event(a.key(), 0, a.number() + b.number());
+        List<?> tumbling = test.output(keyed.window(TumblingEventTimeWindows.of(TEN)).reduce(sum, new Revisions()));
+        List<?> sessions = test.output(keyed.window(EventTimeSessionWindows.withGap(TEN)).reduce(sum, new Revisions()));
+        List<?> counts = test.output(keyed.window(TumblingEventTimeWindows.of(TEN))
+                .aggregate(Aggregation.count(), (key, window, one, out) -> out.collect(one + " " + (Revision.of(out) != null))));
+        send("a", 1, 1);
+        test.idleUntil(50);
+        send("a", 2, 2);
+        test.watermark(50);
+        send("a", 3, 4);
+        assertEquals(List.of("[0, 10) 1", "[0, 10) 3 []"), tumbling);
+        assertEquals(List.of("[1, 11) 1", "[1, 12) 3 [[1, 11)]"), sessions);
+        assertEquals(List.of("[1] false", "[2] true"), counts);
+    }
+
+    @Test
+    void strictTimeTreatsWhatIsBehindTheWatermarkAsFlinkDoes() throws Exception {
+        env.enableStrictTime();
+        KeyedStream<Event, String> odd = input.stream().filter(event -> event.number() % 2 == 1).keyBy(Event::key);
+        KeyedStream<Event, String> even = input.stream().filter(event -> event.number() % 2 == 0).keyBy(Event::key);
+        JoinFunction<Event, Event, String> pair = (left, right) -> left.key();
+        List<?> open = test.output(even.intervalJoin(odd).between(Duration.ofMillis(3), Duration.ofMillis(8)).apply(pair));
+        List<?> closed = test.output(even.intervalJoin(odd).between(Duration.ofMillis(-3), Duration.ofMillis(5)).apply(pair));
+        OutputTag<Event> late = new OutputTag<>("late");
+        List<?> inGaps = test.output(even.window(SlidingEventTimeWindows.of(Duration.ofMillis(4), TEN)).sideOutputLateData(late)
+                .sum("number").getSideOutput(late).map(Event::key));
+        List<?> timers = test.output(even.process(new KeyedProcessFunction<String, Event, String>() {
+            @Override
+            public void processElement(Event event, Context ctx, Collector<String> out) {
+                ctx.timerService().registerEventTimeTimer(event.key().equals("d") ? 55 : 1_000);
+            }
+
+            @Override
+            public void onTimer(long time, OnTimerContext ctx, Collector<String> out) {
+                out.collect(time + " at " + ctx.currentWatermark());
+            }
+        }));
+        send("a", 100, 2);
+        test.watermark(106);
+        for (Event event : List.of(new Event("a", 106, 1), new Event("c", 107, 1), new Event("c", 104, 2), new Event("d", 5, 2),
+                new Event("d", 6, 2))) {
+            input.send(event, event.time());
+        }
+        test.watermark(107);
+        has(open, "a");
+        has(closed);
+        has(inGaps, "c", "d", "d");
+        has(timers, "55 at 107");
+    }
+
+    @Test
+    void theHelperSaysWhenOnlyAClusterCanUndoARecord() throws Exception {
+        input.stream().keyBy(Event::key).sum("number").map(sum -> 1 / sum.number()).onRecordError(RecordErrorAction.skip());
+        assertTrue(assertThrows(UnsupportedOperationException.class, () -> send("a", 0, 0)).getMessage().contains("needs a cluster"));
+    }
+
+    @Test
+    void aRetryEndsAtItsTimeoutAndIsNeverSkipped() throws Exception {
+        env.skipFailedRecords();
+        input.stream().map(event -> 1 / event.number()).onRecordError(RecordErrorAction.retry().withTimeout(Duration.ofSeconds(1)));
+        assertThrows(ArithmeticException.class, () -> send("a", 0, 0));
+        assertEquals(List.of(), test.failures());
     }
 }

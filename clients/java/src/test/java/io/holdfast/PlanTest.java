@@ -56,6 +56,28 @@ class PlanTest {
     }
 
     @Test
+    void windowsNameWhatTheyCompute() throws Exception {
+        var windows = env.fromData(1).keyBy(n -> n).window(TumblingEventTimeWindows.of(Jobs.TEN));
+        windows.sum(0);
+        windows.maxBy(0);
+        windows.reduce(Integer::sum);
+        windows.aggregate(new Jobs.Mean<>(n -> n));
+        windows.apply((key, window, all, out) -> { });
+        windows.aggregate(Aggregation.count(), (key, window, count, out) -> { });
+        assertEquals(List.of("sum", "max", "reduce", "aggregate", "values", ""),
+                env.graph.compile().stream().filter(Step::hasWindow).map(step -> step.getWindow().getAggregateKind()).toList());
+    }
+
+    @Test
+    void aPolicyCoversItsOperatorAndNoOther() throws Exception {
+        env.fromData(1).map(n -> n).onRecordError(RecordErrorAction.retry()).map(n -> n).keyBy(n -> n)
+                .window(TumblingEventTimeWindows.of(Jobs.TEN)).sum(0).onRecordError(RecordErrorAction.deadLetter("letters")).print();
+        assertEquals(List.of("", "", "retry", "", "", "dead-letter", "dead-letter", "", ""),
+                env.graph.compile().stream().map(step -> step.getOnError().getAction()).toList());
+        assertTrue(refusal(() -> RecordErrorAction.skip().withTimeout(Jobs.TEN)).contains("is for retry()"));
+    }
+
+    @Test
     void keysHaveTheDeclaredTypeOfTheirSelector() {
         DataStream<User> users = env.fromData(new User("a"));
         KeySelector<User, Tuple2<String, Long>> declared = new KeySelector<>() {

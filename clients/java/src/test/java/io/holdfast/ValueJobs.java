@@ -12,7 +12,7 @@ import java.util.*;
 import org.junit.jupiter.api.Test;
 
 /** Jobs whose values are changed, or are more than plain JSON. The expected results are those of Flink 2.2, and need no setting. */
-abstract class ValueJobs extends Jobs {
+abstract class ValueJobs extends FailingJobs {
     static class Reading {
         String key;
         long time;

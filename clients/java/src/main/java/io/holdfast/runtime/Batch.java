@@ -4,10 +4,12 @@ import io.holdfast.kafka.ConsumerRecord;
 import io.holdfast.kafka.Header;
 import io.holdfast.simple.v1.Call;
 import io.holdfast.simple.v1.Records;
+import io.holdfast.time.Revision;
 import io.holdfast.time.TimeWindow;
 import io.holdfast.types.TypeInformation;
 import io.holdfast.types.Types;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.*;
 
 /** The records of a call, and which of them is in hand. */
@@ -27,6 +29,7 @@ public final class Batch {
     String text;
     private final ColumnReader recordKeys;
     private final ColumnReader rights;
+    private final ColumnReader revisions;
     private final ColumnReader topics;
     private final ColumnReader headers;
 
@@ -37,6 +40,7 @@ public final class Batch {
         keys = new ColumnReader(call.getKeys());
         recordKeys = new ColumnReader(records.getKeys());
         rights = new ColumnReader(records.getRights());
+        revisions = new ColumnReader(records.getRevisions());
         topics = new ColumnReader(records.getTopics());
         headers = new ColumnReader(records.getHeaders());
     }
@@ -73,6 +77,21 @@ public final class Batch {
     /** The window of a result. */
     public TimeWindow window() {
         return new TimeWindow(records.getWindowStarts(index), records.getWindowEnds(index));
+    }
+
+    /** The revision that the result of a window is; null for a first result. */
+    public Revision revision() {
+        try {
+            byte[] bytes = revisions.get(index, Types.BYTES);
+            List<TimeWindow> sessions = new ArrayList<>();
+            for (int at = 0; bytes != null && at < bytes.length; at += 2 * Long.BYTES) {
+                sessions.add(new TimeWindow(Types.LONG.decode(bytes, at, Long.BYTES), Types.LONG.decode(bytes, at + Long.BYTES,
+                        Long.BYTES)));
+            }
+            return bytes == null ? null : new Revision(List.copyOf(sessions));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     /** The record of a Kafka source, which has this value. */

@@ -174,7 +174,8 @@ final class Connection extends ClientCall.Listener<RunResponse> {
             StringWriter stack = new StringWriter();
             e.printStackTrace(new PrintWriter(stack));
             send(RunRequest.newBuilder().setAnswer(Answer.newBuilder().setId(c.getId()).setFailure(Failure.newBuilder()
-                    .setRecord(task.batch.index).setException(e.getClass().getName()).setStack(cut(stack.toString()))
+                    .setNoRetry(task.node.declines(e)).setRecord(task.batch.index).setException(e.getClass().getName())
+                    .setStack(cut(stack.toString()))
                     .setMessage(cut(Objects.requireNonNullElse(e.getMessage(), e.toString()))))));
         }
         if (c.getKind() == CallKind.CALL_KIND_CLOSE) {

@@ -10,11 +10,14 @@ import io.holdfast.types.Types;
 import java.lang.reflect.Method;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Supplier;
 
 /** The nodes of a program, and the steps of a plan that it makes of them. */
 public final class Graph {
     public final Timing timing = new Timing(this);
+    /** The policy that the program has given the job; null without one. */
+    public Policy policy;
     final ExecutionConfig config;
     /** Null until the graph is compiled. */
     Modes modes;
@@ -26,10 +29,6 @@ public final class Graph {
     public Graph(Supplier<Modes> settings, ExecutionConfig config) {
         this.settings = settings;
         this.config = config;
-    }
-
-    public boolean isEmpty() {
-        return nodes.isEmpty();
     }
 
     /** Adds a node behind those whose output it takes. */
@@ -99,7 +98,8 @@ public final class Graph {
         Node.Edge in = node.input();
         io.holdfast.simple.v1.Function f = node.step.getFunction();
         if (node.function == null || in == null || in.from().function == null || in.routing() != Node.Routing.FORWARD
-                || node.parallelism() != in.from().parallelism() || node.step.getNewChain() || f.getSink() || f.getSnapshots()) {
+                || node.parallelism() != in.from().parallelism() || node.step.getNewChain() || f.getSink() || f.getSnapshots()
+                || !Objects.equals(node.policy, in.from().policy)) {
             return false;
         }
         // All output of a step that assigns timestamps moves time. So it has one way through it, which ends at the assigner.

@@ -4,6 +4,8 @@ import com.google.protobuf.ByteString;
 import io.holdfast.simple.v1.*;
 import io.holdfast.types.Types;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.util.*;
 import java.util.stream.Stream;
 
@@ -14,20 +16,28 @@ final class LocalFunction implements LocalRunner.LocalStep {
 
     private record Timer(long time, ByteString key) {}
 
+    private static final int TIMERS_AT_END = 1_000;
     private static final Comparator<Timer> BY_TIME =
             Comparator.comparingLong(Timer::time).thenComparing(Timer::key, ByteString.unsignedLexicographicalComparator());
 
     Task task;
     private final LocalRunner runner;
     private final Node node;
+    /** The step whose watermark the function sees: a window function sees the one that fires its window. */
+    private final int timeOf;
     private final Map<List<Object>, List<Part>> states = new HashMap<>();
     private final TreeSet<Timer> eventTimers = new TreeSet<>(BY_TIME);
     private final TreeSet<Timer> clockTimers = new TreeSet<>(BY_TIME);
+    /** By key: how many timers were set after the end of the input. */
+    private final Map<ByteString, Integer> setAtEnd = new HashMap<>();
     private Answer.Builder answer;
 
     LocalFunction(LocalRunner runner, Node node) throws Exception {
         this.runner = runner;
         this.node = node;
+        Step step = runner.steps.get(node.index);
+        timeOf = step.getInputsCount() == 1 && runner.steps.get(step.getInputs(0).getStep()).hasWindow() ? step.getInputs(0).getStep()
+                : node.index;
         open(Open.newBuilder());
     }
 
@@ -45,7 +55,7 @@ final class LocalFunction implements LocalRunner.LocalStep {
     private Answer call(Call.Builder call) throws Exception {
         answer = Answer.newBuilder();
         try {
-            task.handle(call.setWatermark(runner.watermarks[node.index]).setProcessingTime(runner.clock()).build());
+            task.handle(call.setWatermark(runner.watermarks[timeOf]).setProcessingTime(runner.clock()).build());
         } catch (Stage.Passed e) {
             throw (Exception) e.getCause();
         }
@@ -59,14 +69,44 @@ final class LocalFunction implements LocalRunner.LocalStep {
 
     @Override
     public void fire() throws Exception {
+        // In strict time a timer for a past time waits for the next watermark.
+        boolean byWatermark = !runner.strict || runner.risen;
         while (true) {
-            boolean event = !eventTimers.isEmpty() && eventTimers.first().time <= runner.watermarks[node.index];
+            boolean event = byWatermark && !eventTimers.isEmpty() && eventTimers.first().time <= runner.watermarks[node.index];
             if (!event && (clockTimers.isEmpty() || clockTimers.first().time > runner.clock())) {
                 return;
             }
             Timer due = (event ? eventTimers : clockTimers).pollFirst();
+            runner.hasEffects = false;
             process(Call.newBuilder().setKind(event ? CallKind.CALL_KIND_EVENT_TIMERS : CallKind.CALL_KIND_PROCESSING_TIMERS),
-                    new LocalRunner.Row(due.key, null, due.time, null, null));
+                    new LocalRunner.Row(due.key, null, due.time));
+        }
+    }
+
+    /** Calls the function as its policy says, and returns null if the record is left out. A retry counts its waits, and does not wait. */
+    private Answer attempt(Call.Builder call) throws Exception {
+        long waited = 0;
+        for (long wait = 0;; waited += wait) {
+            try {
+                return call(call);
+            } catch (Exception e) {
+                Policy own = node.policy == null || node.policy.declines(e) ? null : node.policy;
+                Policy policy = own != null ? own : node.graph.policy == null || node.graph.policy.declines(e) ? null : node.graph.policy;
+                RecordErrors how = policy == null ? RecordErrors.newBuilder().setAction("fail").build() : policy.declared();
+                long most = how.getMaxBackoffMs() > 0 ? how.getMaxBackoffMs() : 10_000;
+                wait = Math.min(wait > 0 ? 2 * wait : how.getInitialBackoffMs() > 0 ? how.getInitialBackoffMs() : 100, most);
+                boolean retries = how.getAction().equals("retry");
+                if (retries ? waited >= (how.getTimeoutMs() > 0 ? how.getTimeoutMs() : 300_000)
+                        : how.getAction().equals("fail") || own == null && task.declared.getSink()) {
+                    throw e;
+                } else if (!retries && runner.hasEffects) {
+                    throw new UnsupportedOperationException("a record has failed after earlier operators had changed state for it or had "
+                            + "sent it several ways. Undoing that needs a cluster", e);
+                } else if (!retries) {
+                    runner.failures.add(e);
+                    return null;
+                }
+            }
         }
     }
 
@@ -76,6 +116,11 @@ final class LocalFunction implements LocalRunner.LocalStep {
         if (row.window() != null) {
             records.addWindowStarts(row.window().getStart()).addWindowEnds(row.window().getEnd());
         }
+        if (row.revision() != null) {
+            ByteBuffer bounds = ByteBuffer.allocate(2 * Long.BYTES * row.revision().replaces().size()).order(ByteOrder.LITTLE_ENDIAN);
+            row.revision().replaces().forEach(session -> bounds.putLong(session.getStart()).putLong(session.getEnd()));
+            records.setRevisions(ColumnWriter.of(bounds.array()));
+        }
         if (row.key() != null) {
             records.setKeys(ColumnWriter.of(row.key().toByteArray()));
             call.setKeys(records.getKeys()).addKeyIndexes(0);
@@ -83,14 +128,27 @@ final class LocalFunction implements LocalRunner.LocalStep {
                 call.addStates(ColumnWriter.of(read(i, row.key())));
             }
         }
-        Answer result = call(call.setRecords(records));
+        Answer result = attempt(call.setRecords(records));
+        if (result == null) {
+            return;
+        }
+        runner.hasEffects |= result.getChangesCount() > 0 || result.hasTimers()
+                || result.getOutputsList().stream().mapToInt(output -> output.getRecords().getCount()).sum() > 1;
+        boolean atEnd = call.getKind() == CallKind.CALL_KIND_EVENT_TIMERS && runner.watermarks[node.index] == Long.MAX_VALUE;
         for (Changes changes : result.getChangesList()) {
             write(changes, parts(changes.getState(), row.key()));
         }
         for (int i = 0; i < result.getTimers().getTimesCount(); i++) {
             Timer timer = new Timer(result.getTimers().getTimes(i), row.key());
             switch (result.getTimers().getOperations(i)) {
-                case TIMER_OPERATION_SET_EVENT -> eventTimers.add(timer);
+                case TIMER_OPERATION_SET_EVENT -> {
+                    if (!atEnd || setAtEnd.merge(row.key(), 1, Integer::sum) <= TIMERS_AT_END) {
+                        eventTimers.add(timer);
+                    } else {
+                        Warnings.once("timers keep setting new ones after the end of the input; those beyond " + TIMERS_AT_END
+                                + " for a key are ignored");
+                    }
+                }
                 case TIMER_OPERATION_DELETE_EVENT -> eventTimers.remove(timer);
                 case TIMER_OPERATION_SET_PROCESSING -> clockTimers.add(timer);
                 default -> clockTimers.remove(timer);
@@ -109,7 +167,7 @@ final class LocalFunction implements LocalRunner.LocalStep {
             runner.emit(node.index, output.getOutput(), new LocalRunner.Row(
                     records.hasKeys() && keys.get(i, Types.BYTES) != null ? ByteString.copyFrom(keys.get(i, Types.BYTES)) : null,
                     records.hasValues() ? values.get(i, Types.BYTES) : cause.value(),
-                    records.getTimestampsCount() > 0 ? records.getTimestamps(i) : cause.time(), null, null));
+                    records.getTimestampsCount() > 0 ? records.getTimestamps(i) : cause.time()));
         }
     }
 

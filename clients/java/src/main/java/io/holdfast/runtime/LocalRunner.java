@@ -1,15 +1,24 @@
 package io.holdfast.runtime;
 
 import com.google.protobuf.ByteString;
-import io.holdfast.simple.v1.*;
+import io.holdfast.simple.v1.Input;
+import io.holdfast.simple.v1.JoinKind;
+import io.holdfast.simple.v1.Records;
+import io.holdfast.simple.v1.Step;
+import io.holdfast.time.Revision;
 import io.holdfast.time.TimeWindow;
 import io.holdfast.types.Types;
 import java.util.*;
+import java.util.stream.IntStream;
 
 /** Does for a test what a node does for a plan, in memory and with one record at a time. */
 public final class LocalRunner {
-    /** A record between steps. Its window is null unless it is the result of one, its right side unless it is a pair. */
-    record Row(ByteString key, byte[] value, long time, TimeWindow window, byte[] right) {}
+    /** A record between steps. Only the result of a window has a window and perhaps a revision, and only a pair has a right side. */
+    record Row(ByteString key, byte[] value, long time, TimeWindow window, byte[] right, Revision revision) {
+        Row(ByteString key, byte[] value, long time) {
+            this(key, value, time, null, null, null);
+        }
+    }
 
     /** A step with inputs. */
     interface LocalStep {
@@ -19,10 +28,20 @@ public final class LocalRunner {
         void fire() throws Exception;
     }
 
+    /** What has made records fail that were skipped or became dead letters. */
+    public final List<Exception> failures = new ArrayList<>();
     final Graph graph;
     final List<Step> steps;
+    final boolean strict;
     /** By step: time passes in one after the other. */
     final long[] watermarks;
+    final long[] dataTimes;
+    /** The watermark of the step that fires has just risen. */
+    boolean risen;
+    /** The record in hand comes from a revision. */
+    boolean revising;
+    /** The record in hand has changed state or has gone several ways, which only a node can undo. */
+    boolean hasEffects;
     private final Map<Integer, LocalStep> running = new TreeMap<>();
     private final List<LocalFunction> functions = new ArrayList<>();
     private long clock;
@@ -31,26 +50,35 @@ public final class LocalRunner {
     public LocalRunner(Graph graph) throws Exception {
         this.graph = graph;
         steps = graph.compile();
+        strict = graph.modes.strictTime();
         watermarks = steps.stream().mapToLong(any -> Long.MIN_VALUE).toArray();
+        dataTimes = watermarks.clone();
         for (int i = 0; i < steps.size(); i++) {
             switch (steps.get(i).getKindCase()) {
                 case FUNCTION -> {
                     functions.add(new LocalFunction(this, graph.head(i)));
                     running.put(i, functions.get(functions.size() - 1));
                 }
-                case WINDOW, JOIN -> running.put(i, new LocalWindows(this, i));
+                case WINDOW -> running.put(i, new LocalWindows(this, i));
+                case JOIN -> running.put(i, steps.get(i).getJoin().hasAssigner() ? new LocalWindows(this, i) : new LocalJoins(this, i));
                 case ELSEWHERE -> throw new UnsupportedOperationException("an operator that is elsewhere needs a cluster");
                 default -> { } // sources and Kafka sinks
             }
         }
-        for (int i = 0; i < steps.size(); i++) {
+        // As on a cluster, tables are read before the values that are joined with them.
+        for (int i : IntStream.range(0, steps.size()).boxed().sorted(Comparator.comparing(step -> !feedsTable(step))).toList()) {
             Records given = steps.get(i).getGivenSource().getRecords();
             ColumnReader values = new ColumnReader(given.getValues());
             for (int row = 0; row < given.getCount(); row++) {
-                emit(i, 0, new Row(null, values.get(row, Types.BYTES), 0, null, null));
-                advance(Long.MIN_VALUE, clock);
+                begin(i, new Row(null, values.get(row, Types.BYTES), 0));
+                advance(Long.MIN_VALUE, Long.MIN_VALUE, clock);
             }
         }
+    }
+
+    private boolean feedsTable(int from) {
+        return IntStream.range(from, steps.size()).anyMatch(i -> steps.get(i).getInputsList().stream().anyMatch(in -> in.getStep() == from
+                && (in.getArgument() == 1 && steps.get(i).getJoin().getKind() == JoinKind.JOIN_KIND_TABLE || feedsTable(i))));
     }
 
     public long clock() {
@@ -60,16 +88,23 @@ public final class LocalRunner {
     public void send(Node source, byte[] value, long time) throws Exception {
         for (int i = 0; i < steps.size(); i++) {
             if (graph.head(i).original == source) {
-                emit(i, 0, new Row(null, value, time, null, null));
+                begin(i, new Row(null, value, time));
             }
         }
-        advance(Long.MIN_VALUE, clock);
+        advance(Long.MIN_VALUE, Long.MIN_VALUE, clock);
     }
 
-    public void advance(long watermark, long now) throws Exception {
+    /** Moves the watermark, data time and the clock, none of which goes back. */
+    public void advance(long watermark, long dataTime, long now) throws Exception {
+        if (strict && dataTime < watermark) {
+            throw new IllegalStateException("in strict time only records move event time: use watermark(time)");
+        }
         clock = now;
         for (Map.Entry<Integer, LocalStep> step : running.entrySet()) {
-            watermarks[step.getKey()] = Math.max(watermarks[step.getKey()], watermark);
+            int index = step.getKey();
+            risen = watermark > watermarks[index];
+            watermarks[index] = Math.max(watermarks[index], watermark);
+            dataTimes[index] = Math.max(dataTimes[index], dataTime);
             step.getValue().fire();
         }
     }
@@ -90,20 +125,34 @@ public final class LocalRunner {
         }
     }
 
-    /** The accumulator that the function of a step makes of a list of values. */
+    /** Returns the accumulator that the function of a step makes of a list of values. */
     byte[] fold(int step, byte[] values) throws Exception {
-        running.get(step).take(0, new Row(null, values, 0, null, null));
+        hasEffects = true; // a node would have left out only the value that fails, when it came
+        running.get(step).take(0, new Row(null, values, 0));
         return emitted.value();
+    }
+
+    void pair(int join, Row left, Row right, long time) throws Exception {
+        begin(join, new Row(left.key(), left.value(), time, null, right == null ? null : right.value(), null));
+    }
+
+    /** Puts out a record, a window's result or a pair, each of which fails on its own. */
+    void begin(int from, Row row) throws Exception {
+        boolean before = hasEffects;
+        hasEffects = false;
+        emit(from, 0, row);
+        hasEffects = before;
     }
 
     void emit(int from, int output, Row row) throws Exception {
         emitted = row;
-        for (Map.Entry<Integer, LocalStep> step : running.entrySet()) {
-            for (Input input : steps.get(step.getKey()).getInputsList()) {
-                if (input.getStep() == from && input.getOutput() == output) {
-                    step.getValue().take(input.getArgument(), row);
-                }
-            }
+        List<Map.Entry<LocalStep, Integer>> takers = new ArrayList<>();
+        running.forEach((index, step) -> steps.get(index).getInputsList().stream()
+                .filter(input -> input.getStep() == from && input.getOutput() == output)
+                .map(Input::getArgument).forEach(argument -> takers.add(Map.entry(step, argument))));
+        hasEffects |= takers.size() > 1;
+        for (Map.Entry<LocalStep, Integer> taker : takers) {
+            taker.getKey().take(taker.getValue(), row);
         }
     }
 }

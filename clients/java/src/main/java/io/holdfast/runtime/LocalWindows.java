@@ -1,147 +1,165 @@
 package io.holdfast.runtime;
 
 import com.google.protobuf.ByteString;
-import io.holdfast.simple.v1.*;
+import io.holdfast.simple.v1.Aggregate;
+import io.holdfast.simple.v1.Step;
+import io.holdfast.simple.v1.WindowAssigner;
+import io.holdfast.time.Revision;
 import io.holdfast.time.TimeWindow;
 import io.holdfast.types.Types;
+import java.math.BigInteger;
 import java.util.*;
 
-/** A window or a join of a {@link LocalRunner}. It keeps every record, and looks at all of them whenever time passes. */
+/** A window or a window join of a {@link LocalRunner}. It keeps every record, and looks at all of them whenever time passes. */
 final class LocalWindows implements LocalRunner.LocalStep {
-    /** The records of a key and window, by argument. In a join without windows each left record has one of its own. */
+    /** The records of a key and window, by argument. */
     private static final class Pane {
         ByteString key;
         long start;
         long end;
-        boolean changed;
+        /** Its result is still to come. */
+        boolean changed = true;
+        /** The sessions with results that it has swallowed after the clock had closed one of them. */
+        final List<TimeWindow> replaces = new ArrayList<>();
+        boolean revised;
         final List<List<LocalRunner.Row>> rows = List.of(new ArrayList<>(), new ArrayList<>());
     }
 
     private final LocalRunner runner;
     private final int index;
     private final Step step;
-    private final Join join;
-    private final io.holdfast.simple.v1.WindowAssigner assigner;
+    private final WindowAssigner assigner;
+    private final long lateness;
+    private final boolean revises;
     private final List<Pane> panes = new ArrayList<>();
-    /** By key: the right side of a join without windows, or the records for windows of a count. */
-    private final Map<ByteString, List<LocalRunner.Row>> kept = new HashMap<>();
+    /** The records of each key, for windows of a count. */
+    private final Map<ByteString, List<LocalRunner.Row>> counted = new HashMap<>();
 
     LocalWindows(LocalRunner runner, int index) {
         this.runner = runner;
         this.index = index;
         step = runner.steps.get(index);
-        join = step.getJoin();
-        assigner = step.hasJoin() ? join.getAssigner() : step.getWindow().getAssigner();
+        assigner = step.hasJoin() ? step.getJoin().getAssigner() : step.getWindow().getAssigner();
+        lateness = step.getWindow().getAllowedLatenessMs();
+        revises = !assigner.getProcessingTime() && runner.steps.stream().flatMap(other -> other.getInputsList().stream())
+                .noneMatch(input -> input.getStep() == index && input.getOutput() == 1);
         if (!assigner.getTimeZone().isEmpty() || step.getWindow().getEarlyResultsMs() > 0) {
             throw new UnsupportedOperationException("windows with a time zone or early results need a cluster");
         }
     }
 
-    private boolean isOver(long end, long lateness) {
-        return end - 1 + lateness <= (assigner.getProcessingTime() ? runner.clock() : runner.watermarks[index]);
+    private long now() {
+        return assigner.getProcessingTime() ? runner.clock() : runner.watermarks[index];
+    }
+
+    private boolean isClosed(long end) {
+        return end - 1 + lateness <= now();
+    }
+
+    private boolean isGivenUp(long end) {
+        return revises ? end - 1 + lateness <= runner.dataTimes[index] : isClosed(end);
     }
 
     @Override
     public void take(int argument, LocalRunner.Row row) throws Exception {
-        List<LocalRunner.Row> ofKey = kept.computeIfAbsent(row.key(), any -> new ArrayList<>());
         long time = assigner.getProcessingTime() ? runner.clock() : row.time();
-        boolean taken = false;
-        if (step.hasJoin() && join.getKind() != JoinKind.JOIN_KIND_WINDOW) {
-            takeWithoutWindow(argument, row, ofKey);
-            return;
+        boolean late;
+        if (runner.revising) {
+            late = true;
         } else if (assigner.getCount() > 0) {
-            ofKey.add(row);
-            if (ofKey.size() % (assigner.getCountSlide() > 0 ? assigner.getCountSlide() : assigner.getCount()) == 0) {
-                emit(row.key(), ofKey.subList(Math.max(ofKey.size() - assigner.getCount(), 0), ofKey.size()), time, null);
-            }
+            count(row);
             return;
         } else if (assigner.getGapMs() > 0) {
-            taken = add(argument, row, time, time + assigner.getGapMs());
+            late = !add(argument, row, time, time + assigner.getGapMs());
         } else {
             long size = assigner.getSizeMs();
             long slide = assigner.getSlideMs() > 0 ? assigner.getSlideMs() : size;
-            for (long start = time - Math.floorMod(time - assigner.getOffsetMs(), slide); start > time - size; start -= slide) {
-                taken |= add(argument, row, start, start + size);
+            long start = time - Math.floorMod(time - assigner.getOffsetMs(), slide);
+            // A record in the gap between two windows has none, and only strict time calls it late.
+            late = time - start < size || runner.strict && time + lateness <= now();
+            for (long before = 0; time - start + before < size; before += slide) {
+                long end = start - before + size;
+                late &= !add(argument, row, start - before, end < start - before ? Long.MAX_VALUE : end);
             }
         }
-        if (!taken && isOver(time + 1, step.getWindow().getAllowedLatenessMs())) {
+        if (late) {
             runner.emit(index, 1, row);
         }
     }
 
-    /** Adds a record to its window, which swallows the sessions that it touches. False if that is closed. */
+    private void count(LocalRunner.Row row) throws Exception {
+        List<LocalRunner.Row> rows = counted.computeIfAbsent(row.key(), any -> new ArrayList<>());
+        rows.add(row);
+        if (rows.size() % (assigner.getCountSlide() > 0 ? assigner.getCountSlide() : assigner.getCount()) == 0) {
+            emit(row.key(), rows.subList(Math.max(rows.size() - assigner.getCount(), 0), rows.size()),
+                    runner.strict ? Long.MAX_VALUE : row.time(), null, null);
+        }
+    }
+
+    /** Adds a record to its window, which swallows the sessions that it touches. Returns false if that window is given up. */
     private boolean add(int argument, LocalRunner.Row row, long start, long end) {
-        List<Pane> same = panes.stream().filter(p -> p.key.equals(row.key())
-                && (assigner.getGapMs() > 0 ? p.start <= end && start <= p.end : p.start == start)).toList();
+        boolean sessions = assigner.getGapMs() > 0;
+        List<Pane> same = panes.stream().filter(p -> p.key.equals(row.key()) && (sessions ? p.start <= end && start <= p.end
+                : p.start == start))
+                .sorted(Comparator.comparingLong(p -> p.start)).toList();
         Pane pane = new Pane();
         pane.key = row.key();
         pane.start = same.stream().mapToLong(p -> p.start).reduce(start, Math::min);
         pane.end = same.stream().mapToLong(p -> p.end).reduce(end, Math::max);
-        pane.changed = true;
-        same.forEach(old -> List.of(0, 1).forEach(side -> pane.rows.get(side).addAll(old.rows.get(side))));
+        boolean reopens = sessions && revises && same.stream().anyMatch(old -> isClosed(old.end));
+        for (Pane old : same) {
+            List.of(0, 1).forEach(side -> pane.rows.get(side).addAll(old.rows.get(side)));
+            pane.replaces.addAll(reopens && !old.changed ? List.of(new TimeWindow(old.start, old.end)) : old.changed ? old.replaces
+                    : List.of());
+        }
         pane.rows.get(argument).add(row);
+        pane.revised = isClosed(pane.end) || !pane.replaces.isEmpty();
         panes.removeAll(same);
-        return !isOver(pane.end, step.getWindow().getAllowedLatenessMs()) && panes.add(pane);
-    }
-
-    private void takeWithoutWindow(int argument, LocalRunner.Row row, List<LocalRunner.Row> rights) throws Exception {
-        if (argument == 1) {
-            rights.add(row);
-        } else {
-            Pane pane = new Pane();
-            pane.key = row.key();
-            pane.end = join.getKind() == JoinKind.JOIN_KIND_TABLE ? Long.MIN_VALUE + 1 : row.time() + join.getUpperMs() + 1;
-            pane.changed = true; // until it has a partner
-            pane.rows.get(0).add(row);
-            panes.add(pane);
-        }
-        for (Pane pane : join.getKind() != JoinKind.JOIN_KIND_INTERVAL ? List.<Pane>of() : panes) {
-            LocalRunner.Row left = pane.rows.get(0).get(0);
-            for (LocalRunner.Row right : argument == 1 ? List.of(row) : left == row ? rights : List.<LocalRunner.Row>of()) {
-                long distance = right.time() - left.time();
-                if (left.key().equals(right.key()) && distance >= join.getLowerMs() && distance <= join.getUpperMs()) {
-                    pane.changed = false;
-                    pair(left, right, Math.max(left.time(), right.time()));
-                }
-            }
-        }
+        return !isGivenUp(pane.end) && panes.add(pane);
     }
 
     @Override
     public void fire() throws Exception {
         panes.sort(Comparator.<Pane>comparingLong(p -> p.end).thenComparing(p -> p.key, ByteString.unsignedLexicographicalComparator()));
-        for (Pane pane : panes.stream().filter(p -> p.changed && isOver(p.end, 0)).toList()) {
+        for (Pane pane : panes.stream().filter(p -> p.changed && p.end - 1 <= now()).toList()) {
             pane.changed = false;
-            if (!step.getWindow().hasFold()) { // which gets values as they come
-                pane.rows.forEach(rows -> rows.sort(Comparator.comparingLong(LocalRunner.Row::time)));
-            }
-            if (!step.hasJoin()) {
-                emit(pane.key, pane.rows.get(0), pane.end - 1, new TimeWindow(pane.start, pane.end));
-                continue;
-            }
-            for (LocalRunner.Row left : pane.rows.get(0)) {
-                List<LocalRunner.Row> rights = join.getKind() == JoinKind.JOIN_KIND_WINDOW ? pane.rows.get(1) : rowOf(left);
-                for (LocalRunner.Row right : rights.isEmpty() && join.getLeftOuter()
-                        ? Collections.<LocalRunner.Row>singleton(null) : rights) {
-                    pair(left, right, join.getKind() == JoinKind.JOIN_KIND_WINDOW ? pane.end - 1 : left.time());
+            runner.revising = pane.revised;
+            try {
+                if (step.hasJoin()) {
+                    join(pane);
+                } else {
+                    emit(pane.key, ordered(pane.rows.get(0)), pane.end - 1, new TimeWindow(pane.start, pane.end),
+                            pane.revised ? new Revision(pane.replaces) : null);
                 }
+            } finally {
+                runner.revising = false;
             }
         }
-        panes.removeIf(pane -> isOver(pane.end, step.getWindow().getAllowedLatenessMs()));
+        panes.removeIf(pane -> isGivenUp(pane.end));
     }
 
-    /** The row of a table for a left record, if there is one. */
-    private List<LocalRunner.Row> rowOf(LocalRunner.Row left) {
-        boolean newest = join.getKind() == JoinKind.JOIN_KIND_TABLE;
-        return kept.get(left.key()).stream().filter(r -> newest || join.getKind() != JoinKind.JOIN_KIND_INTERVAL && r.time() <= left.time())
-                .reduce((a, b) -> newest || b.time() >= a.time() ? b : a).filter(r -> r.value() != null).stream().toList();
+    /** Returns records in the order in which a node gives them. Accumulators get them as they come, one slice of time after the other. */
+    private List<LocalRunner.Row> ordered(List<LocalRunner.Row> rows) {
+        if (!step.getWindow().hasFold()) {
+            return runner.strict ? rows : rows.stream().sorted(Comparator.comparingLong(LocalRunner.Row::time)).toList();
+        }
+        long slice = BigInteger.valueOf(assigner.getSizeMs()).gcd(BigInteger.valueOf(assigner.getSlideMs())).longValue();
+        return slice == 0 || assigner.getProcessingTime() ? rows
+                : rows.stream().sorted(Comparator.comparingLong(row -> Math.floorDiv(row.time() - assigner.getOffsetMs(), slice))).toList();
     }
 
-    private void pair(LocalRunner.Row left, LocalRunner.Row right, long time) throws Exception {
-        runner.emit(index, 0, new LocalRunner.Row(left.key(), left.value(), time, null, right == null ? null : right.value()));
+    private void join(Pane pane) throws Exception {
+        for (LocalRunner.Row left : ordered(pane.rows.get(0))) {
+            if (pane.rows.get(1).isEmpty() && step.getJoin().getLeftOuter()) {
+                runner.pair(index, left, null, pane.end - 1);
+            }
+            for (LocalRunner.Row right : ordered(pane.rows.get(1))) {
+                runner.pair(index, left, right, pane.end - 1);
+            }
+        }
     }
 
-    private void emit(ByteString key, List<LocalRunner.Row> rows, long time, TimeWindow window) throws Exception {
+    private void emit(ByteString key, List<LocalRunner.Row> rows, long time, TimeWindow window, Revision revision) throws Exception {
         byte[] value = Port.BYTES_LIST.encode(rows.stream().map(LocalRunner.Row::value).toList());
         Aggregate kind = step.getWindow().getAggregate();
         if (step.getWindow().hasFold()) {
@@ -155,6 +173,6 @@ final class LocalWindows implements LocalRunner.LocalStep {
             value = Types.DOUBLE.encode(kind == Aggregate.AGGREGATE_MIN ? all.getMin() : kind == Aggregate.AGGREGATE_MAX ? all.getMax()
                     : kind == Aggregate.AGGREGATE_SUM ? all.getSum() : all.getAverage());
         }
-        runner.emit(index, 0, new LocalRunner.Row(key, value, time, window, null));
+        runner.begin(index, new LocalRunner.Row(key, value, time, window, null, revision));
     }
 }

@@ -55,6 +55,8 @@ public final class Node {
     /** The node that the program has made: this one, unless it is a copy for another watermark strategy. */
     Node original = this;
     Graph graph;
+    /** Null where the policy of the job applies. */
+    Policy policy;
     final List<Argument> arguments;
     final List<Link> links = new ArrayList<>();
     Object function;
@@ -83,6 +85,24 @@ public final class Node {
     /** Adds to what the plan says of its function. */
     public void declare(UnaryOperator<io.holdfast.simple.v1.Function.Builder> change) {
         step.setFunction(change.apply(step.getFunction().toBuilder()));
+    }
+
+    /** Gives a policy to the nodes of one operator: this one, and those before it back to the first. */
+    public void onError(Policy own, Node first) {
+        policy = own;
+        step.setOnError(own.declared());
+        if (fold != null) {
+            fold.policy = own;
+        }
+        if (this != first) {
+            input().from.onError(own, first);
+        }
+    }
+
+    /** Reports whether the policy for this node is a retry that is not meant for the exception. */
+    boolean declines(Throwable thrown) {
+        Policy applying = policy != null ? policy : graph.policy;
+        return applying != null && applying.declines(thrown);
     }
 
     /** The only edge that leads here; null if there are none or several. */

@@ -81,6 +81,7 @@ public final class Timing {
         copy.onlyReads = node.onlyReads;
         copy.handsOver = node.handsOver;
         copy.follows = node.follows == null ? null : from;
+        copy.policy = node.policy;
         copy.original = node.original;
         return copy;
     }

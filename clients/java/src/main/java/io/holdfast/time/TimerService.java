@@ -2,7 +2,7 @@ package io.holdfast.time;
 
 /** The clocks, and the timers of the key in hand. A key has at most one timer for each clock and time. */
 public interface TimerService {
-    /** How far event time has come; {@code Long.MIN_VALUE} at first. */
+    /** How far event time has come; {@code Long.MIN_VALUE} at first. In {@code onTimer} it is the watermark that fires the timer. */
     long currentWatermark();
 
     /** The clock of the nodes when they sent the batch in hand. */

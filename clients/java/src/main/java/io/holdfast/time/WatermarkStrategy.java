@@ -32,12 +32,12 @@ public record WatermarkStrategy<T>(Watermarks watermarks, SerializableTimestampA
         return new WatermarkStrategy<>(watermarks, timestamps);
     }
 
-    /** A partition that has been at its end for so long holds time back no more. The default is 5 seconds. */
+    /** A partition that has been at its end for so long holds time back no more. The default is 5 seconds; in strict time, never. */
     public WatermarkStrategy<T> withIdleness(Duration idle) {
         return with(change().setIdleMs(Durations.positive("the idleness", idle)));
     }
 
-    /** When all partitions have been idle for so long, time goes on by the clock; null: never. The default is 10 seconds. */
+    /** When all partitions have been idle for so long, time goes on by the clock; null: never, as in strict time. The default is 10 s. */
     public WatermarkStrategy<T> withQuietTime(Duration quiet) {
         return with(change().setNeverQuiet(quiet == null).setQuietMs(quiet == null ? 0 : Durations.positive("quiet", quiet)));
     }

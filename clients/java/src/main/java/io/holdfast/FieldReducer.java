@@ -1,0 +1,11 @@
+package io.holdfast;
+
+import io.holdfast.functions.ReduceFunction;
+
+/** The function of {@code sum}, {@code min} or {@code max}. Its kind lets the nodes refuse a new version that computes another one. */
+record FieldReducer<T>(String kind, ReduceFunction<T> function) implements ReduceFunction<T> {
+    @Override
+    public T reduce(T value1, T value2) throws Exception {
+        return function.reduce(value1, value2);
+    }
+}

@@ -1,0 +1,79 @@
+package io.holdfast;
+
+import io.holdfast.kafka.KafkaSink;
+import io.holdfast.runtime.Durations;
+import io.holdfast.runtime.Policy;
+import io.holdfast.simple.v1.RecordErrors;
+import java.time.Duration;
+import java.util.List;
+
+/**
+ * What becomes of a record, a window's result, a pair or a timer on which the program's code throws. Give it to
+ * {@code onRecordError} of an operator, a sink or the environment. It is immutable. docs/failed-records.md has the rules.
+ */
+public final class RecordErrorAction {
+    final Policy policy;
+
+    private RecordErrorAction(RecordErrors.Builder declared, List<Class<?>> retried) {
+        policy = new Policy(declared.build(), retried);
+    }
+
+    private static RecordErrorAction of(RecordErrors.Builder declared) {
+        return new RecordErrorAction(declared, List.of());
+    }
+
+    /** Fails the attempt, so that the job restarts from its checkpoint. This is the default. */
+    public static RecordErrorAction fail() {
+        return of(RecordErrors.newBuilder().setAction("fail"));
+    }
+
+    /** Undoes what the record did, and continues without it. */
+    public static RecordErrorAction skip() {
+        return of(RecordErrors.newBuilder().setAction("skip"));
+    }
+
+    /** Skips the record, and writes it to this topic on the cluster of its source. */
+    public static RecordErrorAction deadLetter(String topic) {
+        return of(RecordErrors.newBuilder().setAction("dead-letter").setDeadLetterTopic(topic));
+    }
+
+    /** Skips the record, and writes it to this sink, which needs no serializer. */
+    public static RecordErrorAction deadLetter(KafkaSink<?> sink) {
+        return of(RecordErrors.newBuilder().setAction("dead-letter").setDeadLetters(sink.toProto()));
+    }
+
+    /**
+     * Undoes what the record did, waits, and processes it again: for the outage of a database or a service. By default the wait
+     * doubles from 100 ms to 10 s, and the attempt fails after 5 minutes. The record is never skipped.
+     */
+    public static RecordErrorAction retry() {
+        return of(RecordErrors.newBuilder().setAction("retry"));
+    }
+
+    /** Returns a retry whose first wait is {@code initial}, and whose waits double up to {@code max}. */
+    public RecordErrorAction withBackoff(Duration initial, Duration max) {
+        long first = Durations.positive("the first wait of a retry", initial);
+        return new RecordErrorAction(ofRetry("withBackoff").setInitialBackoffMs(first)
+                .setMaxBackoffMs(Durations.atLeast(first, "the longest wait of a retry", max)), policy.retried());
+    }
+
+    /** Returns a retry that fails the attempt once a record has failed for so long. */
+    public RecordErrorAction withTimeout(Duration timeout) {
+        return new RecordErrorAction(ofRetry("withTimeout").setTimeoutMs(Durations.positive("the timeout of a retry", timeout)),
+                policy.retried());
+    }
+
+    /** Returns a retry for only these exceptions, their subclasses and what they have caused. For others the job's policy applies. */
+    @SafeVarargs
+    @SuppressWarnings("varargs")
+    public final RecordErrorAction on(Class<? extends Throwable>... exceptions) {
+        return new RecordErrorAction(ofRetry("on"), List.of(exceptions));
+    }
+
+    private RecordErrors.Builder ofRetry(String method) {
+        if (!policy.declared().getAction().equals("retry")) {
+            throw new IllegalStateException(method + " is for retry(), and this action is " + policy.declared().getAction());
+        }
+        return policy.declared().toBuilder();
+    }
+}

@@ -1,0 +1,22 @@
+package io.holdfast.runtime;
+
+import io.holdfast.simple.v1.RecordErrors;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+
+/**
+ * The policy of an operator or a job for records that fail.
+ *
+ * @param retried the exceptions after which a retry applies; empty for all
+ */
+public record Policy(RecordErrors declared, List<Class<?>> retried) {
+    /** A chain of causes may be a circle. */
+    private static final int MOST_CAUSES = 32;
+
+    /** Reports whether this is a retry that is not meant for the exception. */
+    boolean declines(Throwable thrown) {
+        return !retried.isEmpty() && Stream.iterate(thrown, Objects::nonNull, Throwable::getCause).limit(MOST_CAUSES)
+                .noneMatch(cause -> retried.stream().anyMatch(type -> type.isInstance(cause)));
+    }
+}
