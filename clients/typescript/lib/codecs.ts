@@ -1,5 +1,6 @@
 import { inspect } from "node:util"
 import type { Codec } from "./columns.js"
+import { hidesContent, warnOnce } from "./copies.js"
 
 export function refuse(value: unknown, expected: string): never {
   throw new TypeError(`${inspect(value, { depth: 0, maxStringLength: 60, breakLength: Infinity })} is not ${expected}`)
@@ -75,12 +76,30 @@ export const boolean: Codec<boolean> = fixed(
 const isPlain = (value: unknown): value is object =>
   typeof value === "object" && value !== null && [Object.prototype, null].includes(Object.getPrototypeOf(value))
 const isScalar = (value: unknown) => value === null || ["string", "boolean"].includes(typeof value) || Number.isFinite(value)
+
+/** Adds the name of a field to the error that its content has caused. */
+function inField<R>(name: string, content: unknown, f: (value: unknown) => R): R {
+  try {
+    return f(content)
+  } catch (error) {
+    if (error instanceof TypeError) error.message = `in the field ${name}: ${error.message}`
+    throw error
+  }
+}
+
 const mapValues = (object: object, f: (value: unknown) => unknown) =>
-  Object.fromEntries(Object.entries(object).map(([key, value]) => [key, f(value)]))
+  Object.fromEntries(Object.entries(object).map(([name, value]) => [name, inField(name, value, f)]))
+
+function checkArray(value: unknown[]): void {
+  if (value.constructor !== Array)
+    warnOnce(`a ${value.constructor.name} arrives as a plain Array: keep the array in a field instead`)
+}
 
 function checkJson(value: unknown): void {
-  if (Array.isArray(value)) for (const element of value) checkJson(element)
-  else if (isPlain(value)) for (const field of Object.values(value)) checkJson(field ?? null)
+  if (Array.isArray(value)) {
+    checkArray(value)
+    for (const element of value) checkJson(element)
+  } else if (isPlain(value)) for (const [name, field] of Object.entries(value)) inField(name, field ?? null, checkJson)
   else if (!isScalar(value)) refuse(value, "plain JSON: structured() keeps dates, bigints, maps, sets and classes")
 }
 
@@ -108,6 +127,7 @@ const FORMS: Record<string, Form> = {
   $Buffer: [of(Buffer), base64, (text: string) => Buffer.from(text, "base64")],
   $Uint8Array: [of(Uint8Array), base64, (text: string) => new Uint8Array(Buffer.from(text, "base64"))],
   $object: [isPlain, Object.entries, Object.fromEntries], // one that looks like a form
+  $dictionary: [() => false, () => null, (fields) => Object.setPrototypeOf(fields, null)], // one without a prototype: see flatten
 }
 
 /**
@@ -118,15 +138,38 @@ export function structured<T>(...classes: { name: string; prototype: object }[])
   const forms = new Map(Object.entries(FORMS))
   for (const type of classes) {
     const read = (fields: [string, unknown][]) => Object.setPrototypeOf(Object.fromEntries(fields), type.prototype)
-    forms.set(`$class ${type.name}`, [of(type), Object.entries, read])
+    const write = (value: object) => {
+      if (hidesContent(type.prototype)) {
+        warnOnce(`a ${type.name} arrives with only its public fields, and it has private content: give it a codec of your own`)
+      }
+      return Object.entries(value)
+    }
+    forms.set(`$class ${type.name}`, [of(type), write, read])
   }
-  function flatten(value: unknown): unknown {
-    if (isScalar(value) && !Object.is(value, -0)) return value
-    if (Array.isArray(value)) return Array.from(value, flatten)
-    if (isPlain(value) && !tagOf(value)) return mapValues(value, flatten)
-    for (const [tag, [is, write]] of forms) if (is(value)) return { [tag]: flatten(write(value as never)) }
-    return refuse(value, "a value that comes back as it was: name its class, as in stream.as(structured(TheClass))")
-  }
+  const flattener = (keepsDictionaries: boolean) =>
+    function flatten(value: unknown): unknown {
+      if (isScalar(value) && !Object.is(value, -0)) return value
+      if (Array.isArray(value)) {
+        checkArray(value)
+        return Array.from(value, flatten)
+      }
+      if (isPlain(value)) {
+        if (keepsDictionaries && !Object.getPrototypeOf(value)) return { $dictionary: flatten({ ...value }) }
+        if (!tagOf(value)) return mapValues(value, flatten)
+      }
+      for (const [tag, [is, write]] of forms) {
+        if (!is(value)) continue
+        const content = write(value as never)
+        if (!tag.startsWith("$class")) return { [tag]: flatten(content) }
+        return {
+          [tag]: (content as [string, unknown][]).map(([name, field]) => [
+            name,
+            inField(`${name} of ${tag.slice(1)}`, field, flatten),
+          ]),
+        }
+      }
+      return refuse(value, "a value that comes back as it was: name its class, as in stream.as(structured(TheClass))")
+    }
   function revive(value: unknown): unknown {
     if (!isPlain(value)) return Array.isArray(value) ? value.map(revive) : value
     const [tag, fields] = [tagOf(value), mapValues(value, revive)]
@@ -136,7 +179,13 @@ export function structured<T>(...classes: { name: string; prototype: object }[])
     const text = data.toString("utf8", start, end)
     return text.includes('{"$') ? revive(JSON.parse(text)) : JSON.parse(text)
   }
-  return { type: "json", encode: (value) => JSON.stringify(flatten(value)), decode }
+  const [ofValue, ofKey] = [flattener(true), flattener(false)]
+  return {
+    type: "json",
+    encode: (value) => JSON.stringify(ofValue(value)),
+    encodeKey: (key) => JSON.stringify(ofKey(key)),
+    decode,
+  }
 }
 
 /** A time in ms since 1970, for the wire. */

@@ -9,6 +9,8 @@ export interface Codec<T> {
   readonly type: string
   /** Throws if the value would not come back equal. */
   encode(value: T): Encoded
+  /** Takes the place of `encode` for keys, whose bytes must stay the same from one version to the next. */
+  encodeKey?(value: T): Encoded
   /** Reads the bytes from `start` on, before `end`. */
   decode(data: Buffer, start: number, end: number): T
 }

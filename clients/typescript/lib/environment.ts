@@ -78,3 +78,11 @@ export function release(main = process.argv[1] ?? ""): string {
     .digest("hex")
     .slice(0, 12)}`
 }
+
+/** Reports whether a key `pipeline.NAME` is true. As for the nodes, the program counts before the variables, and those before the file. */
+export function isOn(name: string, settings: Record<string, string>, env: Environment = {}, configFile = ""): boolean {
+  const given = settings[`pipeline.${name}`] ?? env[`HOLDFAST_PIPELINE_${name.toUpperCase().replaceAll("-", "_")}`]
+  // YAML has the key in one piece, or indented below "pipeline:".
+  const inFile = new RegExp(`^pipeline(\\.|:.*\\r?\\n(([ \\t#].*)?\\r?\\n)*?[ \\t]+)${name}:[ \\t]*["']?true\\b`, "mi")
+  return given ? /^(true|t|1)$/i.test(given.trim()) : inFile.test(configFile)
+}

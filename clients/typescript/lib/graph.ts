@@ -1,7 +1,9 @@
 import { types } from "node:util"
 import type { Codec } from "./columns.js"
+import { copy } from "./copies.js"
 import { type DeepPartial, type Input, Step } from "./generated/simple.js"
 import type { Instance, Pending, SideOutput, Work } from "./instance.js"
+import { type RecordErrorAction, recordErrors } from "./policies.js"
 
 /** What any operator may be given. */
 export interface OperatorOptions {
@@ -10,6 +12,8 @@ export interface OperatorOptions {
   parallelism?: number
   /** The number of key groups. */
   maxParallelism?: number
+  /** What follows when this operator's code throws, in place of the job's policy. */
+  onRecordError?: RecordErrorAction
 }
 
 export type Edge = Partial<Input> & { from: Vertex }
@@ -29,7 +33,7 @@ export class Vertex {
 
   /** A step that `keeps` state or positions must have a uid of its own. Others are numbered where need be. */
   constructor(
-    readonly step: DeepPartial<Step> & { uid: string },
+    readonly step: DeepPartial<Step> & { uid: string; onRecordError?: RecordErrorAction },
     readonly edges: Edge[],
     readonly keeps = true,
   ) {
@@ -44,6 +48,9 @@ export class Vertex {
 export class Tap<T> {
   readonly #consumers: Next<never>[] = []
 
+  /** Whoever puts values here has made them of bytes or has copied them, and keeps none. */
+  handsOver = false
+
   /** With `given` the values are still those of the call, read by that codec, and need not be sent back. */
   constructor(
     readonly vertex: Vertex,
@@ -52,6 +59,11 @@ export class Tap<T> {
 
   add(consumer: Next<T>): void {
     this.#consumers.push(consumer)
+  }
+
+  /** Returns a value of this tap for a function that may change it or keep it. */
+  own(value: T, at: Instance): T {
+    return at.objectReuse || (this.handsOver && this.#consumers.length === 1) ? value : copy(value)
   }
 
   put(value: T, at: Instance): Pending {
@@ -73,6 +85,7 @@ export const placed = (options: OperatorOptions, uid: string) => ({
   uid: options.uid ?? uid,
   parallelism: options.parallelism,
   maxParallelism: options.maxParallelism,
+  onRecordError: options.onRecordError,
 })
 
 /** A function step that takes an output of a step of the node, and is where the functions behind that one run. */
@@ -80,6 +93,7 @@ export function behind<T>(from: Vertex, read: (at: Instance, tap: Tap<T>) => Pen
   const step = { ...placed(from.step, ""), uid: `${from.step.uid}-${output ? "late" : "functions"}`, function: {} }
   const tap = new Tap<T>(new Vertex(step, [{ from, output }], false), given)
   tap.vertex.work = { record: (at) => read(at, tap) }
+  tap.handsOver = true
   return tap
 }
 
@@ -105,7 +119,7 @@ export function each<T>(items: Iterable<T> | AsyncIterable<T>, f: (item: T) => P
 }
 
 /** All steps that are connected with these, each behind its inputs, and the work of each. */
-export function compile(ends: Vertex[]): { steps: Step[]; works: (Work | undefined)[] } {
+export function compile(ends: Vertex[], ofJob?: RecordErrorAction): { steps: Step[]; works: (Work | undefined)[] } {
   const found = new Set(ends)
   for (const vertex of found) for (const neighbour of vertex.neighbours.concat(vertex.fold ?? [])) found.add(neighbour)
   const all = [...found].sort((a, b) => a.order - b.order)
@@ -118,7 +132,8 @@ export function compile(ends: Vertex[]): { steps: Step[]; works: (Work | undefin
     if (step.window && fold) step.window.fold = all.indexOf(fold)
     const uid = !keeps && uids.has(step.uid) ? `${step.uid}-${index}` : step.uid
     uids.add(uid)
-    return Step.fromPartial({ ...step, uid, inputs: edges.map((edge) => ({ ...edge, step: all.indexOf(edge.from) })) })
+    const onError = recordErrors(step.onRecordError)
+    return Step.fromPartial({ ...step, uid, onError, inputs: edges.map((edge) => ({ ...edge, step: all.indexOf(edge.from) })) })
   })
-  return { steps, works: all.map((vertex) => vertex.work) }
+  return { steps, works: all.map(({ work, step }) => work && { ...work, policy: step.onRecordError, jobPolicy: ofJob }) }
 }

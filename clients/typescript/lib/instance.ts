@@ -1,7 +1,9 @@
 import { inspect } from "node:util"
 import { instant, string } from "./codecs.js"
 import { Cells, type Codec, column, pack } from "./columns.js"
+import { copy } from "./copies.js"
 import { Answer, Call, CallKind, Open, Records, TimerOperation } from "./generated/simple.js"
+import { declines, type RecordErrorAction } from "./policies.js"
 import { checkSize, Reply } from "./reply.js"
 import { type Declarations, isKeyed, specs, Table } from "./state.js"
 
@@ -23,7 +25,7 @@ export interface Context<K = undefined> {
   readonly key: K
   /** This and the two other times are ms since 1970. They need the option `time` or `onTimer`. */
   readonly timestamp: number
-  /** How far event time has come: -Infinity at first, Infinity at its end. */
+  /** How far event time has come: -Infinity at first, Infinity at its end. In `onTimer` it is the one that fires the timer. */
   readonly watermark: number
   /** The clock of the nodes. */
   readonly processingTime: number
@@ -46,6 +48,9 @@ export interface Work {
   states?: Declarations
   key?: Codec<unknown>
   time?: boolean
+  /** The policies of the step and of the job for records that fail. */
+  policy?: RecordErrorAction
+  jobPolicy?: RecordErrorAction
 }
 
 /** One function step in one attempt of a subtask. It answers the calls of the node. */
@@ -67,7 +72,10 @@ export class Instance implements Context<unknown> {
   /** What a sink has taken of this call. */
   taken: unknown[] = []
 
-  constructor(private readonly work: Work) {
+  constructor(
+    private readonly work: Work,
+    readonly objectReuse = false,
+  ) {
     for (const spec of specs(work.states ?? {})) {
       const table = new Table(spec, isKeyed(spec) ? () => this.#keyIndex(`the state ${spec.name}`) : () => 0)
       this.#tables.push(table)
@@ -100,7 +108,7 @@ export class Instance implements Context<unknown> {
   }
 
   emit<T>(to: SideOutput<T>, value: T): void {
-    this.emitted.push([to, value])
+    this.emitted.push([to, this.objectReuse ? value : copy(value)])
   }
 
   /** The messages that answer a call; a failure if the program's code throws. */
@@ -110,7 +118,8 @@ export class Instance implements Context<unknown> {
     } catch (thrown) {
       const error = thrown instanceof Error ? thrown : new Error(inspect(thrown))
       const [exception, message, stack] = [error.name, error.message, error.stack].map((text) => String(text).slice(0, 8192))
-      return [Answer.fromPartial({ id: call.id, failure: { record: Math.max(this.row, 0), exception, message, stack } })]
+      const noRetry = declines(this.work.policy ?? this.work.jobPolicy, thrown)
+      return [Answer.fromPartial({ id: call.id, failure: { record: Math.max(this.row, 0), exception, message, stack, noRetry } })]
     } finally {
       this.row = -1
     }
@@ -188,5 +197,6 @@ function cellsOf({ keys, records }: Call) {
     keys: new Cells(keys ?? records?.keys),
     headers: new Cells(records?.headers),
     topics: new Cells(records?.topics),
+    revisions: new Cells(records?.revisions),
   }
 }

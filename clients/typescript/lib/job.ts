@@ -2,7 +2,7 @@ import type { Codec } from "./columns.js"
 import { Plan } from "./generated/simple.js"
 import { compile, type Vertex } from "./graph.js"
 import type { Work } from "./instance.js"
-import { type KafkaSinkOptions, kafkaSink } from "./kafka.js"
+import { type RecordErrorAction, recordErrors, retryOf } from "./policies.js"
 import { type Gives, type ProcessFunction, type ProcessOptions, processStep } from "./process.js"
 import type { Declarations } from "./state.js"
 
@@ -14,8 +14,12 @@ export interface JobOptions {
   parallelism?: number | "auto"
   /** The number of key groups, 128 by default. */
   maxParallelism?: number
-  /** What follows when a function throws: the job restarts, the record is left out, or it goes to this dead-letter topic. */
-  onRecordError?: "fail" | "skip" | KafkaSinkOptions
+  /** What follows when a function throws, in operators that have no policy of their own. By default the job restarts. */
+  onRecordError?: RecordErrorAction
+  /** Only records move event time. Each window then has one result, and the last one waits for a later record (docs/time.md). */
+  strictTime?: boolean
+  /** Functions get each other's values without a copy. None may then change or keep a value that another one sees. */
+  objectReuse?: boolean
   /** Any other key for jobs of docs/configuration.md: `{ "state.backend.type": "rocksdb" }`. */
   settings?: Record<string, string | number | boolean | undefined>
 }
@@ -33,13 +37,22 @@ export class Sink {
   /** Makes a job of all that is connected with this sink, other sinks too. `others` are for parts that are not connected. */
   job(options: JobOptions, ...others: Sink[]): Job {
     const { name, checkpointInterval, maxParallelism, onRecordError } = options
-    const { steps, works } = compile([this, ...others].map((sink) => sink.vertex))
+    const { steps, works } = compile(
+      [this, ...others].map((sink) => sink.vertex),
+      onRecordError,
+    )
+    const ms = (time?: number) => (time === undefined ? undefined : `${time} ms`)
+    const [{ action, deadLetters } = {}, retry] = [recordErrors(onRecordError), retryOf(onRecordError)]
     const own = {
-      "execution.checkpointing.interval": checkpointInterval === undefined ? undefined : `${checkpointInterval} ms`,
-      "execution.record-errors.action": typeof onRecordError === "string" ? onRecordError : undefined,
+      "execution.checkpointing.interval": ms(checkpointInterval),
+      "execution.record-errors.action": deadLetters ? undefined : action,
+      "execution.record-errors.retry.initial-backoff": ms(retry?.initialBackoff),
+      "execution.record-errors.retry.max-backoff": ms(retry?.maxBackoff),
+      "execution.record-errors.retry.timeout": ms(retry?.timeout),
+      "pipeline.strict-time": options.strictTime,
+      "pipeline.object-reuse": options.objectReuse,
       "parallelism.default": options.parallelism,
     }
-    const deadLetters = typeof onRecordError === "object" ? kafkaSink(onRecordError) : undefined
     const given = [...Object.entries(options.settings ?? {}), ...Object.entries(own)].filter(([, value]) => value !== undefined)
     const settings = Object.fromEntries(given.map(([key, value]) => [key, String(value)]))
     return { plan: Plan.fromPartial({ jobName: name, steps, settings, maxParallelism, deadLetters }), works }

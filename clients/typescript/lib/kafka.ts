@@ -20,7 +20,10 @@ export interface KafkaSourceOptions extends KafkaOptions {
   /** Names, or a pattern for whole names in RE2's syntax. */
   topics: string | string[] | { pattern: string }
   groupId?: string
-  /** Where a job without a checkpoint begins. By default at the group's offsets, else at `auto.offset.reset`: the end. */
+  /**
+   * Where a job without a checkpoint begins. By default at the group's offsets, else at `auto.offset.reset`: the end.
+   * The source of a table begins at the earliest offsets.
+   */
   start?: KafkaOffsets
   /** Makes a source that ends. */
   stop?: KafkaOffsets

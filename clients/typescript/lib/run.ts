@@ -2,7 +2,7 @@ import { on } from "node:events"
 import { readFileSync } from "node:fs"
 import { Worker } from "node:worker_threads"
 import type { ToConnection, ToProgram } from "./connection.js"
-import { access, type Environment, forwarded, release } from "./environment.js"
+import { access, type Environment, forwarded, isOn, release } from "./environment.js"
 import { type Call, CallKind, type End, Plan, RunRequest, RunResponse } from "./generated/simple.js"
 import { Instance, type Work } from "./instance.js"
 import type { Job } from "./job.js"
@@ -41,8 +41,7 @@ export interface RunOptions {
 const to = (level: string) => (text: string) => console.error(`${new Date().toISOString()} ${level} ${text}`)
 const stderr = { info: to("INFO"), warn: to("WARN"), error: to("ERROR") }
 
-function connect(job: Job, env: Environment): Worker {
-  const configFile = env.HOLDFAST_CONFIG ? readFileSync(env.HOLDFAST_CONFIG, "utf8") : ""
+function connect(job: Job, env: Environment, configFile: string): Worker {
   const plan = { ...job.plan, environment: forwarded(env), configFile, release: release(), client: CLIENT }
   checkSize(Plan.encode(plan).finish().length)
   return new Worker(new URL("./connection.js", import.meta.url), { workerData: { plan, access: access(env) }, execArgv: [] })
@@ -56,10 +55,11 @@ export async function run(job: Job, { signal, logger = stderr, env = process.env
   if (signal?.aborted) throw new HoldfastError({ reason: "STOPPED", message: "the program was stopped" })
   const instances = new Map<number, Instance>()
   let connection: Worker | undefined
+  let objectReuse = false
   const post = (message: ToConnection) => connection?.postMessage(message)
   const stop = () => post({ stop: true })
   const answer = async (call: Call, stream: number) => {
-    const instance = instances.get(call.instance) ?? new Instance(job.works[call.step] as Work)
+    const instance = instances.get(call.instance) ?? new Instance(job.works[call.step] as Work, objectReuse)
     if (call.kind === CallKind.CLOSE) instances.delete(call.instance)
     else instances.set(call.instance, instance)
     for (const part of await instance.answer(call)) post({ answer: RunRequest.encode({ answer: part }).finish(), stream })
@@ -70,7 +70,9 @@ export async function run(job: Job, { signal, logger = stderr, env = process.env
     return Promise.all(closing)
   }
   try {
-    connection = connect(job, env)
+    const configFile = env.HOLDFAST_CONFIG ? readFileSync(env.HOLDFAST_CONFIG, "utf8") : ""
+    objectReuse = isOn("object-reuse", job.plan.settings, env, configFile)
+    connection = connect(job, env, configFile)
     signal?.addEventListener("abort", stop)
     for await (const [message] of on(connection, "message") as AsyncIterable<[ToProgram]>) {
       if ("call" in message) void answer(RunResponse.decode(message.call).call as Call, message.stream)

@@ -10,9 +10,9 @@ export interface EventTime<T> {
   timestamp?(value: T): number | Date
   /** By how much records may be out of order; 5000 by default. */
   outOfOrderness?: number
-  /** How long a partition must have been at its end to hold back no time; 5000 by default. */
+  /** How long a partition must have been at its end to hold back no time; 5000 by default, and never in strict time. */
   idle?: number
-  /** How long all must have been idle until time goes on by the clock; 10000 by default. */
+  /** How long all must have been idle until time goes on by the clock; 10000 by default, and never in strict time. */
   quiet?: number | "never"
   /** Sources of a group wait for each other. */
   alignment?: { group: string; maxDrift: number }
@@ -27,6 +27,7 @@ function watermarks({ outOfOrderness = 5000, idle, quiet, alignment }: EventTime
 function timed<T>(values: Tap<T>, { timestamp }: EventTime<T> = {}): Stream<T> {
   const next = timestamp ? new Tap<T>(values.vertex, values.given) : values
   if (timestamp) {
+    next.handsOver = values.handsOver
     values.vertex.step.function = { assignsTimestamps: true }
     values.add((value, at) => {
       at.assigned = instant(timestamp(value))
@@ -50,10 +51,9 @@ export function fromKafka<T = string>(
   const source = { ...kafkaSource(options, typeof format === "function"), watermarks: eventTime && watermarks(eventTime) }
   const vertex = new Vertex({ ...placed(options, "source"), kafkaSource: source }, [])
   if (typeof format !== "function") return timed(valuesOf(vertex, format), eventTime)
-  return timed(
-    behind<T>(vertex, (at, tap) => tap.putResult(format(message(at)), at)),
-    eventTime,
-  )
+  const values = behind<T>(vertex, (at, tap) => tap.putResult(format(message(at)), at))
+  values.handsOver = false // the function may keep what it returns
+  return timed(values, eventTime)
 }
 
 /** A source of these values, which ends after them. It needs no Kafka. They travel in the plan, so they take less than 4 MiB. */

@@ -181,7 +181,7 @@ const parseMap = (given: Buffer | null) => new Map(pairs(unpack(given)).map(([ke
 function openMap<K, V>(keys: Codec<K>, ...[table, write, read]: Parameters<Opener<V, unknown>>): MapState<K, V> {
   const entries = () => table.content(parseMap)
   const [nameOf, bytesOf] = [
-    (key: K) => toBuffer(keys.encode(key)).toString("latin1"),
+    (key: K) => toBuffer(keys.encodeKey?.(key) ?? keys.encode(key)).toString("latin1"),
     (name: string) => Buffer.from(name, "latin1"),
   ]
   const sorted = () => [...entries()].sort(([a], [b]) => (a < b ? -1 : 1))

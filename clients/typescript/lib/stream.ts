@@ -1,15 +1,17 @@
 import { inspect } from "node:util"
-import { duration, float64, integer, json, refuse, string, structured } from "./codecs.js"
+import { duration, float64, integer, json, string, structured } from "./codecs.js"
 import { type Codec, decode, type Encoded, unpack } from "./columns.js"
 import { Aggregate as Builtin, Partitioning } from "./generated/simple.js"
 import { after, behind, type Edge, each, type OperatorOptions, placed, Tap, Vertex } from "./graph.js"
 import type { Instance, Pending, SideOutput } from "./instance.js"
 import { Sink } from "./job.js"
 import { fill, type KafkaRecord, type KafkaSinkOptions, kafkaSink } from "./kafka.js"
+import { keyEncoder } from "./keys.js"
+import type { RecordErrorAction } from "./policies.js"
 import { type ProcessFunction, type ProcessOptions, processStep, type Result } from "./process.js"
 import type { Row } from "./reply.js"
 import { type Aggregate, type Declarations, specs } from "./state.js"
-import { assigner, type JoinOptions, joinKind, type WindowOptions, type WindowResult, type Windows } from "./windows.js"
+import { assigner, type JoinOptions, joinKind, revision, type WindowOptions, type WindowResult, type Windows } from "./windows.js"
 
 const anything = structured<never>()
 const same = <T>(value: T) => value
@@ -20,6 +22,9 @@ export const sideOutput = <T>(codec: Codec<T> = anything): SideOutput<T> => ({ c
 
 /** How values find a subtask of the next operator. `mark` gives a row its key. */
 type Route<K, T> = { partitioning?: Partitioning; key?: Codec<K>; mark?(row: Row, value: T): void }
+
+/** The option of a function without state. With a policy it runs in a step of its own, to which values go through the stream's codec. */
+type FunctionOptions = Pick<OperatorOptions, "onRecordError">
 
 /** Gives the values of a step of the node to the functions behind it. */
 export const valuesOf = <T>(from: Vertex, codec: Codec<T>, output = 0): Tap<T> =>
@@ -70,7 +75,7 @@ export class Flow<K, T> {
   }
 
   /** Makes an output of each step that has these values. `write` is for steps of the node, which need a certain form. */
-  protected edges(argument = 0, write?: (row: Row, value: T) => unknown): Edge[] {
+  protected edges(argument = 0, write?: (row: Row, value: T) => unknown, mayChange = false): Edge[] {
     const { partitioning, key, mark } = this.route
     return this.taps.map((tap) => {
       const output = tap.vertex.outputs++
@@ -78,7 +83,7 @@ export class Flow<K, T> {
       tap.add((value, at) => {
         const row: Row = { cause: at.row, value: undefined, key: undefined, timestamp: at.assigned }
         mark?.(row, value)
-        return after(complete?.(row, value), () => void at.reply.put(output, row))
+        return after(complete?.(row, mayChange ? tap.own(value, at) : value), () => void at.reply.put(output, row))
       })
       return { from: tap.vertex, output, partitioning, keyType: key?.type, argument }
     })
@@ -94,20 +99,24 @@ function encodeWith<T>(codec: Codec<T>) {
 /** Values without keys. The functions of `map`, `filter` and `flatMap` may be async; they get one value after the other. */
 export class Stream<T> extends Flow<undefined, T> {
   /** Puts out what `f` makes of each value. */
-  map<R>(f: (value: T) => R): Stream<Awaited<R>> {
-    return this.#then((value, at, next) => after(f(value), (result) => next.put(result as Awaited<R>, at)))
+  map<R>(f: (value: T) => R, options: FunctionOptions = {}): Stream<Awaited<R>> {
+    return this.#then(options, (value, at, next) => after(f(value), (result) => next.put(result as Awaited<R>, at)))
   }
 
   /** Keeps the values for which `f` holds. */
-  filter<S extends T>(f: (value: T) => value is S): Stream<S>
-  filter(f: (value: T) => unknown): Stream<T>
-  filter(f: (value: T) => unknown): Stream<T> {
-    return this.#then((value, at, next) => after(f(value), (keep) => (keep ? next.put(value, at) : undefined)), this.codec)
+  filter<S extends T>(f: (value: T) => value is S, options?: FunctionOptions): Stream<S>
+  filter(f: (value: T) => unknown, options?: FunctionOptions): Stream<T>
+  filter(f: (value: T) => unknown, options: FunctionOptions = {}): Stream<T> {
+    return this.#then(
+      options,
+      (value, at, next) => after(f(value), (keep) => (keep ? next.put(value, at) : undefined)),
+      this.codec,
+    )
   }
 
   /** Puts out any number of values for each. */
-  flatMap<R>(f: (value: T) => Iterable<R> | AsyncIterable<R> | Promise<Iterable<R>>): Stream<R> {
-    return this.#then((value, at, next) =>
+  flatMap<R>(f: (value: T) => Iterable<R> | AsyncIterable<R> | Promise<Iterable<R>>, options: FunctionOptions = {}): Stream<R> {
+    return this.#then(options, (value, at, next) =>
       after<Iterable<R> | AsyncIterable<R>>(f(value), (all) => each(all, (one) => next.put(one, at))),
     )
   }
@@ -123,9 +132,9 @@ export class Stream<T> extends Flow<undefined, T> {
     options: { type?: Codec<K>; coPartitioned?: boolean } = {},
   ): KeyedStream<NoInfer<K>, T> {
     const { type = string as Codec<K>, coPartitioned } = options
+    const encode = keyEncoder(type)
     const mark = (row: Row, value: T) => {
-      const key = f(value)
-      row.key = type.encode(Number.isNaN(key) ? refuse(key, "a key") : key === 0 ? (0 as K) : key) // -0 is the key 0
+      row.key = encode(f(value))
     }
     const partitioning = coPartitioned ? Partitioning.CO_PARTITIONED : Partitioning.BY_KEY
     return new KeyedStream(this.taps, this.codec, { partitioning, key: type, mark })
@@ -144,7 +153,7 @@ export class Stream<T> extends Flow<undefined, T> {
   /** The values of all these streams, in no order between them. They get this stream's codec, if all have the same. */
   union(...others: Stream<T>[]): Stream<T> {
     const codec = others.every((other) => other.codec === this.codec) ? this.codec : anything
-    const taps = [this, ...others].flatMap((stream) => stream.#arrived())
+    const taps = [this, ...others].flatMap((stream) => (stream.route.partitioning ? stream.#under() : stream.taps))
     return new Stream(taps, codec)
   }
 
@@ -184,25 +193,39 @@ export class Stream<T> extends Flow<undefined, T> {
   toKafka(options: KafkaSinkOptions, serialize?: (value: T) => KafkaRecord | Encoded | Promise<KafkaRecord | Encoded>): Sink {
     const { encode } = json<T>()
     const record = serialize ?? ((value: T) => (typeof value === "string" || value instanceof Uint8Array ? value : encode(value)))
-    const edges = this.edges(0, (row, value) => after(record(value), (made) => void fill(row, made)))
+    // `serialize` runs in the step before the sink, which must then have the sink's policy.
+    const apart = options.onRecordError || this.taps.some((tap) => tap.vertex.step.onRecordError)
+    const values = apart ? new Stream(this.#under(options.onRecordError), this.codec) : this
+    const edges = values.edges(0, (row, value) => after(record(value), (made) => void fill(row, made)), !!serialize)
     return new Sink(new Vertex({ ...placed(options, "sink"), kafkaSink: kafkaSink(options) }, edges))
   }
 
-  #then<R>(f: (value: T, at: Instance, next: Tap<R>) => Pending, same?: Codec<R>): Stream<R> {
-    const taps = this.#arrived().map((tap) => {
+  #then<R>(options: FunctionOptions, f: (value: T, at: Instance, next: Tap<R>) => Pending, same?: Codec<R>): Stream<R> {
+    const taps = this.#under(options.onRecordError).map((tap) => {
       const next = new Tap<R>(tap.vertex, same && tap.given)
-      tap.add((value, at) => f(value, at, next))
+      tap.add((value, at) => f(tap.own(value, at), at, next))
       return next
     })
     return new Stream(taps, same)
   }
 
-  /** The values, once they have moved as `rebalance` or `broadcast` says. */
-  #arrived(): Tap<T>[] {
-    if (!this.route.partitioning) return this.taps
-    const tap = new Tap<T>(new Vertex({ uid: "functions", function: {} }, this.edges(), false), this.codec)
+  /** The values in steps that have this policy, once they have moved as `rebalance` or `broadcast` says. */
+  #under(onRecordError?: RecordErrorAction): Tap<T>[] {
+    if (this.route.partitioning) return [this.#inNewStep({ onRecordError })]
+    return this.taps.map((tap) => {
+      const { step } = tap.vertex
+      return step.onRecordError === onRecordError ? tap : new Stream([tap], this.codec).#inNewStep({ ...step, onRecordError })
+    })
+  }
+
+  #inNewStep({ parallelism, onRecordError }: OperatorOptions): Tap<T> {
+    const tap = new Tap<T>(
+      new Vertex({ uid: "functions", parallelism, onRecordError, function: {} }, this.edges(), false),
+      this.codec,
+    )
     tap.vertex.work = { record: (at) => tap.put(at.cells.values.read(this.codec, at.row), at) }
-    return [tap]
+    tap.handsOver = true
+    return tap
   }
 }
 
@@ -213,7 +236,7 @@ export interface WindowedStream<K, T> {
   min(of: (value: T) => number): Stream<WindowResult<K, number>>
   max(of: (value: T) => number): Stream<WindowResult<K, number>>
   average(of: (value: T) => number): Stream<WindowResult<K, number>>
-  /** In the order of their times. */
+  /** In the order of their times; in strict time, as they came. */
   values(): Stream<WindowResult<K, T[]>>
   reduce(f: (a: T, b: T) => T): Stream<WindowResult<K, T>>
   /** `codec` is for the accumulators; `structured()` by default. */
@@ -224,16 +247,24 @@ export interface WindowedStream<K, T> {
 export class KeyedStream<K, T> extends Flow<K, T> {
   /** Puts the values of each key into windows. Each gives its result when the watermark has reached its end. */
   window(windows: Windows & WindowOptions<T>): WindowedStream<K, T> {
-    const values = () => this.#window(windows, Builtin.UNSPECIFIED, (data) => listOf(this.codec, data))
+    const values = () => this.#window(windows, "values", (data) => listOf(this.codec, data))
     // The node gets only what it folds, unless late records are wanted whole.
     const counted = windows.late ? this.codec : { ...this.codec, encode: () => "" }
-    const aggregate = <A, V>(f: Aggregate<T, A, V>, codec: Codec<A> = anything): Stream<WindowResult<K, V>> => {
+    const aggregate = <A, V>(
+      f: Aggregate<T, A, V>,
+      codec: Codec<A> = anything,
+      kind = "aggregate",
+    ): Stream<WindowResult<K, V>> => {
       const addAll = (held: A, all: T[]) => all.reduce((sum, one) => f.add(sum, one), held)
       const merges = "gap" in windows || (windows.slide ?? 0) > 0
       if ("count" in windows || (merges && !f.merge)) {
-        return values().map((result) => ({ ...result, value: f.result(addAll(f.create(), result.value)) }))
+        return this.#window(windows, "values", (data) => f.result(addAll(f.create(), listOf(this.codec, data))))
       }
-      const fold = new Vertex({ uid: "fold", function: { outputType: codec.type } }, [], false)
+      const fold = new Vertex(
+        { uid: "fold", onRecordError: windows.onRecordError, function: { outputType: codec.type } },
+        [],
+        false,
+      )
       fold.work = {
         record: ({ cells, row, reply }) => {
           const held = cells.rights.bytes(row)
@@ -242,16 +273,27 @@ export class KeyedStream<K, T> extends Flow<K, T> {
         },
       }
       const merged = (data: Buffer) => f.result(listOf(codec, data).reduce((a, b) => f.merge?.(a, b) as A))
-      return this.#window(windows, Builtin.UNSPECIFIED, merged, this.codec, fold)
+      return this.#window(windows, kind, merged, this.codec, fold)
     }
-    const reduce = <A, V>(of: (value: T) => A, merge: (a: A, b: A) => A, result: (all: A) => V, codec?: Codec<A>) => {
+    const reduce = <A, V>(
+      kind: string,
+      of: (value: T) => A,
+      merge: (a: A, b: A) => A,
+      result: (all: A) => V,
+      codec?: Codec<A>,
+    ) => {
       const none = Symbol() as A // only until the first value is added
-      return aggregate({ create: () => none, add: (a, one) => (a === none ? of(one) : merge(a, of(one))), merge, result }, codec)
+      return aggregate(
+        { create: () => none, add: (a, one) => (a === none ? of(one) : merge(a, of(one))), merge, result },
+        codec,
+        kind,
+      )
     }
     const numbers = (builtin: Builtin, f: (a: number, b: number) => number) => (of: (value: T) => number) => {
       const codec = { ...this.codec, type: float64.type, encode: (value: T) => float64.encode(of(value)) }
       if (!windows.late) return this.#window(windows, builtin, (data) => decode(float64, data), codec)
       return reduce(
+        Builtin[builtin].toLowerCase(),
         (one) => ({ value: of(one), count: 1 }),
         (a, b) => ({ value: f(a.value, b.value), count: a.count + b.count }),
         ({ value, count }) => (builtin === Builtin.AVERAGE ? value / count : value),
@@ -264,8 +306,8 @@ export class KeyedStream<K, T> extends Flow<K, T> {
       min: numbers(Builtin.MIN, (a, b) => Math.min(a, b)),
       max: numbers(Builtin.MAX, (a, b) => Math.max(a, b)),
       average: numbers(Builtin.AVERAGE, (a, b) => a + b),
-      reduce: (f) => reduce(same, f, same, this.codec),
-      aggregate,
+      reduce: (f) => reduce("reduce", same, f, same, this.codec),
+      aggregate: (f, codec) => aggregate(f, codec),
     }
   }
 
@@ -285,19 +327,22 @@ export class KeyedStream<K, T> extends Flow<K, T> {
 
   #window<V>(
     options: Windows & WindowOptions<T>,
-    aggregate: Builtin,
+    computes: Builtin | string,
     read: (data: Buffer) => V,
     codec = this.codec,
     fold?: Vertex,
   ) {
     const [allowedLatenessMs, earlyResultsMs] = [duration(options.allowedLateness), duration(options.earlyResults)]
-    const window = { assigner: assigner(options), aggregate, type: codec.type, allowedLatenessMs, earlyResultsMs }
+    const what = typeof computes === "string" ? { aggregateKind: computes } : { aggregate: computes }
+    const window = { assigner: assigner(options), ...what, type: codec.type, allowedLatenessMs, earlyResultsMs }
     const vertex = new Vertex({ ...placed(options, "window"), window }, this.edges(0, encodeWith(codec)))
     vertex.fold = fold
     const results = behind<WindowResult<K, V>>(vertex, (at, tap) => {
       const [start, end] = [Number(at.records.windowStarts[at.row] ?? 0), Number(at.records.windowEnds[at.row] ?? 0)]
-      return tap.put({ key: this.#key(at), start, end, value: read(at.cells.values.bytes(at.row) as Buffer) }, at)
+      const value = read(at.cells.values.bytes(at.row) as Buffer)
+      return tap.put({ key: this.#key(at), start, end, value, ...revision(at.cells.revisions.bytes(at.row)) }, at)
     })
+    results.handsOver = typeof computes !== "string" // else the program has made the value, and may keep it
     if (options.late) results.vertex.sides.set(options.late, valuesOf(vertex, this.codec, 1) as Tap<unknown>)
     return new Stream([results])
   }

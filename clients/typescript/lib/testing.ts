@@ -1,20 +1,37 @@
 /** Runs a job in a test, without a cluster and without Kafka. @module */
 import { Cells, column, type Encoded, pack, toBuffer } from "./columns.js"
-import { type Answer, Call, CallKind, type DeepPartial, Operation, StateKind, TimerOperation } from "./generated/simple.js"
+import { warnOnce } from "./copies.js"
+import { isOn } from "./environment.js"
+import {
+  type Answer,
+  Call,
+  CallKind,
+  type DeepPartial,
+  JoinKind,
+  Operation,
+  StateKind,
+  TimerOperation,
+} from "./generated/simple.js"
 import { Instance } from "./instance.js"
 import type { Job } from "./job.js"
 import { fill, type KafkaRecord } from "./kafka.js"
+import { declines, retryOf } from "./policies.js"
 import type { Row } from "./reply.js"
 import { type Host, type Item, join, type Keyed, window } from "./testwindows.js"
 
 type Entry = { value: Buffer; mapKey: Buffer | null; written: number }
-type Due = { time: number; processingTime: boolean; fire(): Promise<void> }
+/** With `waits` a timer fires only when the watermark rises. */
+type Due = { step: number; time: number; processingTime: boolean; waits: boolean; fire(): Promise<void> }
+
+/** How many timers of event time the timers of a key may set after the end of the input. */
+const TIMERS_AT_END = 1000
 
 const wire = (time: number) => (Number.isFinite(time) ? BigInt(time) : time > 0 ? 2n ** 63n - 1n : -(2n ** 63n))
 
 /**
  * A job in one subtask, whose time passes when the test says so. Values and states go through their codecs, as on a cluster,
- * and what a function throws comes out of the call that caused it.
+ * and what a function throws comes out of the call that caused it, unless a policy says otherwise. Where it cannot give the
+ * result that a cluster gives, it throws an error that says so.
  */
 export class TestRun {
   readonly #instances = new Map<number, Instance>()
@@ -22,18 +39,38 @@ export class TestRun {
   readonly #keyed = new Map<string, Keyed>()
   readonly #timers = new Map<unknown, Due>()
   readonly #written = new Map<string, Item[]>()
-  #watermark = -Infinity
+  readonly #setAtEnd = new Map<string, number>()
+  /** By step: time passes in one after the other. */
+  readonly #times: { watermark: number; dataTime: number }[]
+  readonly #strict: boolean
   #clock = 0
+  /** The record in hand comes from a revision. */
+  #marked = false
+  /** The record in hand has changed state or has gone several ways, which only a node can undo. */
+  #hasEffects = false
+  /** The errors of the records that were skipped or became dead letters so far. */
+  readonly failures: unknown[] = []
 
-  private constructor(private readonly job: Job) {}
+  private constructor(private readonly job: Job) {
+    this.#times = job.plan.steps.map(() => ({ watermark: -Infinity, dataTime: -Infinity }))
+    this.#strict = ["strict-time", "flink-semantics"].some((name) => isOn(name, job.plan.settings))
+  }
 
   /** Opens the functions of a job, and sends what it has from `fromValues`. */
   static async start(job: Job): Promise<TestRun> {
     const test = new TestRun(job)
     await test.#open()
-    for (const [step, { givenSource }] of job.plan.steps.entries()) {
+    const steps = [...job.plan.steps.entries()]
+    const feedsTable = (from: number): boolean =>
+      steps.some(([step, { inputs, join }]) =>
+        inputs.some(
+          (input) => input.step === from && ((input.argument === 1 && join?.kind === JoinKind.TABLE) || feedsTable(step)),
+        ),
+      )
+    // As on a cluster, tables are read before the values that are joined with them.
+    for (const [step, { givenSource }] of steps.toSorted(([a], [b]) => Number(feedsTable(b)) - Number(feedsTable(a)))) {
       const [count, values] = [givenSource?.records?.count ?? 0, new Cells(givenSource?.records?.values)]
-      for (let row = 0; row < count; row++) await test.#put(step, 0, { value: values.bytes(row), key: null, time: 0 })
+      for (let row = 0; row < count; row++) await test.#begin(step, 0, { value: values.bytes(row), key: null, time: 0 })
     }
     await test.advance({})
     return test
@@ -47,21 +84,41 @@ export class TestRun {
       fill(row, record)
       const [value = null, key = null] = [row.value, row.key].map((data) => (data == null ? null : toBuffer(data)))
       const topic = row.topic ?? this.job.plan.steps[step]?.kafkaSource?.topics[0]
-      await this.#put(step, 0, { ...row, value, key, topic, time: Number(row.timestamp ?? this.#clock) })
+      await this.#begin(step, 0, { ...row, value, key, topic, time: Number(row.timestamp ?? this.#clock) })
       await this.advance({})
     }
   }
 
-  /** Moves event time, or the clock of timers and TTLs, which begins at 0, and fires what is due. Both are ms since 1970. */
-  async advance({ watermark = -Infinity, clock = 0 }: { watermark?: number; clock?: number }): Promise<void> {
-    this.#watermark = Math.max(this.#watermark, watermark)
+  /**
+   * Moves event time, or the clock of timers and TTLs, which begins at 0, and fires what is due. All are ms since 1970. `idleUntil`
+   * moves the watermark as the clock does while the input is silent: records for the windows that it closes then give revisions.
+   */
+  async advance({
+    watermark = -Infinity,
+    idleUntil = -Infinity,
+    clock = 0,
+  }: {
+    watermark?: number
+    idleUntil?: number
+    clock?: number
+  }): Promise<void> {
+    if (this.#strict && idleUntil > watermark) throw new Error("in strict time only records move event time: use watermark")
     this.#clock = Math.max(this.#clock, clock)
-    for (;;) {
-      const due = [...this.#timers].filter(([, timer]) => timer.time <= (timer.processingTime ? this.#clock : this.#watermark))
-      const [first] = due.sort(([, a], [, b]) => a.time - b.time)
-      if (!first) return
-      this.#timers.delete(first[0])
-      await first[1].fire()
+    for (const [step, times] of this.#times.entries()) {
+      const risen = Math.max(watermark, idleUntil) > times.watermark
+      times.watermark = Math.max(times.watermark, watermark, idleUntil)
+      times.dataTime = Math.max(times.dataTime, watermark)
+      const isDue = ({ time, processingTime, waits }: Due) =>
+        processingTime ? time <= this.#clock : time <= times.watermark && (risen || !waits)
+      for (;;) {
+        const [first] = [...this.#timers]
+          .filter(([, timer]) => timer.step === step && isDue(timer))
+          .sort(([, a], [, b]) => a.time - b.time)
+        if (!first) break
+        this.#timers.delete(first[0])
+        this.#hasEffects = false
+        await first[1].fire()
+      }
     }
   }
 
@@ -98,18 +155,57 @@ export class TestRun {
     for (const [step, work] of this.job.works.entries()) {
       if (!work) continue
       const open = { jobName: this.job.plan.jobName, parallelism: 1, restored: !!saved, operatorStates: saved?.[step] }
-      this.#instances.set(step, new Instance(work))
+      this.#instances.set(step, new Instance(work, isOn("object-reuse", this.job.plan.settings)))
       await this.#instances.get(step)?.execute(Call.fromPartial({ kind: CallKind.OPEN, open }))
     }
   }
 
+  /** Puts out a record, a window's result or a pair, each of which fails on its own. */
+  async #begin(from: number, output: number, item: Item): Promise<void> {
+    const before = this.#hasEffects
+    this.#hasEffects = false
+    await this.#put(from, output, item)
+    this.#hasEffects = before
+  }
+
+  #takers(from: number, output: number) {
+    return this.job.plan.steps.flatMap((step, index) =>
+      step.inputs.filter((input) => input.step === from && input.output === output).map((input) => ({ ...input, step, index })),
+    )
+  }
+
   async #put(from: number, output: number, item: Item): Promise<void> {
-    for (const [index, step] of this.job.plan.steps.entries()) {
-      for (const { argument, keyType } of step.inputs.filter((input) => input.step === from && input.output === output)) {
-        if (step.function) await this.#call(index, item, !!keyType, { kind: CallKind.RECORDS, argument })
-        else if (step.kafkaSink) this.#written.set(step.uid, [...(this.#written.get(step.uid) ?? []), item])
-        else if (step.elsewhere) throw new Error(`the operator "${step.uid}" is elsewhere, and needs a cluster`)
-        else await this.#builtin(index, item)(item, argument)
+    const takers = this.#takers(from, output)
+    this.#hasEffects ||= takers.length > 1
+    for (const { step, index, argument, keyType } of takers) {
+      if (step.function) await this.#call(index, item, !!keyType, { kind: CallKind.RECORDS, argument })
+      else if (step.kafkaSink) this.#written.set(step.uid, [...(this.#written.get(step.uid) ?? []), item])
+      else if (step.elsewhere) throw new Error(`the operator "${step.uid}" is elsewhere, and needs a cluster`)
+      else await this.#builtin(index, item)(item, argument)
+    }
+  }
+
+  /** Calls a function as its policy says. A record that is left out has no answers. A retry counts its waits, and does not wait. */
+  async #attempt(step: number, call: Call): Promise<Answer[]> {
+    const { policy, jobPolicy = this.job.plan.settings["execution.record-errors.action"] === "skip" ? "skip" : "fail" } =
+      this.job.works[step] ?? {}
+    for (let [wait, waited] = [0, 0]; ; waited += wait) {
+      try {
+        return (await this.#instances.get(step)?.execute(call)) ?? []
+      } catch (error) {
+        const own = declines(policy, error) ? undefined : policy
+        const action = own ?? (declines(jobPolicy, error) ? "fail" : jobPolicy)
+        const retry = retryOf(action)
+        const { initialBackoff = 100, maxBackoff = 10_000, timeout = 300_000 } = retry ?? {}
+        wait = Math.max(Math.min(2 * wait || initialBackoff, maxBackoff), 1)
+        if (retry && waited < timeout) continue
+        if (retry || action === "fail" || (!own && this.job.plan.steps[step]?.function?.sink)) throw error
+        if (this.#hasEffects) {
+          const what = "a record has failed after earlier operators had changed state for it or had sent it several ways"
+          throw new Error(`${what}. Undoing that needs a cluster`, { cause: error })
+        }
+        this.failures.push(error)
+        return []
       }
     }
   }
@@ -117,13 +213,25 @@ export class TestRun {
   #builtin(index: number, { key }: Item): Keyed {
     const [id, step] = [`${index} ${key?.toString("hex")}`, this.job.plan.steps[index]]
     const host: Host = {
-      now: (processingTime) => (processingTime ? this.#clock : this.#watermark),
-      at: (time, processingTime, fire) => this.#timers.set(fire, { time, processingTime, fire }),
-      put: (item, output = 0) => this.#put(index, output, item),
+      strict: this.#strict,
+      revises: !this.#takers(index, 1).length,
+      now: (processingTime) => (processingTime ? this.#clock : (this.#times[index]?.watermark as number)),
+      dataTime: () => this.#times[index]?.dataTime as number,
+      at: (time, processingTime, fire, waits = false) =>
+        this.#timers.set(fire, { step: index, time, processingTime, waits, fire }),
+      put: (item, output = 0) => this.#begin(index, output, item),
+      marked: () => this.#marked,
+      marking: (revision, f) => {
+        this.#marked = revision
+        return f().finally(() => {
+          this.#marked = false
+        })
+      },
       fold: async (step, list) => {
         const call = Call.fromPartial({ kind: CallKind.RECORDS, records: { count: 1, values: column([list]) } })
-        const outputs = (await this.#instances.get(step)?.execute(call))?.flatMap((answer) => answer.outputs)
-        return new Cells(outputs?.[0]?.records?.values).bytes(0) as Buffer
+        this.#hasEffects = true // a node would have left out only the value that fails, when it came
+        const outputs = (await this.#attempt(step, call)).flatMap((answer) => answer.outputs)
+        return new Cells(outputs[0]?.records?.values).bytes(0) as Buffer
       },
     }
     if (!this.#keyed.has(id) && step?.window) this.#keyed.set(id, window(step.window, key, host))
@@ -138,9 +246,14 @@ export class TestRun {
       const many = kind === StateKind.LIST || kind === StateKind.MAP
       return column([many ? pack(live.flatMap(({ mapKey, value }) => (mapKey ? [mapKey, value] : [value]))) : live[0]?.value])
     })
-    const [values, keys, rights, headers, topics] = [item.value, item.key, item.right, item.headers, item.topic].map((cell) =>
-      column([cell]),
-    )
+    const [values, keys, rights, headers, topics, revisions] = [
+      item.value,
+      item.key,
+      item.right,
+      item.headers,
+      item.topic,
+      item.revision,
+    ].map((cell) => column([cell]))
     const [timestamps, windowStarts, windowEnds] = [item.time, item.start, item.end].map((time) => [wire(time ?? 0)])
     const records = {
       count: 1,
@@ -149,16 +262,19 @@ export class TestRun {
       rights,
       headers,
       topics,
+      revisions,
       timestamps,
       windowStarts,
       windowEnds,
       partitions: [item.partition ?? 0],
     }
-    const times = { watermark: wire(this.#watermark), processingTime: wire(this.#clock) }
+    const times = { watermark: wire(this.#times[step]?.watermark as number), processingTime: wire(this.#clock) }
     const made = Call.fromPartial({ ...call, ...times, records, ...(keyed && { keys, keyIndexes: [0], states }) })
-    for (const answer of (await this.#instances.get(step)?.execute(made)) ?? []) {
+    for (const answer of await this.#attempt(step, made)) {
+      const emitted = answer.outputs.reduce((count, { records }) => count + (records?.count ?? 0), 0)
+      this.#hasEffects ||= answer.changes.length > 0 || !!answer.timers || emitted > 1
       this.#change(id, answer)
-      this.#setTimers(step, id, item, answer)
+      this.#setTimers(step, id, item, answer, call.kind === CallKind.EVENT_TIMERS && this.#times[step]?.watermark === Infinity)
       for (const { output, records: out } of answer.outputs) {
         const [values, keys] = [new Cells(out?.values), new Cells(out?.keys)]
         for (let row = 0; row < (out?.count ?? 0); row++) {
@@ -185,7 +301,7 @@ export class TestRun {
     }
   }
 
-  #setTimers(step: number, id: string, { key }: Item, { timers }: Answer): void {
+  #setTimers(step: number, id: string, { key }: Item, { timers }: Answer, atEnd: boolean): void {
     const names = new Cells(timers?.names)
     for (const [row, operation] of timers?.operations.entries() ?? []) {
       const [time, value, processingTime] = [
@@ -195,8 +311,12 @@ export class TestRun {
       ]
       const kind = processingTime ? CallKind.PROCESSING_TIMERS : CallKind.EVENT_TIMERS
       const [timer, fire] = [`${id} ${kind} ${time} ${value}`, () => this.#call(step, { key, value, time }, true, { kind })]
+      if (atEnd && operation === TimerOperation.SET_EVENT) this.#setAtEnd.set(id, (this.#setAtEnd.get(id) ?? 0) + 1)
       if (operation === TimerOperation.DELETE_EVENT || operation === TimerOperation.DELETE_PROCESSING) this.#timers.delete(timer)
-      else this.#timers.set(timer, { time, processingTime, fire })
+      else if ((this.#setAtEnd.get(id) ?? 0) <= TIMERS_AT_END)
+        this.#timers.set(timer, { step, time, processingTime, waits: this.#strict, fire })
+      else
+        warnOnce(`timers keep setting new ones after the end of the input; those beyond ${TIMERS_AT_END} for a key are ignored`)
     }
   }
 }

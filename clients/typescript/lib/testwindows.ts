@@ -11,6 +11,8 @@ export type Item = {
   right?: Buffer | null
   start?: number
   end?: number
+  /** A row of `Records.revisions`. */
+  revision?: Buffer
 } & {
   headers?: Buffer | null
   topic?: string
@@ -19,50 +21,70 @@ export type Item = {
 
 /** What a window or a join needs of the test. */
 export interface Host {
+  readonly strict: boolean
+  /** Windows give revisions: they have no late output. */
+  readonly revises: boolean
   now(processingTime?: boolean): number
-  at(time: number, processingTime: boolean, fire: () => Promise<void>): void
+  dataTime(): number
+  /** With `waits`, a time that has passed waits for the next watermark. */
+  at(time: number, processingTime: boolean, fire: () => Promise<void>, waits?: boolean): void
   put(item: Item, output?: number): Promise<void>
+  /** Runs `f` with what it puts out marked as coming from a revision, or not. */
+  marking(revision: boolean, f: () => Promise<void>): Promise<void>
+  /** Reports whether the record in hand comes from a revision. */
+  marked(): boolean
   /** The accumulator that the function of a step makes of a list of values. */
   fold(step: number, values: Buffer): Promise<Buffer>
 }
 
 /** Takes the records of one key. */
 export type Keyed = (item: Item, argument: number) => Promise<void>
-type Pane = { start: number; end: number; sides: [Item[], Item[]] }
+type Bounds = { start: number; end: number }
+/** `replaces` is set if its next result is a revision. */
+type Pane = Bounds & { sides: [Item[], Item[]]; fired?: boolean; replaces?: Bounds[] }
 
 function panes(by: WindowAssigner, lateness: number, host: Host, result: (pane: Pane) => Promise<void>): Keyed {
   if (by.timeZone) throw new Error("windows with a time zone need a cluster")
   const [size, gap, slide] = [Number(by.sizeMs), Number(by.gapMs), Number(by.slideMs || by.sizeMs)]
   const [open, counted] = [new Set<Pane>(), [] as Item[]]
+  const closed = ({ end }: Bounds) => end - 1 + lateness <= host.now(by.processingTime)
+  const givenUp = (pane: Bounds) =>
+    host.revises && !by.processingTime ? pane.end - 1 + lateness <= host.dataTime() : closed(pane)
+  function add(item: Item, argument: number, start: number, end: number): boolean {
+    const touches = (p: Pane) => (gap ? p.start <= end && start <= p.end : p.start === start)
+    const met = [...open].filter((p) => !givenUp(p) && touches(p)).sort((a, b) => a.start - b.start)
+    const sides = [0, 1].map((i) => [...met.flatMap((p) => p.sides[i] ?? []), ...(i === argument ? [item] : [])]) as Pane["sides"]
+    const pane: Pane = { start: Math.min(start, ...met.map((p) => p.start)), end: Math.max(end, ...met.map((p) => p.end)), sides }
+    if (givenUp(pane)) return false
+    const reopens = gap && met.some(closed)
+    const replaces = met.flatMap((p): Bounds[] => (p.fired ? (reopens ? [p] : []) : (p.replaces ?? [])))
+    if (closed(pane) || replaces.length) pane.replaces = replaces
+    for (const merged of met) open.delete(merged)
+    open.add(pane)
+    host.at(pane.end - 1, by.processingTime, async () => {
+      pane.fired = true
+      if (open.has(pane)) await host.marking(!!pane.replaces, () => result(pane))
+    })
+    return true
+  }
   return async (item, argument) => {
+    if (host.marked()) return host.put(item, 1) // a revision is late, so that it is not added twice
     if (by.count) {
       const due = counted.push(item) % (by.countSlide || by.count) === 0
       return due ? result({ start: 0, end: 0, sides: [counted.slice(-by.count), []] }) : undefined
     }
-    const [time, now] = [by.processingTime ? host.now(true) : item.time, by.processingTime ? -Infinity : host.now()]
+    const time = by.processingTime ? host.now(true) : Math.min(item.time, Number.MAX_SAFE_INTEGER - size - gap)
     const starts = gap ? [time] : []
     const last = Math.floor((time - Number(by.offsetMs)) / slide) * slide + Number(by.offsetMs)
     for (let start = last; start > time - size; start -= slide) starts.unshift(start)
-    let late = starts.length > 0
-    for (const start of starts) {
-      const end = start + (gap || size)
-      const met = [...open].filter(
-        (p) => p.end - 1 + lateness > now && (gap ? p.start <= end && start <= p.end : p.start === start),
-      )
-      const sides = [0, 1].map((i) => [
-        ...met.flatMap((p) => p.sides[i] ?? []),
-        ...(i === argument ? [item] : []),
-      ]) as Pane["sides"]
-      const pane = { start: Math.min(start, ...met.map((p) => p.start)), end: Math.max(end, ...met.map((p) => p.end)), sides }
-      if (pane.end - 1 + lateness <= now) continue
-      late = false
-      for (const merged of met) open.delete(merged)
-      open.add(pane)
-      host.at(pane.end - 1, by.processingTime, async () => (open.has(pane) ? result(pane) : undefined))
-    }
-    if (late) await host.put(item, 1)
+    const taken = starts.filter((start) => add(item, argument, start, start + (gap || size)))
+    // A record in the gap between two windows has none, and only strict time calls it late.
+    if (starts.length ? !taken.length : host.strict && time + lateness <= host.now(by.processingTime)) await host.put(item, 1)
   }
 }
+
+const gcd = (a: number, b: number): number => (b ? gcd(b, a % b) : a)
+const inOrder = (items: Item[], host: Host) => (host.strict ? items : items.toSorted((a, b) => a.time - b.time))
 
 export function window(how: Window, key: Item["key"], host: Host): Keyed {
   const { assigner, aggregate, allowedLatenessMs, earlyResultsMs } = how
@@ -75,10 +97,21 @@ export function window(how: Window, key: Item["key"], host: Host): Keyed {
     const folded = values.map((value) => decode(float64, value)).reduce((a, b) => f(a, b))
     return float64.encode(aggregate === Aggregate.AVERAGE ? folded / values.length : folded)
   }
-  return panes(assigner as WindowAssigner, Number(allowedLatenessMs), host, async ({ start, end, sides: [items] }) => {
-    const ordered = assigner?.count || how.fold !== undefined ? items : items.toSorted((a, b) => a.time - b.time)
-    const values = ordered.map((item) => item.value as Buffer)
-    return host.put({ key, start, end, time: end ? end - 1 : (items.at(-1)?.time ?? 0), value: toBuffer(await fold(values)) })
+  const by = assigner as WindowAssigner
+  // Accumulators get values as they come, one slice of time after the other.
+  const slice = by.processingTime ? 0 : gcd(Number(by.sizeMs), Number(by.slideMs))
+  const sliceOf = (item: Item) => slice && Math.floor((item.time - Number(by.offsetMs)) / slice)
+  return panes(by, Number(allowedLatenessMs), host, async ({ start, end, sides: [items], replaces }) => {
+    const ordered = by.count
+      ? items
+      : how.fold !== undefined
+        ? items.toSorted((a, b) => sliceOf(a) - sliceOf(b))
+        : inOrder(items, host)
+    const value = toBuffer(await fold(ordered.map((item) => item.value as Buffer)))
+    const time = !by.count ? end - 1 : host.strict ? Infinity : (items.at(-1)?.time ?? 0)
+    const revision =
+      replaces && Buffer.concat(replaces.flatMap((old) => [old.start, old.end].map((at) => toBuffer(integer.encode(at)))))
+    return host.put({ key, start, end, time, value, revision })
   })
 }
 
@@ -90,28 +123,41 @@ export function join({ kind, assigner, leftOuter, lowerMs, upperMs }: Join, host
   }
   if (kind === JoinKind.WINDOW) {
     return panes(assigner as WindowAssigner, 0, host, async ({ end, sides }) => {
-      for (const left of sides[0]) await pair(left, sides[1], () => end - 1)
+      for (const left of inOrder(sides[0], host)) await pair(left, inOrder(sides[1], host), () => end - 1)
     })
   }
   const near = (left: Item, right: Item) => right.time >= left.time + lower && right.time <= left.time + upper
   const newest = (rows: Item[]) => rows.slice(-1).filter((row) => row.value)
-  return async (item, argument) => {
-    if (kind !== JoinKind.INTERVAL) {
-      const asOf = () => rights.filter((row) => row.time <= item.time).sort((a, b) => a.time - b.time)
-      if (argument) rights.push(item)
-      else if (kind === JoinKind.TABLE) await pair(item, newest(rights))
-      else host.at(item.time, false, () => pair(item, newest(asOf())))
-      return
-    }
-    if (item.time + Math.max(0, argument ? -lower : upper) <= host.now()) return // late
-    if (argument) rights.push(item)
-    else lefts.push(item)
-    for (const other of argument ? lefts : rights) {
+  const matched = new Set<Item>()
+  async function withinInterval(item: Item, argument: number) {
+    const lastPartner = item.time + (argument ? -lower : upper)
+    const until = Math.max(item.time, lastPartner)
+    if (host.strict ? item.time < host.now() : until <= host.now()) return // late
+    const [mine, others] = argument ? [rights, lefts] : [lefts, rights]
+    mine.push(item)
+    host.at(
+      host.strict ? until : lastPartner,
+      false,
+      async () => {
+        mine.splice(mine.indexOf(item), 1)
+        if (!argument && !matched.has(item)) await pair(item, [], () => until)
+      },
+      host.strict,
+    )
+    for (const other of others.toSorted((a, b) => a.time - b.time)) {
       const [left, right] = argument ? [other, item] : [item, other]
-      if (near(left, right)) await pair(left, [right], () => Math.max(left.time, right.time))
+      if (!near(left, right)) continue
+      matched.add(left)
+      await pair(left, [right], () => Math.max(left.time, right.time))
     }
-    const alone = async () =>
-      rights.some((right) => near(item, right)) ? undefined : pair(item, [], () => item.time + Math.max(0, upper))
-    if (!argument) host.at(item.time + upper, false, alone)
+  }
+  return async (item, argument) => {
+    if (kind === JoinKind.TABLE) return argument ? void rights.push(item) : pair(item, newest(rights))
+    if (host.marked()) return // a revision is late, so that it is not joined twice
+    if (host.dataTime() < host.now()) throw new Error("an interval join or an as-of join after idleUntil needs a cluster")
+    if (kind === JoinKind.INTERVAL) return withinInterval({ ...item }, argument)
+    const asOf = () => rights.filter((row) => row.time <= item.time).sort((a, b) => a.time - b.time)
+    if (argument) rights.push(item)
+    else if (item.time > host.now()) host.at(item.time, false, () => pair(item, newest(asOf())))
   }
 }

@@ -20,7 +20,26 @@ export interface WindowOptions<T> extends OperatorOptions {
 }
 
 /** What has come of a window, which lasts from `start` on and ends before `end`, in ms since 1970. */
-export type WindowResult<K, V> = { key: K; start: number; end: number; value: V }
+export type WindowResult<K, V> = {
+  key: K
+  start: number
+  end: number
+  value: V
+  /** Set where the result replaces an earlier one: the clock had closed the window, and then more of its records came in order. */
+  revision?: true
+  /** Set in a revision: the sessions whose results it replaces. It is empty for other windows, where it replaces that of its own. */
+  replaces?: { start: number; end: number }[]
+}
+
+/** Reads a row of `Records.revisions`. A first result has none of these fields. */
+export function revision(row: Buffer | null): Pick<WindowResult<never, never>, "revision" | "replaces"> | undefined {
+  if (!row) return undefined
+  const time = (index: number) => Number(row.readBigInt64LE(8 * index))
+  return {
+    revision: true,
+    replaces: Array.from({ length: row.length / 16 }, (_, i) => ({ start: time(2 * i), end: time(2 * i + 1) })),
+  }
+}
 
 /**
  * Which values of a key belong together: those of a `window`; those where the right one's time is the left one's plus `between`

@@ -7,6 +7,7 @@ export interface Case {
   stream(): hf.Stream<unknown>
   /** In any order. */
   want: unknown[]
+  options?: Partial<hf.JobOptions>
 }
 
 type Event = { user: string; at: number; n: number }
@@ -61,7 +62,128 @@ const rich = [
   "",
 ]
 
+class Card {
+  number = "1234"
+}
+
+/** Emits one object twice, and doubles it behind. */
+const emittedTwice = () =>
+  hf
+    .fromValues([10])
+    .flatMap(function* (n) {
+      const one = { n }
+      yield one
+      yield one
+    })
+    .map((one) => {
+      one.n *= 2
+      return one.n
+    })
+
+/** A service that fails its first three calls. */
+function service() {
+  let failures = 3
+  return <T>(value: T): T => (failures-- > 0 ? assert.fail("the service is down") : value)
+}
+const retried = hf.retry({ initialBackoff: 1, maxBackoff: 10, if: (error) => error instanceof assert.AssertionError })
+
 export const cases: Record<string, Case> = {
+  "a branch does not see what another one changes": {
+    stream() {
+      const orders = hf.fromValues([1]).map(() => ({ cards: [new Card()], tags: new Map([["a", new Set([1])]]) }))
+      const masked = orders.map(({ cards: [card = new Card()], tags }) => {
+        card.number = "****"
+        tags.get("a")?.clear()
+        return `masked ${card.number}`
+      })
+      return masked.union(
+        orders.map(({ cards, tags }) => `whole ${cards[0]?.number} ${cards[0] instanceof Card} ${tags.get("a")?.size}`),
+      )
+    },
+    want: ["masked ****", "whole 1234 true 1"],
+  },
+  "a later function changes neither state nor a side output": {
+    stream() {
+      const audit = hf.sideOutput<{ n: number }>()
+      const sums = words("a a a").process({ sum: hf.value(hf.json<{ n: number }>()) }, function* (_, { sum }, context) {
+        const next = { n: (sum.get()?.n ?? 0) + 1 }
+        context.emit(audit, next)
+        yield next
+        sum.set(next)
+        next.n = -1
+      })
+      const scaled = sums.map((sum) => {
+        sum.n *= 100
+        return sum.n
+      })
+      return scaled.union(sums.side(audit).map(({ n }) => n))
+    },
+    want: [100, 200, 300, 1, 2, 3],
+  },
+  "an object that is emitted twice is two values": { stream: emittedTwice, want: [20, 20] },
+  "object reuse switches copies off": { stream: emittedTwice, want: [20, 40], options: { objectReuse: true } },
+  "an outage is retried, and bad data is skipped": {
+    stream() {
+      const lookup = service()
+      return hf.fromValues(["1", "x", "3"]).map((text) => lookup(BigInt(text)), { onRecordError: retried })
+    },
+    want: [1n, 3n],
+    options: { onRecordError: "skip" },
+  },
+  "one result of a window fails alone": {
+    stream: () =>
+      byUser([
+        ["a", 500, 0],
+        ["a", 1500, 2],
+        ["a", 2500, 4],
+      ])
+        .window({ size: 1000 })
+        .sum((e) => e.n)
+        .map(({ value }) => 100n / BigInt(value), { onRecordError: "skip" }),
+    want: [50n, 25n],
+  },
+  "one pair of a join fails alone": {
+    stream: () =>
+      byUser([
+        ["a", 1, 1],
+        ["a", 2, 0],
+        ["a", 3, 2],
+      ])
+        .join(byUser([["a", 0]], "rows"), { table: "newest" })
+        .map(({ left }) => 100n / BigInt(left.n)),
+    want: [100n, 50n],
+    options: { onRecordError: "skip" },
+  },
+  "in strict time windows have their values as they came": {
+    stream: () =>
+      show(
+        visits()
+          .window({ size: 1000 })
+          .values()
+          .map((r) => ({ ...r, value: r.value.map((e) => e.n) })),
+      ),
+    want: perSecond("4,1", 7, 2, 3),
+    options: { strictTime: true },
+  },
+  "the results of windows go into larger ones": {
+    stream: () =>
+      show(
+        visits()
+          .window({ size: 1000 })
+          .count()
+          .keyBy((r) => r.key)
+          .window({ uid: "larger", size: 10_000 })
+          .sum((r) => r.value),
+      ),
+    want: ["a 0-10000 4", "b 0-10000 1"],
+  },
+  "a timer sees the watermark that fires it": {
+    stream: () =>
+      byUser([["a", 7]]).process({}, (_, __, context) => context.setTimer({ time: 7 }), {
+        onTimer: ({ time }, _, { watermark }) => watermark >= time,
+      }),
+    want: [true],
+  },
   "map, filter and flatMap, waiting or not": {
     stream: () =>
       hf

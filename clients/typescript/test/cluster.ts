@@ -18,9 +18,11 @@ async function results<T>(stream: hf.Stream<T>, options: Partial<hf.JobOptions> 
 }
 
 test("each case", { concurrency: 4 }, async (t) => {
-  const all = Object.entries(cases).flatMap(([name, { stream, want }]) =>
+  const all = Object.entries(cases).flatMap(([name, { stream, want, options }]) =>
     [1, 2].map((parallelism) =>
-      t.test(`${name}, parallelism ${parallelism}`, async () => assertSame(await results(stream(), { parallelism }), want)),
+      t.test(`${name}, parallelism ${parallelism}`, async () =>
+        assertSame(await results(stream(), { ...options, parallelism }), want),
+      ),
     ),
   )
   await Promise.all(all)

@@ -4,13 +4,13 @@ import * as hf from "holdfast"
 import { TestRun } from "holdfast/testing"
 import { assertSame, cases } from "./cases.js"
 
-for (const [name, { stream, want }] of Object.entries(cases)) {
+for (const [name, { stream, want, options }] of Object.entries(cases)) {
   test(name, async () => {
     const got: unknown[] = []
     const run = await TestRun.start(
       stream()
         .forEach((values) => void got.push(...values))
-        .job({ name: "case" }),
+        .job({ name: "case", ...options }),
     )
     await run.end()
     assertSame(got, want)
@@ -19,7 +19,8 @@ for (const [name, { stream, want }] of Object.entries(cases)) {
 
 const kafka = { bootstrapServers: "unused", topics: "topic" }
 const words = () => hf.fromKafka(kafka).keyBy((word) => word[0] ?? "")
-const start = <T>(stream: hf.Stream<T>) => TestRun.start(stream.toKafka(kafka).job({ name: "test" }))
+const start = <T>(stream: hf.Stream<T>, options: Partial<hf.JobOptions> = {}) =>
+  TestRun.start(stream.toKafka(kafka).job({ name: "test", ...options }))
 async function answers(run: TestRun, ...records: (string | hf.KafkaRecord)[]) {
   await run.send(records)
   return run.written().map(({ value }) => value)
@@ -131,6 +132,96 @@ test("what is put out is what it was at that moment, and get gives a copy", asyn
     }),
   )
   assert.deepEqual(await answers(run, "a1", "a2"), ['["a1"]', '["a1","a2"]'])
+})
+
+test("records that come after a pause revise their windows", async () => {
+  const [tumbling, sessions] = [words().window({ size: 10 }).count(), words().window({ gap: 10 }).count()]
+  for (const [windows, first, revised] of [
+    [tumbling, { start: 0, end: 10 }, { start: 0, end: 10, replaces: [] }],
+    [sessions, { start: 1, end: 11 }, { start: 1, end: 12, replaces: [{ start: 1, end: 11 }] }],
+  ] as const) {
+    const run = await start(windows)
+    await run.send([{ value: "a", timestamp: 1 }])
+    await run.advance({ idleUntil: 50 })
+    await run.send([{ value: "a", timestamp: 2 }])
+    await run.advance({ watermark: 50 })
+    const results = await answers(run, { value: "a", timestamp: 3 })
+    assert.deepEqual(
+      results.map((text) => JSON.parse(text ?? "")),
+      [
+        { key: "a", value: 1, ...first },
+        { key: "a", value: 2, revision: true, ...revised },
+      ],
+    )
+  }
+})
+
+test("in strict time a timer for a past time waits for the next watermark", async () => {
+  const timers = words().process({}, (_, __, c) => c.setTimer({ time: 55 }), { onTimer: (_, __, c) => `at ${c.watermark}` })
+  const run = await start(timers, { strictTime: true })
+  await run.advance({ watermark: 106 })
+  assert.deepEqual(await answers(run, "a", "a"), [])
+  await run.advance({ watermark: 107 })
+  assert.deepEqual(await answers(run), ["at 107"])
+  await assert.rejects(run.advance({ idleUntil: 200 }), /only records move event time/)
+})
+
+test("timers that keep setting new ones let the input end", async () => {
+  const next = (timer: hf.Timer, _: unknown, c: hf.Context<string>) => c.setTimer({ time: timer.time + 1 }) ?? "fired"
+  const run = await start(words().process({}, (_, __, c) => c.setTimer({ time: 1 }), { onTimer: next }))
+  await run.send(["a"])
+  await run.end()
+  assert.equal(run.written().length, 1001)
+})
+
+test("a policy covers its operator and no other", async () => {
+  const numbers = () => hf.fromKafka(kafka).map((text) => BigInt(text), { onRecordError: "skip" })
+  const run = await start(numbers().map((n) => String(6n / n)))
+  assert.deepEqual(await answers(run, "x", "3"), ["2"])
+  assert.match(String(run.failures), /Cannot convert x/)
+  await assert.rejects(run.send(["0"]), /Division by zero/)
+  const written = await TestRun.start(
+    numbers()
+      .toKafka(kafka, (n) => String(6n / n))
+      .job({ name: "test" }),
+  )
+  await assert.rejects(written.send(["0"]), /Division by zero/)
+})
+
+test("a retry ends at its timeout, and is never skipped", async () => {
+  const onRecordError = hf.retry({ timeout: 1000 })
+  const run = await start(
+    hf.fromKafka(kafka).map((text) => String(BigInt(text)), { onRecordError }),
+    { onRecordError: "skip" },
+  )
+  await assert.rejects(run.send(["x"]), /Cannot convert x/)
+})
+
+test("the helper says when only a cluster can undo a record", async () => {
+  const seen = words().process({ last: hf.value(hf.string) }, (word, { last }) => last.set(word) ?? word)
+  const run = await start(seen.map((word) => String(BigInt(word)), { onRecordError: "skip" }))
+  await assert.rejects(run.send(["x"]), /needs a cluster/)
+})
+
+test("a serializer that changes its value does not change that of another sink", async () => {
+  const orders = hf.fromKafka({ ...kafka, format: hf.json<{ card?: string }>() })
+  orders.toKafka({ ...kafka, uid: "masked" }, (order) => JSON.stringify(Object.assign(order, { card: "****" })))
+  assert.deepEqual(await answers(await start(orders.map((order) => order.card)), '{"card":"1234"}'), ["1234"])
+})
+
+test("windows name what they compute, and the job its policy", () => {
+  const windows = () => words().window({ size: 1 })
+  const late = words().window({ size: 1, late: hf.sideOutput<string>() })
+  const all: hf.Stream<unknown>[] = [windows().values(), windows().reduce((a) => a), late.max(Number), windows().count()]
+  const plans = all.map((stream) => stream.print().job({ name: "plan", onRecordError: hf.retry({ timeout: 5 }) }).plan)
+  assert.deepEqual(
+    plans.map(({ steps }) => steps.find((step) => step.window)?.window?.aggregateKind),
+    ["values", "reduce", "max", ""],
+  )
+  assert.deepEqual(plans[0]?.settings, {
+    "execution.record-errors.action": "retry",
+    "execution.record-errors.retry.timeout": "5 ms",
+  })
 })
 
 const mistakes: Record<string, [() => hf.Stream<unknown>, RegExp]> = {

@@ -1,0 +1,48 @@
+import { duration } from "./codecs.js"
+import type { DeepPartial, RecordErrors } from "./generated/simple.js"
+import { type KafkaSinkOptions, kafkaSink } from "./kafka.js"
+
+/** How a record is tried again; times are in ms. What is left out comes from the keys `execution.record-errors.retry.*`. */
+export interface RetryOptions {
+  /** The first wait, 100 by default. Each further one is twice as long. */
+  initialBackoff?: number
+  /** The longest wait, 10000 by default. */
+  maxBackoff?: number
+  /** How long a record may fail until the job restarts, 5 minutes by default. */
+  timeout?: number
+  /** Chooses the errors after which to try again. For others the policy of the job applies. */
+  if?(error: unknown): boolean
+}
+
+/**
+ * What follows when a function throws: the job restarts, the record is left out, it is tried again, or it goes to this dead-letter
+ * topic. The same holds for the result of a window, the pair of a join and a timer.
+ */
+export type RecordErrorAction = "fail" | "skip" | { retry: RetryOptions } | KafkaSinkOptions
+
+/** Undoes what the record did, waits, and tries it again: for the outage of a database or a service. It is never skipped. */
+export const retry = (options: RetryOptions = {}): RecordErrorAction => ({ retry: options })
+
+export const retryOf = (action?: RecordErrorAction) =>
+  typeof action === "object" && "retry" in action ? action.retry : undefined
+
+export function recordErrors(action?: RecordErrorAction): DeepPartial<RecordErrors> | undefined {
+  if (typeof action !== "object") return action && { action }
+  if (!("retry" in action)) return { action: "dead-letter", deadLetters: kafkaSink(action) }
+  const { initialBackoff, maxBackoff, timeout } = action.retry
+  return {
+    action: "retry",
+    initialBackoffMs: duration(initialBackoff),
+    maxBackoffMs: duration(maxBackoff),
+    timeoutMs: duration(timeout),
+  }
+}
+
+/** Reports whether a policy is a retry that is not meant for this error. A test that throws counts as no. */
+export function declines(action: RecordErrorAction | undefined, error: unknown): boolean {
+  try {
+    return !(retryOf(action)?.if?.(error) ?? true)
+  } catch {
+    return true
+  }
+}
