@@ -35,7 +35,7 @@ from .kafka import KafkaSource
 from .kafkasink import DeliveryGuarantee, KafkaSink
 from .offsets import KafkaOffsetsInitializer
 from .operatorstate import BroadcastState, OperatorListState
-from .recorderrors import RecordErrors, dead_letter, fail, skip
+from .policies import RecordErrors, dead_letter, fail, retry, skip
 from .settings import CheckpointingMode, ExternalizedCheckpointRetention, RestartStrategies
 from .sinks import ProducerRecord
 from .state import AggregatingState, ListState, MapState, ReducingState, ValueState
@@ -65,5 +65,5 @@ __all__ = [
     "StateError", "StateTtlConfig", "StateVisibility", "StatusError", "StoppedError", "StreamExecutionEnvironment", "Sum",
     "TimeDomain", "TimeWindow", "Timer", "TimerService", "TimestampAssigner", "ToList", "TooLargeError",
     "TumblingEventTimeWindows", "TumblingProcessingTimeWindows", "UpdateType", "ValueState", "ValueStateDescriptor",
-    "WatermarkStrategy", "WindowedStream", "dead_letter", "exit_code", "fail", "skip", "stateful", "windowed",
+    "WatermarkStrategy", "WindowedStream", "dead_letter", "exit_code", "fail", "retry", "skip", "stateful", "windowed",
 ]

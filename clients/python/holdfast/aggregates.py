@@ -2,19 +2,15 @@
 
 from __future__ import annotations
 
-import operator
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import Any
 
-from .codec import UNTYPED, codec_of
 from .errors import JobProgramError
-from .functions import AggregateFunction, ReduceFunction, default_name
+from .functions import AggregateFunction, ReduceFunction
 from .windowstate import BothSides, Values
 
 Selector = Callable[[Any], Any] | None
 """Takes from a value what counts; None: the value itself counts."""
-
-Each = Callable[[Any], Any]
 
 
 class Count(AggregateFunction):
@@ -123,51 +119,3 @@ class ToBothLists(ToList):
 
     def open(self, declare: Callable[..., Any]) -> Any:
         return BothSides(declare, self.type)
-
-
-class Accumulators:
-    """Aggregates of the same values; of several, everything is a list. Nobody can change what is held of them: numbers and texts
-    are there as they are, all else as the bytes that a state would have. msgpack has all of it."""
-
-    def __init__(self, aggregates: Sequence[Any], types: Sequence[Any] = ()) -> None:
-        self._parts = [
-            (aggregate, *_codec(aggregate, type_)) for aggregate, type_ in zip(aggregates, types or [None] * len(aggregates))
-        ]
-        if len(self._parts) == 1:
-            self.add, self.merge, self.result = self._one(*self._parts[0])
-        else:
-            parts = [self._one(*part) for part in self._parts]
-            self.add = lambda value, held: [add(value, part) for (add, _, _), part in zip(parts, held or [None] * len(parts))]
-            self.merge = lambda a, b: [merge(*both) for (_, merge, _), *both in zip(parts, a, b)]
-            self.result = lambda held: [result(part) for (_, _, result), part in zip(parts, held)]
-
-    def _one(self, aggregate: Any, hold: Each, give: Each) -> tuple[Callable[..., Any], Callable[..., Any], Each]:
-        """What adds a value to what is held, or to None; what merges two that are held; and what makes the result."""
-        if type(aggregate) in (Count, ToList, ToBothLists):
-            return (lambda _, held: (held or 0) + 1), operator.add, _same
-
-        def add(value: Any, held: Any) -> Any:
-            return hold(aggregate.add(value, aggregate.create_accumulator() if held is None else give(held)))
-
-        return add, lambda a, b: hold(aggregate.merge(give(a), give(b))), lambda held: aggregate.get_result(give(held))
-
-
-def _same(value: Any) -> Any:
-    return value
-
-
-def _codec(aggregate: Any, type_: Any) -> tuple[Each, Each]:
-    """What makes of an accumulator what is held, and back."""
-    if type(aggregate) is Average:
-        return _same, _same
-    codec = codec_of(type_, f"the accumulator of {default_name(aggregate) or 'a window'}")
-    if codec.name != "json" or type_ not in UNTYPED:
-        return codec.hold, codec.give
-
-    def hold(value: Any) -> Any:
-        kind = type(value)
-        if kind is float or kind is int and -(1 << 63) <= value < 1 << 63 or kind is str and value.isascii():
-            return value
-        return codec.hold(value)
-
-    return hold, lambda held: codec.give(held) if type(held) is bytes else held

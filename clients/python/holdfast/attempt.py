@@ -77,6 +77,7 @@ class Home(Protocol):
     limits: cluster.Limits
     divides: bool
     looks_at_sizes: bool
+    stopping: bool
 
     def handle(self, stream: Stream | None, kind: str, body: Any) -> None:
         """Takes what does not concern the attempt."""
@@ -102,6 +103,7 @@ class Attempt:
         self.window = Window(slot.limits, self.link)
         self.copy = WorkingCopy(slot.program.copy_bytes, assign.co_partitioned, slot.divides)
         self.copy.read_part, self.copy.pieced_bytes = self._read_part, assign.pieced_value_bytes
+        self.copy.value_bytes = slot.limits.value_bytes
         self.state, self._taken_by = State.RUNNING, ""
         self._dirty_since: float | None = None
         self._held_back: deque[tuple[int, Output, Any]] = deque()  # seq, and what the output has
@@ -119,6 +121,7 @@ class Attempt:
             contents[key] = contents.get(key, b"") + state.content
         published = Published(assign, self.window, self.link, self.inbox)
         self.task = Task(assign, contents, self.copy, published, self._fetch_in_record)
+        self.task.units.sleep = self._sleep
         self.poller: Poller | Inputs = Inputs(self.task, self.link, self.inbox) if assign.inputs else Poller(
             slot.program.sources[assign.operator_uid], assign, self.inbox
         )
@@ -168,9 +171,10 @@ class Attempt:
 
     def progress(self) -> pb.SourceProgress:
         """How far the source is read. The thread of the heartbeats asks."""
+        totals = self.task.totals.proto()
         return pb.SourceProgress(
             attempt=self.id, records=self._processed, lag=self.poller.lag(), failed_records=self.task.failed_records(),
-            times=self._times.report(), late_records=self.task.late_records,
+            times=self._times.report(), late_records=sum(one.late + one.late_emitted for one in totals), totals=totals,
         )
 
     def _close(self) -> None:
@@ -259,8 +263,8 @@ class Attempt:
         snapshot = checkpoints.snapshot(0)
         if "declined" in snapshot:
             raise Failure(snapshot["declined"].message, snapshot["declined"].reason, pb.FAILURE_CLASS_USER)
-        self.state = State.FINISHED
-        window.push("finished", pb.Finished(positions=self.poller.positions_now(), **snapshot), 0)
+        self.state, totals = State.FINISHED, self.task.totals.proto()
+        window.push("finished", pb.Finished(positions=self.poller.positions_now(), totals=totals, **snapshot), 0)
         while window.frames:
             self.wait()
 
@@ -283,6 +287,8 @@ class Attempt:
         if self.events:
             self.attend()  # an attempt that has ended puts out nothing more
         self.poller.processing, self._records = False, []
+        if self.time is not None:
+            self.time.revise()
         self.poller.reach(batch)
         if self.time is not None:
             self.time.reach(batch)
@@ -583,16 +589,29 @@ class Attempt:
         self._in_record(read)
         return request.value
 
-    def _in_record(self, ask: Callable[[Callable[[], None]], None]) -> None:
+    def _sleep(self, seconds: float) -> None:
+        """Waits before a unit is tried again. A program that is stopped meanwhile leaves at once: no cut can be made here."""
+        until = time.monotonic() + seconds
+
+        def sleep(wait: Callable[..., None]) -> None:
+            while (left := until - time.monotonic()) > 0:
+                if self.slot.stopping:
+                    self._end("the program was stopped while it waited to try a record again")
+                wait(left)
+
+        with self._times.waiting(BACKPRESSURED):
+            self._in_record(sleep)
+
+    def _in_record(self, ask: Callable[[Callable[..., None]], None]) -> None:
         """Waits in the middle of a record: what has to do with the cut between two is put off."""
         if self.state is State.TAKEN:
             raise Over(self._taken_by)  # user code has caught the first one
         put_off: list[Any] = []
 
-        def wait() -> None:
+        def wait(timeout: float | None = None) -> None:
             self.inbox.wake.clear()
             if not self.events:
-                self.inbox.wake.wait()
+                self.inbox.wake.wait(timeout)
             while self.events:
                 event = self.events.popleft()
                 if event[1] in BETWEEN_RECORDS:

@@ -8,6 +8,7 @@ from functools import partial
 from itertools import chain, compress, repeat
 from typing import Any
 
+from .builtin import Builtin
 from .codec import same
 from .copies import UNCHANGING, copied, listed
 from .errors import USER_CODE, blame
@@ -15,6 +16,7 @@ from .functions import AtRecord, OnTimerContext, OutputTag, ProcessContext, coll
 from .operators import Operator
 from .stages import Columns, Each
 from .task import Task
+from .timekeeper import timer_unit
 from .timers import TimeDomain
 
 ASYNC_CAPACITY = 100
@@ -47,11 +49,17 @@ def each(
     call, task, uid = method(kind, function, argument), operator.task, operator.uid
     if is_async(call):
         call = task.waiting(call, single=kind in ("Map", "Filter", "CoMap"))  # type: ignore[union-attr]
-    context = ProcessContext(operator)
+    if isinstance(function, Builtin):
+        function.connect(out, sides, own)
+        operator.time.call = function.on_timer
+        task.time.add(operator)
+        return function.quick(call)
+    context, counts, emitted = ProcessContext(operator), task.totals.counts, task.totals.of(uid).output()
 
     def map_(value: Any) -> None:
         try:
             result = call(value)
+            counts[emitted] += 1
             out(result if type(result) in unchanging else own(result))
         except USER_CODE as error:
             blame(error, uid)
@@ -60,6 +68,7 @@ def each(
     def filter_(value: Any) -> None:
         try:
             if call(value):
+                counts[emitted] += 1
                 out(value)
         except USER_CODE as error:
             blame(error, uid)
@@ -68,6 +77,7 @@ def each(
     def flat_map(value: Any) -> None:
         try:
             for result in call(value) or ():
+                counts[emitted] += 1
                 out(result if type(result) in unchanging else own(result))
         except USER_CODE as error:
             blame(error, uid)
@@ -79,6 +89,7 @@ def each(
                 if type(result) is tuple and _tagged(result):
                     sides.get(result[0].tag_id, _dropped)(own(result[1]))
                 else:
+                    counts[emitted] += 1
                     out(result if type(result) in unchanging else own(result))
         except USER_CODE as error:
             blame(error, uid)
@@ -86,48 +97,39 @@ def each(
 
     handle = {"Map": map_, "Filter": filter_, "FlatMap": flat_map}.get(kind.removeprefix("Co"), process)
     if operator.time.timers:
-        deliver = _timed(operator, function, out, sides, own)
-        if handle is process:
-            quick = getattr(function, "quick", lambda take: take)
-            return quick(lambda value: deliver(call, value, context))
+        _let_timers_fire(operator, function, out, sides, own)
     return handle
 
 
-def _timed(operator: Operator, function: Any, out: Each, sides: dict[str, Any], own: Each) -> Callable[..., None]:
-    """Lets the timers of a function fire. Returns what calls it and puts out its results, with the time that it gives them."""
-    task, time, fire = operator.task, operator.time, function.on_timer
+def _let_timers_fire(operator: Operator, function: Any, out: Each, sides: dict[str, Any], own: Each) -> None:
+    """Calls `on_timer` of a function for each of its timers, as a unit."""
+    task, fire = operator.task, function.on_timer
+    counts, emitted = task.totals.counts, task.totals.of(operator.uid).output()
+    taken = getattr(function, "_take_timer", None)  # what it does outside of the unit; False: the timer is not for it
+    contexts: dict[tuple[TimeDomain, str], OnTimerContext] = {}  # those of the newest names
+    describe = partial(timer_unit, operator)
     if is_async(fire):
         fire = task.waiting(fire, single=False)
 
-    def deliver(call: Callable[..., Any], *args: Any) -> None:
-        before = task.at
-        try:
-            for result in call(*args) or ():
-                take = out
-                if type(result) is tuple and _tagged(result):
-                    take, result = sides.get(result[0].tag_id, _dropped), result[1]
-                task.at = before if time.results_at is None else time.results_at
-                take(result if type(result) in UNCHANGING else own(result))
-                task.at = before
-        except USER_CODE as error:
-            blame(error, operator.uid)
-            raise
-        finally:
-            task.at, time.results_at = before, None
-
-    contexts: dict[tuple[TimeDomain, str], OnTimerContext] = {}  # those of the newest names
-
-    def on_timer(timestamp: int, domain: TimeDomain, name: str) -> None:
+    def deliver(timestamp: int, domain: TimeDomain, name: str) -> None:
         context = contexts.get((domain, name))
         if context is None:
             if len(contexts) == MANY:
                 contexts.clear()
             context = contexts[domain, name] = OnTimerContext(operator, domain, name)
-        deliver(fire, timestamp, context)
+        for result in fire(timestamp, context) or ():
+            if type(result) is tuple and _tagged(result):
+                sides.get(result[0].tag_id, _dropped)(own(result[1]))
+            else:
+                counts[emitted] += 1
+                out(result if type(result) in UNCHANGING else own(result))
 
-    time.call = on_timer
+    def on_timer(timestamp: int, domain: TimeDomain, name: str) -> None:
+        if taken is None or taken(timestamp, name):
+            task.units.run(operator, describe, deliver, timestamp, domain, name)
+
+    operator.time.call = on_timer
     task.time.add(operator)
-    return deliver
 
 
 def _dropped(*_: Any) -> None:
@@ -188,9 +190,16 @@ def _columns_of(
             return collected(call(value, AtRecord(context[0], task.time_of(record))))
         return (result if copies else call)(value) if single else collected(call(value))
 
+    def fresh(value: Any) -> Any:
+        return copied(value) if task.retries and not task.reuses_objects else value
+
+    def outcome(value: Any, record: int, first: list[Any]) -> Any:
+        """Returns the result of a call that has ended; for a retry it makes another call."""
+        return first.pop().result() if first else task.wait_for(begin(value, record))
+
     async def begun(values: list[Any], records: Sequence[int]) -> list[Any]:
         """The calls, all of them done unless one has failed and the attempt with it."""
-        calls = [asyncio.ensure_future(begin(value, record)) for value, record in zip(values, records)]
+        calls = [asyncio.ensure_future(begin(fresh(value), record)) for value, record in zip(values, records)]
         until = asyncio.FIRST_EXCEPTION if task.tolerance is None else asyncio.ALL_COMPLETED
         for late in (await asyncio.wait(calls, return_when=until))[1]:
             late.cancel()
@@ -202,7 +211,7 @@ def _columns_of(
             part, of = values[i : i + ASYNC_CAPACITY], records[i : i + ASYNC_CAPACITY]
             done = [(*found, call) for *found, call in zip(part, of, task.wait_for(begun(part, of))) if call.done()]
             some, of, calls = map(list, zip(*done))
-            parts.append(task.for_each(lambda _, call: call.result(), some, of, uid, calls))
+            parts.append(task.for_each(outcome, some, of, uid, of, ([call] for call in calls)))
         results, values, records = (list(chain.from_iterable(column)) for column in zip(*parts)) if parts else ([], [], [])
         return results, values, records
 

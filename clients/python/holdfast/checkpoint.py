@@ -27,7 +27,7 @@ class Seal(NamedTuple):
 
     checkpoint: int
     positions: list[job.Position]
-    snapshot: dict[str, Any]  # operator_states, or declined
+    snapshot: dict[str, Any]  # operator_states or declined, key_types and totals
     marks: Marks  # what must be safe of the outputs
     confirmed: Callable[[], bool]  # whether the positions are of the topics that they name
 
@@ -71,6 +71,7 @@ class Checkpoints:
         """Makes the cut between two records (6.1). What the records before it emitted leaves now."""
         task, n, self._waiting = self._task, barrier.checkpoint_id, None
         snapshot = self.snapshot(n) | {"key_types": seen_key_types(operator for operator, _ in task.functions)}
+        snapshot["totals"] = task.totals.proto()
         for output in task.outputs:
             output.write(output.take())
         ends = barrier.then > job.BARRIER_THEN_CONTINUE

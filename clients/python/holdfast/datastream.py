@@ -20,6 +20,7 @@ from .joinoperators import TableJoin, TableJoinAsOf
 from .joins import IntervalJoined, JoinedStreams, join_of
 from .keys import declared_type
 from .operators import Operator
+from .policies import RecordErrors, checked
 from .rolling import Position, Rolling, by_field, of_field
 from .sinks import Lines, Output, timed
 from .stages import Stage
@@ -56,6 +57,13 @@ class DataStream:
         """Sets the name under which the console and the command line show the operator that made this stream. State is found by
         the `uid`, so the name may change."""
         self._operator("name").title = name
+        return self
+
+    def on_record_error(self, errors: RecordErrors) -> DataStream:
+        """Says what happens when the code of the operator that made this stream fails: `fail()`, `retry()`, `skip()` or
+        `dead_letter(sink)`. It overrides the policy of the job. The code of a source is its deserializer and timestamp assigner,
+        and that of a keyed operator includes its key function."""
+        self._operator("policy for errors").errors = checked(errors)
         return self
 
     def get_name(self) -> str:
@@ -348,7 +356,8 @@ class KeyedStream(DataStream):
         row_type: Any = None, late_output: OutputTag | None = None, uid: str = "",
     ) -> DataStream:
         """Joins each value with the row of its key in a table: a stream of pairs of a key and a row, where None as a row deletes.
-        The table is read to its end before the first value is joined.
+        Whenever the job starts or restarts, values wait until the table has been read to its end. The source of the table starts
+        at the earliest offset, unless it is told otherwise.
 
         The function gets the value and the row, and returns one value or yields any number. With how="left" a value without a row
         comes with None. It is the newest row, or with `as_of` the one of the time of the value; then `late_output` gets values
@@ -359,8 +368,10 @@ class KeyedStream(DataStream):
                 source.is_table = True
                 if hasattr(source.source, "as_table"):
                     source.source = source.source.as_table()
-        both = ConnectedStreams(self._env, self, table.key_by(itemgetter(0)))
-        return both.process((TableJoinAsOf if as_of else TableJoin)(join), uid)
+        rows = table.key_by(itemgetter(0))
+        rows._inputs = [replace(given, table=True) for given in rows._inputs]
+        both = ConnectedStreams(self._env, self, rows)
+        return both._operate("CoProcess", (TableJoinAsOf if as_of else TableJoin)(join), uid)
 
     def _with_other(self, other: KeyedStream) -> tuple[Callable[[Any, str], DataStream], tuple[Any, Any]]:
         if not isinstance(other, KeyedStream):
@@ -428,6 +439,12 @@ class DataStreamSink:
     def name(self, name: str) -> DataStreamSink:
         """Sets the name under which the console and the command line show the sink."""
         self._node.title = name
+        return self
+
+    def on_record_error(self, errors: RecordErrors) -> DataStreamSink:
+        """Says what happens when the serializer fails: `fail()`, `retry()`, `skip()` or `dead_letter(sink)`. It overrides the
+        policy of the job."""
+        self._node.errors = checked(errors)
         return self
 
     def set_parallelism(self, parallelism: int) -> DataStreamSink:

@@ -10,11 +10,11 @@ from typing import Any
 from confluent_kafka import Consumer, KafkaError, TopicPartition
 
 from .errors import Failure
-from .failures import PREFIX, Failed, Moved, dead_letter
+from .failures import Failed, Moved, dead_letter
 from .kafkaoutage import Outage, connect
 from .kafkareader import OUT_OF_RANGE
 from .origins import Place
-from .sinks import Output, ProducerRecord
+from .sinks import Output
 
 AGAIN_RECORDS, AGAIN_WITHIN = 512, 10.0  # how many are read again at a time, and how long that may take, in s
 Letters = Mapping[str, tuple[str, Any]]
@@ -73,18 +73,9 @@ class DeadLetters:
             place, moved = record.place, record
             output = self._of.get(place.source if place else "", output)
             record = self._again[place.source].record(place) if place and place.source in self._again else None
-            if record is None:
-                output.put(_moved(moved, why, self._job))
-                return
+            record = moved if record is None else record  # nobody has the record of the source any more
         output.put(dead_letter(record, why, self._job))
 
     def close(self) -> None:
         for again in self._again.values():
             again.close()
-
-
-def _moved(record: Moved, why: Failed, job: str) -> ProducerRecord:
-    """What came from a record that nobody has any more."""
-    letter = dead_letter(record, why, job)
-    letter.headers = [*letter.headers, (PREFIX + "from", record.origin.encode())]
-    return letter

@@ -99,11 +99,15 @@ class Timed(Stateful):
         self._open(runtime_context, {name: timer.open(runtime_context) for name, timer in self._timers.items()})
         self._by_name = {timer.name: self._opened[name] for name, timer in self._timers.items()}
 
-    def on_timer(self, timestamp: int, ctx: OnTimerContext) -> Any:
-        timer = self._by_name.get(ctx.timer_name())
+    def _take_timer(self, timestamp: int, name: str) -> bool:
+        """Notes that a timer is no longer set, which holds even if its function fails. False: an earlier version has set it."""
+        timer = self._by_name.get(name)
         if timer is None or timer.timestamp() != timestamp:
-            return ()  # of an earlier version of the program
+            return False
         timer._held.clear()
+        return True
+
+    def on_timer(self, timestamp: int, ctx: OnTimerContext) -> Any:
         function, wanted = self._calls[ctx.timer_name()]
         given = {"timestamp": timestamp} | self._opened
         results, operator = function(ctx.get_current_key(), **{name: given[name] for name in wanted}), ctx._operator

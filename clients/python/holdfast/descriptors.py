@@ -95,7 +95,7 @@ class ValueStateDescriptor(StateDescriptor):
     def open(self, table: Table, copy: WorkingCopy) -> Any:
         codec: Codec = table.kind.codec
         constant, default = self._default(codec)
-        if constant and codec.type and self.ttl is None:
+        if constant and codec.type not in (None, bytes) and self.ttl is None:
             return {int: IntState, str: TextState}.get(codec.type, ValueState)(table, copy, None, self.default)
         return HeldValueState(table, copy, self.ttl, default)
 

@@ -7,7 +7,6 @@ import os
 import sys
 import threading
 from collections.abc import Callable, Iterable
-from itertools import chain
 from typing import Any
 
 from ._proto import job_pb2 as job
@@ -15,17 +14,15 @@ from ._proto import operator_pb2 as pb
 from .attach import Attached
 from .attempt import Program
 from .datastream import DataStream
-from .deadletters import DeadLetters
 from .errors import JobProgramError
 from .execution import Execution, log_to_stderr
-from .failures import Tolerance
 from .fromnodes import Records, Texts
-from .graph import Input, Node, check_parallelism, heads, sources
+from .graph import Input, Node, check_parallelism, heads
 from .kafkasink import KafkaSink
 from .migration import check_accepted
 from .nodes import check, find
 from .onnodes import is_on_nodes, settle, steps, take_records
-from .recorderrors import sink_of
+from .recorderrors import Policies
 from .release import complete
 from .settings import Settings
 from .task import Task
@@ -120,15 +117,16 @@ class StreamExecutionEnvironment(Settings):
         """Keeps a warning for the log of `execute`."""
         self._notes.append(text)
 
-    def job_spec(self, name: str) -> job.JobSpec:
-        """Checks the job and makes its specification. Programs with the same specification are the same job."""
+    def job_spec(self, name: str, letter_sinks: bool = True) -> job.JobSpec:
+        """Checks the job and makes its specification. Programs with the same specification are the same job. A test
+        keeps dead letters itself, and so has no `letter_sinks`."""
         for what, number, least in (
             ("parallelism", self._parallelism, 1), ("max parallelism", self._max_parallelism, 0), ("task slots", self._slots, 0)
         ):
             check_parallelism(what, number, least)
-        settle(self._nodes, self._errors.action == "dead-letter")
+        settle(self._nodes, self._policies().sends_letters())
         align(self._nodes, self._parallelism)
-        nodes = [*self._nodes, *_sinks(self._dead_letters())]
+        nodes = [*self._nodes, *(self._letter_sinks(self._policies()) if letter_sinks else ())]
         uids = [node.uid for node in nodes]
         if again := {uid for uid in uids if uids.count(uid) > 1}:
             raise JobProgramError(f"several operators have the uid {again.pop()!r}; each needs its own")
@@ -143,26 +141,11 @@ class StreamExecutionEnvironment(Settings):
         check_topics(nodes, spec.operators)
         return spec
 
-    def _dead_letters(self) -> dict[str, dict[str, Node]]:
-        """The sinks of records that fail, by the uid of the first operator of a chain, and by that of their source."""
-        if self._errors.action != "dead-letter":
-            return {}
-        sinks = {
-            node.uid: sink_of(self._errors, node.source, checkpoints=self._checkpoint.interval_ms > 0)
-            for node in self._nodes if node.source
-        }
-        found: dict[str, dict[str, Node]] = {}
-        for node in heads(self._nodes, self._parallelism):
-            clusters: dict[Any, Node] = {}
-            for source in sources(node) if node.sink is None and not is_on_nodes(node) else ():
-                cluster = sinks[source].spec().properties["bootstrap.servers"]
-                if cluster not in clusters:
-                    uid = f"{node.uid}-dead-letters" if not clusters else f"{node.uid}-{source}-dead-letters"
-                    clusters[cluster] = Node(
-                        uid, f"Sink: {uid}", [Input(node)], parallelism=node.parallelism, sink=sinks[source], takes_letters=True,
-                    )
-                found.setdefault(node.uid, {})[source] = clusters[cluster]
-        return found
+    def _policies(self) -> Policies:
+        return Policies(self._nodes, self._errors, self.retry_times, self.error_bounds)
+
+    def _letter_sinks(self, policies: Policies) -> list[Node]:
+        return policies.plan_sinks(self._parallelism, checkpoints=self._checkpoint.interval_ms > 0)
 
     def execute(self, job_name: str = "") -> None:
         """Submits the job, or joins it if it is running already, and processes what this process is assigned until the job has
@@ -177,7 +160,8 @@ class StreamExecutionEnvironment(Settings):
         while self._notes:
             log.warning("%s", self._notes.pop(0))
         spec = self.job_spec(name)
-        nodes, dead_letters = {node.uid: node for node in self._nodes}, self._dead_letters()
+        nodes, policies = {node.uid: node for node in self._nodes}, self._policies()
+        letter_sinks = self._letter_sinks(policies)
 
         def build(task: Task, assign: pb.Assign) -> None:
             node: Any = nodes[assign.operator_uid]
@@ -188,11 +172,8 @@ class StreamExecutionEnvironment(Settings):
                 node.enter(task)
             else:
                 task.deserialize = _deserialize(node.deserializer)
-                task.head, task.is_table = node.connect(task, None), node.is_table
-            if self._errors.action == "skip":
-                task.tolerate(Tolerance(self.error_bounds, None, name))
-            elif letters := {source: (sink.uid, sink.sink) for source, sink in dead_letters.get(assign.operator_uid, {}).items()}:
-                task.tolerate(Tolerance(self.error_bounds, DeadLetters(letters, read, name), name))
+                task.head, task.is_table = node.connect(task, None), task.is_table or node.is_table
+            policies.apply(task, name)
 
         read = {uid: node.source for uid, node in nodes.items() if node.source}
         program = Program(read, build, self.copy_bytes, self.flush_delay, log)
@@ -205,8 +186,10 @@ class StreamExecutionEnvironment(Settings):
         def accept(accepted: job.JobSpec) -> None:
             """Hands the sinks what the cluster has of them."""
             check_accepted(spec, accepted)
+            if spec.strict_time and not accepted.strict_time:
+                raise JobProgramError("the program asks for strict time, which the nodes do not know yet: upgrade them")
             found = {operator.uid: operator.sink for operator in accepted.operators}
-            for node in (*self._nodes, *_sinks(dead_letters)):
+            for node in (*self._nodes, *letter_sinks):
                 if isinstance(node.sink, KafkaSink):
                     node.sink.accept(node.uid, found.get(node.uid, job.SinkSpec()))
 
@@ -241,10 +224,6 @@ def _deserialize(deserializer: Any) -> Callable[[list[Any]], list[Any]]:
     if hasattr(deserializer, "deserialize_all"):
         return deserializer.deserialize_all
     return lambda records: list(map(deserializer, records))
-
-
-def _sinks(dead_letters: dict[str, dict[str, Node]]) -> list[Node]:
-    return list(dict.fromkeys(chain.from_iterable(of.values() for of in dead_letters.values())))
 
 
 def _number(variable: str, default: int) -> int:

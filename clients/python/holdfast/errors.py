@@ -62,6 +62,11 @@ def blame(error: BaseException, operator: str) -> None:
     error.__dict__.setdefault("_holdfast_operator", operator)
 
 
+def culprit(error: BaseException, operator: str) -> str:
+    """Returns the operator that was noted, else this one, and leaves the note."""
+    return error.__dict__.get("_holdfast_operator", operator)
+
+
 def blamed(error: BaseException, operator: str) -> str:
     """The operator that was noted, else this one. It takes the note away: a program may raise the same object twice."""
     return error.__dict__.pop("_holdfast_operator", operator)

@@ -10,10 +10,10 @@ from typing import Any
 
 from ._proto import operator_pb2 as pb
 from .inputs import Inputs
-from .origins import UNTIMED
 from .poller import Batch, Poller
 from .positions import Split
 from .session import Inbox, Link
+from .splittimes import Newest, SplitTimes
 from .task import Task
 from .timekeeper import Due, Timekeeper
 from .timers import END_OF_TIME
@@ -56,8 +56,9 @@ class SourceTimes:
 
     def __init__(self, task: Task, poller: Poller, link: Link) -> None:
         self._task, self._poller, self._link = task, poller, link
-        self._newest: dict[tuple[str, int], int] = {}  # of each split, the highest time of a record that was processed
-        self._told: dict[int, tuple[int | None, bool]] = {}
+        self._times = SplitTimes(task, task.uid, task.out_of_orderness)
+        self._told: dict[int, tuple[Newest | None, bool]] = {}
+        self._first_ends: dict[Split, int] = {}  # of a table, the first that were known in this attempt
         self.last = self._told_last = False  # every record of the source is processed
         self._told_at = 0.0
         self._loads = task.is_table  # nothing is told until the table is read, so that what is joined with it waits
@@ -87,15 +88,7 @@ class SourceTimes:
 
     def note(self, start: int, stop: int) -> None:
         """Takes records of the batch in hand that were processed."""
-        came, splits = self._task.origins.came(range(start, stop)), self._task.origins.splits
-        if len(set(came.splits)) == 1:
-            highest = {came.splits[0]: max(came.times)}
-        else:
-            highest = {number: at for at, number in sorted(zip(came.times, came.splits))}
-        for number, newest in highest.items():
-            _, topic, partition = splits[number]
-            if newest != UNTIMED:
-                self._newest[topic, partition] = max(newest, self._newest.get((topic, partition), newest))
+        self._times.note(start, stop)
 
     def wait(self) -> float:
         """The seconds until there may be something to tell: a split may cease to be at its end although nothing comes."""
@@ -104,15 +97,13 @@ class SourceTimes:
     def tell(self) -> None:
         """Tells what has changed."""
         if self._loads and not self.last:
-            self._loads = not self._poller.positions.were_at_ends()
+            self._first_ends = (self._poller.ends() or {}) | self._first_ends
+            self._loads = not self._poller.positions.were_at_ends(self._first_ends)
             if self._loads:
                 self._told_at = time.monotonic()
                 return
-        found = {i: (self._newest.get(name), at_end) for i, (name, at_end) in enumerate(self._poller.at_ends().items())}
-        splits = [
-            pb.SplitTime(split=i, max_timestamp_ms=newest, at_end=at_end) for i, (newest, at_end) in found.items()
-            if self._told.get(i, (None, False)) != (newest, at_end)
-        ]
+        found = {i: (self._times.newest.get(name), at_end) for i, (name, at_end) in enumerate(self._poller.at_ends().items())}
+        splits = [_split_time(i, *now) for i, now in found.items() if self._told.get(i, (None, False)) != now]
         reached = self._time_at_end()
         if splits or reached is not None or self.last and not self._told_last:
             times = pb.SourceTimes(splits=splits, last=self.last, time_at_end_ms=reached)
@@ -123,6 +114,13 @@ class SourceTimes:
         """Another node may have the attempt."""
         self._told, self._told_last, self.paused = {}, False, False
         self.tell()
+
+
+def _split_time(split: int, newest: Newest | None, at_end: bool) -> pb.SplitTime:
+    if newest is None:
+        return pb.SplitTime(split=split, at_end=at_end)
+    data_time = None if newest.data_time == newest.time else newest.data_time
+    return pb.SplitTime(split=split, max_timestamp_ms=newest.time, data_timestamp_ms=data_time, at_end=at_end)
 
 
 class EventTime:
@@ -155,19 +153,28 @@ class EventTime:
         if self._source is not None:
             self._source.take(mark)
         self._advancing = True
-        self._keeper.advance(mark.time_ms)
+        data_time = mark.data_time_ms if mark.HasField("data_time_ms") else None
+        self._keeper.advance(mark.time_ms, data_time, mark.tables_loading)
         self._advancing = False
         self._let_out()
         self._task.published.send()
         if self._source is not None and self._source.wait() == 0:
             self._source.tell()  # the node must not take the time that this one was under way for a silence of the splits
-        self._passed = pb.WatermarkPassed(time_ms=mark.time_ms, idle=mark.idle)
+        near_limit, self._keeper.near_limit = self._keeper.near_limit, False
+        self._passed = pb.WatermarkPassed(
+            time_ms=mark.time_ms, idle=mark.idle, data_time_ms=data_time, state_near_limit=near_limit
+        )
         self._link.send(pb.OperatorMessage(watermark_passed=self._passed))
+        self._passed.state_near_limit = False  # it is said once
 
     def note(self, start: int, stop: int) -> None:
         """Takes records of the batch in hand that were processed."""
         if self._source is not None:
             self._source.note(start, stop)
+
+    def revise(self) -> None:
+        """Puts out the revisions that the records of a batch have asked for."""
+        self._keeper.revise()
 
     def reach(self, batch: Batch) -> None:
         """A whole batch is processed. Behind the last one of a source time comes to its end."""

@@ -8,12 +8,16 @@ import os
 import time
 import traceback
 from collections import deque
+from collections.abc import Mapping
 from typing import Any, NamedTuple, Protocol
+
+import msgspec
 
 from ._proto import error_pb2 as errors
 from ._proto import operator_pb2 as pb
-from .errors import Failure, TooLargeError, blamed
+from .errors import Failure, TooLargeError, blamed, culprit
 from .origins import Place
+from .policies import RecordErrors
 from .sinks import Output, ProducerRecord
 
 PACKAGE = os.path.dirname(__file__)
@@ -35,6 +39,21 @@ class Moved(NamedTuple):
     place: Place | None  # the record of a source that it comes from
     key: Any  # None: it has none
     value: Any
+
+
+class Unit(NamedTuple):
+    """A result of a window, a pair of a join, or a timer on which user code has failed."""
+
+    kind: str  # window, pair or timer
+    origin: str  # the operator that it belongs to
+    key: Any
+    what: str  # for people
+    content: dict[str, Any]  # what its dead letter has beside the key
+    timestamp: int
+    number: int = 0  # how many units of the attempt had succeeded before it
+
+    def __str__(self) -> str:
+        return f"{self.what} for the key {self.key!r:.100}"
 
 
 class Letters(Protocol):
@@ -106,6 +125,8 @@ def _piece(value: Any) -> str:
 def message(record: Any, why: Failed, of: int = 1) -> str:
     """The place of a record, the error, and a piece of its value. `of`: how many records were taken at a time."""
     more = f" (one of {of} records that were taken at a time)" if of > 1 else ""
+    if isinstance(record, Unit):
+        return f"{record} of {record.origin!r}: operator {why.operator}: {text(why.error)}; {_piece(record.content)}"
     if isinstance(record, Moved):
         key = "" if record.key is None else f" with the key {_piece(record.key)}"
         where = f"{record.place or 'a record'} from {record.origin!r}{key}{more}"
@@ -118,6 +139,8 @@ def message(record: Any, why: Failed, of: int = 1) -> str:
 
 def metadata(record: Any, why: Failed) -> dict[str, str]:
     """The same for programs."""
+    if isinstance(record, Unit):
+        return {"from": record.origin, "operator": why.operator, "key": _piece(record.key)}
     if isinstance(record, Moved):
         said = {"from": record.origin, "operator": why.operator} | ({} if record.key is None else {"key": _piece(record.key)})
         return said | (named(record.place) | {"source": record.place.source} if record.place else {})
@@ -135,14 +158,35 @@ def dead_letter(record: Any, why: Failed, job: str) -> ProducerRecord:
         **{name: value for name, value in metadata(record, why).items() if name in SAID}, "job": job,
         "exception": f"{kind.__module__}.{kind.__qualname__}".removeprefix("builtins."),
         "message": _said(why.error)[:ERROR_CHARACTERS], "stacktrace": stack(why.error),
-    }
-    moved = isinstance(record, Moved)
+        "unit": record.kind if isinstance(record, Unit) else "record",
+    } | ({"from": record.origin} if isinstance(record, (Moved, Unit)) else {})
+    moved = isinstance(record, (Moved, Unit))
     headers = [] if moved else [(name, value) for name, value in record.headers() or () if not name.startswith(PREFIX)]
     headers += [(PREFIX + name, value.encode(errors="replace")) for name, value in said.items()]
+    if isinstance(record, Unit):
+        value = _json({"key": record.key} | record.content)
+        key = record.key if isinstance(record.key, (str, bytes)) else _json(record.key).strip(b'"')
+        return ProducerRecord(value, _octets(key), headers=headers, timestamp=record.timestamp)
     if moved:
         return ProducerRecord(_octets(record.value), _octets(record.key), headers=headers)
     (has_time, timestamp), key = record.timestamp(), record.key()
     return ProducerRecord(record.value(), key, headers=headers, timestamp=timestamp if has_time else None)
+
+
+def _json(value: Any) -> bytes:
+    """Returns a value of the program as plain JSON. A part that has no form there is written as Python shows it."""
+    try:
+        return msgspec.json.encode(value, enc_hook=_fields)
+    except Exception:  # such as a dict with tuples as keys
+        if type(value) is dict and all(type(name) is str for name in value):
+            return b"{%s}" % b",".join(_json(name) + b":" + _json(part) for name, part in value.items())
+        return msgspec.json.encode(ascii(value))
+
+
+def _fields(value: Any) -> Any:
+    if hasattr(value, "model_dump"):  # of pydantic
+        return value.model_dump(mode="json")
+    return value.tolist() if hasattr(value, "tolist") else getattr(value, "__dict__", None) or repr(value)
 
 
 def _octets(value: Any) -> bytes | None:
@@ -159,16 +203,51 @@ class Bounds(NamedTuple):
     share: float = 0.01
 
 
-class Tolerance:
-    """Takes the records of an attempt that failed, in their order, and ends it when they are too many."""
+class Policy(NamedTuple):
+    """What becomes of the failures of an operator, and where its dead letters go."""
 
-    def __init__(self, bounds: Bounds, letters: Letters | None, job: str) -> None:
-        self._bounds, self.letters, self._job = bounds, letters, job
-        self.count = 0  # of records that failed
+    errors: RecordErrors
+    letters: Letters | None = None
+
+
+FAIL = Policy(RecordErrors("fail"))
+
+
+class Tolerance:
+    """Knows the policies of an attempt. Takes the units that are passed over, in their order, and ends the attempt when they are
+    too many."""
+
+    def __init__(
+        self, bounds: Bounds, letters: Letters | None, job: str, errors: RecordErrors | None = None,
+        own: Mapping[str, Policy] | None = None,
+    ) -> None:
+        """`errors` and `letters` are those of the job, which by default passes over records; `own` is by the operators' uids."""
+        self._bounds, self._job, self._own = bounds, job, own or {}
+        self._default = Policy(errors or RecordErrors("skip" if letters is None else "dead-letter"), letters)
+        policies = [self._default, *self._own.values()]
+        self.letters = [policy.letters for policy in policies if policy.letters is not None]
+        self.retries = any(policy.errors.action == "retry" for policy in policies)
+        self.count = 0  # of records and other units that failed
+        self.units = 0  # that are no records and have succeeded
         self._batch = self._next = 0  # the number of the first record in hand, and of that after the newest that failed
-        self._row = 0
-        self._samples: deque[tuple[float, int, int]] = deque()  # when, and how many records and failures there were before
+        self._row = self._unit_row = self._failed_units = self._units_before = 0
+        self._samples: deque[tuple[float, int, int]] = deque()  # when, and how many units and failures there were before
         self._log_begins, self._logged = -LOG_WINDOW, 0
+
+    def policy(self, error: BaseException, operator: str) -> Policy:
+        """Returns the policy for an error in the code of an operator: its own, and else that of the job."""
+        for policy in self._own.get(operator, self._default), self._default:
+            if policy.errors.action != "retry" or policy.errors.retry.covers(error):
+                return policy
+        return FAIL
+
+    def passes_over(self, error: BaseException, operator: str) -> bool:
+        """Reports whether the job goes on without a unit that has failed in this operator, or in the one that the error names."""
+        return not isinstance(error, Failure) and self.policy(error, culprit(error, operator)).errors.passes_over()
+
+    def give_up(self) -> None:
+        """Lets the error in hand end the attempt: the units around the one that was retried in vain are not tried again."""
+        self._default, self._own = FAIL, {}
 
     def begin(self, done: int) -> None:
         """A batch begins, after as many records."""
@@ -176,7 +255,7 @@ class Tolerance:
         while self._samples and now - self._samples[0][0] > WINDOW:
             self._samples.popleft()
         if not self._samples or now - self._samples[-1][0] >= 1:
-            self._samples.append((now, done, self.count))
+            self._samples.append((now, done + self.units + self._failed_units, self.count))
 
     def too_many(self, failed: dict[int, Failed], index: int) -> bool:
         """Whether more records up to this one failed in a row than may: then user code is not called for the others first."""
@@ -188,22 +267,28 @@ class Tolerance:
         number = self._batch + index
         self._row = self._row + 1 if number == self._next else 1
         self._next, self.count = number + 1, self.count + 1
-        self._judge(number + 1, record, why)
-        if self.letters is not None:
-            self.letters.put(record, why)
-        self._log(message(record, why))
+        self._judge(number + 1, self._row, record, why)
+        self._pass_over(record, why)
 
-    def take_timer(self, timer: Moved, why: Failed) -> None:
-        """The same for a timer, which is between two records."""
-        if not self._samples:
-            self.begin(0)
-        self.take(self._next - self._batch, timer, why)
+    def take_unit(self, unit: Unit, why: Failed) -> None:
+        """The same for a result of a window, a pair or a timer."""
+        self.begin(self._batch)
+        self._unit_row = self._unit_row + 1 if unit.number == self._units_before else 1
+        self._units_before, self._failed_units, self.count = unit.number, self._failed_units + 1, self.count + 1
+        self._judge(self._batch, self._unit_row, unit, why)
+        self._pass_over(unit, why)
 
-    def _judge(self, records: int, record: Any, why: Failed) -> None:
+    def _pass_over(self, record: Any, why: Failed) -> None:
+        letters = self.policy(why.error, why.operator).letters
+        if letters is not None:
+            letters.put(record, why)
+        self._log("skipped" if letters is None else "sent to the dead-letter topic", message(record, why))
+
+    def _judge(self, records: int, row: int, record: Any, why: Failed) -> None:
         _, before, failures = self._samples[0]
-        records, failures = records - before, self.count - failures
-        if self._row > self._bounds.in_a_row:
-            what, name = f"{self._row} records in a row failed", "tolerable-in-a-row"
+        records, failures = records + self.units + self._failed_units - before, self.count - failures
+        if row > self._bounds.in_a_row:
+            what, name = f"{row} records in a row failed", "tolerable-in-a-row"
         elif failures >= JUDGED_FROM and failures > records * self._bounds.share:
             what, name = f"{failures} of the last {records} records failed", "tolerable-share"
         else:
@@ -215,7 +300,7 @@ class Tolerance:
             errors.ERROR_REASON_TOO_MANY_FAILED_RECORDS, pb.FAILURE_CLASS_USER, **metadata(record, why), stack=stack(why.error),
         )
 
-    def _log(self, what: str) -> None:
+    def _log(self, done: str, what: str) -> None:
         now = time.monotonic()
         if now - self._log_begins >= LOG_WINDOW:
             if self._logged > LOG_LINES:
@@ -223,7 +308,7 @@ class Tolerance:
             self._log_begins, self._logged = now, 0
         self._logged += 1
         if self._logged <= LOG_LINES:
-            log.warning("%s: %s", "skipped" if self.letters is None else "sent to the dead-letter topic", what)
+            log.warning("%s: %s", done, what)
 
 
 def failed(failure_class: Any, reason: Any, message: str, metadata: dict[str, str] | None = None) -> pb.Failed:

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Protocol
 
 from ._proto import job_pb2 as job
 from ._proto import operator_pb2 as pb
+from .builtin import Builtin
 from .codec import Codec
 from .copies import copied, copied_all
 from .crossing import Crossing, Head, Pickled, Typed, arrived
@@ -15,6 +16,7 @@ from .edges import EdgeStage
 from .errors import JobProgramError
 from .functions import OutputTag, instance
 from .operators import Operator
+from .policies import RecordErrors
 from .stages import Stage
 from .task import Task
 from .watermarks import Assigning, WatermarkStrategy
@@ -38,6 +40,7 @@ class Input:
     partitioner: Callable[[Any, int], int] | None = None  # names the subtask for a value, of so many
     number: int = 0  # of the operator's inputs
     argument: int = 0  # of a function that takes two streams, which of them it belongs to: 1 or 2
+    table: bool = False  # it is the table of a join
     tag: OutputTag | None = None  # of a side output
     crossing: Crossing | None = None  # how values are written that come from another program, or go to one
 
@@ -51,6 +54,7 @@ class Node:
     inputs: list[Input] = dataclasses.field(default_factory=list)
     function: Any = None
     title: str = ""  # shown in place of the name, where the program gives one
+    errors: RecordErrors | None = None  # its own policy for what fails
     source: Any = None
     sink: Any = None
     build: Build | None = None
@@ -88,7 +92,8 @@ class Node:
         if (self, tag) in task.made:  # for another input
             return task.made[self, tag]
         takers = [(node, given) for node, given in self.consumers if tag == (given.tag.tag_id if given.tag else "")]
-        outs = [_follow(task, node, given, behind) for node, given in takers]
+        slot = task.totals.of(self.uid).output(tag)
+        outs = [_follow(task, node, given, behind, slot) for node, given in takers]
         copy = copied_all if behind is None else copied
         copies = [not task.reuses_objects and (node.uid, given.number) not in task.leaving for node, given in takers]
         branches = list(zip(outs, [*copies[:-1], False]))  # the last branch gets the value itself
@@ -98,6 +103,8 @@ class Node:
                 out(copy(value) if needs_copy else value, *records)
 
         out = outs[0] if len(outs) == 1 else to_all
+        if behind is None or tag:  # behind a stage the function counts its main output itself, which saves a call
+            out = _counted(task, slot, out, behind is None)
         if self.assigner is not None and not tag:
             if behind is not None:
                 raise JobProgramError(f"operator {self.uid!r} has state, so timestamps cannot be assigned behind it")
@@ -128,7 +135,9 @@ class Node:
             if edge.operator_uid != self.uid or edge.input >= len(self.inputs):
                 raise JobProgramError(f"this program has no input {edge.input} of operator {edge.operator_uid!r}")
             given = self.inputs[edge.input]
-            take = self.build(task, given, None)  # type: ignore[misc]
+            slot = task.totals.slot()
+            task.totals.of(self.uid).inputs.append(slot)
+            take = _counted(task, slot, self.build(task, given, None), True)  # type: ignore[misc]
             selector, keys = (None, self.keys) if given.selector is arrived else (given.selector, None)
             task.heads[edge.id] = Head(given.node.uid, crossing(given), selector, take, keys)
 
@@ -145,7 +154,9 @@ class Node:
             )
         self.key_class()
         for given in self.inputs:
-            spec.inputs.add(operator_uid=given.node.uid, partitioning=given.partitioning, key_type=given.key_type)
+            spec.inputs.add(
+                operator_uid=given.node.uid, partitioning=given.partitioning, key_type=given.key_type, table=given.table
+            )
         if self.source is not None:
             spec.source.CopyFrom(self.source.spec())
         if self.sink is not None:
@@ -155,6 +166,8 @@ class Node:
             operator.open(function)
             getattr(function, "close", lambda: None)()
             spec.states.extend(operator.states)
+            if isinstance(function, Builtin):
+                spec.definition.CopyFrom(function.definition())
             spec.operator_states.extend(state for state, _ in operator.operator_states)
         if self.elsewhere is not None:
             spec.MergeFrom(self.elsewhere)
@@ -208,8 +221,23 @@ def crossing(given: Input) -> Crossing:
     return Pickled(uid) if type_ is None else Typed(uid, type_)
 
 
-def _follow(task: Task, node: Node, given: Input, behind: Stage | None) -> Any:
-    """Makes what takes the values for an input: an operator of the chain, or an edge out of it."""
+def _counted(task: Task, slot: int, out: Any, in_batches: bool) -> Any:
+    """Returns what counts values in a slot of the totals and passes them on."""
+    totals = task.totals
+
+    def batch(values: list[Any], records: Sequence[int]) -> None:
+        totals.ahead(slot, records)
+        out(values, records)
+
+    def one(value: Any) -> None:
+        totals.counts[slot] += 1
+        out(value)
+
+    return batch if in_batches else one
+
+
+def _follow(task: Task, node: Node, given: Input, behind: Stage | None, slot: int) -> Any:
+    """Makes what takes the values for an input: an operator of the chain, or an edge out of it. `slot` counts those values."""
     if edge := task.leaving.get((node.uid, given.number)):
         stage = EdgeStage(task, edge, crossing(given), given.selector, given.partitioner)
         stage.operator.keys.declare(node.key_class())
@@ -218,6 +246,7 @@ def _follow(task: Task, node: Node, given: Input, behind: Stage | None) -> Any:
             return stage.each
         task.stages.append(stage)
         return stage.collect
+    task.totals.of(node.uid).inputs.append(slot)
     if len(node.inputs) > 1:
         return _join(task, node, given, behind)
     return node.build(task, given, behind)  # type: ignore[misc]

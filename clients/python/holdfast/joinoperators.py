@@ -1,210 +1,213 @@
-"""The operators behind joins: functions of two keyed streams, with state and timers."""
+"""The operators behind joins without windows: functions of two keyed streams, with state and timers."""
 
 from __future__ import annotations
 
-import copy
-import dataclasses
-from collections.abc import Callable, Iterable, Iterator
-from types import GeneratorType
 from typing import Any
 
-from .descriptors import ValueStateDescriptor
-from .functions import CoProcessFunction, OnTimerContext, OutputTag, ProcessContext, RuntimeContext, default_name
-from .timers import BEGIN_OF_TIME, TimeDomain
-from .windowoperators import LateValues, WindowOperator
-from .windowstate import Values
+from ._proto import job_pb2 as job
+from .codec import UNTYPED
+from .descriptors import MapStateDescriptor, ValueStateDescriptor
+from .errors import StateError
+from .functions import RuntimeContext
+from .joining import Join, Joining
+from .timers import BEGIN_OF_TIME, DATA_TIME, END_OF_TIME, PENDING, TimeDomain
+from .windowstate import SIDES, Values, wrapped_sides
 
-FIRST, LAST = BEGIN_OF_TIME, (1 << 63) - 1
+FIRST, (LEFT, RIGHT) = BEGIN_OF_TIME, SIDES
 STEPS = 8  # in which the values of an interval are given up
 
 
-@dataclasses.dataclass(frozen=True)
-class Join:
-    """What the program says of a join."""
-
-    function: Callable[[Any, Any], Any]  # of a value of each stream
-    left: bool  # a value of the first stream without one of the other counts too, with None
-    types: tuple[Any, Any]  # of the values, as of a state
-    late: OutputTag | None = None
-
-    def results(self, left: Any, right: Any) -> Iterable[Any]:
-        """One value, or any number that the function yields."""
-        result = self.function(left, right)
-        return result if isinstance(result, GeneratorType) else () if result is None else (result,)
-
-
-class WindowJoin(CoProcessFunction):
-    """Joins all values of a key that are in the same window."""
-
-    def __init__(self, windows: WindowOperator) -> None:
-        self._windows, self.time_domains = windows, windows.time_domains
-        self.__name__ = windows.__name__
-
-    def open(self, runtime_context: RuntimeContext) -> None:
-        self._windows = copy.copy(self._windows)
-        self._windows.open(runtime_context)
-
-    def close(self) -> None:
-        self._windows.close()
-
-    def process_element1(self, value: Any, ctx: ProcessContext) -> Iterable[Any] | None:
-        return self._windows.process_element((0, value), ctx)
-
-    def process_element2(self, value: Any, ctx: ProcessContext) -> Iterable[Any] | None:
-        return self._windows.process_element((1, value), ctx)
-
-    def on_timer(self, timestamp: int, ctx: OnTimerContext) -> Iterable[Any] | None:
-        return self._windows.on_timer(timestamp, ctx)
-
-
-class Joining(CoProcessFunction):
-    """What joins without windows have in common."""
-
-    time_domains = (TimeDomain.EVENT_TIME,)
-
-    def __init__(self, join: Join) -> None:
-        self._join, self.__name__ = join, default_name(join.function) or "join"
-
-    def open(self, runtime_context: RuntimeContext) -> None:
-        operator: Any = runtime_context._operator
-        self._time, self._late = operator.time, LateValues(operator, self._join.late)
-
-    def _joined(self, left: Any, right: Any, time: int) -> Iterator[Any]:
-        self._time.results_at = time
-        yield from self._join.results(left, right)
-
-    def _wait_for(self, time: int) -> None:
-        self._time.set_timer(TimeDomain.EVENT_TIME, time, "")
-
-
 class IntervalJoin(Joining):
-    """Joins values of a key whose times are not too far apart. Each is kept until no other one can come that belongs to it."""
+    """Joins values of a key whose times are not too far apart. Each is kept until data time says that no partner can come. A left
+    value without a partner is put out by the watermark."""
 
     def __init__(self, join: Join, lower: int, upper: int) -> None:
         super().__init__(join)
         self._bounds = (lower, upper), (-upper, -lower)  # of the other stream's times around those of each
-        self._step = 1 if join.left else max((upper - lower) // STEPS, 1)
+
+    def definition(self) -> job.OperatorDefinition:
+        (lower, upper), join = self._bounds[0], self._join
+        return job.OperatorDefinition(
+            kind=job.OPERATOR_KIND_INTERVAL_JOIN, lower_ms=lower, upper_ms=upper, left_outer=join.left,
+            late_output=join.late is not None, wrapped_states=wrapped_sides(join.types),
+        )
 
     def open(self, runtime_context: RuntimeContext) -> None:
         super().open(runtime_context)
-        declare = runtime_context.get_map_state
-        self._sides = [Values(declare, type_, name) for type_, name in zip(self._join.types, ("left-values", "right-values"))]
-        self._alone = Values(declare, int, "unmatched") if self._join.left else None  # the numbers of left values
+        declare, (lower, upper) = runtime_context.get_map_state, self._bounds[0]
+        self._kept = [Values(declare, type_, name) for type_, name in zip(self._join.types, SIDES)]
+        self._alone = Values(declare, bool, "unmatched") if self._join.left else None  # the places of left values
+        self._strict = self._task is not None and self._task.strict
+        self._step = 1 if self._join.left or self._strict else max((upper - lower) // STEPS, 1)
+        self._lives = [max(upper, 0) if self._strict else upper for _, upper in self._bounds]  # how long values are kept
 
-    def process_element1(self, value: Any, ctx: ProcessContext) -> Iterable[Any]:
-        return self._take(0, value)
+    def process_element1(self, value: Any) -> None:
+        self._take(0, value)
 
-    def process_element2(self, value: Any, ctx: ProcessContext) -> Iterable[Any]:
-        return self._take(1, value)
+    def process_element2(self, value: Any) -> None:
+        self._take(1, value)
 
-    def _take(self, side: int, value: Any) -> Iterable[Any]:
-        time, reached, (lower, upper) = self._time.timestamp(), self._time.watermark(), self._bounds[side]
-        if max(time, time + upper) <= reached:
-            return self._late.take(value, time, "its interval is over")
-        others = self._sides[1 - side].items(time + lower, time + upper + 1)
+    def _take(self, side: int, value: Any) -> None:
+        clock, (lower, upper) = self._time, self._bounds[side]
+        time, reached = clock.timestamp(), clock.reached
+        if (time < reached if self._strict else max(time, time + upper) <= clock.data_time) or self._task.revised():
+            return self._late(value, time, "its interval is over")
+        others = self._kept[1 - side].items(time + lower, time + upper + 1)
+        alone = self._alone if side == 0 and not others else None
         if self._alone is not None and side == 1:
             for at, number, _ in others:
                 self._alone.remove_one(at, number)
-        if time + upper > reached:  # others may come
-            number = self._sides[side].append(time, value)
-            if self._alone is not None and side == 0 and not others:
-                self._alone.add(time, number, number)
-            self._wait_for(-(-(time + upper) // self._step) * self._step)
-        elif self._alone is not None and side == 0 and not others:
-            return self._joined(value, None, time)
-        return self._pairs(side, value, time, others)
-
-    def _pairs(self, side: int, value: Any, time: int, others: list[tuple[int, int, Any]]) -> Iterator[Any]:
+        if self._strict or time + upper > clock.data_time:  # others may come
+            number, due = self._kept[side].append(time, value), self._due(side, time)
+            self._wake(due, due - 1 if self._strict else reached)
+            if alone is not None:
+                alone.add(time, number, True)
+                if due <= reached and not self._strict:
+                    self._wake(reached + max(upper, 1), reached)
+        elif alone is not None:
+            self._joined(value, None, time)
+        if self._alone is not None and max(time, time + upper) <= reached and not self._strict:
+            self._note_behind(time, "left values that were put out without a partner")
         for at, _, other in others:
-            yield from self._joined(*((value, other) if side == 0 else (other, value)), max(time, at))
+            left, right = (value, other) if side == 0 else (other, value)
+            self._joined(left, right, max(time, at), len(others) > 1)
 
-    def on_timer(self, timestamp: int, ctx: OnTimerContext) -> Iterator[Any]:
-        """Gives up what is over."""
-        (_, upper), (_, after) = self._bounds
-        left, right = self._sides
-        until, alone = timestamp - upper + 1, []
+    def _due(self, side: int, time: int) -> int:
+        """Returns when a value is given up: at a multiple of the step, so that not each value needs a timer."""
+        return -(-(time + self._lives[side]) // self._step) * self._step
+
+    def on_timer(self, timestamp: int, domain: Any, name: str) -> None:
+        """Puts out the left values whose wait is over, gives up what is over, and sets the timers for the earliest that are left:
+        so a new version with other bounds strands nothing."""
+        reached = self._time.reached if domain is DATA_TIME else timestamp
         if self._alone is not None:
-            places = {place[:2] for place in self._alone.items(FIRST, until)}
-            alone = [(time, value) for time, number, value in left.items(FIRST, until) if (time, number) in places]
-            self._alone.remove(FIRST, until)
-        left.remove(FIRST, until)
-        right.remove(FIRST, timestamp - after + 1)
-        for time, value in alone:
-            yield from self._joined(value, None, max(time, timestamp))
+            for time, number in self._alone.places(FIRST, timestamp - self._lives[0] + 1):
+                self._alone.remove_one(time, number)
+                at = time + max(self._lives[0], 0)
+                if domain is not DATA_TIME and at <= self._time.data_time:
+                    at = max(at, timestamp)  # if the interval has become shorter, its own time would be late further on
+                self._joined(self._kept[0].get(time, number), None, at)
+            if (first := self._alone.first_time()) is not None:
+                self._wake(self._due(0, first), reached)
+        for side, kept in enumerate(self._kept):
+            kept.remove(FIRST, min(timestamp, self._time.data_time) - self._lives[side] + 1)
+            if (first := kept.first_time()) is not None and timestamp < END_OF_TIME:
+                self._wake(self._due(side, first), reached)
 
 
 class TableJoin(Joining):
-    """Joins each value with the newest row of its key. Before the table is read the values wait."""
+    """Joins each value with the newest row of its key. While the table is read, at the start of each attempt, the values wait."""
+
+    waits_for_tables = True
+
+    def definition(self) -> job.OperatorDefinition:
+        return _table_definition(job.OPERATOR_KIND_TABLE_JOIN, self._join)
 
     def open(self, runtime_context: RuntimeContext) -> None:
         super().open(runtime_context)
-        self._waiting = Values(runtime_context.get_map_state, self._join.types[0], "waiting")
-        self._row = runtime_context.get_state(ValueStateDescriptor("row", self._join.types[1]))
+        value_type, row_type = self._join.types
+        self._waiting = Values(runtime_context.get_map_state, value_type, LEFT)
+        self._row = runtime_context.get_map_state(MapStateDescriptor(RIGHT, row_type, key_type=bool))  # with the one entry True
+        self._former_waiting = Values(self._operator.former_state, value_type, "waiting")
+        self._former_row = self._operator.former_state(ValueStateDescriptor("row", row_type))
 
-    def process_element1(self, value: Any, ctx: ProcessContext) -> Iterable[Any]:
-        if self._time.watermark() == BEGIN_OF_TIME:
+    def process_element1(self, value: Any) -> None:
+        self._convert()
+        if self._time.loading:
             self._waiting.append(self._time.timestamp(), value)
-            self._wait_for(BEGIN_OF_TIME + 1)
-            return ()
-        return self._with(value, self._row.value(), self._time.timestamp())
+            self._time.set_timer(TimeDomain.EVENT_TIME, PENDING, "")
+        elif (row := self._row.get(True)) is not None or self._join.left:
+            self._pair(value, row, self._time.timestamp())  # the record has only this pair, so it fails as a record
 
-    def process_element2(self, value: tuple[Any, Any], ctx: ProcessContext) -> None:
-        self._row.update(value[1])
+    def process_element2(self, value: tuple[Any, Any]) -> None:
+        self._convert()
+        self._row.put(True, value[1])
 
-    def on_timer(self, timestamp: int, ctx: OnTimerContext) -> Iterator[Any]:
-        waiting, row = self._waiting.items(FIRST, LAST), self._row.value()
-        self._waiting.remove(FIRST, LAST)
-        for time, _, value in waiting:
-            yield from self._with(value, row, time)
+    def on_timer(self, timestamp: int, domain: Any, name: str) -> None:
+        self._convert()
+        for time, _, value in self._waiting.take_all():
+            if (row := self._row.get(True)) is not None or self._join.left:
+                self._joined(value, row, time)
 
-    def _with(self, value: Any, row: Any, time: int) -> Iterator[Any]:
-        if row is not None or self._join.left:
-            yield from self._joined(value, row, time)
+    def _convert(self) -> None:
+        """Moves what the key has in the states of earlier releases to today's."""
+        if self._former_row is not None and (row := self._former_row.value()) is not None:
+            self._row.put(True, row)
+            self._former_row.clear()
+        _move(self._former_waiting, self._waiting)
 
 
-class TableJoinAsOf(TableJoin):
-    """Joins each value with the row that its key had at the time of the value, once no older row can come."""
+class TableJoinAsOf(Joining):
+    """Joins each value with the row that its key had at the time of the value, once no older row is expected."""
+
+    def definition(self) -> job.OperatorDefinition:
+        return _table_definition(job.OPERATOR_KIND_TABLE_JOIN_AS_OF, self._join)
 
     def open(self, runtime_context: RuntimeContext) -> None:
-        Joining.open(self, runtime_context)
-        declare = runtime_context.get_map_state
-        self._waiting = Values(declare, self._join.types[0], "waiting")
-        self._rows, self._deleted = Values(declare, self._join.types[1], "rows"), Values(declare, bool, "deleted")
+        super().open(runtime_context)
+        (value_type, row_type), declare, former = self._join.types, runtime_context.get_map_state, self._operator.former_state
+        self._waiting = Values(declare, value_type, LEFT)
+        versions = list if row_type in UNTYPED else list[row_type]  # type: ignore[valid-type]
+        self._rows = Values(declare, versions, RIGHT)  # each is a list of one row, or of none where the key was deleted
+        self._former_waiting = Values(former, value_type, "waiting")
+        self._former_rows, self._former_deleted = Values(former, row_type, "rows"), Values(former, bool, "deleted")
 
-    def process_element1(self, value: Any, ctx: ProcessContext) -> Iterable[Any]:
-        time = self._time.timestamp()
-        if time <= self._time.watermark():
-            return self._late.take(value, time, "the row of its time may be gone")
+    def process_element1(self, value: Any) -> None:
+        self._convert()
+        time, reached = self._time.timestamp(), self._time.reached
+        if time <= self._time.data_time or self._task.revised():
+            return self._late(value, time, "the row of its time may be gone")
         self._waiting.append(time, value)
-        self._wait_for(time)
-        return ()
+        self._wake(time, reached)
+        if time <= reached:
+            self._wake(reached + 1, reached)
+            self._note_behind(time, "results that were made with older rows")
 
-    def process_element2(self, value: tuple[Any, Any], ctx: ProcessContext) -> None:
+    def process_element2(self, value: tuple[Any, Any]) -> None:
+        self._convert()
         time, (_, row) = self._time.timestamp(), value
-        if row is None:
-            self._rows.remove_one(time, 0)
-            self._deleted.add(time, 0, True)
+        if self._task.revised():
+            return self._late(value, time, "")
+        if self._join.types[1] is None and (hasattr(row, "_fields") or hasattr(row, "__dataclass_fields__")):
+            kind = type(row).__name__
+            raise StateError(f"a {kind} is kept only if its type is known: write join_table(..., row_type={kind})")
+        self._rows.add(time, 0, [] if row is None else [row])
+        if time <= self._time.data_time:
+            self._give_up(self._time.data_time)
         else:
-            self._deleted.remove_one(time, 0)
-            self._rows.add(time, 0, row)
-        self._wait_for(time)  # to give up the one before
+            self._wake(time, self._time.reached)  # to give up the one before
 
-    def on_timer(self, timestamp: int, ctx: OnTimerContext) -> Iterator[Any]:
-        waiting = self._waiting.items(FIRST, timestamp + 1)
-        self._waiting.remove(FIRST, timestamp + 1)
-        for time, _, value in waiting:
-            yield from self._with(value, self._row_at(time), time)
-        self._give_up(timestamp)
+    def on_timer(self, timestamp: int, domain: Any, name: str) -> None:
+        self._convert()
+        for time, number, value in self._waiting.items(FIRST, timestamp + 1):
+            self._waiting.remove_one(time, number)
+            versions = self._rows.places(FIRST, time + 1)
+            row = self._rows.get(*versions[-1]) if versions else []
+            if row or self._join.left:
+                self._joined(value, row[0] if row else None, time)
+        self._give_up(min(timestamp, self._time.data_time))
+        if kept := self._rows.places(self._time.data_time + 1, timestamp + 1):
+            self._wake(kept[-1][0], timestamp)
 
-    def _row_at(self, time: int) -> Any:
-        rows, deleted = self._rows.items(FIRST, time + 1), self._deleted.items(FIRST, time + 1)
-        return None if not rows or deleted and deleted[-1][0] > rows[-1][0] else rows[-1][2]
+    def _give_up(self, horizon: int) -> None:
+        """Keeps only the newest version up to a time, and not even that one if it is a deletion."""
+        if versions := self._rows.places(FIRST, horizon + 1):
+            newest = versions[-1][0]
+            self._rows.remove(FIRST, newest if self._rows.get(*versions[-1]) else newest + 1)
 
-    def _give_up(self, reached: int) -> None:
-        """Keeps only the newest row of those up to there."""
-        rows, deleted = self._rows.items(FIRST, reached + 1), self._deleted.items(FIRST, reached + 1)
-        newest = rows[-1][0] if rows else FIRST
-        if deleted and deleted[-1][0] > newest:
-            newest = deleted[-1][0] + 1
-        self._rows.remove(FIRST, newest)
-        self._deleted.remove(FIRST, newest)
+    def _convert(self) -> None:
+        """Moves what the key has in the states of earlier releases to today's."""
+        _move(self._former_waiting, self._waiting)
+        for former, deleted in (self._former_rows, False), (self._former_deleted, True):
+            for time, _, row in former.take_all() if former.exists() else ():
+                self._rows.add(time, 0, [] if deleted else [row])
+
+
+def _table_definition(kind: Any, join: Join) -> job.OperatorDefinition:
+    wrapped = [LEFT] if join.types[0] is None else []
+    return job.OperatorDefinition(kind=kind, left_outer=join.left, late_output=join.late is not None, wrapped_states=wrapped)
+
+
+def _move(former: Values, values: Values) -> None:
+    for time, number, value in former.take_all() if former.exists() else ():
+        values.add(time, number, value)

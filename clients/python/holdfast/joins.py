@@ -10,7 +10,8 @@ from .aggregates import ToBothLists
 from .descriptors import check_call
 from .errors import JobProgramError
 from .functions import OutputTag, is_async
-from .joinoperators import IntervalJoin, Join, WindowJoin
+from .joining import Join
+from .joinoperators import IntervalJoin
 from .timewindows import Duration, milliseconds
 from .windowedstream import S, WindowAssigner, operator_of
 from .windowoperators import Plan
@@ -39,7 +40,7 @@ class JoinedStreams(Generic[S]):
 
     def window(self, window_assigner: WindowAssigner) -> JoinedWindows[S]:
         """Says which windows."""
-        return JoinedWindows(self, Plan(window_assigner, (ToBothLists(self._types),), joins=True))
+        return JoinedWindows(self, Plan(window_assigner, (ToBothLists(self._types),)))
 
 
 class JoinedWindows(Generic[S]):
@@ -60,15 +61,9 @@ class JoinedWindows(Generic[S]):
         """Calls a function with each pair of values of a key and a window. It returns one value, or yields any number. With
         how="left" a value of the first stream without a partner comes with None."""
         join = join_of(function, self._streams._how, self._streams._types)
-
-        def pairs(key: Any, window: Any, lists: list[list[Any]]) -> Any:
-            lefts, rights = lists
-            for left in lefts:
-                for right in rights or ([None] if join.left else []):
-                    yield from join.results(left, right)
-
-        pairs.__name__ = getattr(function, "__name__", "join")
-        return self._streams._process(WindowJoin(operator_of(dataclasses.replace(self._plan, function=pairs))), uid)
+        operator = operator_of(dataclasses.replace(self._plan, join=join))
+        operator.__name__ = getattr(function, "__name__", "join").replace("<lambda>", "window")
+        return self._streams._process(operator, uid)
 
 
 class IntervalJoined(Generic[S]):

@@ -161,6 +161,10 @@ class Keys:
         """The type of all keys; None before the first one."""
         return self._type
 
+    def is_known_at_restore(self, checkpoints: bool) -> bool:
+        """Reports whether a later attempt knows the type of the keys before it has seen one: a checkpoint names scalar types."""
+        return self._type in (int, float, bool) and (checkpoints or self._declared is not None)
+
     def declare(self, type_: Any) -> None:
         """Takes the type that the program names for all keys, if it names one."""
         if type_ is None:

@@ -50,7 +50,7 @@ def settle(nodes: Sequence[Node], dead_letters: bool) -> None:
     for source in filter(is_on_nodes, nodes):
         ((taker, _),) = source.consumers
         taker.uid, taker.name = f"{source.uid}-records", f"Map: {source.uid}-records"
-        taker.parallelism, taker.ends_chain = source.parallelism, source.ends_chain
+        taker.parallelism, taker.ends_chain, taker.errors = source.parallelism, source.ends_chain, source.errors
         if source.watermarks is not None and source.watermarks.timestamp_assigner is not None:
             _refuse(source, "they cannot call a timestamp assigner: use the timestamps of the records")
         if source.is_table:

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from ._proto import job_pb2 as job
+from .builtin import Builtin
 from .descriptors import StateDescriptor
 from .errors import JobProgramError, StateError
 from .functions import RuntimeContext
@@ -13,7 +14,7 @@ from .keys import Keys, map_keys
 from .migration import Migrations
 from .operatorstate import BROADCAST, BroadcastState, OperatorListState
 from .timekeeper import OperatorTime, Timers
-from .timers import BOTH, NoTime, TimeDomain
+from .timers import BOTH, DATA_TIME, NoTime, TimeDomain
 from .watermarks import EVENT_TIMERS
 from .workingcopy import Table, WorkingCopy
 
@@ -50,7 +51,19 @@ class Operator:
                 self.states.append(job.StateDescriptor(name=name, kind=job.STATE_KIND_TIMERS, type="bytes"))
                 if self.task is not None:
                     self.time.timers[domain] = Timers(domain, name, self._state_id(name), self.task.copy)
+        if isinstance(function, Builtin):
+            self.states.append(job.StateDescriptor(name=DATA_TIME, kind=job.STATE_KIND_TIMERS, type="bytes"))
+            if self.task is not None:
+                self.time.serve(function, self.task.state_ids.get((self.uid, DATA_TIME)))
         self.opened = True
+
+    def former_state(self, descriptor: StateDescriptor) -> Any:
+        """Declares a state that only earlier releases of the client wrote. Returns None if the job does not have it."""
+        if self.task is not None and (self.uid, descriptor.name) not in self.task.state_ids:
+            return None
+        state = self.keyed_state(descriptor)
+        self.states[-1].only_if_restored = True
+        return state
 
     def keyed_state(self, descriptor: StateDescriptor) -> Any:
         if not self.keyed:

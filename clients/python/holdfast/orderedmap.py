@@ -35,7 +35,12 @@ class OrderedMap(dict[bytes, Any]):
         """The keys from one on and before another."""
         return self._order[bisect_left(self._order, first) : bisect_left(self._order, end)]
 
+    def first(self, first: bytes) -> bytes | None:
+        """The first key from one on."""
+        at = bisect_left(self._order, first)
+        return self._order[at] if at < len(self._order) else None
+
     def last(self, first: bytes, end: bytes) -> bytes | None:
-        """The last one of those."""
+        """The last key from one on and before another."""
         after = bisect_left(self._order, end)
         return self._order[after - 1] if after and self._order[after - 1] >= first else None

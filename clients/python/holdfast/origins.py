@@ -10,6 +10,9 @@ from ._proto import operator_pb2 as pb
 NOWHERE = 0
 """The number of the split of what comes from no single record."""
 
+REVISED = 1
+"""The same for what comes from a revised result of a window."""
+
 UNTIMED = -(1 << 63)
 """The time of a record that the program has left out before it gave times."""
 
@@ -43,11 +46,12 @@ class Origins:
 
     def __init__(self, assign: pb.Assign) -> None:
         self._source, self._topics = assign.operator_uid, {split.topic for split in assign.splits}
-        self.splits: list[tuple[str, str, int]] = [("", "", 0)]  # operator, topic, partition
+        self.splits: list[tuple[str, str, int]] = [("", "", 0)] * 2  # operator, topic, partition
         self._numbers: dict[tuple[str, str, int], int] = {}
         self._records: list[Any] = []
         self._batch: pb.OutputBatch | None = None
         self._columns: Came | None = None
+        self.has_revisions = False  # the batch in hand has
         self.first = 0  # where the records that are taken together begin in the batch
 
     def add(self, splits: Iterable[pb.Split]) -> None:
@@ -57,10 +61,12 @@ class Origins:
     def read(self, records: list[Any]) -> None:
         """Begins a batch of a source."""
         self._records, self._batch, self._columns, self.first = records, None, None, 0
+        self.has_revisions = False
 
     def enter(self, batch: pb.OutputBatch) -> None:
         """Begins a batch of another subtask."""
         self._batch, self._columns, self.first = batch, None, 0
+        self.has_revisions = any(origin.revision for origin in batch.origins)
 
     def came(self, records: Sequence[int]) -> Came:
         """Those of the records with these indexes."""
@@ -81,6 +87,21 @@ class Origins:
             return column[first + records.start : first + records.stop]
         return [column[first + record] for record in records]
 
+    def times_for_windows(self, records: Sequence[int]) -> Sequence[int]:
+        """The same, where a revision has the lowest time."""
+        times = self.times(records)
+        return [UNTIMED if self.is_revision(r) else at for r, at in zip(records, times)] if self.has_revisions else times
+
+    def is_revision(self, record: int) -> bool:
+        return self._made().splits[self.first + record] == REVISED
+
+    def mark_revision(self, record: int) -> None:
+        """Notes that a record of a source comes from a revised result of a window."""
+        self._made().splits[self.first + record], self.has_revisions = REVISED, True
+
+    def set_time(self, record: int, time: int) -> None:
+        self._made().times[self.first + record] = time
+
     def set_times(self, records: Sequence[int], times: Sequence[int]) -> None:
         """Takes the times that the program gives to records of the batch. The others have none."""
         column, first = self._made().times, self.first
@@ -93,7 +114,7 @@ class Origins:
         """The record of a source that it is, or comes from; None if nobody knows."""
         columns, at = self._made(), self.first + record
         split = columns.splits[at]
-        return None if split == NOWHERE else Place(*self.splits[split], columns.offsets[at])
+        return None if split <= REVISED else Place(*self.splits[split], columns.offsets[at])
 
     def _made(self) -> Came:
         if self._columns is None:
@@ -126,7 +147,10 @@ class Origins:
         count, times = len(batch.key_lengths), list(batch.timestamps_ms)
         if not batch.record_offsets:  # of a client that says nothing
             return Came(times, [NOWHERE] * count, [0] * count)
-        numbers = [self._number((of.operator_uid, of.topic, of.partition)) if of.topic else NOWHERE for of in batch.origins]
+        numbers = [
+            REVISED if of.revision else self._number((of.operator_uid, of.topic, of.partition)) if of.topic else NOWHERE
+            for of in batch.origins
+        ]
         starts = [of.offset for of in batch.origins]
         if not batch.record_origins:
             return Came(times, numbers[:1] * count, [starts[0] + offset for offset in batch.record_offsets])
@@ -140,7 +164,7 @@ class Origins:
             return {}
         starts: dict[int, int] = dict(zip(reversed(splits), reversed(offsets)))  # that of the first record of each
         origins = [
-            pb.Origin(operator_uid=uid, topic=topic, partition=partition, offset=starts[number])
+            pb.Origin(operator_uid=uid, topic=topic, partition=partition, offset=starts[number], revision=number == REVISED)
             for number in numbers for uid, topic, partition in [self.splits[number]]
         ]
         if len(numbers) == 1:

@@ -72,10 +72,12 @@ class Positions:
         """Whether everything before these offsets is processed."""
         return all(self._position(name) >= end for name, end in ends.items())
 
-    def were_at_ends(self) -> bool:
-        """Whether each split was read to its end at least once."""
+    def were_at_ends(self, first: dict[Split, int]) -> bool:
+        """Whether each split was read to its end at least once, or to the end that it had at `first`."""
         stopped = self.at_ends({})
-        return all(name in self._ends or stopped[name] for name in self.splits)
+        return all(
+            name in self._ends or stopped[name] or name in first and self._position(name) >= first[name] for name in self.splits
+        )
 
     def lag(self, high_watermarks: dict[Split, int]) -> int | None:
         """How many offsets are left to the ends of the splits that are known; None if none is. Any thread may ask."""

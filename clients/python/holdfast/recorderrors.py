@@ -1,14 +1,22 @@
-"""What a program wants of records with which its code fails (docs/failed-records.md)."""
+"""The policies of a job for what fails, and the sinks of its dead letters (docs/failed-records.md)."""
 
 from __future__ import annotations
 
 import re
-from typing import Any, NamedTuple
+from collections.abc import Callable, Iterable
+from itertools import chain
+from typing import Any
 
 from ._proto import job_pb2 as job
+from .deadletters import DeadLetters
 from .errors import JobProgramError
+from .failures import Bounds, Letters, Policy, Tolerance
+from .graph import Input, Node, heads, source_nodes, sources
 from .kafka import KafkaSource
 from .kafkasink import DeliveryGuarantee, KafkaSink
+from .onnodes import is_on_nodes
+from .policies import RecordErrors, Retry
+from .task import Task
 
 CONNECTION = (
     "bootstrap.servers", "client.", "security.", "sasl.", "ssl.", "https.", "enable.ssl.", "enable.sasl.", "oauth", "socket.",
@@ -17,34 +25,89 @@ CONNECTION = (
 """Where the names of properties begin that a producer beside a source takes from it."""
 
 
-class RecordErrors(NamedTuple):
-    """What becomes of a record with which a deserializer, a key selector, a function or a serializer fails."""
+class Policies:
+    """The policy of a job and those of its operators."""
 
-    action: str
-    sink: KafkaSink | str | None = None
+    def __init__(self, nodes: Iterable[Node], errors: RecordErrors, retry: Retry, bounds: Bounds) -> None:
+        """`retry` has the times for policies that name none."""
+        self._nodes, self._bounds = list(nodes), bounds
+        self._errors = errors._replace(retry=errors.retry.over(retry))
+        self._own = {node.uid: node.errors._replace(retry=node.errors.retry.over(retry)) for node in self._nodes if node.errors}
+        self._of_chains: dict[str, dict[str, Node]] = {}  # sinks by the first operator of a chain, and by the source
+        self._of_operators: dict[str, list[Node]] = {}  # sinks, one for each chain in which code of the operator runs
 
-    def proto(self) -> Any:
-        """The action, as the specification of the job has it."""
-        return job.RECORD_ERROR_ACTION_SKIP if self.action == "skip" else job.RECORD_ERROR_ACTION_DEAD_LETTER
+    def sends_letters(self) -> bool:
+        return any(errors.action == "dead-letter" for errors in (self._errors, *self._own.values()))
+
+    def plan_sinks(self, parallelism: int, checkpoints: bool) -> list[Node]:
+        """Returns the operators that write dead letters."""
+        first = heads(self._nodes, parallelism)
+        if self._errors.action == "dead-letter":
+            sinks = {node.uid: sink_of(self._errors, node.source, checkpoints) for node in self._nodes if node.source}
+            self._of_chains = {node.uid: _of_chain(node, sinks) for node in first if node.sink is None and not is_on_nodes(node)}
+        for node in self._nodes:
+            if node.errors is not None and node.errors.action == "dead-letter" and not is_on_nodes(node):
+                self._of_operators[node.uid] = _of_operator(node, node in first, checkpoints)
+        of_chains = chain.from_iterable(of.values() for of in self._of_chains.values())
+        return list(dict.fromkeys(chain(of_chains, *self._of_operators.values())))
+
+    def apply(self, task: Task, job_name: str, letters: Callable[[str], Letters] | None = None) -> None:
+        """Gives a complete chain its policies. `letters` stands in for the sinks, by the uid of an operator or "" for the job."""
+        default = self._policy(self._errors, lambda: letters("") if letters else self._letters_of_chain(task, job_name))
+        own = {
+            uid: self._policy(errors, lambda: letters(uid) if letters else self._letters_of(uid, task, job_name))  # noqa: B023
+            for uid, errors in self._own.items() if uid in task.totals or any(uid == edge for edge, _ in task.leaving)
+        }
+        if any(policy.errors.action != "fail" for policy in (default, *own.values())):
+            task.tolerate(Tolerance(self._bounds, default.letters, job_name, default.errors, own))
+
+    def _policy(self, errors: RecordErrors, letters: Callable[[], Letters | None]) -> Policy:
+        if errors.action != "dead-letter":
+            return Policy(errors)
+        found = letters()
+        return Policy(RecordErrors("fail")) if found is None else Policy(errors, found)
+
+    def _letters_of_chain(self, task: Task, job_name: str) -> Letters | None:
+        return self._letters(self._of_chains.get(task.uid, {}), job_name)
+
+    def _letters_of(self, uid: str, task: Task, job_name: str) -> Letters | None:
+        here = [sink for sink in self._of_operators.get(uid, ()) if sink.inputs[0].node.uid in task.totals]
+        return self._letters({source: sink for sink in here[:1] for source in sources(sink)}, job_name)
+
+    def _letters(self, sinks: dict[str, Node], job_name: str) -> Letters | None:
+        read = {node.uid: node.source for node in self._nodes if node.source}
+        return DeadLetters({source: (sink.uid, sink.sink) for source, sink in sinks.items()}, read, job_name) if sinks else None
 
 
-def fail() -> RecordErrors:
-    """A record that fails ends the attempt, and the job restarts before it: the default, for programs that want no other
-    configuration."""
-    return RecordErrors("fail")
+def _sink_node(uid: str, beside: Node, sink: KafkaSink) -> Node:
+    """Returns a sink in the chain of an operator."""
+    return Node(uid, f"Sink: {uid}", [Input(beside)], parallelism=beside.parallelism, sink=sink, takes_letters=True)
 
 
-def skip() -> RecordErrors:
-    """Records that fail are skipped and counted, once all that they did is undone."""
-    return RecordErrors("skip")
+def _of_chain(head: Node, sinks: dict[str, KafkaSink]) -> dict[str, Node]:
+    """Returns the sinks of a chain by its sources. Sources on one Kafka cluster share a sink."""
+    clusters: dict[Any, Node] = {}
+    found = {}
+    for source in sources(head):
+        cluster = sinks[source].spec().properties["bootstrap.servers"]
+        if cluster not in clusters:
+            uid = f"{head.uid}-dead-letters" if not clusters else f"{head.uid}-{source}-dead-letters"
+            clusters[cluster] = _sink_node(uid, head, sinks[source])
+        found[source] = clusters[cluster]
+    return found
 
 
-def dead_letter(sink: KafkaSink | str) -> RecordErrors:
-    """Records that fail go to a sink, once all that they did is undone: as they were read, with headers that say where and why.
-
-    A topic's name stands for a sink on the Kafka cluster of the source, with the guarantee at-least-once if the job has
-    checkpoints."""
-    return RecordErrors("dead-letter", sink)
+def _of_operator(node: Node, begins_chain: bool, checkpoints: bool) -> list[Node]:
+    """Returns the sinks for an operator's own dead letters: one in its chain, and one wherever its key function runs."""
+    sink, *_ = [sink_of(node.errors, source.source, checkpoints) for source in source_nodes(node)]  # type: ignore[arg-type]
+    if node.sink is not None and begins_chain:
+        raise JobProgramError(
+            f"the sink {node.uid!r} gets its records from other subtasks, and so cannot have dead letters: use skip() or "
+            "retry(), or put a map with the same parallelism before it"
+        )
+    found = [_sink_node(f"{node.uid}-own-dead-letters", node.inputs[0].node if node.sink is not None else node, sink)]
+    senders = dict.fromkeys(given.node for given in node.inputs if given.partitioning == job.PARTITIONING_HASH)
+    return found + [_sink_node(f"{node.uid}-{sender.uid}-own-dead-letters", sender, sink) for sender in senders]
 
 
 def sink_of(errors: RecordErrors, source: Any, checkpoints: bool) -> KafkaSink:

@@ -9,7 +9,8 @@ from . import config
 from ._proto import job_pb2 as job
 from .errors import JobProgramError
 from .failures import Bounds
-from .recorderrors import RecordErrors
+from .policies import DEFAULT_RETRY, RecordErrors, Retry, checked
+from .timewindows import Duration, milliseconds
 
 JOBMANAGER = "jobmanager"
 """For set_checkpoint_storage: checkpoints are kept in the replicated log, which suits small state."""
@@ -93,6 +94,12 @@ class Settings:
             get("execution.record-errors.tolerable-in-a-row", Bounds().in_a_row),
             get("execution.record-errors.tolerable-share", Bounds().share),
         )
+        first, longest, timeout = (
+            get(f"execution.record-errors.retry.{name}") for name in ("initial-backoff", "max-backoff", "timeout")
+        )
+        self.retry_times = Retry(first, longest, timeout).over(DEFAULT_RETRY)
+        self.strict_time: bool = get("pipeline.strict-time", False) or get("pipeline.flink-semantics", False)
+        self._max_idle_lag: int = get("pipeline.max-idle-lag", 0)
         self.reuses_objects: bool = get("pipeline.object-reuse", False)
         self.copy_bytes: int = get("state.working-copy.size", 128 << 20)
         self.flush_delay: float = get("state.flush.max-delay", 1000) / 1000
@@ -179,8 +186,21 @@ class Settings:
 
     def on_record_error(self, errors: RecordErrors) -> None:
         """Says what becomes of a record with which a deserializer, a key selector, a function or a serializer fails: `fail()`,
-        `skip()` or `dead_letter(sink)`. It counts more than execution.record-errors.action."""
-        self._errors = errors
+        `retry()`, `skip()` or `dead_letter(sink)`. It overrides execution.record-errors.action, and the `on_record_error` of a
+        stream or sink overrides it for that operator."""
+        self._errors = checked(errors)
+
+    def enable_strict_time(self) -> Any:
+        """Lets only records move event time, as in Flink: each window has one result, and a silent partition holds time back. By
+        default the clock closes windows too, and records that come afterwards revise their results (docs/time.md)."""
+        self.strict_time = True
+        return self
+
+    def set_max_idle_lag(self, lag: Duration) -> Any:
+        """Sets how long a partition may be silent while others deliver, before windows stop being kept for its records; 5 minutes
+        by default. It has no effect in strict time."""
+        self._max_idle_lag = milliseconds("the max idle lag", lag)
+        return self
 
     def set_restore(
         self, path: str, *, allow_non_restored_state: bool = False, claim: bool = False, output_mode: str = ""
@@ -204,7 +224,8 @@ class Settings:
 
     def complete(self, spec: job.JobSpec) -> None:
         """Adds the settings to a specification."""
-        if self._errors.action != "fail":
+        spec.strict_time, spec.max_idle_lag_ms = self.strict_time, self._max_idle_lag
+        if self._errors.passes_over():
             spec.record_error_action = self._errors.proto()
         spec.checkpoint.CopyFrom(self._checkpoint)
         spec.state_backend.CopyFrom(self._backend)

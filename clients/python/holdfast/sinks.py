@@ -20,13 +20,15 @@ from .window import Window
 
 BATCH_BYTES = 256 << 10  # of output for the host, that leaves at once
 SOON = 0.1  # s that records for other subtasks wait for more, at most
+MOST_AHEAD = 50 * 60_000  # ms that a timestamp may be ahead of the clock: by default Kafka 4 refuses more than an hour
 RECORD_BYTES = 48  # what a record takes in a message beside its bytes, at most
 
 
 @dataclasses.dataclass(slots=True)
 class ProducerRecord:
     """One output record. By default it goes to the sink's topic, to the partition of its key, with the time of writing.
-    `timestamp` is in ms since 1970. A `key` or `value` of None is null."""
+    `timestamp` is in ms since 1970. A time before 1970, or more than 50 minutes ahead of the clock, is written as the present.
+    A `key` or `value` of None is null."""
 
     value: bytes | str | None
     key: bytes | str | None = None
@@ -49,16 +51,21 @@ def record_of(result: Any) -> ProducerRecord:
 
 
 def timed(serializer: Callable[[Any], Any], time_: Callable[[], int | None]) -> Callable[[Any], ProducerRecord]:
-    """Gives each record the time of its value, unless it has one. A time ahead of the clock, such as the end of a window with
-    early results, becomes the present: by default Kafka 4 refuses records that are more than an hour ahead."""
+    """Gives each record the time of its value, unless it has one."""
 
     def serialize(value: Any) -> ProducerRecord:
         record = record_of(serializer(value))
-        if record.timestamp is None and (at := time_()) is not None and at >= 0:  # Kafka has no others
-            record.timestamp = min(at, time.time_ns() // 1_000_000)
+        if record.timestamp is None and (at := time_()) is not None:
+            record.timestamp = writable(at)
         return record
 
     return serialize
+
+
+def writable(timestamp: int) -> int:
+    """Returns the present for a time that a default broker refuses, such as the end of a day's window with early results."""
+    now = time.time_ns() // 1_000_000
+    return timestamp if 0 <= timestamp <= now + MOST_AHEAD else now
 
 
 def complete(record: ProducerRecord) -> None:
@@ -68,7 +75,7 @@ def complete(record: ProducerRecord) -> None:
         if not isinstance(record.timestamp, (int, float)):
             given = type(record.timestamp).__name__
             raise TypeError(f"the timestamp of a record is a number of ms since 1970, and a serializer gave {given}")
-        record.timestamp = int(record.timestamp)
+        record.timestamp = writable(int(record.timestamp))
     if record.headers:
         headers = record.headers.items() if isinstance(record.headers, Mapping) else record.headers
         record.headers = [(_header(name), octets(value)) for name, value in headers]

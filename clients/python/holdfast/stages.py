@@ -10,6 +10,7 @@ from operator import length_hint, lt
 from typing import Any
 
 from .codec import split
+from .copies import copied
 from .crossing import arrived
 from .errors import USER_CODE, blame
 from .functions import KeyedBatch
@@ -144,7 +145,7 @@ class Stage:
             (table,), left = self.tables, iter(self.entries[0][first:end])
             self.task.hand = records, left, end
             if self.times is not None:
-                self.times(self.task.origins.times(records[first:end]))
+                self.times(self.task.origins.times_for_windows(records[first:end]))
             try:
                 for table.current, value in zip(left, values[first:end]):
                     call(value)
@@ -156,6 +157,8 @@ class Stage:
                 self._blame(error, records[end - length_hint(left) - 1])
                 raise
         else:
+            if self.times is not None:
+                self.times(self.task.origins.times_for_windows(records[first:end]))
             for i in range(first, end):
                 self._take(i)
                 try:
@@ -175,7 +178,7 @@ class Stage:
         (table,), left, steps, rows = self.tables, iter(self.entries[0][first:end]), undo.steps, undo.counter()
         self.task.hand, self.task.several, self.operator.keyless = (records, left, end), False, False
         if self.times is not None:
-            self.times(self.task.origins.times(records[first:end]))
+            self.times(self.task.origins.times_for_windows(records[first:end]))
         for entry, value in zip(left, values[first:end]):
             if steps:
                 steps.clear()
@@ -198,11 +201,22 @@ class Stage:
             self.task.undo.entries_of(table, entries[first:end])
 
     def run_one(self, i: int) -> None:
-        """Processes one value, so that it can be undone."""
+        """Processes one value, so that it can be undone. Where it may be tried again, the function gets a copy."""
+        values = self.values
+        if self.task.retries and not self.task.reuses_objects:
+            kept, values[i] = values[i], copied(values[i])
+            try:
+                self._run_one(i)
+            finally:
+                values[i] = kept
+        else:
+            self._run_one(i)
+
+    def _run_one(self, i: int) -> None:
         steps, self.operator.key, self.operator.keyless = self.task.undo.steps, self.keys[i], self.keyless
         self.task.hand, self.task.several = (self.records, (), i + 1), False
         if self.times is not None:
-            self.times(self.task.origins.times(self.records[i : i + 1]))
+            self.times(self.task.origins.times_for_windows(self.records[i : i + 1]))
         for table, entries in zip(self.tables, self.entries):
             entry = table.current = entries[i]
             steps.append((entry_back, (table, entry, entry.value, entry.change, entry.generation)))

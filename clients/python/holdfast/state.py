@@ -11,24 +11,46 @@ from .errors import StateError
 from .keys import refused_key
 from .orderedmap import OrderedMap
 from .ttl import StateTtlConfig, StateVisibility, UpdateType
-from .workingcopy import Entry, Table, WorkingCopy
+from .workingcopy import Entry, Table, Values, WorkingCopy
 
 T = TypeVar("T")
 K = TypeVar("K")
 V = TypeVar("V")
+PART_BYTES = 16  # what an element of a list or an entry of a map takes beside its bytes, at most
 
 
 class State:
     """What all kinds have in common. State belongs to the key of the current record, and may be used only while that is
     processed."""
 
-    __slots__ = ("_table", "_copy", "_ttl_ms", "_ttl", "_hold", "_give", "_default", "_type")
+    __slots__ = ("_table", "_copy", "_ttl_ms", "_ttl", "_hold", "_give", "_default", "_type", "_short")
 
     def __init__(self, table: Table, copy: WorkingCopy, ttl: StateTtlConfig | None, default: Any = None) -> None:
         self._table, self._copy, self._default = table, copy, default
         self._ttl, self._ttl_ms = ttl, ttl.ttl_ms if ttl else 0
         codec: Codec = table.kind.codec
         self._hold, self._give, self._type = codec.hold, codec.give, codec.type
+        self._short = table.most() // 4 - PART_BYTES  # characters or bytes with which a value cannot be too large
+        if codec.type not in (int, float, bool):
+            self._hold = self._hold_bounded
+
+    def _hold_bounded(self, value: Any) -> Any:
+        """Refuses a value above the limit at once, so that the record that makes it is the one that fails."""
+        table = self._table
+        held = table.kind.codec.hold(value)
+        if len(held) > self._short:
+            size = len(table.kind.codec.encode(held))
+            if isinstance(table.kind, Values):
+                table.check_size(table.current, size, table.most())
+            else:
+                table.check_size(table.current, size + 4, table.most(), "an element")
+        return held
+
+    def _grown(self, held: Iterable[Any], more: int = 0) -> None:
+        """Looks at the size of a list or map to which some values were added, where it is bounded as a whole."""
+        if not self._copy.divides:
+            encode = self._table.kind.codec.encode
+            self._table.grow(self._table.current, more + sum(len(encode(one)) + PART_BYTES for one in held))
 
     def _now(self) -> int:
         return self._copy.now() if self._ttl_ms else 0
@@ -113,7 +135,7 @@ class TextState(ValueState[str]):
     __slots__ = ()
 
     def update(self, value: str | None) -> None:
-        if (type(value) is not str or not value.isascii()) and value is not None:
+        if (type(value) is not str or not value.isascii() or len(value) > self._short) and value is not None:
             value = self._hold(value)
         table = self._table
         entry = table.current
@@ -253,6 +275,7 @@ class ListState(State, Generic[T]):
                 self._table.undo.growing(entry.value, change)
             entry.value.extend((now, held) for held in added)
             change.extend(added)
+            self._grown(added)
 
     def update(self, values: Iterable[T]) -> None:
         """Replaces the whole list."""
@@ -265,6 +288,7 @@ class ListState(State, Generic[T]):
         entry, now = self._table.current, self._now()
         entry.value = [(now, value) for value in held] or None
         self._table.change(entry, held)
+        self._grown(held)
 
 
 class MapState(State, Generic[K, V]):
@@ -410,3 +434,5 @@ class MapState(State, Generic[K, V]):
         else:
             entry.value[key] = (self._now(), held)
         change[key] = held
+        if held is not None:
+            self._grown((held,), len(key))

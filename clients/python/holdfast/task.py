@@ -6,6 +6,7 @@ from __future__ import annotations
 import asyncio
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import partial
 from itertools import chain, compress
 from operator import length_hint
 from typing import Any
@@ -14,15 +15,17 @@ from ._proto import operator_pb2 as pb
 from .copies import copied, copied_all, repeats
 from .crossing import Head
 from .errors import USER_CODE, Failure, HoldfastError, StateError, TooLargeError, blame, blamed
-from .failures import Failed, Tolerance, text
+from .failures import Failed, Tolerance, message, text
 from .functions import collected, instance
 from .operators import Operator
-from .origins import NOWHERE, Came, Origins, Place
+from .origins import NOWHERE, REVISED, Came, Origins, Place
 from .placement import placement
 from .sinks import Output, Published
 from .stages import Columns, Each, Stage, nothing
 from .timekeeper import Ask, Timekeeper
+from .totals import Totals
 from .undo import Undo
+from .units import Units
 from .workingcopy import NO_ENTRY, Missing, WorkingCopy
 
 
@@ -35,6 +38,12 @@ def _only(results: list[Any]) -> Any:
     if len(results) != 1:
         raise RuntimeError(f"the deserializer raised StopIteration, or has {len(results)} values for a record")
     return results[0]
+
+
+def _afresh(call: Callable[..., Any], keep: Any, copies: bool, value: Any, *more: Any) -> Any:
+    """Calls a function so that it can be called again with the same value. A generator runs here, in `keep`."""
+    result = call(copied(value) if copies else value, *more)
+    return result if keep is None else next(keep(iter([result])))
 
 
 class Task:
@@ -69,7 +78,8 @@ class Task:
         self.tolerance: Tolerance | None = None  # takes records that fail; without one the attempt does
         self.undo: Any = None  # an Undo, where there is a tolerance
         self.failed: dict[int, Failed] = {}  # records of the batch that the tolerance takes, once those before them are done
-        self.late_records = 0  # that came too late for windows and joins
+        self.retries = False  # some policy tries units again
+        self.totals, self.units = Totals(), Units(self)
         self.ended = {(record.topic, record.partition, record.offset) for record in assign.failed_records}
         self.deserialize: Callable[[list[Any]], list[Any]] = list
         self.head: Columns = nothing
@@ -80,24 +90,28 @@ class Task:
         self.routed = pb.OutputBatch()  # the batch in hand, if another subtask has sent it
         self._settled = self._most = 0
         self.ask_due: Ask = _no_timers  # asks for timers that are due
+        self.strict, self.has_data_time, self.checkpoints = assign.strict_time, assign.data_time, assign.checkpoints_enabled
+        self.closed_windows = {closed.operator_uid: closed.through_ms for closed in assign.closed_windows}
+        self.out_of_orderness = assign.max_out_of_orderness_ms if assign.HasField("max_out_of_orderness_ms") else None
+        self.revising = False  # a window puts out a revision
         self.time, self.at = Timekeeper(self, lambda *args: self.ask_due(*args)), None  # the time in hand, if no record has it
         self.event_time = assign.event_time
-        self.is_table = False  # its source is read to the end before time goes on
+        self.is_table = assign.loads_table  # its source is read to the end before time goes on
         self._loop: asyncio.AbstractEventLoop | None = None
 
     def tolerate(self, tolerance: Tolerance) -> None:
-        """Passes over records with which user code fails. It is called when the chain is complete."""
-        self.tolerance = tolerance
-        self._set_undo(Undo(list(self.outputs)))
-        if tolerance.letters is not None:
-            self.outputs += tolerance.letters.outputs  # those are not undone
+        """Passes over records with which user code fails, or tries them again. It is called when the chain is complete."""
+        self.tolerance, self.retries = tolerance, tolerance.retries
+        self._set_undo(Undo(list(self.outputs), self.totals.counts))
+        for letters in tolerance.letters:
+            self.outputs += letters.outputs  # those are not undone
 
     def look_at_sizes(self, most: int) -> None:
         """Looks after each record whether a value of keyed state has become larger than that; 0: no more. It takes its time, so
         it is for attempts after one that found such a value only when the value left, together with those of other records."""
         self._most = most
         if self.tolerance is None:
-            self._set_undo(Undo(list(self.outputs)) if most else None)
+            self._set_undo(Undo(list(self.outputs), self.totals.counts) if most else None)
 
     def _set_undo(self, undo: Undo | None) -> None:
         self.undo = undo
@@ -134,6 +148,7 @@ class Task:
         if self.tolerance is not None:
             self.tolerance.begin(done)
         self.failing, self.together, self.batch, self.failed, self._settled = None, 1, records, {}, 0
+        self.totals.begin()
         for stage in self.stages:
             stage.clear()
         indexes: Sequence[int] = range(len(records))
@@ -188,11 +203,18 @@ class Task:
     def came(self) -> Came:
         """Where the record in hand comes from. Of several the first has the time, and none is the origin."""
         index = self.in_hand()
-        if index is None:
-            return Came([self.at or 0], [NOWHERE], [0])
+        if index is None or self.revising:
+            return Came([self.at or 0], [REVISED if self.revising else NOWHERE], [0])
         came = self.origins.came((index,))
         times = came.times if self.at is None else [self.at]
         return Came(times, [NOWHERE], [0]) if self.several else Came(times, came.splits, came.offsets)
+
+    def revised(self) -> bool:
+        """Reports whether the value in hand comes from a revised result of a window."""
+        if self.revising or not self.origins.has_revisions:
+            return self.revising
+        index = self.in_hand()
+        return index is not None and not self.several and self.origins.is_revision(index)
 
     def timestamp(self) -> int | None:
         """The time of what is in hand: a record, a timer, or what a function has put out with a time of its own."""
@@ -239,14 +261,17 @@ class Task:
             raise
         except USER_CODE:
             pass  # it comes again with the value that it is about
-        return self.for_each(one, values, records, operator)
+        return self.for_each(one, values, records, operator, changes=False)
 
     def for_each(
         self, call: Callable[..., Any], values: list[Any], records: Sequence[int], operator: str, *more: Iterable[Any],
-        keep: Callable[[Iterator[Any]], Iterator[Any]] | None = None,
+        keep: Callable[[Iterator[Any]], Iterator[Any]] | None = None, changes: bool = True,
     ) -> tuple[list[Any], list[Any], Sequence[int]]:
         """Calls a function without effects with each value, and with what `more` has for it. Returns the results with their
-        values and records; those of records with which it fails are left out. `keep` gets each result before the next call."""
+        values and records; those of records with which it fails are left out. `keep` gets each result before the next call.
+        `changes`: the function may change its value, so it needs a copy where it may be called again."""
+        if self.retries:
+            call, keep = self.units.retried(partial(_afresh, call, keep, changes and not self.reuses_objects), operator), None
         results: list[Any] = []
         columns, wrong = list(map(iter, (values, *more))), set()
         self.hand, self.several = (records, columns[0], len(values)), False
@@ -267,7 +292,7 @@ class Task:
 
     def fail(self, record: int, error: BaseException, operator: str) -> None:
         """Notes a record with which the code of an operator failed. Raises the error where that is not tolerated."""
-        if self.tolerance is None or isinstance(error, Failure):
+        if self.tolerance is None or not self.tolerance.passes_over(error, operator):
             blame(error, operator)
             self.failing = record
             raise error
@@ -279,9 +304,23 @@ class Task:
         """Hands over the records that failed before `stop`."""
         for record in sorted(record for record in self.failed if self._settled <= record < stop):
             self.failing = record  # if its dead letter cannot be written
-            self.tolerance.take(record, self.shown(record), self.failed[record])  # type: ignore[union-attr]
+            shown, why = self.shown(record), self.failed[record]
+            self.count_failed(shown, why)
+            self.tolerance.take(record, shown, why)  # type: ignore[union-attr]
         self.failing = None
         self._settled = max(self._settled, stop)
+
+    def count_failed(self, record: Any, why: Failed) -> None:
+        """Counts a unit that is passed over, at the operator whose code has failed. A key function that runs before an edge
+        counts at the operator that sends over it, since a subtask reports only the operators of its own chain."""
+        senders = [edge.from_uid for (uid, _), edge in self.leaving.items() if uid == why.operator]
+        tally = self.totals.of(senders[0] if senders and why.operator not in self.totals else why.operator)
+        if self.tolerance.policy(why.error, why.operator).letters is None:  # type: ignore[union-attr]
+            tally.skipped += 1
+        else:
+            tally.dead_lettered += 1
+        if "failed" not in tally.notices:
+            tally.notice("failed", message(record, why), logged=True)
 
     def without_bad_keys(self, limit: int) -> Missing:
         """Lets the records fail whose keys cannot be stored, or are larger than that. Returns the keys that are missing still."""
@@ -310,6 +349,10 @@ class Task:
             stop = self._run(start, stop, inbox)
         if self.undo is not None:
             self._settle(stop)
+            self.units.settle()
+        self.totals.passed(start, stop, self.failed)
+        if self._origin is None:
+            self.totals.read(self.uid, stop - start)
         for table in self.copy.tables:
             table.current = NO_ENTRY
             table.hand({})
@@ -334,10 +377,11 @@ class Task:
             if self._run_together(stages[0], start, stop):
                 return stop
             inbox = ()  # or what is left would be tried together again, and perhaps fail again
-        elif len(stages) == 1 and stages[0].simple and not self._most:
+        elif len(stages) == 1 and stages[0].simple and not (self._most or self.retries):
             return stages[0].run_undoable(start, stop, inbox)
         places, steps, rows = [bisect_left(stage.records, start) for stage in stages], undo.steps, undo.counter()
-        for record in range(start, stop):
+        record, backoff = start, None
+        while record < stop:
             if steps:
                 steps.clear()
             undo.mark = rows()
@@ -353,10 +397,14 @@ class Task:
                     self._check_sizes()
             except USER_CODE as error:
                 undo.back()
+                if backoff := self.units.wait_to_retry(error, stage.operator.uid, backoff):
+                    places = [bisect_left(stage.records, record) for stage in stages]
+                    continue
                 self.fail(record, error, stage.operator.uid)
+            record, backoff = record + 1, None
             if inbox:
-                return record + 1
-        return stop
+                break
+        return record
 
     def _check_sizes(self) -> None:
         for table, entry in self.undo.entries():
@@ -395,8 +443,8 @@ class Task:
         return states
 
     def close(self) -> None:
-        if self.tolerance is not None and self.tolerance.letters is not None:
-            self.tolerance.letters.close()
+        for letters in self.tolerance.letters if self.tolerance is not None else ():
+            letters.close()
         for _, function in self.functions:
             if hasattr(function, "close"):
                 function.close()

@@ -7,39 +7,50 @@
         test.send("a", "b", "a")
         assert test.output() == ["a 1", "b 1", "a 2"]
 
-The functions run as in a job, with the same types of state, limits and timers. No node is asked, and time passes when the test
-says so."""
+The functions run as in a job, with the same types of state, limits, timers and policies for errors. No node is asked, and time
+passes when the test says so."""
 
 from __future__ import annotations
 
 import inspect
-import struct
 from collections.abc import Callable
 from datetime import datetime
-from typing import Any
+from typing import Any, NamedTuple
 
 from ._proto import job_pb2 as job
-from ._proto import operator_pb2 as pb
-from .codec import chunk
 from .copies import copied
 from .datastream import DataStream
 from .environment import StreamExecutionEnvironment
-from .errors import JobProgramError
+from .errors import JobProgramError, StateError
+from .failures import Failed, Unit
 from .graph import Node
-from .operators import Operator
+from .operators import Operator, seen_key_types
 from .sinks import Output, Published
 from .slot import LIMITS
+from .splittimes import SplitTimes
 from .stages import Stage
 from .state import MapState, ValueState
 from .task import Task
-from .timekeeper import Due
+from .testnode import TestNode
 from .timerkeys import TimerKey
 from .timers import BEGIN_OF_TIME, END_OF_TIME, TimeDomain
 from .timewindows import Duration, milliseconds
 from .watermarks import millis
-from .workingcopy import NO_ENTRY, Elements, Missing, Table, Values, WorkingCopy
+from .workingcopy import NO_ENTRY, WorkingCopy
 
-_INT64 = struct.Struct("<q")
+COUNTS = "records_in", "records_out", "late", "late_emitted", "skipped", "dead_lettered", "revised"
+
+
+class DeadLetter(NamedTuple):
+    """What a job would write to its dead-letter topic."""
+
+    unit: str
+    """record, window, pair or timer."""
+    operator: str
+    """The uid of the operator whose code failed."""
+    value: Any
+    """The value that was sent. For the other units, a dict with the key and what failed."""
+    error: BaseException
 
 
 class _Source:
@@ -69,6 +80,9 @@ class _Record:
     def offset(self) -> int:
         return self.at
 
+    def value(self) -> bytes:
+        return repr(self.given).encode(errors="replace")
+
     def key(self) -> None:
         return None
 
@@ -81,7 +95,7 @@ class _Copy(WorkingCopy):
 
     def __init__(self, test: StreamTest) -> None:
         super().__init__(1 << 62, False, divides=True)
-        self._test = test
+        self._test, self.value_bytes = test, LIMITS.value_bytes
 
     def host_ms(self) -> int:
         return self._test.now
@@ -102,49 +116,21 @@ class _Results(Output):
         return rows
 
 
-class _Node:
-    """Keeps what a node would: values since the last restart, and timers since they were set."""
+class _Letters:
+    """Keeps the dead letters of a test."""
 
-    def __init__(self, spec: job.JobSpec) -> None:
-        self.state_ids: list[pb.StateId] = []
-        self.values: dict[int, dict[Any, bytes]] = {}
-        self.timers: dict[int, set[bytes]] = {}
-        for operator in spec.operators:
-            for state in operator.states:
-                number = len(self.state_ids)
-                self.state_ids.append(pb.StateId(operator_uid=operator.uid, state_name=state.name, id=number))
-                if state.kind == job.STATE_KIND_TIMERS:
-                    self.timers[number] = set()
-                else:
-                    self.values[number] = {}
+    def __init__(self) -> None:
+        self.outputs: list[Output] = []
+        self.rows: list[DeadLetter] = []
 
-    def fetch(self, missing: Missing) -> None:
-        for table, keys in missing:
-            stored, held = self.values[table.state_id], list(keys)
-            table.load(held, [table.kind.load(b"\1", [len(stored[k])], stored[k])[0] if k in stored else None for k in held], 0)
+    def put(self, record: Any, why: Failed) -> None:
+        if isinstance(record, Unit):
+            self.rows.append(DeadLetter(record.kind, why.operator, {"key": record.key} | record.content, why.error))
+        else:
+            self.rows.append(DeadLetter("record", why.operator, record.given, why.error))
 
-    def due(self, table: Table, until: int | None, after: bytes) -> Due:
-        last = table.copy.now() if until is None else until
-        times = {key: TimerKey.decode(key).timestamp for key in sorted(self.timers[table.state_id]) if key > after}
-        return Due([key for key, time in times.items() if time <= last], [], next((t for t in times.values() if t > last), None))
-
-    def flush(self, copy: WorkingCopy) -> None:
-        """Takes what has changed, or refuses it."""
-        for table in copy.tables:
-            for entry in table.dirty if table.state_id in self.timers else ():
-                (self.timers[table.state_id].discard if entry.value is None else self.timers[table.state_id].add)(entry.key)
-        for changes in copy.take():
-            changes.pack(LIMITS)
-            changes.table.acknowledged = changes.generation
-
-    def keep(self, copy: WorkingCopy) -> None:
-        """Stores all values, as a checkpoint has them."""
-        for table in copy.tables:
-            stored = self.values.get(table.state_id, {})
-            for key, entry in table.entries.items() if table.state_id in self.values else ():
-                stored.pop(key, None)
-                if entry.value is not None:
-                    stored[key] = _stored(table.kind, entry.value)
+    def close(self) -> None:
+        pass
 
 
 class StreamTest:
@@ -154,27 +140,47 @@ class StreamTest:
     are those of the program. Values are sent as they are, in place of what a deserializer makes of records.
 
     `clock` is the time at which the test begins, in ms since 1970 or as a datetime. Values have the time of the clock where
-    `send` names none."""
+    `send` names none. `configure` gets the environment, for settings such as `env.on_record_error(skip())` and
+    `env.enable_strict_time()`.
 
-    def __init__(self, build: Callable[..., Any], clock: int | datetime = 0) -> None:
-        self.now, self._reached = millis(clock), BEGIN_OF_TIME
-        self._env, self._results = StreamExecutionEnvironment("unix:nowhere"), []  # type: ignore[var-annotated]
-        sources = [DataStream(self._env, self._env.add(Node(name, "Source", source=_Source()))) for name in _names(build)]
-        self._sources = [stream._node for stream in sources]
+    Values do not move the watermark. On a cluster it follows them some ms later, so whether a value that is further out of order
+    than its strategy allows comes late depends on the pace; the log names the first such value. Call `watermark` to test either
+    outcome."""
+
+    def __init__(
+        self, build: Callable[..., Any], clock: int | datetime = 0,
+        configure: Callable[[StreamExecutionEnvironment], Any] = lambda env: None,
+    ) -> None:
+        self.now, self._reached, self._data_time = millis(clock), BEGIN_OF_TIME, BEGIN_OF_TIME
+        self._configure, self._node, self._letters = configure, TestNode(), _Letters()
+        self._results: list[_Results] = []
+        self._loading = True  # values wait for the tables of joins
+        self._sent: dict[str, int] = {}  # by the sources, how many values they have had
+        self._before: list[job.OperatorTotals] = []  # of the attempts before the last restart
+        self._deploy(build)
+        self._begin({}, [])
+
+    def _deploy(self, build: Callable[..., Any]) -> None:
+        env = StreamExecutionEnvironment("unix:nowhere")
+        self._configure(env)
+        sources = [DataStream(env, env.add(Node(name, "Source", source=_Source()))) for name in _names(build)]
         seen = build(*sources)
-        for stream in seen if isinstance(seen, tuple) else (seen,):
-            self._look_at(stream)
-        self._node = _Node(self._env.job_spec("test"))
-        self._begin({})
+        for number, stream in enumerate(seen if isinstance(seen, tuple) else (seen,)):
+            self._look_at(env, stream, number)
+        self._node.deploy(env.job_spec("test", letter_sinks=False), self._reached, self._data_time)
+        self._env, self._sources = env, [stream._node for stream in sources]
 
-    def _look_at(self, stream: Any) -> None:
+    def _look_at(self, env: StreamExecutionEnvironment, stream: Any, number: int) -> None:
         if not isinstance(stream, DataStream):
             raise JobProgramError(f"a StreamTest looks at the stream that its function returns, and not at {stream!r}")
-        results, node = _Results(self), Node(self._env.free_uid("seen"), "Sink")
-        self._results.append(results)
-        self._env.add(node).read(stream._without_keys())
+        if number == len(self._results):
+            self._results.append(_Results(self))
+        results, node = self._results[number], Node(env.free_uid("seen"), "Sink")
+        env.add(node).read(stream._without_keys())
 
         def build(task: Task, _: Any, behind: Stage | None) -> Any:
+            if results not in task.outputs:
+                task.outputs.append(results)
             if behind is not None:
                 return results.put
             stage = Stage(Operator(node.uid, False, task), None, None)
@@ -184,67 +190,109 @@ class StreamTest:
 
         node.build = build
 
-    def _begin(self, restored: dict[tuple[str, str], bytes]) -> None:
-        assign = pb.Assign(parallelism=1, state_ids=self._node.state_ids, event_time=True)
-        self._task = Task(assign, restored, _Copy(self), Published(assign, None, None, None), self._node.fetch)  # type: ignore
-        self._task.ask_due, self._task.reuses_objects = self._node.due, self._env.reuses_objects
-        self._heads = {node.uid: node.connect(self._task, None) for node in self._sources}
+    def _begin(self, restored: dict[tuple[str, str], bytes], key_types: list[job.KeyType]) -> None:
+        assign = self._node.assign(key_types)
+        task = self._task = Task(assign, restored, _Copy(self), Published(assign, None, None, None), self._node.fetch)  # type: ignore
+        task.ask_due, task.reuses_objects, task.units.sleep = self._node.due, self._env.reuses_objects, self._sleep
+        self._heads = {node.uid: node.connect(task, None) for node in self._sources}
+        self._env._policies().apply(task, "test", lambda _: self._letters)
+        specs = {operator.uid: operator for operator in self._node.spec.operators}
+        ordered = any(spec.HasField("definition") for spec in specs.values())
+        self._times = {
+            node.uid: SplitTimes(task, node.uid, specs[node.uid].watermarks.max_out_of_orderness_ms, with_clock=False)
+            for node in self._sources if ordered and specs[node.uid].HasField("watermarks") and not node.is_table
+        }
+        self._settle()
+
+    def _sleep(self, seconds: float) -> None:
+        """Lets the pause before a retry pass by the clock of the test."""
+        self.now += round(seconds * 1000)
 
     # What happens
 
     def send(self, *values: Any, at: int | datetime | None = None, to: str = "") -> None:
         """Sends values to the stream, or to the one that the parameter `to` of the function has. `at` is their time, in ms since
-        1970 or as a datetime: by default that of the clock."""
+        1970 or as a datetime: by default that of the clock. The values of one call are a batch, which revises a window once."""
         if to and to not in self._heads or not to and len(self._heads) > 1:
             raise JobProgramError(f"the streams of this test are {', '.join(self._heads)}: name one with to=")
-        time = self.now if at is None else millis(at)
-        records = [_Record(value, time, i) for i, value in enumerate(values)]
-        together = any(stage.whole for stage in self._task.stages)
-        for batch in [records] if together else [[record] for record in records]:
-            self._take(batch, self._heads[to or self._sources[0].uid])
+        time, to = self.now if at is None else millis(at), to or self._sources[0].uid
+        first = self._sent.get(to, 0)
+        records, self._sent[to] = [_Record(value, time, i) for i, value in enumerate(values, first)], first + len(values)
+        together = any(stage.whole for stage in self._task.stages) or self._task.chooses_key_type()
+        for batch in [records] if together and records else [[record] for record in records]:
+            self._take(batch, to)
+        self._task.time.revise()
+        self._node.flush(self._task.copy)
 
-    def _take(self, batch: list[_Record], head: Any) -> None:
-        task = self._task
-        task.deserialize, task.head = lambda records: [copied(record.given) for record in records], head
-        if missing := task.collect(batch):
+    def _take(self, batch: list[_Record], source: str) -> None:
+        task, done = self._task, 0
+        task.deserialize, task.head, task.uid = lambda records: [copied(r.given) for r in records], self._heads[source], source
+        missing = task.collect(batch, sum(self._sent.values()) - self._sent[source] + batch[0].at)
+        if missing:
+            try:
+                list(task.copy.requests(missing, LIMITS))
+            except StateError:  # a key is too large, or cannot be stored
+                missing = task.without_bad_keys(LIMITS.key_bytes)
             task.fetch(missing)
             task.complete()
-        task.run(0, len(batch), ())
-        self._settle()
+        while done < len(batch):
+            done = task.run(done, len(batch) if any(stage.whole for stage in task.stages) else done + 1, ())
+            self._node.flush(task.copy)
+            task.time.tick()
+        if source in self._times:
+            self._times[source].note(0, len(batch))
 
-    def watermark(self, time: int | datetime) -> None:
-        """Says that no older values are to come, which fires what is due until then."""
+    def watermark(self, time: int | datetime, data_time: int | datetime | None = None) -> None:
+        """Says that no older values are to come, which fires what is due until then.
+
+        With `data_time` it is the clock that has moved the watermark, as during a pause of the producer, and the records have
+        only come that far: values between the two times revise the results of their windows."""
+        if data_time is not None and self._env.strict_time:
+            raise JobProgramError("in strict time the clock does not move the watermark: leave data_time out")
         self._reached = max(self._reached, millis(time))
+        self._data_time = max(self._data_time, min(millis(time if data_time is None else data_time), self._reached))
+        self._loading = False
         self._settle()
 
     def pass_time(self, duration: Duration) -> None:
         """Lets the clock go on, by a timedelta or a number of ms."""
         self.now += milliseconds("the time that passes", duration)
+        self._loading = False
         self._settle()
 
     def end(self) -> None:
         """Ends the stream, and with it event time."""
         self.watermark(END_OF_TIME)
 
-    def restart(self) -> None:
-        """Goes on in another process, from a checkpoint: with all state and timers, and nothing that a function has in fields."""
-        contents = {(state.operator_uid, state.state_name): state.content for state in self._task.snapshot(1)}
-        self._node.keep(self._task.copy)
-        self._task.close()
-        self._begin(contents)
-        self._settle()
+    def restart(self, build: Callable[..., Any] | None = None) -> None:
+        """Goes on in another process, from a checkpoint: with all state and timers, and nothing that a function has in fields.
+        With `build` that process has a new version of the program. Raises JobProgramError if a cluster would refuse that."""
+        task = self._task
+        contents = {(state.operator_uid, state.state_name): state.content for state in task.snapshot(1)}
+        if build is not None:
+            self._deploy(build)
+        self._node.keep(task.copy)
+        self._before += task.totals.proto()
+        task.close()
+        self._begin(contents, seen_key_types(operator for operator, _ in task.functions))
+        self._task.copy.arrivals = task.copy.arrivals  # the clock of a test may stand still
 
     # What is to be seen
 
     def output(self, stream: int = 0, times: bool = False) -> list[Any]:
         """The values that have come out since the last call; where the function returned several streams, of one by its place.
         With `times` each is a pair with its time. What timers of one moment put out for several keys is in the order of a node,
-        first those of shorter keys."""
+        first those of shorter keys.
+
+        The tables of joins count as read when the test first looks at output or state, or moves time. Values that were sent
+        before are joined then, with the newest rows."""
+        self._finish_loading()
         rows = self._results[stream].take()
         return rows if times else [value for value, _ in rows]
 
     def state(self, key: Any, uid: str = "") -> dict[str, Any]:
         """What a function keeps for a key, by the names of its states. The `uid` says which function, if there are several."""
+        self._finish_loading()
         operator = self._keyed(uid)
         operator.hand(operator.keys.one(key), self._task)
         seen = {name: _shown(state) for name, state in operator.kept.items()}
@@ -267,7 +315,36 @@ class StreamTest:
     @property
     def late_records(self) -> int:
         """How many values came too late for windows and joins since the last restart."""
-        return self._task.late_records
+        return sum(totals.late + totals.late_emitted for totals in self._task.totals.proto())
+
+    def dead_letters(self) -> list[DeadLetter]:
+        """What has gone to dead-letter topics since the last call."""
+        self._finish_loading()
+        rows, self._letters.rows = self._letters.rows, []
+        return rows
+
+    def totals(self, uid: str) -> dict[str, int]:
+        """What an operator has done since the test began, as `holdfast describe` counts it: records_in, records_out, late,
+        late_emitted, skipped, dead_lettered and revised. The uid of a source is the name of its parameter."""
+        found = self._totals(uid)
+        return {name: sum(getattr(totals, name) for totals in found) for name in COUNTS}
+
+    def notices(self, uid: str) -> dict[str, str]:
+        """What `holdfast describe` would say of the results of an operator, by kinds such as late, failed or revised."""
+        return {notice.kind: notice.text for totals in reversed(self._totals(uid)) for notice in totals.notices}
+
+    def _totals(self, uid: str) -> list[job.OperatorTotals]:
+        self._finish_loading()
+        every = [*self._before, *self._task.totals.proto()]
+        if not (found := [totals for totals in every if totals.operator_uid == uid]):
+            known = ", ".join(dict.fromkeys(totals.operator_uid for totals in every))
+            raise JobProgramError(f"no operator has the uid {uid!r}; there are {known}")
+        return found
+
+    def _finish_loading(self) -> None:
+        if self._loading and any(operator.time.loading for operator, _ in self._task.functions) and self._sent:
+            self._loading = False
+            self._settle()
 
     def _keyed(self, uid: str) -> Operator:
         found = [operator for operator, _ in self._task.functions if operator.keyed and uid in ("", operator.uid)]
@@ -279,8 +356,8 @@ class StreamTest:
     def _settle(self) -> None:
         """Fires what is due, and lets the node have what has changed."""
         self._node.flush(self._task.copy)
+        self._task.time.advance(self._reached, self._data_time, self._loading)
         self._task.time.tick()
-        self._task.time.advance(self._reached)
         self._node.flush(self._task.copy)
 
 
@@ -295,14 +372,3 @@ def _shown(state: Any) -> Any:
     if isinstance(state, ValueState):
         return state.value()
     return dict(state.items()) if isinstance(state, MapState) else state.get()
-
-
-def _stored(kind: Any, held: Any) -> bytes:
-    """A value as a node has it."""
-    encode = kind.codec.encode
-    if isinstance(kind, Values):
-        return _INT64.pack(held[0]) + encode(held[1]) if kind.timed else encode(held)
-    time = _INT64.pack if kind.timed else lambda _: b""
-    if isinstance(kind, Elements):
-        return b"".join(time(at) + chunk(encode(value)) for at, value in held)
-    return b"".join(time(at) + chunk(key) + chunk(encode(value)) for key, (at, value) in sorted(held.items()))

@@ -16,7 +16,7 @@ from .graph import Graph, Input, Node, crossing, sources
 from .kafkasink import DeliveryGuarantee, KafkaSink
 from .keys import Keys
 from .operators import Operator
-from .sinks import Output, ProducerRecord
+from .sinks import Output, ProducerRecord, writable
 from .stages import Columns, Stage
 from .task import Task
 from .throughtopic import KafkaTopic, TopicSource
@@ -26,6 +26,8 @@ VALUE = b"\x02"  # the first byte; 1 is a null, which no value of Python is
 JOB_SIZE, CUT_SIZE, DIGITS = 12, 8, 8
 MAX_ORIGINS = 500  # jobs before this one that may have records in a topic which are not read yet
 SERVERS = "bootstrap.servers"
+REVISION, TIME = "__holdfast.revision", "__holdfast.timestamp"
+"""The headers of a record that comes from a revised result, and of one with a time that Kafka would refuse as its timestamp."""
 DROPPED = object()  # in place of a record that belongs to another job
 
 
@@ -106,7 +108,12 @@ class Passing:
         if size > self._most:
             raise TooLargeError(f"a key has {size} bytes, at most {self._most} are allowed")
         _, cell = self._codec.pack([self._codec.hold(value)])
-        timestamp, headers = self._task.time_and_headers()
+        timestamp, given = self._task.time_and_headers()
+        headers = [header for header in given if header[0] not in (REVISION, TIME)]
+        if self._task.revised():
+            headers.append((REVISION, b""))
+        if timestamp is not None and writable(timestamp) != timestamp:
+            headers.append((TIME, b"%d" % timestamp))
         return ProducerRecord(self._origin + cell, key, headers=headers, timestamp=timestamp)
 
 
@@ -140,7 +147,7 @@ def through(env: Graph, given: Input, without_keys: list[Input], topic: KafkaTop
 
     def enter(task: Task) -> None:
         _, lineage = task.operator(uid, False, Lineage(task.job))
-        reader = Arriving(lineage, crossing(given), reads.connect(task, None))
+        reader = Arriving(task, lineage, crossing(given), reads.connect(task, None))
         task.deserialize, task.head = reader.deserialize, reader.take
 
     reads.enter = enter
@@ -150,8 +157,8 @@ def through(env: Graph, given: Input, without_keys: list[Input], topic: KafkaTop
 class Arriving:
     """Makes values of records."""
 
-    def __init__(self, lineage: Lineage, codec: Crossing, take: Columns) -> None:
-        self._lineage, self._codec, self._take, self._dropped = lineage, codec, take, False
+    def __init__(self, task: Task, lineage: Lineage, codec: Crossing, take: Columns) -> None:
+        self._task, self._lineage, self._codec, self._take, self._dropped = task, lineage, codec, take, False
 
     def deserialize(self, records: list[Any]) -> list[Any]:
         cells = [record.value() for record in records]
@@ -168,7 +175,18 @@ class Arriving:
             self._dropped = False
             records = [record for value, record in zip(values, records) if value is not DROPPED]
             values = [value for value in values if value is not DROPPED]
+        if self._task.event_time:
+            self._read_headers(records)
         self._take(values, records)
+
+    def _read_headers(self, records: Sequence[int]) -> None:
+        batch, origins = self._task.batch, self._task.origins
+        for record in records:
+            for name, value in batch[record].headers() or ():
+                if name == REVISION:
+                    origins.mark_revision(record)
+                elif name == TIME:
+                    origins.set_time(record, int(value))
 
 
 class Ends:

@@ -8,19 +8,19 @@ import heapq
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
-from ._proto import error_pb2 as errors
-from ._proto import operator_pb2 as pb
 from .codec import BYTES
-from .errors import USER_CODE, Failure, StateError, TooLargeError, blame, blamed
-from .failures import Failed, Moved, stack, text
+from .errors import USER_CODE, Failure, StateError
+from .failures import Unit
 from .keys import Keys
 from .timerkeys import behind, read_timer, timer_key, type_name, type_of
-from .timers import BEGIN_OF_TIME, END_OF_TIME, TimeDomain
+from .timers import BEGIN_OF_TIME, DATA_TIME, END_OF_TIME, PENDING, TimeDomain
+from .units import fatal
 from .workingcopy import NO_ENTRY, Entry, Table, Values, WorkingCopy
 
 PAGE = 4096  # timers that are asked for at a time, with the state of their keys
 TRIM_FROM = 10_000  # changes that are remembered before it is looked which of them are stored
 LONGEST_NAME = 200  # characters
+MOST_AT_END = 1000  # event timers that the timers of one key may set once time has ended
 NEVER = END_OF_TIME + 1
 SCALAR = {"int64": "int", "float64": "float", "bool": "bool"}  # types of keys, as nodes and as timers know them
 Item = Any
@@ -48,7 +48,7 @@ class TimerValues(Values):
 class Timers:
     """Those of one operator and domain."""
 
-    def __init__(self, domain: TimeDomain, name: str, state_id: int, copy: WorkingCopy) -> None:
+    def __init__(self, domain: Any, name: str, state_id: int, copy: WorkingCopy) -> None:
         self.domain, self.table = domain, Table(name, state_id, TimerValues(BYTES), Keys(), copy)
         copy.tables.append(self.table)
         self.next = BEGIN_OF_TIME  # nothing that only the node knows is due before
@@ -168,44 +168,81 @@ class OperatorTime:
 
     def __init__(self, operator: Any, task: Any) -> None:
         self._operator, self._task = operator, task
-        self.timers: dict[TimeDomain, Timers] = {}
-        self.results_at: int | None = None
-        """The time of what the function puts out next, where it is not that of what is in hand. It ends with the call."""
-        self.call: Callable[[int, TimeDomain, str], None] | None = None  # fires a timer of the key in hand
+        self.timers: dict[Any, Timers] = {}  # by TimeDomain, and DATA_TIME
+        self.reached = self.data_time = BEGIN_OF_TIME  # of an operator with timers: the times whose timers fire or have fired
+        self.loading = False  # it waits for its table, and none of its timers fires
+        self.call: Callable[[int, Any, str], None] | None = None  # fires a timer of the key in hand
+        self._builtin = False
+        self._set_at_end: dict[Any, int] = {}  # by the keys
+
+    def serve(self, function: Any, data_timers: int | None) -> None:
+        """Makes this the time of a window or a join, with the id of its state $data-time if the job has one."""
+        self._builtin, self.loading = True, function.waits_for_tables
+        if data_timers is not None:
+            self.timers[DATA_TIME] = Timers(DATA_TIME, DATA_TIME, data_timers, self._task.copy)
 
     def timestamp(self) -> int | None:
         return self._task.timestamp()
 
     def watermark(self) -> int:
-        return self._task.time.watermark
+        return max(self.reached, self._task.time.watermark)
 
     def processing_time(self) -> int:
         return self._task.copy.now()
 
-    def set_timer(self, domain: TimeDomain, timestamp: int, name: str) -> None:
-        if self._timers(domain).set(self._item(timestamp, name), timestamp):
+    def set_timer(self, domain: Any, timestamp: int, name: str) -> None:
+        event = domain is TimeDomain.EVENT_TIME
+        if event and self.reached == END_OF_TIME and not self._builtin and not self._may_set_at_end():
+            return
+        due = self._timers(domain).set(self._item(timestamp, name), timestamp)
+        if due and domain is not DATA_TIME and not (event and self._task.strict):
             self._task.time.overdue()
+
+    def _may_set_at_end(self) -> bool:
+        """Counts a timer that is set after the end of time, when each fires at once and so may set the next one for ever."""
+        key = self._operator.held_key()
+        count = self._set_at_end[key] = self._set_at_end.get(key, 0) + 1
+        if count > MOST_AT_END:
+            self._task.totals.of(self._operator.uid).notice("timers-at-end", (
+                f"the input has ended, and the timers of the key {self._operator.current_key()!r:.60} keep setting new ones. "
+                f"After {MOST_AT_END} for one key further ones are ignored, so that the job ends. To stop earlier, set no timer "
+                "when current_watermark() is 2**63 - 1"
+            ))
+        return count <= MOST_AT_END
 
     def delete_timer(self, domain: TimeDomain, timestamp: int, name: str) -> None:
         self._timers(domain).delete(self._item(timestamp, name))
 
-    def _timers(self, domain: TimeDomain) -> Timers:
+    def delete_former_timer(self, domain: TimeDomain, timestamp: int) -> None:
+        """Deletes a timer that a window of an earlier release has set, which always had the type of its key."""
+        self._timers(domain).delete(self._item(timestamp, "", former=True))
+
+    def _timers(self, domain: Any) -> Timers:
         try:
             return self.timers[domain]
         except KeyError:
             uid, what = self._operator.uid, domain.name.lower().replace("_", " ")
             raise StateError(f"operator {uid!r} has no timers of {what}: its function needs on_timer, and keys") from None
 
-    def _item(self, timestamp: int, name: str) -> Item:
+    def _item(self, timestamp: int, name: str, former: bool = False) -> Item:
         operator = self._operator
         if operator.keyless:
             raise StateError("timers belong to a key, and this value has none")
         if name and ("\0" in name or len(name) > LONGEST_NAME):
             raise StateError(f"the name of a timer has at most {LONGEST_NAME} characters, and none of them is 0: {name!r:.100}")
         held, keys = operator.held_key(), operator.keys
+        plain = self._builtin and not former and keys.is_known_at_restore(self._task.checkpoints)  # as other clients have it
+        type_ = "" if plain else type_name(keys.known_type)
         if not self._task.copy.co_partitioned:
-            return timer_key(timestamp, keys.codec.encode(held), name, type_name(keys.known_type))
-        return timer_key(timestamp, keys.codec.encode(held[1]), name, type_name(keys.known_type)), held[0]
+            return timer_key(timestamp, keys.codec.encode(held), name, type_)
+        return timer_key(timestamp, keys.codec.encode(held[1]), name, type_), held[0]
+
+
+def timer_unit(operator: Any, timestamp: int, domain: Any, name: str) -> Unit:
+    """Describes a timer of the current key on which user code has failed."""
+    said = "processing time" if domain is TimeDomain.PROCESSING_TIME else "event time"
+    content = {"timer": {"timestamp": timestamp, "domain": said, "name": name}}
+    return Unit("timer", operator.uid, operator.current_key(), f"the timer of {timestamp}", content, timestamp)
 
 
 class Timekeeper:
@@ -218,13 +255,14 @@ class Timekeeper:
         """Is called between two timers if there are events, as a cut may be made there, and with True before many of them."""
         self.events: Any = ()  # of the attempt
         self.notice: Callable[[], None] = lambda: None  # is called when one is due before the next record
-        self._operators: list[tuple[Any, OperatorTime]] = []  # the last of the chain first
+        self.near_limit = False  # a window holds too much only for revisions
+        self._operators: list[Any] = []  # in the order of the chain
         self._overdue = self.fired = False
 
     def add(self, operator: Any) -> None:
         """Takes an operator with timers, once those behind it are there."""
-        if (operator, operator.time) not in self._operators:
-            self._operators.append((operator, operator.time))
+        if operator not in self._operators:
+            self._operators.insert(0, operator)
 
     def overdue(self) -> None:
         """A timer was set for a time that is over."""
@@ -236,33 +274,62 @@ class Timekeeper:
         """The time by the clock before which nothing is due; the end of time if there are no timers."""
         return min((timers.next for _, timers in self._of(TimeDomain.PROCESSING_TIME)), default=NEVER)
 
-    def advance(self, watermark: int) -> None:
-        """Event time has come this far."""
-        for operator, timers in self._of(TimeDomain.EVENT_TIME):
-            self._fire(operator, timers, watermark)
+    def advance(self, watermark: int, data_time: int | None = None, tables_loading: bool = False) -> None:
+        """Event time has come this far. Each operator puts out its pending revisions, takes the new times, and fires its timers.
+        `data_time` is how far the records alone have moved time, if that is less."""
+        task = self._task
+        for operator in self._operators:
+            time = operator.time
+            event, data, before = time.timers.get(TimeDomain.EVENT_TIME), time.timers.get(DATA_TIME), time.reached
+            loaded = time.loading and not (tables_loading if task.has_data_time else watermark == BEGIN_OF_TIME)
+            if before == BEGIN_OF_TIME:
+                time.reached = watermark  # revisions that were pending at the checkpoint need to know which sessions are closed
+            if data is not None:
+                self._revise(operator, data)
+            time.reached, time.loading = max(before, watermark), time.loading and not loaded
+            known = data is not None and data_time is not None and not task.strict
+            time.data_time = max(time.data_time, min(data_time, watermark) if known else watermark)  # type: ignore[type-var]
+            if time.loading:
+                continue
+            if event is not None and (loaded or watermark > before or not task.strict):
+                self._fire(operator, event, max(watermark, PENDING) if loaded else watermark)
+            if data is not None and time.data_time > BEGIN_OF_TIME:
+                self._fire(operator, data, time.data_time)
         self.watermark = max(self.watermark, watermark)
+
+    def revise(self) -> None:
+        """Puts out the revisions that the records of a batch have asked for."""
+        for operator, timers in self._of(DATA_TIME):
+            self._revise(operator, timers)
+
+    def _revise(self, operator: Any, timers: Timers) -> None:
+        if operator.time.reached > BEGIN_OF_TIME and (timers.waiting() or timers.next <= PENDING):
+            self._fire(operator, timers, PENDING)
 
     def tick(self) -> None:
         """Fires what is due by the clock, or was set for a time that is over."""
         if self._overdue:
             self._overdue = False
-            for operator, timers in self._of(*TimeDomain):
+            for operator, timers in self._of(TimeDomain.PROCESSING_TIME) if self._task.strict else self._of(*TimeDomain):
                 if timers.waiting():
                     self._fire(operator, timers, BEGIN_OF_TIME - 1)
+            self.revise()
         if self.next() <= (now := self._task.copy.host_ms()):
             for operator, timers in self._of(TimeDomain.PROCESSING_TIME):
                 self._fire(operator, timers, now)
+            self.revise()
 
-    def _of(self, *domains: TimeDomain) -> list[tuple[Any, Timers]]:
+    def _of(self, *domains: Any) -> list[tuple[Any, Timers]]:
         """The timers of the chain from its begin to its end."""
         return [
-            (operator, time.timers[domain]) for operator, time in reversed(self._operators) for domain in domains
-            if domain in time.timers
+            (operator, operator.time.timers[domain]) for operator in self._operators for domain in domains
+            if domain in operator.time.timers
         ]
 
     def _fire(self, operator: Any, timers: Timers, until: int) -> None:
         task, call = self._task, operator.time.call
         known: dict[Item, tuple[int, str, Any]] = {}  # of the newest page
+        last: tuple[Any, Item] = None, b""
 
         def turn(items: list[Item]) -> None:
             self.pause(True)
@@ -271,36 +338,28 @@ class Timekeeper:
             self._fetch(operator, {held for _, _, held in known.values()})
 
         for item in timers.due(until, self._ask, turn):
+            timer = timestamp, name, held = known.get(item) or self._read(operator, item)
+            if timer == last[0] and item > last[1]:  # the same one with the type of its key, which another program has set
+                timers.delete(item)
+                continue
             if self.events:
                 self.pause(False)
-            timestamp, name, held = known.get(item) or self._read(operator, item)
             timers.delete(item)
-            self.fired, task.hand, task.several, task.at = True, ((), (), 0), False, timestamp
+            self.fired, task.hand, task.several, task.at, last = True, ((), (), 0), False, timestamp, (timer, item)
             if task.undo is not None:
-                task.undo.begin()
+                task.undo.steps.clear()
+            operator.hand(held, task)
             try:
-                operator.hand(held, task)
                 call(timestamp, timers.domain, name)
-            except USER_CODE as error:
-                self._failed(operator, timestamp, error)
+            except Failure:
+                raise
+            except USER_CODE as error:  # outside of all units: a stored value cannot be read
+                raise fatal(error, timer_unit(operator, timestamp, timers.domain, name)) from error
             task.at = None
+            if task.undo is not None:
+                task.units.settle()
         for table in operator.tables:
             table.current = NO_ENTRY
-
-    def _failed(self, operator: Any, timestamp: int, error: BaseException) -> None:
-        """A timer whose function fails is passed over like a record, where the program passes over those."""
-        task, key, what = self._task, operator.current_key(), f"the timer of {timestamp}"
-        blame(error, operator.uid)
-        if isinstance(error, Failure) or task.tolerance is None and isinstance(error, TooLargeError):
-            raise error
-        if task.tolerance is None:
-            uid, where = blamed(error, operator.uid), f"{what} for the key {key!r:.100}"
-            raise Failure(
-                f"operator {uid}: {where}: {text(error)}", errors.ERROR_REASON_USER_CODE, pb.FAILURE_CLASS_USER, operator=uid,
-                stack=stack(error),
-            ) from error
-        task.undo.back()
-        task.tolerance.take_timer(Moved(operator.uid, None, key, what), Failed(error, blamed(error, operator.uid)))
 
     def _fetch(self, operator: Any, keys: set[Any]) -> None:
         """Gets the state of many keys at a time."""

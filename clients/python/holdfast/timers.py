@@ -12,6 +12,10 @@ from .watermarks import MILLISECOND, millis
 
 BEGIN_OF_TIME, END_OF_TIME = -(1 << 63), (1 << 63) - 1
 """The watermark before the first record is read, and after the last one."""
+PENDING = BEGIN_OF_TIME + 1
+"""The time of timers that wait for an event and not for a time: the end of a batch, or that a table has been read."""
+DATA_TIME = "$data-time"
+"""The state, and the domain, of the timers with which windows and joins give up their content (docs/time.md)."""
 
 
 class TimeDomain(enum.Enum):
@@ -78,7 +82,8 @@ class TimerService:
         return self._time.watermark()
 
     def register_event_time_timer(self, timestamp: int | datetime, name: str = "") -> None:
-        """Fires once the watermark has reached the time; where it has already, right after the current call."""
+        """Fires once the watermark has reached the time. If it has already, the timer fires right after the current record; in
+        strict time with the next watermark."""
         self._time.set_timer(TimeDomain.EVENT_TIME, millis(timestamp), name)
 
     def register_processing_time_timer(self, timestamp: int | datetime, name: str = "") -> None:

@@ -8,6 +8,8 @@ from math import gcd
 from typing import NamedTuple
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
+from ._proto import job_pb2 as job
+from .copies import UNCHANGING
 from .errors import JobProgramError
 
 Duration = timedelta | int
@@ -31,15 +33,26 @@ def milliseconds(what: str, duration: Duration, least: int = 1) -> int:
     return ms
 
 
-class TimeWindow(NamedTuple):
-    """The time from `start` on and before `end`, in ms since 1970."""
-
+class _Span(NamedTuple):
     start: int
     end: int
+
+
+class TimeWindow(_Span):
+    """The time from `start` on and before `end`, in ms since 1970. Windows with the same start and end are equal.
+
+    `is_revision` is true for a result that takes the place of whatever was put out for this window before: records came after the
+    clock had closed it. For a session, `replaces` has the windows of the results that it takes the place of."""
+
+    is_revision = False
+    replaces = ()  # type: tuple[TimeWindow, ...]
 
     def max_timestamp(self) -> int:
         """The last ms in it, which is the timestamp of its results."""
         return self.end - 1
+
+
+UNCHANGING.add(TimeWindow)
 
 
 class LocalClock:
@@ -112,10 +125,17 @@ class TimeWindows:
 
     def __init__(self, size: int, slide: int, offset: int = 0, zone: tzinfo | None = None, event_time: bool = True) -> None:
         self.size, self.slide, self.offset, self.event_time = size, slide, offset, event_time
-        self._step = gcd(size, slide)
+        self._step, self._zone, self.span = gcd(size, slide), zone, size + slide
         self._clock = None if zone is None else LocalClock(slide, offset, zone)
         self._ends: dict[int, int] = {}
         self._newest = (0, 0)  # the slice that was asked for last
+
+    def definition(self) -> job.WindowDefinition:
+        zone = "" if self._zone is None else getattr(self._zone, "key", None) or str(self._zone)
+        return job.WindowDefinition(
+            size_ms=self.size, slide_ms=self.slide, offset_ms=self.offset % self.slide, time_zone="" if zone == "UTC" else zone,
+            processing_time=not self.event_time,
+        )
 
     def slice_of(self, time: int) -> int:
         """When the slice begins that a moment belongs to."""
@@ -151,13 +171,22 @@ class TimeWindows:
 
     def next_end(self, slice_: int, after: int) -> int | None:
         """When the next window ends that has a slice; None if none does after that time."""
-        if self._clock is None and self.size == self.slide:
-            return slice_ + self.size if slice_ + self.size > after else None
+        if self._clock is None:
+            before = (slice_ if slice_ > after else after) - self.size  # the window begins after this
+            start = before - (before - self.offset) % self.slide + self.slide
+            return start + self.size if start <= slice_ else None
         return next((end for end in map(self.end, self.starts(slice_)) if end > after), None)
 
     def last_end(self, slice_: int) -> int:
         """When the last window ends that has a slice."""
-        return self.end(slice_ if self.size == self.slide else self.starts(slice_)[-1])
+        return self.end(slice_) if self._clock is not None else slice_ - (slice_ - self.offset) % self.slide + self.size
+
+    def ending_at(self, end: int) -> int | None:
+        """When the window begins that has this end; None if none has."""
+        if self._clock is None:
+            return None if (end - self.size - self.offset) % self.slide else end - self.size
+        start = self.starts(self.slice_of(end - 1))[0]
+        return start if self.end(start) == end else None
 
     def assign(self, time: int) -> list[TimeWindow]:
         """All windows that a moment belongs to, the first one first."""
@@ -176,7 +205,10 @@ class SessionWindows:
     """Windows that end when nothing comes for a while."""
 
     def __init__(self, gap: int, event_time: bool = True) -> None:
-        self.gap, self.event_time = gap, event_time
+        self.gap, self.span, self.event_time = gap, gap, event_time
+
+    def definition(self) -> job.WindowDefinition:
+        return job.WindowDefinition(gap_ms=self.gap, processing_time=not self.event_time)
 
 
 def zone_of(name: str | tzinfo | None) -> tzinfo | None:

@@ -13,15 +13,23 @@ FIELDS = attrgetter("value"), attrgetter("change"), attrgetter("generation")  # 
 class Undo:
     """The changes of the record in hand, or of all that a batch function has at a time."""
 
-    def __init__(self, outputs: list[Any]) -> None:
+    def __init__(self, outputs: list[Any], counts: list[int] | None = None) -> None:
+        self._counts = [] if counts is None else counts  # of the totals
         self._outputs = outputs  # each with `rows` and `cut`
         self.steps: list[tuple[Callable[..., Any], tuple[Any, ...]]] = []  # what to call to go back, the newest last
-        self.mark: Any = None  # how much was put out before
+        self.mark: Any = None  # how much was put out and counted before
 
     def counter(self) -> Callable[[], Any]:
-        """Tells how much was put out so far, until that is taken. It is asked before each record."""
-        outputs = self._outputs
-        return outputs[0].rows.__len__ if len(outputs) == 1 else lambda: [len(output.rows) for output in outputs]
+        """Returns what tells how much was put out and counted so far. It is asked before each record."""
+        outputs, counts = self._outputs, self._counts
+        if len(outputs) == 1:
+            (only,) = outputs
+            return lambda: ((len(only.rows),), counts[:])
+        return lambda: ([len(output.rows) for output in outputs], counts[:])
+
+    def place(self) -> tuple[int, Any]:
+        """Begins a unit inside the one in hand, and returns what `back_to` takes."""
+        return len(self.steps), self.counter()()
 
     def begin(self) -> None:
         """Everything up to here stays."""
@@ -54,12 +62,17 @@ class Undo:
 
     def back(self) -> None:
         """Undoes everything since `begin`."""
-        while self.steps:
+        self.back_to((0, self.mark))
+
+    def back_to(self, place: tuple[int, Any]) -> None:
+        """Undoes everything since a place."""
+        steps, (lengths, counts) = place
+        while len(self.steps) > steps:
             restore, args = self.steps.pop()
             restore(*args)
-        marks = self.mark if isinstance(self.mark, list) else [self.mark]
-        for output, mark in zip(self._outputs, marks):
-            output.cut(mark)
+        for output, length in zip(self._outputs, lengths):
+            output.cut(length)
+        self._counts[: len(counts)] = counts
 
 
 def entry_back(table: Any, entry: Any, value: Any, change: Any, generation: int) -> None:

@@ -13,7 +13,8 @@ from .errors import JobProgramError
 from .functions import AggregateFunction, OutputTag, default_name
 from .timewindows import Duration, SessionWindows, TimeWindows, milliseconds
 from .windowfunctions import ProcessAllWindowFunction, ProcessWindowFunction, check_function
-from .windowoperators import Counted, CountWindows, Plan, Sessions, SlicedWindows, WindowOperator
+from .windowkinds import Counted, CountWindows, Sessions, SlicedWindows
+from .windowoperators import Plan, WindowOperator
 
 S = TypeVar("S")
 """What functions on a stream make: another stream."""
@@ -69,9 +70,7 @@ class WindowedStream(Generic[S]):
         self, aggregate_function: AggregateFunction, window_function: Any = None, accumulator_type: Any = None, uid: str = ""
     ) -> S:
         """Aggregates the values. `accumulator_type` is the type of the accumulator, as that of a state."""
-        plan = dataclasses.replace(
-            self._plan, aggregates=(aggregate_function,), types=(accumulator_type,), function=window_function
-        )
+        plan = dataclasses.replace(self._plan, aggregates=(aggregate_function,), type=accumulator_type, function=window_function)
         return self._process(operator_of(plan), uid)
 
     def reduce(self, reduce_function: Any, window_function: Any = None, type: Any = None, uid: str = "") -> S:
@@ -126,7 +125,8 @@ def windowed(
 
         words.key_by(str).process(per_minute)
 
-    It returns one value, or yields any number. The other arguments are those of WindowedStream."""
+    It returns one value, or yields any number. The other arguments are those of WindowedStream. Open windows find their
+    aggregates by name, so a new version of the program may reorder, add and remove them. An added one counts from then on."""
 
     def decorate(function: Callable[..., Any]) -> WindowOperator:
         if not aggregates:
@@ -136,10 +136,10 @@ def windowed(
 
         @functools.wraps(function)
         def call(key: Any, window: Any, value: Any) -> Any:
-            return function(key, window, **dict(zip(names, value if len(names) > 1 else (value,))))
+            return function(key, window, **dict(zip(names, value)))
 
         operator = operator_of(Plan(
-            windows, tuple(aggregates.values()), function=call, late=late_output,
+            windows, tuple(aggregates.values()), names, function=call, late=late_output,
             lateness=milliseconds("the allowed lateness", allowed_lateness, 0),
             early=milliseconds("the time between early results", early_results, 0),
         ))

@@ -21,7 +21,7 @@ class WindowContext:
         self._time, self._window = time, TimeWindow(0, 0)
 
     def window(self) -> TimeWindow:
-        """The window, with its start and its end in ms since 1970."""
+        """The window, with its start and its end in ms since 1970. It also tells whether the result is a revision."""
         return self._window
 
     def current_processing_time(self) -> int:

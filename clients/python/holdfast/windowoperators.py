@@ -1,26 +1,30 @@
-"""The operators behind windows: keyed functions with state and timers."""
+"""What the operators behind all kinds of windows have in common."""
 
 from __future__ import annotations
 
 import dataclasses
-import logging
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from datetime import datetime, timezone
-from functools import reduce
-from math import gcd
+from collections.abc import Callable, Sequence
 from typing import Any
 
-from .aggregates import Accumulators, ToList
-from .errors import StateError
-from .functions import KeyedProcessFunction, OnTimerContext, OutputTag, ProcessContext, RuntimeContext, default_name, instance
-from .timers import TimeDomain
-from .timewindows import SessionWindows, TimeWindow, TimeWindows
+from ._proto import job_pb2 as job
+from .accumulators import Accumulators
+from .aggregates import ToList
+from .builtin import STRICT, Builtin
+from .errors import USER_CODE, StateError
+from .failures import Unit
+from .functions import OutputTag, RuntimeContext, default_name, instance
+from .joining import Join, pair_unit
+from .timers import BEGIN_OF_TIME, DATA_TIME, PENDING, TimeDomain
+from .timewindows import TimeWindow
+from .totals import moment
 from .windowfunctions import emitter
-from .windowstate import Open, OpenWindows, WindowState
+from .windowstate import OpenWindows, PartFormat, Parts, WindowState, former_windows, wrapped_sides
 
-log = logging.getLogger("holdfast")
-EARLY = "early"
-"""The name of the timers of early results."""
+EARLY, REVISE = "early", "revise:"
+"""The name of the timers of early results, and how the names of pending revisions begin."""
+MOST_KEPT = 256  # parts that a key holds only for revisions, before data time is asked to move on
+FARTHEST = 1 << 62  # ms from 1970 at which a part cannot be stored any more
+SMALL = (int, float)  # accumulators that never grow
 
 
 @dataclasses.dataclass(frozen=True)
@@ -29,74 +33,109 @@ class Plan:
 
     windows: Any
     aggregates: tuple[Any, ...]
-    types: tuple[Any, ...] = ()  # of the accumulators
+    names: tuple[str, ...] = ()  # of the aggregates; a single one may have none
+    type: Any = None  # of the accumulator of a single aggregate
     function: Any = None  # called with each result
     keyed: bool = True
     lateness: int = 0  # ms
     late: OutputTag | None = None  # where late values go
     early: int = 0  # ms between early results; 0: there are none
-    joins: bool = False  # a value is a pair of its stream, 0 or 1, and itself
+    join: Join | None = None  # of a window join, whose values are pairs of their stream, 0 or 1, and themselves
 
 
-Result = tuple[TimeWindow, Any]
-"""A window and its value."""
+class WindowOperator(Builtin):
+    """The state of a key has parts, which are slices, sessions or blocks.
 
+    A window *fires* when the watermark reaches its last ms, and is *closed* when the watermark has passed its lateness too. It is
+    *given up*, and its content dropped, when the horizon has come as far. Between the last two, records revise its result."""
 
-class LateValues:
-    """Values that come too late for an operator. They go to a side output, if there is one."""
-
-    def __init__(self, operator: Any, tag: OutputTag | None) -> None:
-        self._operator, self._tag, self._told = operator, tag, operator.task is None
-
-    def take(self, value: Any, time: int, why: str) -> Iterable[Any]:
-        if not self._told:
-            self._told = True
-            at = datetime.fromtimestamp(time / 1000, timezone.utc).isoformat() if abs(time) < 1 << 47 else f"{time} ms"
-            where = f"goes to the side output {self._tag.tag_id!r}" if self._tag else "is left out"
-            log.warning("%s: a record of %s is late, since %s; it %s, as others will", self._operator.uid, at, why, where)
-        self._operator.task.late_records += 1
-        return () if self._tag is None else [(self._tag, value)]
-
-
-class WindowOperator(KeyedProcessFunction):
-    """What all kinds of windows have in common. The state of a key has parts, which are slices, sessions or blocks."""
+    _fields: int  # the kind of its parts
 
     def __init__(self, plan: Plan) -> None:
-        self._plan, self._windows = plan, plan.windows
-        self._accumulators = Accumulators(plan.aggregates, plan.types)
-        self._add = self._accumulators.add
+        self._plan, self._windows, self._lateness, self.late_tag = plan, plan.windows, plan.lateness, plan.late
+        self._accumulators = Accumulators(plan.aggregates, plan.type, plan.names)
+        self._add, self._format = self._accumulators.add, PartFormat(self._fields, self._accumulators.codec)
         self._lists = [i for i, aggregate in enumerate(plan.aggregates) if isinstance(aggregate, ToList)]
-        self._simple = not (plan.lateness or plan.early or self._lists)
         self.__name__ = plan.function and default_name(plan.function) or "window"
         self._event: bool = plan.windows.event_time
         own = TimeDomain.EVENT_TIME if self._event else TimeDomain.PROCESSING_TIME
-        self.time_domains: tuple[TimeDomain, ...] = tuple(TimeDomain) if plan.early else (own,)
+        self.time_domains = tuple(TimeDomain) if plan.early else (own,)
+
+    def definition(self) -> job.OperatorDefinition:
+        plan = self._plan
+        found = job.OperatorDefinition(
+            kind=job.OPERATOR_KIND_WINDOW if plan.join is None else job.OPERATOR_KIND_WINDOW_JOIN,
+            windows=plan.windows.definition(), allowed_lateness_ms=plan.lateness, late_output=plan.late is not None,
+            early_results_ms=plan.early,
+        )
+        if plan.join is not None:
+            found.left_outer = plan.join.left
+            found.wrapped_states.extend(wrapped_sides(plan.join.types))
+        else:
+            found.aggregates.extend(self._accumulators.definitions())
+            if self._lists and plan.aggregates[self._lists[0]].type is None:
+                found.wrapped_states.append("window-values")
+        return found
 
     def open(self, runtime_context: RuntimeContext) -> None:
-        operator: Any = runtime_context._operator
-        self._operator, plan = operator, self._plan
-        self._time: Any = operator.time
-        self._late = LateValues(operator, plan.late)
-        self._next_time = self._now
-        self._state: WindowState = operator.keyed_state(OpenWindows("windows"))
+        super().open(runtime_context)
+        operator, plan, name = self._operator, self._plan, self._accumulators.codec.name.replace(":", "-")
+        stored = OpenWindows(f"windows-{name}", encode=self._format.encode, decode=self._format.decode)
+        self._state: WindowState = operator.keyed_state(stored)
+        self._former: WindowState | None = operator.former_state(OpenWindows("windows"))
         self._table = self._state.table
         if self._lists:
             self._values = plan.aggregates[self._lists[0]].open(operator.keyed_state)
         self._function = instance(plan.function)
         if hasattr(self._function, "open"):
             self._function.open(runtime_context)
-        self._emit = emitter(self._function, plan.keyed, bool(self._lists) and len(plan.aggregates) == 1, self._time)
+        self._emit = emitter(self._function, plan.keyed, bool(self._lists) and not plan.names, self._time)
+        self._next_time: Callable[[], int] = self._own_time
+        if self._task is not None:
+            self._revises = self._event and plan.late is None and not self._task.strict
+            self._by_arrival = self._task.strict
+            self._closed_through = self._task.closed_windows.get(operator.uid, BEGIN_OF_TIME - 1)
 
     def close(self) -> None:
         if hasattr(self._function, "close"):
             self._function.close()
 
+    def __call__(self, *args: Any, **named: Any) -> Any:
+        """The decorated function itself, for tests of it."""
+        return self.__wrapped__(*args, **named)  # type: ignore[attr-defined]
+
+    # Values
+
+    def process_element(self, value: Any) -> None:
+        if self._former is not None:
+            self._convert()
+        if self._task.revised():
+            self._too_late(value, self._now())
+        else:
+            self._take(value, self._now())
+
+    def process_element1(self, value: Any) -> None:
+        self.process_element((0, value))
+
+    def process_element2(self, value: Any) -> None:
+        self.process_element((1, value))
+
+    def _take(self, value: Any, time: int) -> None:
+        raise NotImplementedError
+
     def take_times(self, times: Sequence[int]) -> None:
-        """Takes those of the values that come next."""
+        """Takes those of the values that come next, for `quick`. A revision has the lowest one."""
         self._next_time = iter(times).__next__
 
+    def _own_time(self) -> int:
+        return BEGIN_OF_TIME if self._task.revised() else self._now()
+
+    def _is_simple(self) -> bool:
+        """Reports whether a value ahead of the watermark changes nothing but one accumulator."""
+        return self._event and not (self._plan.early or self._lists or self._former)
+
     def _now(self) -> int:
-        """The time that counts for the value in hand."""
+        """Returns the time that counts for the value in hand."""
         if not self._event:
             return self._time.processing_time()
         time = self._time.timestamp()
@@ -105,277 +144,177 @@ class WindowOperator(KeyedProcessFunction):
         return time
 
     def _reached(self) -> int:
-        """The newest ms that is over."""
-        return self._time.watermark() if self._event else self._time.processing_time() - 1
+        """Returns the newest ms that is over."""
+        return self._time.reached if self._event else self._time.processing_time() - 1
+
+    def _given_up(self, last: int, reached: int) -> bool:
+        """Reports whether a window with this last ms takes no more values."""
+        horizon = min(self._time.data_time, reached) if self._revises else reached
+        return last + self._lateness <= horizon or last <= self._closed_through
+
+    def _too_late(self, value: Any, time: int) -> None:
+        self._late(value if self._plan.join is None else value[1], time, "its window is closed")
 
     def _added(self, value: Any, place: int, held: Any) -> Any:
-        """A part with one more value."""
+        """Returns an accumulator with one more value."""
+        if not -FARTHEST < place < FARTHEST - self._windows.span:
+            raise ValueError(f"the record has the time {place}, which is no number of ms since 1970 that a window can have")
         if self._lists:
-            count = 0 if held is None else held if len(self._plan.aggregates) == 1 else held[self._lists[0]]
-            self._values.add(place, count, value)
+            count = held and (held[self._lists[0]] if self._plan.names else held)
+            self._values.add(place, self._task.copy.arrival() if self._by_arrival else count or 0, value)
         return self._add(value, held)
 
-    def _result(self, start: int, end: int, parts: Iterable[Any]) -> Any:
-        """The value of a window, by its parts in their order."""
-        value = self._accumulators.result(reduce(self._accumulators.merge, parts))
+    def _keep(self, held: Parts, grown: Any) -> None:
+        """Keeps the parts of the key, in which one accumulator has `grown`, unless they have become too large."""
+        self._table.put(self._table.current, held)
+        if type(grown) not in SMALL or len(held) > MOST_KEPT:
+            self._check_size(held, grown)
+
+    def _check_size(self, held: Parts, grown: Any) -> None:
+        if self._estimate(held, grown) > self._table.most() // 2:
+            self._table.check(self._table.current, self._table.most())
+
+    def _estimate(self, held: Parts, like: Any) -> int:
+        """Returns the bytes of the parts if all their accumulators were like one."""
+        size = sum(len(one) if type(one) in (bytes, str) else 24 for one in (like if self._plan.names else (like,)))
+        return len(held) * (self._format.head_bytes + size)
+
+    def _note_kept(self, held: Parts, closed: int, like: Any) -> None:
+        """Asks the node to move data time on when a key holds too many `closed` parts, which only revisions need."""
+        if closed > MOST_KEPT or self._estimate(held, like) * closed // len(held) > self._table.most() // 2:
+            self._task.time.near_limit = True
+
+    def _mark_changed(self, held: Parts, part: int) -> None:
+        """Notes a part for the next early results."""
+        if self._plan.early and part not in held.changed:
+            held.changed, now = held.changed | {part}, self._time.processing_time()
+            self._time.set_timer(TimeDomain.PROCESSING_TIME, now - now % self._plan.early + self._plan.early, EARLY)
+
+    def _revise_later(self, name: str) -> None:
+        """Asks for a revision at the end of the batch, however many values come until then."""
+        self._time.set_timer(DATA_TIME, PENDING, REVISE + name)
+
+    # Results. Each comes with the accumulators of its parts, and the places between which its values are.
+
+    def _result(self, window: TimeWindow, parts: list[Any], start: int, end: int) -> None:
+        self._run(self._operator, self._describe, self._compute, window, parts, start, end)
+
+    def _revision(self, window: TimeWindow, parts: list[Any], replaces: Sequence[tuple[int, int]] = ()) -> None:
+        """Puts out a result that takes the place of earlier ones. Windows and joins behind this one must not add it again."""
+        window.is_revision, window.replaces = True, tuple(TimeWindow(*span) for span in replaces)
+        if "revised" not in self._tally.notices:
+            self._tally.notice("revised", (
+                f"records came after the clock had closed the window that ends at {moment(window.end)}, so its result is put out "
+                "again. Keyed functions and sinks that append see both results, and later windows and joins count the second as "
+                f"late. {STRICT}"
+            ))
+        before, self._task.revising = self._task.revising, True
+        try:
+            self._result(window, parts, *window)
+        finally:
+            self._task.revising = before
+
+    def _value(self, parts: list[Any], start: int, end: int) -> Any:
+        value = self._accumulators.whole(parts)
         if self._lists:
-            values = self._values.between(start, end)
-            if len(self._plan.aggregates) == 1:
+            values = self._values.between(start, end, self._by_arrival)
+            if not self._plan.names:
                 return values
             for i in self._lists:
                 value[i] = values
         return value
 
-    def _put_out(self, results: Iterable[Result]) -> Iterator[Any]:
-        key = self._operator.current_key() if self._plan.keyed else None
-        for window, value in results:
-            self._time.results_at = window.max_timestamp()
-            yield from self._emit(key, window, value)
-
-    def _too_late(self, value: Any, time: int) -> Iterable[Any]:
-        """Takes a value whose windows are all given up."""
-        return self._late.take(value[1] if self._plan.joins else value, time, "its window is closed")
-
-    def __call__(self, *args: Any, **named: Any) -> Any:
-        """The decorated function itself, for tests of it."""
-        return self.__wrapped__(*args, **named)  # type: ignore[attr-defined]
-
-    # Timers. What is kept in Open.timer is the ms with which something is over; a clock has to be behind it.
-
-    def _plan_timer(self, held: Open, over: int | None, moved: bool = False) -> None:
-        """Sets the timer of a key, if there is none before. `moved`: the one that there was has fired."""
-        if over is None or not moved and held.timer is not None and held.timer <= over:
+    def _compute(self, window: TimeWindow, parts: list[Any], start: int, end: int) -> None:
+        value, join = self._value(parts, start, end), self._plan.join
+        if window.is_revision:
+            self._counts[self._tally.revised] += 1
+        if join is None:
+            self._put_out(self._emit(self._operator.current_key(), window, value), window[1] - 1)
             return
-        service, shift = self._time, 0 if self._event else 1
-        domain = TimeDomain.EVENT_TIME if self._event else TimeDomain.PROCESSING_TIME
-        if held.timer is not None and not moved:
-            service.delete_timer(domain, held.timer + shift, "")
-        service.set_timer(domain, over + shift, "")
-        held.timer = over
+        lefts, rights = value
+        for left in lefts:
+            for right in rights or ([None] if join.left else []):
+                self._run(self._operator, self._describe_pair, self._pair, window, left, right)
 
-    def _changed(self, held: Open, part: int) -> None:
-        """Notes a part that changed, for the next early results."""
-        if self._plan.early:
-            if held.changed is None:
-                held.changed, now = set(), self._time.processing_time()
-                self._time.set_timer(TimeDomain.PROCESSING_TIME, now - now % self._plan.early + self._plan.early, EARLY)
-            held.changed.add(part)
+    def _pair(self, window: TimeWindow, left: Any, right: Any) -> None:
+        self._put_out(self._plan.join.results(self._fresh(left), self._fresh(right)), window.end - 1)  # type: ignore[union-attr]
 
-    def on_timer(self, timestamp: int, ctx: OnTimerContext) -> Iterable[Any] | None:
+    def _describe_pair(self, window: TimeWindow, left: Any, right: Any) -> Unit:
+        unit = pair_unit(self._operator, left, right, window.end - 1)
+        return unit._replace(content=unit.content | {"window": window._asdict()})
+
+    def _describe(self, window: TimeWindow, parts: list[Any], start: int, end: int) -> Unit:
+        content: dict[str, Any] = {"window": window._asdict()}
+        try:
+            value = self._value(parts, start, end)
+            if self._plan.names:
+                value = dict(zip(self._plan.names, value))
+            content["values" if self._lists and not self._plan.names else "result"] = value
+        except USER_CODE:
+            content["accumulators"] = [self._shown(part) for part in parts]
+        what = f"the window from {moment(window.start)} to {moment(window.end)}"
+        return Unit("window", self._operator.uid, self._operator.current_key(), what, content, window.end - 1)
+
+    def _shown(self, held: Any) -> Any:
+        try:
+            return self._accumulators.shown(held)
+        except USER_CODE:  # its type has changed
+            return repr(held)
+
+    # Timers
+
+    def on_timer(self, timestamp: int, domain: Any, name: str) -> None:
+        if self._former is not None and self._convert() and name != EARLY:
+            return  # the timers of the new form include this one
+        if self._table.current.value is None:
+            return
         held = self._state.to_change()
-        if ctx.timer_name() == EARLY:
-            results, held.changed = self._early(held, held.changed or set()), None
+        if name == EARLY:
+            self._early(held, self._reached())
+        elif domain is not DATA_TIME:
+            self._over(held, timestamp if self._event else timestamp - 1)
+        elif name:
+            self._revise(held, name.removeprefix(REVISE))
         else:
-            over = timestamp if self._event else timestamp - 1
-            if held.timer != over:
-                return None  # it was for what is gone
-            results = self._over(held, over)
-            self._plan_timer(held, self._next(held, over), moved=True)
+            self._tidy(held, self._time.reached)
         self._state.put(held)
-        return self._put_out(results)
 
-    def _over(self, held: Open, over: int) -> list[Result]:
-        """What is complete with a ms. Gives up what nobody needs any more."""
-        raise NotImplementedError
+    def _wake(self, at: int, reached: int) -> None:
+        if self._event:
+            super()._wake(at, reached)
+        else:
+            self._time.set_timer(TimeDomain.PROCESSING_TIME, at + 1, "")  # the clock has to be behind the ms
 
-    def _next(self, held: Open, over: int) -> int | None:
-        """The next ms with which something is over."""
-        raise NotImplementedError
+    def _over(self, held: Parts, at: int) -> None:
+        """Puts out the windows whose last ms this is, and tidies up."""
 
-    def _early(self, held: Open, changed: set[int]) -> list[Result]:
-        """The values so far of the windows that have parts that changed and are not complete."""
-        raise NotImplementedError
+    def _tidy(self, held: Parts, reached: int) -> None:
+        """Drops what is given up, and sets the timers for what is left. Everything up to `reached` has fired."""
 
+    def _revise(self, held: Parts, name: str) -> None:
+        """Puts out a pending revision."""
 
-class SlicedWindows(WindowOperator):
-    """Tumbling and sliding windows."""
+    def _early(self, held: Parts, reached: int) -> None:
+        """Puts out the results so far of the windows that have changed and not fired."""
 
-    _windows: TimeWindows
+    # State of earlier releases
 
-    def __init__(self, plan: Plan) -> None:
-        super().__init__(plan)
-        self._tumbling = plan.windows.size == plan.windows.slide
-        self._sparse = plan.windows.size < plan.windows.slide  # there may be no window for a value
-        self._simple = self._simple and self._event
-
-    def quick(self, take: Callable[[Any], None]) -> Callable[[Any], None]:
-        """Handles values that are in time with as few calls as possible, and leaves the others to `take`."""
-        if not self._simple:
-            return take
-        table, add, slice_of = self._table, self._add, self._windows.slice_of
-
-        def handle(value: Any) -> None:
-            entry, start = table.current, slice_of(self._next_time())
-            held = entry.value
-            if type(held) is tuple and held[1] == start:
-                entry.value = held[0], start, add(value, held[2])
-            elif type(held) is Open and (part := held.parts.get(start)) is not None:
-                if table.undo is not None:
-                    entry.value = held = held.copy()
-                held.parts[start] = add(value, part)
-            else:
-                if not self._begin(start, value):
-                    take(value)
-                return
-            if entry.generation != table.generation:  # Table.put, without a call
-                entry.generation = table.generation
-                table.dirty.append(entry)
-
-        return handle
-
-    def _begin(self, start: int, value: Any) -> bool:
-        """Begins a slice with a value that is in time."""
-        reached = self._time.watermark()
-        if self._sparse or (last := self._windows.last_end(start) - 1) <= reached:
+    def _convert(self) -> bool:
+        """Moves what the key has in the former state to today's, and reports whether there was anything."""
+        former: Any = self._former
+        if former.table.current.value is None:
             return False
-        held = self._state.to_change()
-        held.parts[start] = self._add(value, None)
-        self._plan_timer(held, last if self._tumbling else self._next_of(start, reached))
+        timer, parts, changed = former_windows(former.table.current.value)
+        former.put(None)
+        if timer is not None and self.time_domains:
+            domain = TimeDomain.EVENT_TIME if self._event else TimeDomain.PROCESSING_TIME
+            self._time.delete_former_timer(domain, timer if self._event else timer + 1)
+        held = Parts()
+        held.changed = frozenset(changed) & frozenset(parts)
+        self._adopt(held, parts, timer or 0)
         self._state.put(held)
         return True
 
-    def process_element(self, value: Any, ctx: ProcessContext) -> Iterable[Any] | None:
-        time, reached, lateness, end = self._now(), self._reached(), self._plan.lateness, self._windows.end
-        slice_ = self._windows.slice_of(time)
-        if not (starts := self._windows.starts(slice_)):
-            return ()
-        if end(starts[-1]) - 1 + lateness <= reached:
-            return self._too_late(value, time)
-        held = self._state.to_change()
-        held.parts[slice_] = self._added(value, time, held.parts.get(slice_))
-        self._plan_timer(held, self._next_of(slice_, reached))
-        self._changed(held, slice_)
-        self._state.put(held)
-        again = [start for start in starts if reached - lateness < end(start) - 1 <= reached]
-        return self._put_out([self._whole(held, start) for start in again]) if again else ()
-
-    def on_timer(self, timestamp: int, ctx: OnTimerContext) -> Iterable[Any] | None:
-        held = self._table.current.value
-        if self._simple and self._tumbling and type(held) is tuple and held[0] == timestamp:
-            _, start, part = held  # the only window that is open
-            self._table.put(self._table.current, None)
-            key = self._operator.current_key() if self._plan.keyed else None
-            return self._emit(key, TimeWindow(start, timestamp + 1), self._accumulators.result(part))
-        return super().on_timer(timestamp, ctx)
-
-    def _whole(self, held: Open, start: int) -> Result:
-        window = TimeWindow(start, self._windows.end(start))
-        return window, self._result(*window, [held.parts[part] for part in sorted(held.parts) if start <= part < window.end])
-
-    def _over(self, held: Open, over: int) -> list[Result]:
-        windows, results = self._windows, []
-        for start in windows.starts(windows.slice_of(over))[:1]:
-            if windows.end(start) - 1 == over and any(start <= part <= over for part in held.parts):
-                results = [self._whole(held, start)]
-        for part in sorted(held.parts):
-            if windows.last_end(part) - 1 + self._plan.lateness > over:
-                break
-            del held.parts[part]
-            if self._lists:
-                self._values.remove(part, windows.slice_end(part))
-        return results
-
-    def _next(self, held: Open, over: int) -> int | None:
-        found = None
-        for part in sorted(held.parts):
-            next_ = self._next_of(part, over)
-            found = next_ if found is None else min(found, next_)
-            if next_ < self._windows.last_end(part):
-                break  # the windows of later parts do not end before
-        return found
-
-    def _next_of(self, part: int, over: int) -> int:
-        """The end of the next window that has a slice, or when it is given up."""
-        end = self._windows.next_end(part, over + 1)
-        return self._windows.last_end(part) - 1 + self._plan.lateness if end is None else end - 1
-
-    def _early(self, held: Open, changed: set[int]) -> list[Result]:
-        reached = self._reached()
-        starts = {start for part in changed & held.parts.keys() for start in self._windows.starts(part)}
-        return [self._whole(held, start) for start in sorted(starts) if self._windows.end(start) - 1 > reached]
-
-
-class Sessions(WindowOperator):
-    """Windows that end when nothing comes for a while. A part is the end of a session and what is held of its values."""
-
-    _windows: SessionWindows
-
-    def process_element(self, value: Any, ctx: ProcessContext) -> Iterable[Any] | None:
-        time, reached, lateness = self._now(), self._reached(), self._plan.lateness
-        held = self._state.to_change()
-        start, end, whole = time, time + self._windows.gap, None
-        merged = sorted(part for part, (until, _) in held.parts.items() if part <= end and time <= until)
-        for part in merged:
-            until, of = held.parts[part]
-            start, end, whole = min(start, part), max(end, until), of if whole is None else self._accumulators.merge(whole, of)
-        if end - 1 + lateness <= reached:
-            return self._too_late(value, time)
-        for part in merged:
-            del held.parts[part]
-        held.parts[start] = end, self._added(value, time, whole)
-        self._plan_timer(held, self._next_of(end, reached))
-        self._changed(held, start)
-        self._state.put(held)
-        return self._put_out([self._whole(held, start)]) if end - 1 <= reached else None
-
-    def _whole(self, held: Open, start: int) -> Result:
-        end, part = held.parts[start]
-        return TimeWindow(start, end), self._result(start, end, [part])
-
-    def _over(self, held: Open, over: int) -> list[Result]:
-        results = [self._whole(held, start) for start, (end, _) in held.parts.items() if end - 1 == over]
-        for start, (end, _) in list(held.parts.items()):
-            if end - 1 + self._plan.lateness <= over:
-                del held.parts[start]
-                if self._lists:
-                    self._values.remove(start, end)
-        return results
-
-    def _next(self, held: Open, over: int) -> int | None:
-        return min((self._next_of(end, over) for end, _ in held.parts.values()), default=None)
-
-    def _next_of(self, end: int, over: int) -> int:
-        return end - 1 if end - 1 > over else end - 1 + self._plan.lateness
-
-    def _early(self, held: Open, changed: set[int]) -> list[Result]:
-        reached = self._reached()
-        return [self._whole(held, start) for start in sorted(changed & held.parts.keys()) if held.parts[start][0] - 1 > reached]
-
-
-@dataclasses.dataclass(frozen=True)
-class CountWindows:
-    """Windows of as many values of a key. Another one begins after each `slide`."""
-
-    size: int
-    slide: int
-    event_time = False
-
-
-class Counted(WindowOperator):
-    """Windows by count. A part is a block of values: the times of its first and last one, and what is held of them. Open.timer is
-    the number of values."""
-
-    _windows: CountWindows
-
-    def __init__(self, plan: Plan) -> None:
-        super().__init__(plan)
-        self.time_domains = ()
-
-    def process_element(self, value: Any, ctx: ProcessContext) -> Iterable[Any] | None:
-        size, slide, held = self._windows.size, self._windows.slide, self._state.to_change()
-        number, block = held.timer or 0, gcd(size, slide)
-        time, part = self._time.timestamp() or 0, number - number % block
-        first, last, of = held.parts.get(part, (time, time, None))
-        held.parts[part] = min(first, time), max(last, time), self._added(value, number, of)
-        held.timer = number = number + 1
-        results = []
-        if number % slide == 0:
-            parts = [held.parts[part] for part in sorted(held.parts) if part >= number - size]
-            window = TimeWindow(min(part[0] for part in parts), max(part[1] for part in parts) + 1)
-            results = [(window, self._result(number - size, number, [part[2] for part in parts]))]
-            for part in [part for part in held.parts if part < number + slide - size]:
-                del held.parts[part]
-                if self._lists:
-                    self._values.remove(part, part + block)
-        self._state.put(held)
-        return self._put_out(results)
+    def _adopt(self, held: Parts, parts: dict[int, Any], timer: int) -> None:
+        """Fills in the former parts, and sets their timers. Nothing was over from `timer` on."""
+        raise NotImplementedError

@@ -1,5 +1,5 @@
 """What an operator keeps of the windows of a key: one value with all that are open, and their values one by one where a function
-wants to see them."""
+wants to see them. All clients store them in this form (docs/protocol.md, 16)."""
 
 from __future__ import annotations
 
@@ -8,60 +8,83 @@ import struct
 from collections.abc import Callable
 from typing import Any
 
-from msgspec.msgpack import Encoder, decode
+from msgspec.msgpack import decode
 
-from .codec import Codec
+from .codec import Codec, same
 from .descriptors import MapStateDescriptor, StateDescriptor
 from .errors import StateError
 from .state import MapState
 from .workingcopy import Table, WorkingCopy
 
-FORMAT = 1
 _PLACE = struct.Struct(">QQ")
 SIGN = 1 << 63
+SLICE, SESSION, BLOCK = 1, 2, 4  # the kinds of parts, by how many numbers stand before their accumulators
+NUMBERS = {"int64": "q", "float64": "d"}  # accumulators that need no length, as struct names them
 
 
-class Open:
-    """The open windows of a key."""
+class Parts(dict[int, Any]):
+    """The open windows of a key, by the starts of their parts. A slice is its accumulator, a session is (end, accumulator), and a
+    block of counted values is (end, first time, last time, accumulator)."""
 
-    __slots__ = ("timer", "parts", "changed")
+    changed: frozenset[int] = frozenset()
+    """The parts that early results have not had yet, and the closed sessions whose revision is pending."""
+    notes: tuple[tuple[int, int], ...] = ()
+    """The sessions whose results were put out and are replaced by the next result of the session around them."""
 
-    def __init__(self, timer: int | None = None, parts: dict[int, Any] | None = None, changed: set[int] | None = None) -> None:
-        self.timer = timer  # for when one is set; of count windows the number of values
-        self.parts = {} if parts is None else parts  # slices or sessions by their starts
-        self.changed = changed  # those since the last early results; None: there are none to come
-
-    def copy(self) -> Open:
-        return Open(self.timer, dict(self.parts), self.changed and set(self.changed))
-
-
-One = tuple[int | None, int, Any]
-"""The same for a key with only one part, as most have: the timer, where the part begins, and what is held of it. It takes less
-memory and time."""
+    def copy(self) -> Parts:
+        made = Parts(self)
+        if self.changed or self.notes:
+            made.changed, made.notes = self.changed, self.notes
+        return made
 
 
-def _parts(held: Open) -> tuple[Any, ...]:
-    return held.timer, held.parts, held.changed and sorted(held.changed), FORMAT
+class PartFormat:
+    """Writes the parts of a key one after the other, in little endian:
 
+        start * 2 + changed | end, not of slices | first and last time, of blocks | accumulator
 
-encode = Encoder(enc_hook=_parts).encode
-"""Without a call of Python for a key with one part."""
+    An accumulator that is no number follows its length in 4 bytes. A note is a session with its start and end swapped."""
 
+    def __init__(self, fields: int, accumulators: Codec) -> None:
+        self._fields, self._codec, self._number = fields, accumulators, accumulators.name in NUMBERS
+        self._head = struct.Struct(f"<{fields}q{NUMBERS.get(accumulators.name, 'I')}")
+        self.head_bytes = self._head.size
 
-def _decode(data: bytes) -> Open | One:
-    held = decode(data)
-    if len(held) == 3:
-        return tuple(held)
-    timer, parts, changed, _ = held
-    return Open(timer, parts, changed and set(changed))
+    def encode(self, parts: Parts) -> bytes:
+        pack, changed = self._head.pack, parts.changed
+        rows: list[tuple[Any, ...]]
+        if self._fields == SLICE:
+            rows = [(2 * start + (start in changed), parts[start]) for start in sorted(parts)]
+        else:
+            rows = [(2 * start + (start in changed), *parts[start]) for start in sorted(parts)]
+        if self._number:
+            data = b"".join([pack(*row) for row in rows])
+        else:
+            cells = [self._codec.encode(row[-1]) for row in rows]
+            data = b"".join([pack(*row[:-1], len(cell)) + cell for row, cell in zip(rows, cells)])
+        return data + b"".join([pack(2 * end, start, 0) for start, end in parts.notes]) if parts.notes else data
 
-
-def opened(held: Open | One | None) -> Open:
-    """What is held, with all its parts."""
-    if type(held) is tuple:
-        timer, start, part = held
-        return Open(timer, {start: part})
-    return Open() if held is None else held  # type: ignore[return-value]
+    def decode(self, data: bytes) -> Parts:
+        parts, at = Parts(), 0
+        try:
+            while at < len(data):
+                place, *fields, held = self._head.unpack_from(data, at)
+                at, start = at + self._head.size, place >> 1
+                if not self._number:
+                    length: Any = held
+                    held, at = data[at : at + length], at + length
+                if self._fields == SESSION and fields[0] < start:
+                    parts.notes += ((fields[0], start),)
+                    continue
+                held = held if self._number else self._codec.decode(held)
+                parts[start] = (*fields, held) if fields else held
+                if place & 1:
+                    parts.changed |= {start}
+        except struct.error:
+            at = -1
+        if at != len(data):
+            raise StateError("the stored windows of a key are damaged, or were made by another kind of window")
+        return parts
 
 
 @dataclasses.dataclass(frozen=True)
@@ -69,9 +92,11 @@ class OpenWindows(StateDescriptor):
     """Declares the state of the open windows."""
 
     type: Any = bytes
+    encode: Callable[[Any], bytes] = same
+    decode: Callable[[bytes], Any] = same
 
     def codec(self) -> Codec:
-        return Codec("bytes", encode, _decode)
+        return Codec("bytes", self.encode, self.decode)
 
     def open(self, table: Table, copy: WorkingCopy) -> WindowState:
         return WindowState(table)
@@ -84,30 +109,42 @@ class WindowState:
         self.table = table
 
     def get(self) -> dict[int, Any]:
-        """What is held by now, by the starts of slices or sessions."""
-        return dict(opened(self.table.current.value).parts)
+        """Returns what is held by now, by the starts of slices or sessions."""
+        return dict(self.table.current.value or ())
 
-    def to_change(self) -> Open:
-        held = opened(self.table.current.value)
-        return held if self.table.undo is None else held.copy()
+    def to_change(self) -> Parts:
+        held = self.table.current.value
+        return Parts() if held is None else held if self.table.undo is None else held.copy()
 
-    def put(self, held: Open) -> None:
-        value: Any = held if held.parts else None
-        if len(held.parts) == 1 and held.changed is None:
-            ((start, part),) = held.parts.items()
-            value = held.timer, start, part
-        self.table.put(self.table.current, value)
+    def put(self, held: Parts | None) -> None:
+        self.table.put(self.table.current, held or None)
+
+
+def former_windows(data: bytes) -> tuple[int | None, dict[int, Any], list[int]]:
+    """Reads a value of the state `windows`, which earlier releases wrote as msgpack. Returns the last ms of what the key's only
+    timer was set for, or for windows by count the number of values; the parts; and those that early results have not had."""
+    held = decode(data)
+    if len(held) == 3:
+        timer, start, part = held
+        return timer, {start: part}, []
+    timer, parts, changed, _ = held
+    return timer, parts, changed or []
 
 
 Declare = Callable[[MapStateDescriptor], MapState[bytes, Any]]
 
 
 class Values:
-    """Values of a key by their times, and then as they came, as entries of a map."""
+    """Values of a key by their times, and then by their numbers, as entries of a map. Without a type each is wrapped in a list,
+    since None would be no entry."""
 
     def __init__(self, declare: Declare, type_: Any, name: str = "window-values") -> None:
         self._map = declare(MapStateDescriptor(name, type_, key_type=bytes))
         self._typed = type_ is not None
+
+    def exists(self) -> bool:
+        """Reports whether the job has the state: one that only earlier releases wrote may be missing."""
+        return self._map is not None
 
     def append(self, time: int, value: Any) -> int:
         """Adds one behind those of the same time, and returns its number."""
@@ -126,29 +163,54 @@ class Values:
         if hasattr(value, "_fields"):
             raise StateError(f"a {kind} would come back as a tuple; {hint}")
         try:
-            self._map.put(_place(time, number), [value])  # None would be no entry
+            self._map.put(_place(time, number), [value])
         except StateError as error:
+            if type(error) is not StateError:
+                raise  # it is too large
             raise StateError(f"{error}; {hint}") from None
 
-    def items(self, start: int, end: int) -> list[tuple[int, int, Any]]:
-        """Those of some time, without its end, with their times and numbers."""
-        found = self._map.between(_place(start), _place(end))
-        return [(*_time_and_number(key), value if self._typed else value[0]) for key, value in found]
+    def places(self, start: int, end: int) -> list[tuple[int, int]]:
+        """Returns the times and numbers of the values from one time on and before another."""
+        return list(map(_time_and_number, self._map._ordered().between(_place(start), _place(end))))
 
-    def between(self, start: int, end: int) -> list[Any]:
-        return [value for _, _, value in self.items(start, end)]
+    def get(self, time: int, number: int) -> Any:
+        value: Any = self._map.get(_place(time, number))
+        return value if self._typed else value[0]
+
+    def items(self, start: int, end: int) -> list[tuple[int, int, Any]]:
+        """Returns the values from one time on and before another, with their times and numbers."""
+        return [(time, number, self.get(time, number)) for time, number in self.places(start, end)]
+
+    def between(self, start: int, end: int, by_number: bool = False) -> list[Any]:
+        """Returns the same values alone, in the order of their times or of their numbers."""
+        places = self.places(start, end)
+        return [self.get(*place) for place in (sorted(places, key=lambda place: place[1]) if by_number else places)]
+
+    def first_time(self, start: int = -SIGN) -> int | None:
+        """Returns the time of the earliest value from some time on."""
+        found = self._map._ordered().first(_place(start))
+        return None if found is None else _time_and_number(found)[0]
 
     def remove(self, start: int, end: int) -> None:
-        """Removes those of some time."""
-        for key, _ in self._map.between(_place(start), _place(end)):
+        """Removes the values from one time on and before another."""
+        for key in self._map._ordered().between(_place(start), _place(end)):
             self._map.remove(key)
 
     def remove_one(self, time: int, number: int) -> None:
         self._map.remove(_place(time, number))
 
+    def take_all(self) -> list[tuple[int, int, Any]]:
+        """Removes all values, and returns them with their times and numbers."""
+        found = self.items(-SIGN, SIGN)
+        if found:
+            self._map.clear()
+        return found
+
 
 def _place(time: int, number: int = 0) -> bytes:
-    return _PLACE.pack(min(max(time, -SIGN), SIGN - 1) + SIGN, number)
+    if time >= SIGN:
+        return b"\xff" * _PLACE.size
+    return _PLACE.pack(max(time, -SIGN) + SIGN, number)
 
 
 def _time_and_number(key: bytes) -> tuple[int, int]:
@@ -156,18 +218,26 @@ def _time_and_number(key: bytes) -> tuple[int, int]:
     return time - SIGN, number
 
 
+SIDES = "left-values", "right-values"
+
+
+def wrapped_sides(types: tuple[Any, Any]) -> list[str]:
+    """Returns the names of those states of a join whose values are wrapped."""
+    return [name for name, type_ in zip(SIDES, types) if type_ is None]
+
+
 class BothSides:
     """The values of two streams in the same windows. Each is a pair of its stream, 0 or 1, and itself."""
 
     def __init__(self, declare: Declare, types: tuple[Any, Any]) -> None:
-        self._sides = [Values(declare, type_, name) for type_, name in zip(types, ("left-values", "right-values"))]
+        self._sides = [Values(declare, type_, name) for type_, name in zip(types, SIDES)]
 
     def add(self, time: int, number: int, value: tuple[int, Any]) -> None:
         side, value = value
         self._sides[side].add(time, number, value)
 
-    def between(self, start: int, end: int) -> list[list[Any]]:
-        return [side.between(start, end) for side in self._sides]
+    def between(self, start: int, end: int, by_number: bool = False) -> list[list[Any]]:
+        return [side.between(start, end, by_number) for side in self._sides]
 
     def remove(self, start: int, end: int) -> None:
         for side in self._sides:

@@ -179,7 +179,7 @@ class Table:
 
     __slots__ = (
         "name", "state_id", "kind", "keys", "entries", "current", "batch", "found", "dirty", "generation", "acknowledged", "seen",
-        "seen_bytes", "undo", "copy",
+        "seen_bytes", "undo", "copy", "sizes",
     )
 
     def __init__(self, name: str, state_id: int, kind: Any, keys: Keys, copy: WorkingCopy) -> None:
@@ -192,6 +192,7 @@ class Table:
         self.dirty: list[Entry] = []
         self.generation, self.acknowledged = 1, 0
         self.seen, self.seen_bytes = 1, 0
+        self.sizes: dict[Any, int] = {}  # upper bounds for lists and maps that are bounded as a whole, by their keys
         self.undo: Undo | None = None  # is told of changes inside values, where a record may be undone
 
     def put(self, entry: Entry, value: Any) -> None:
@@ -248,11 +249,25 @@ class Table:
         """Refuses a value that is larger than the cluster takes."""
         if self.copy.divides and isinstance(self.kind, Parts):
             return  # only each of its parts is bounded, and that shows when it leaves
-        size, most = self.kind.size(entry.value), max(most, self.pieced_bytes())
+        self.check_size(entry, self.kind.size(entry.value), max(most, self.pieced_bytes()))
+
+    def check_size(self, entry: Entry, size: int, most: int, what: str = "the value") -> None:
         if size > most:
             key = entry.key[1] if isinstance(entry.key, tuple) else entry.key
-            of = f"state {self.name!r}: the value of the key {self.keys.give(key)!r}"
-            raise TooLargeError(f"{of} would have {size} bytes, at most {most} are allowed")
+            of = f"state {self.name!r}: {what} of the key {self.keys.give(key)!r:.100}"
+            raise TooLargeError(f"{of} would have {size} bytes, at most {most} are allowed: keep less in one value")
+
+    def grow(self, entry: Entry, added: int) -> None:
+        """Refuses a list or map that has grown too large, where the cluster bounds it as a whole. Its size is only computed when
+        all that was added since the last time could be too much."""
+        size = self.sizes.get(entry.key, self.copy.value_bytes) + added
+        if size > self.copy.value_bytes:
+            self.check_size(entry, size := self.kind.size(entry.value), self.copy.value_bytes)
+        self.sizes[entry.key] = size
+
+    def most(self) -> int:
+        """The bytes that a value may have, or a part of a list or map."""
+        return max(self.copy.value_bytes, self.pieced_bytes())
 
     def pieced_bytes(self) -> int:
         """What a value may have that comes in pieces; 0: none may."""
@@ -400,6 +415,8 @@ class WorkingCopy:
 
     def __init__(self, max_bytes: int, co_partitioned: bool, divides: bool = False) -> None:
         self.max_bytes, self.co_partitioned, self.divides = max_bytes, co_partitioned, divides
+        self.value_bytes = 1 << 62  # the largest value, or part of a list or map, that the cluster takes
+        self.arrivals = 0  # the number of the newest value that a window keeps in the order of arrival
         self.pieced_bytes = 0  # the largest value that may come in pieces
         self.pieced: list[tuple[Table, Entry]] = []  # whose values are still to be read in pieces
         self.read_part: Callable[[Table, Entry, bytes, bool], bytes | None] = lambda *_: None
@@ -416,6 +433,11 @@ class WorkingCopy:
     def host_ms(self) -> int:
         """The same as it was last heard, which may be earlier than before."""
         return _monotonic_ms() + self._clock
+
+    def arrival(self) -> int:
+        """Returns a number above those of all values before, also of earlier attempts: the clock is in its upper bits."""
+        self.arrivals = max(self.arrivals + 1, self.now() << 20)
+        return self.arrivals
 
     def set_time(self, host_ms: int) -> None:
         if host_ms > 0:
@@ -471,6 +493,8 @@ class WorkingCopy:
         """Forgets older entries above the bound, but none that changed and is not acknowledged (5.5)."""
         if self._bytes() <= self._evict_at:
             return
+        for table in self.tables:
+            table.sizes.clear()
         for share in (2, 1):  # of each table the older half, and the rest only where that is not enough
             for table in self.tables:
                 older = islice(table.entries.values(), -(-len(table.entries) // share))

@@ -95,8 +95,6 @@ def test_a_table_is_read_before_the_first_value_is_joined():
     test.send(("EUR", 1), at=9, to="orders")
     test.send(("EUR", "old"), ("EUR", "new"), at=1, to="rates")
     test.restart()
-    assert test.output() == []
-    test.watermark(0)
     assert test.output(times=True) == [("1 at new", 9)]
     test.send(("EUR", None), at=2, to="rates")
     test.send(("EUR", 2), at=10, to="orders")
@@ -114,7 +112,7 @@ def test_a_table_as_of_the_time_of_the_value(seed):
         if to == "a" and rows and max(rows)[2] is not None:
             wanted.append(((value, max(rows)[2]), time))
     assert sorted(found, key=str) == sorted(wanted, key=str) and len(wanted) > 10
-    assert all(len(test.state(key)["rows"]) + len(test.state(key)["deleted"]) <= 1 for key in "xyz")
+    assert all(len(test.state(key)["right-values"]) <= 1 for key in "xyz")
 
 
 def test_joins_that_cannot_be_are_refused():

@@ -201,12 +201,14 @@ def test_records_have_the_time_of_their_values_where_time_goes_through_the_job()
     own = hf.ProducerRecord("v", timestamp=7)
     assert timed(lambda value: ("k", value), lambda: 5)("v") == hf.ProducerRecord("v", "k", timestamp=5)
     assert timed(lambda _: own, lambda: 5)("v") == own
-    assert timed(str, lambda: -1)("v").timestamp is None  # Kafka has no time before 1970
 
 
-def test_a_time_ahead_of_the_clock_is_written_as_now():
+@pytest.mark.parametrize("ahead, kept", [(40 * 60_000, True), (86_400_000, False), (-(1 << 50), False)])
+def test_a_time_that_a_default_broker_refuses_is_written_as_now(ahead, kept):
     before = int(time.time() * 1000)
-    assert before <= timed(str, lambda: before + 86_400_000)("v").timestamp <= time.time() * 1000
+    for serializer in str, lambda value: hf.ProducerRecord(value, timestamp=before + ahead):
+        written = timed(serializer, lambda: before + ahead)("v").timestamp
+        assert written == before + ahead if kept else before <= written <= time.time() * 1000
 
 
 def test_a_timestamp_that_the_topic_refuses_is_named(fake, write):
@@ -214,5 +216,5 @@ def test_a_timestamp_that_the_topic_refuses_is_named(fake, write):
     broker.create("out")
     broker.fault("Produce", 32)  # INVALID_TIMESTAMP
     sink = hf.KafkaSink("out", {"bootstrap.servers": broker.address}, AT_LEAST_ONCE)
-    with pytest.raises(Failure, match="does not take a record of the time 9000000000000 .* message.timestamp.after.max.ms"):
-        write(sink, [hf.ProducerRecord("a"), hf.ProducerRecord("b", timestamp=9_000_000_000_000)])
+    with pytest.raises(Failure, match="does not take a record of the time 5000 .* message.timestamp.after.max.ms"):
+        write(sink, [hf.ProducerRecord("a"), hf.ProducerRecord("b", timestamp=5000)])

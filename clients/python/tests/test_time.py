@@ -18,7 +18,7 @@ from holdfast.eventtime import SourceTimes
 from holdfast.positions import Positions
 from holdfast.session import Session
 from holdfast.timerkeys import TimerKey
-from holdfast.timers import BEGIN_OF_TIME
+from holdfast.totals import Totals
 from holdfast.watermarks import millis
 
 
@@ -136,9 +136,9 @@ def test_timers_fire_in_their_order_when_time_has_come(begin):
     running.node.watermark(1009)
     assert running.results.empty()
     running.node.watermark(1020)
-    running.put_out(("a", 1010, 2, 1009), ("b", 1010, 1, 1009))
+    running.put_out(("a", 1010, 2, 1020), ("b", 1010, 1, 1020))
     running.node.watermark(END)
-    running.put_out(("a", 1030, 2, 1020))
+    running.put_out(("a", 1030, 2, END))
 
 
 def test_source_tells_how_far_it_has_come(begin):
@@ -261,7 +261,7 @@ def test_timer_for_a_time_that_is_over_fires_after_its_record(begin, kafka):
     kafka.write(running.topic, "b+10", "c+20 +5000", timestamp=1000)
     running.put_out("b+10", ("b", 1010, 1, 5000), "c+20 +5000", ("c", 1020, 1, 5000))
     running.node.watermark(6000)
-    running.put_out(("c", 6000, 1, 5000))
+    running.put_out(("c", 6000, 1, 6000))
 
 
 class ByClock(Echo):
@@ -307,7 +307,7 @@ def test_record_that_fails_leaves_no_timer(begin):
     running = begin(build, "a+10 +20", "b+10", "a-10 +30")
     running.node.read()
     running.node.watermark(2000)
-    running.put_out(("a", 1020, 2, BEGIN_OF_TIME), ("a", 1030, 2, BEGIN_OF_TIME))
+    running.put_out(("a", 1020, 2, 2000), ("a", 1030, 2, 2000))
 
 
 def test_timer_that_fails_is_passed_over_like_a_record(begin):
@@ -327,7 +327,7 @@ def test_timer_that_fails_is_passed_over_like_a_record(begin):
     running.node.read()
     running.node.watermark(1015)
     running.node.watermark(1020)
-    running.put_out(("a", 1010, 100, BEGIN_OF_TIME), ("a", 1020, 100, 1015))
+    running.put_out(("a", 1010, 100, 1015), ("a", 1020, 100, 1020))
     heard(running.node.stream)
     assert running.node.stream.progress.failed_records == 1
 
@@ -336,9 +336,9 @@ def test_source_of_a_table_tells_no_time_before_it_is_read():
     sent = []
     splits = [pb.Split(topic="t", partition=partition, start_offset=0) for partition in (0, 1)]
     positions = Positions(splits)
-    poller = SimpleNamespace(positions=positions, at_ends=lambda: positions.at_ends({("t", 0): 5, ("t", 1): 0}))
+    poller = SimpleNamespace(positions=positions, ends=dict, at_ends=lambda: positions.at_ends({("t", 0): 5, ("t", 1): 0}))
     link = SimpleNamespace(send=lambda message: sent.append([(split.split, split.at_end) for split in message.source_times.splits]))
-    times = SourceTimes(SimpleNamespace(is_table=True), poller, link)
+    times = SourceTimes(SimpleNamespace(is_table=True, uid="t", out_of_orderness=None, totals=Totals()), poller, link)
     times.tell()
     positions.reach({("t", 0): 5})
     times.tell()
@@ -354,7 +354,7 @@ def test_time_ends_before_the_input(begin):
     while not told.last:
         told = running.node.wait("source_times")
     running.node.watermark(END)
-    running.put_out(("a", 1010, 1, BEGIN_OF_TIME))
+    running.put_out(("a", 1010, 1, END))
     running.node.wait("end_of_input")
 
 
@@ -434,7 +434,7 @@ def test_keys_of_timers_have_their_type_before_there_is_a_record(begin):
 
     running = begin(build, state=state)
     running.node.watermark(10)
-    running.put_out((day, 5, 7, BEGIN_OF_TIME))
+    running.put_out((day, 5, 7, 10))
 
 
 def test_coroutine_functions_have_timers(begin):
@@ -464,7 +464,7 @@ def test_drain_fires_everything_before_its_cut(begin, kafka):
         pass
     kafka.write(running.topic, "b+10", timestamp=1000)
     node.watermark(END)
-    running.put_out(("a", 1010, 1, BEGIN_OF_TIME))
+    running.put_out(("a", 1010, 1, END))
     node.wait("barrier_passed")
     assert node.wait("checkpoint_ready").positions[0].next_offset == 1
     assert node.timers() == []
@@ -477,7 +477,7 @@ def test_stream_that_is_opened_again_hears_how_far_time_has_come(begin):
     running = begin(echo, "a+10 +20")
     running.node.read()
     running.node.watermark(1010)
-    running.put_out(("a", 1010, 1, BEGIN_OF_TIME))
+    running.put_out(("a", 1010, 1, 1010))
     before = running.node
     before.stream.end()
     stream = running.host.stream()
@@ -488,7 +488,7 @@ def test_stream_that_is_opened_again_hears_how_far_time_has_come(begin):
     assert node.wait("watermark_passed").time_ms == 1010
     assert node.wait("source_times").splits[0].max_timestamp_ms == 1000
     node.watermark(1020)
-    running.put_out(("a", 1020, 1, 1010))
+    running.put_out(("a", 1020, 1, 1020))
 
 
 def test_co_partitioned_keys_have_their_timers_in_their_partition(begin):
@@ -501,7 +501,7 @@ def test_co_partitioned_keys_have_their_timers_in_their_partition(begin):
     running.node.read()
     running.node.watermark(1010)
     running.node.watermark(END)
-    running.put_out(("a", 1010, 2, BEGIN_OF_TIME), ("a", 1030, 2, 1010))
+    running.put_out(("a", 1010, 2, 1010), ("a", 1030, 2, END))
 
 
 class Meet(hf.KeyedCoProcessFunction):

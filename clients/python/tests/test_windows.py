@@ -196,7 +196,7 @@ def test_windows_by_the_clock(windows, results):
 def test_windows_by_count():
     test = StreamTest(lambda numbers: numbers.key_by(lambda n: n % 2).count_window(2).sum())
     test.send(1, 2, 3, 5, 4, 7, 9)
-    assert test.output() == [4, 6, 12] and test.state(0)["windows"] == {}
+    assert test.output() == [4, 6, 12] and test.state(0) == {"windows-json": {}}
     test = StreamTest(lambda numbers: numbers.key_by(lambda _: "k").count_window(3, 2).apply(lambda key, window, values: values))
     for n in range(1, 8):
         test.send(n, at=n)
@@ -280,4 +280,4 @@ def test_counts_are_those_of_all_records_at_once(size, slide, seed, undo):
             test.restart()
     test.end()
     assert sorted(test.output()) == (counted(windows, records) if slide else sessions_of(size, records))
-    assert test.late_records == 0 and not any(test.timers(key) or test.state(key)["windows"] for key in "abc")
+    assert test.late_records == 0 and not any(test.timers(key) or test.state(key)["windows-int64"] for key in "abc")

@@ -8,7 +8,7 @@ from holdfast._proto import operator_pb2 as pb
 from holdfast.timerkeys import TimerKey
 from holdfast.workingcopy import DELETE
 
-EVENT, CLOCK, COUNT, SILENCE = 11, 12, 7, 13  # numbers of states
+EVENT, CLOCK, COUNT, SILENCE, DATA, WINDOWS = 11, 12, 7, 13, 14, 15  # numbers of states
 
 
 class TimeNode:
@@ -16,7 +16,7 @@ class TimeNode:
 
     def __init__(self, stream, state=None, clock=1_000_000):
         self.stream, self.clock, self.changed = stream, clock, threading.Condition()
-        self.state = {EVENT: {}, CLOCK: {}, COUNT: {}, SILENCE: {}} | (state or {})
+        self.state = {EVENT: {}, CLOCK: {}, COUNT: {}, SILENCE: {}, DATA: {}, WINDOWS: {}} | (state or {})
         self.seen, self.asked, self.seq, self.groups = [], 0, 0, None
         threading.Thread(target=self._serve, daemon=True).start()
 
@@ -96,6 +96,7 @@ class TimeNode:
         self.stream.send(watermark=dict(time_ms=time, idle=idle, **more))
         passed = self.wait("watermark_passed")
         assert (passed.time_ms, passed.idle) == (time, idle)
+        return passed
 
     def timers(self, state=EVENT):
         """Those of the newest checkpoint."""

@@ -1,0 +1,88 @@
+"""What windows and joins have in common: they are functions of the client, with state and timers like those of a program."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from typing import Any
+
+from ._proto import job_pb2 as job
+from .codec import same
+from .copies import UNCHANGING, copied
+from .functions import Function, OutputTag, RuntimeContext
+from .timers import DATA_TIME, END_OF_TIME, TimeDomain
+from .totals import moment
+
+Each = Callable[[Any], Any]
+STRICT = "With strict time (pipeline.strict-time) only records move time, and this does not happen"
+
+
+class Builtin(Function):
+    """A window or a join. Its methods put results out themselves, each as a unit that fails alone. The bookkeeping around the
+    units is never undone by their failure."""
+
+    time_domains: tuple[TimeDomain, ...] = (TimeDomain.EVENT_TIME,)
+    waits_for_tables = False  # none of its timers fires while tables are read
+    late_tag: OutputTag | None = None
+
+    def definition(self) -> job.OperatorDefinition:
+        """Returns what its state means, which a new version of the program must agree with."""
+        raise NotImplementedError
+
+    def on_timer(self, timestamp: int, domain: Any, name: str) -> None:
+        """Takes a timer of the current key. The domain is a TimeDomain or DATA_TIME."""
+
+    def quick(self, take: Each) -> Each:
+        """Returns what handles each value; `take` handles any."""
+        return take
+
+    def open(self, runtime_context: RuntimeContext) -> None:
+        operator: Any = runtime_context._operator
+        self._operator, self._task, self._time = operator, operator.task, operator.time
+
+    def connect(self, out: Each, sides: dict[str, Each], own: Each) -> None:
+        """Takes the outputs. `own` makes the copy of a result that the next function gets."""
+        task, self._tally = self._task, self._task.totals.of(self._operator.uid)
+        self._out, self._sides, self._own = out, sides, own
+        self._counts, self._emitted, self._run = task.totals.counts, self._tally.output(), task.units.run
+        self._fresh: Each = same if task.reuses_objects else copied  # of what a function gets more than once
+
+    def _put_out(self, results: Iterable[Any], at: int) -> None:
+        """Passes on what a function of the program has made, with a time."""
+        task = self._task
+        before, task.at = task.at, at
+        try:
+            for result in results:
+                if type(result) is tuple and len(result) == 2 and type(result[0]) is OutputTag:
+                    self._sides.get(result[0].tag_id, same)(self._own(result[1]))
+                else:
+                    self._counts[self._emitted] += 1
+                    self._out(result if type(result) in UNCHANGING else self._own(result))
+        finally:
+            task.at = before
+
+    def _wake(self, at: int, reached: int) -> None:
+        """Sets a timer for a moment: of event time if that has only `reached` an earlier one, and else of data time."""
+        self._time.set_timer(TimeDomain.EVENT_TIME if at > reached else DATA_TIME, min(at, END_OF_TIME), "")
+
+    def _late(self, value: Any, time: int, why: str) -> None:
+        """Counts a value that comes too late, and puts it out at the side if the program reads that output."""
+        side = self.late_tag and self._sides.get(self.late_tag.tag_id)
+        self._counts[self._tally.late_emitted if side else self._tally.late] += 1
+        if "late" not in self._tally.notices:
+            where = f"goes to the side output {self.late_tag.tag_id!r}" if side and self.late_tag else "is left out"
+            if self._task.revised():
+                why = f"it is a revision of a result that was already passed on. {STRICT}"
+            self._tally.notice("late", (
+                f"a record of {moment(time)} with the key {self._operator.current_key()!r:.60} is late at the watermark "
+                f"{moment(self._time.reached)}, and {where}, as others will be: {why}"
+            ))
+        if side:
+            side(value)
+
+    def _note_behind(self, time: int, what: str) -> None:
+        """Reports the first value that is taken although the watermark has passed it."""
+        if "behind-watermark" not in self._tally.notices:
+            self._tally.notice("behind-watermark", (
+                f"a record of {moment(time)} came after the clock had moved the watermark to {moment(self._time.reached)}. It is "
+                f"joined, but {what} are not taken back. {STRICT}"
+            ))

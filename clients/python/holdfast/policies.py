@@ -1,0 +1,93 @@
+"""What becomes of a record, a result of a window, a pair of a join or a timer on which user code fails."""
+
+from __future__ import annotations
+
+from typing import Any, NamedTuple
+
+from ._proto import job_pb2 as job
+from .errors import JobProgramError, TooLargeError
+from .timewindows import Duration, milliseconds
+
+Errors = type[BaseException] | tuple[type[BaseException], ...]
+
+
+class Retry(NamedTuple):
+    """How a unit that fails is tried again. Times are in ms; None stands for what the configuration says."""
+
+    initial_backoff: int | None = None
+    max_backoff: int | None = None
+    timeout: int | None = None
+    on: Errors = BaseException
+
+    def over(self, defaults: Retry) -> Retry:
+        """Returns these settings, with those of `defaults` where they are missing."""
+        return Retry(*(default if own is None else own for own, default in zip(self, defaults)))  # type: ignore[arg-type]
+
+    def covers(self, error: BaseException) -> bool:
+        """Reports whether an error is retried. A value above a limit stays above it, however long one waits."""
+        return isinstance(error, self.on) and not isinstance(error, TooLargeError)
+
+
+DEFAULT_RETRY = Retry(100, 10_000, 300_000)
+
+
+class RecordErrors(NamedTuple):
+    """What becomes of a record with which a deserializer, a key selector, a function or a serializer fails."""
+
+    action: str
+    sink: Any = None  # a KafkaSink, or the name of a topic
+    retry: Retry = Retry()
+
+    def passes_over(self) -> bool:
+        """Reports whether the job goes on without what has failed."""
+        return self.action in ("skip", "dead-letter")
+
+    def proto(self) -> Any:
+        """Returns the action of a policy that passes over records, as the specification of the job has it."""
+        return job.RECORD_ERROR_ACTION_SKIP if self.action == "skip" else job.RECORD_ERROR_ACTION_DEAD_LETTER
+
+
+def fail() -> RecordErrors:
+    """A record that fails ends the attempt, and the job restarts before it: the default, for programs that want no other
+    configuration."""
+    return RecordErrors("fail")
+
+
+def skip() -> RecordErrors:
+    """Records that fail are skipped and counted, once all that they did is undone."""
+    return RecordErrors("skip")
+
+
+def dead_letter(sink: Any) -> RecordErrors:
+    """Records that fail go to a KafkaSink, once all that they did is undone: as they were read, with headers that say where and
+    why. For a result of a window, a pair of a join or a timer, the letter is JSON with the key and what failed.
+
+    A topic's name stands for a sink on the Kafka cluster of the source, with the guarantee at-least-once if the job has
+    checkpoints."""
+    return RecordErrors("dead-letter", sink)
+
+
+def retry(
+    *, initial_backoff: Duration | None = None, max_backoff: Duration | None = None, timeout: Duration | None = None,
+    on: Errors = BaseException,
+) -> RecordErrors:
+    """A record that fails is undone and tried again, for outages of what a function needs, such as a database:
+
+        rows.map(upsert).on_record_error(retry(on=psycopg.OperationalError))
+
+    The first pause is `initial_backoff` (100 ms), and each further one is twice as long, up to `max_backoff` (10 s). Nothing else
+    is processed meanwhile, and checkpoints wait. After `timeout` (5 minutes) the attempt fails and the job restarts: such a
+    record is never skipped. Errors that are not of the classes in `on` follow the policy of the job."""
+    classes = tuple(on) if isinstance(on, (tuple, list)) else (on,)
+    if not all(isinstance(kind, type) and issubclass(kind, BaseException) for kind in classes):
+        raise JobProgramError(f"retry: on= takes a class of exceptions, or a tuple of them, and got {on!r}")
+    given = {"initial_backoff": initial_backoff, "max_backoff": max_backoff, "timeout": timeout}
+    times = {name: milliseconds(f"the {name} of retry", time) for name, time in given.items() if time is not None}
+    return RecordErrors("retry", None, Retry(on=classes, **times))
+
+
+def checked(errors: Any) -> RecordErrors:
+    """Refuses what is no policy."""
+    if not isinstance(errors, RecordErrors):
+        raise JobProgramError(f"on_record_error takes fail(), retry(), skip() or dead_letter(sink), and got {errors!r}")
+    return errors

@@ -1,0 +1,104 @@
+"""What the timestamps of a source's records say of time, and what looks wrong about them (docs/protocol.md, 15)."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import accumulate, groupby
+from operator import countOf, sub
+from typing import Any, NamedTuple
+
+from .origins import UNTIMED, Place
+from .totals import moment
+
+DAY = 86_400_000  # ms
+SECONDS_FROM = 1_000_000_000  # a timestamp from here on may be a number of seconds: September 2001
+
+
+class Newest(NamedTuple):
+    """How far the records of a split have come."""
+
+    time: int  # the highest timestamp that counts
+    data_time: int  # the same, where a timestamp ahead of the clock counts as the moment when it was read
+    offset: int  # of the record with the highest timestamp
+
+
+class SplitTimes:
+    """The newest times of the splits of one source."""
+
+    def __init__(self, task: Any, uid: str, out_of_orderness: int | None, with_clock: bool = True) -> None:
+        """`out_of_orderness` is None where no window or join depends on the order of the records. In a test
+        timestamps are not compared `with_clock`."""
+        self._with_clock = with_clock
+        self._task, self._tally, self._bound = task, task.totals.of(uid), out_of_orderness
+        self.newest: dict[tuple[str, int], Newest] = {}
+
+    def note(self, start: int, stop: int) -> None:
+        """Takes records of the batch in hand that were processed."""
+        origins = self._task.origins
+        times, splits, offsets = origins.came(range(start, stop))
+        now = self._task.copy.host_ms() if self._with_clock else -UNTIMED
+        if splits and countOf(splits, splits[0]) == len(splits):
+            return self._take(origins.splits[splits[0]], times, offsets, now)
+        for number, group in groupby(sorted(range(len(splits)), key=splits.__getitem__), splits.__getitem__):
+            rows = list(group)
+            self._take(origins.splits[number], list(map(times.__getitem__, rows)), list(map(offsets.__getitem__, rows)), now)
+
+    def _take(self, split: tuple[str, str, int], times: Sequence[int], offsets: Sequence[int], now: int) -> None:
+        """Takes records of one split, in their order."""
+        low, high, name = min(times), max(times), split[1:]
+        if not split[1]:
+            return  # revisions that came through a topic
+        if high > now + DAY:
+            at = next(i for i, time in enumerate(times) if time > now + DAY)
+            self._note_ahead(Place(*split, offsets[at]), times[at], now)
+        if low == UNTIMED or high > now + DAY and not self._task.strict:
+            latest = high if self._task.strict else now + DAY
+            kept = [(time, offset) for time, offset in zip(times, offsets) if UNTIMED < time <= latest]
+            if not kept:
+                return
+            times, offsets = zip(*kept)
+            low, high = min(times), max(times)
+        if high >= SECONDS_FROM and low <= (now + DAY) // 1000 and self._with_clock:
+            self._look_for_seconds(split, times, offsets, now)
+        before = self.newest.get(name)
+        if self._bound is not None and max(high, before.time if before else high) - low > self._bound:
+            self._look_for_disorder(split, times, offsets, before)
+        data_time = high if self._task.strict else min(high, now)
+        if before is None or high > before.time:
+            data_time = max(data_time, before.data_time) if before else data_time
+            self.newest[name] = Newest(high, data_time, offsets[times.index(high)])
+        elif data_time > before.data_time:
+            self.newest[name] = before._replace(data_time=data_time)
+
+    def _note_ahead(self, place: Place, time: int, now: int) -> None:
+        unit = next((name for name, per_ms in (("nanoseconds", 10**6), ("microseconds", 10**3)) if time > now * per_ms // 10), "")
+        cause = f"It looks like {unit}, and times must be in ms" if unit else "Check the clock of its producer"
+        effect = "In strict time it makes older records late" if self._task.strict else "Such records do not move time"
+        self._tally.notice(
+            "timestamps-ahead", f"{place} has the time {moment(time)}, more than a day ahead of the clock. {cause}. {effect}"
+        )
+
+    def _look_for_seconds(self, split: tuple[str, str, int], times: Sequence[int], offsets: Sequence[int], now: int) -> None:
+        for time, offset in () if "timestamps-in-seconds" in self._tally.notices else zip(times, offsets):
+            if SECONDS_FROM <= time <= (now + DAY) // 1000:
+                return self._tally.notice("timestamps-in-seconds", (
+                    f"{Place(*split, offset)} has the time {time}, which is {moment(time)}. It looks like seconds, and times "
+                    "must be in ms since 1970: multiply it by 1000"
+                ))
+
+    def _look_for_disorder(
+        self, split: tuple[str, str, int], times: Sequence[int], offsets: Sequence[int], before: Newest | None
+    ) -> None:
+        """Names the first record that is further out of order than the watermark strategy allows, and the one that it follows."""
+        bound: Any = self._bound
+        highs = list(accumulate(times, max, initial=before.time if before else times[0]))
+        if max(map(sub, highs, times)) <= bound:
+            return
+        at = next(i for i, time in enumerate(times) if highs[i] - time > bound)
+        earlier = before.offset if before and before.time == highs[at] else offsets[times.index(highs[at])]
+        self._bound = None
+        self._tally.notice("out-of-order", (
+            f"{Place(*split, offsets[at])} has the time {moment(times[at])}, and came after offset {earlier} with the time "
+            f"{moment(highs[at])}. That is more than the out-of-orderness of {bound} ms, so such records may be late: correct "
+            "the timestamps, or allow more with for_bounded_out_of_orderness"
+        ))

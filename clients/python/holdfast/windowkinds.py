@@ -1,0 +1,310 @@
+"""The operators behind tumbling and sliding windows, sessions, and windows by count."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Callable
+from math import gcd
+from typing import Any
+
+from ._proto import job_pb2 as job
+from .functions import RuntimeContext
+from .timewindows import SessionWindows, TimeWindow, TimeWindows
+from .windowoperators import SMALL, Plan, WindowOperator
+from .windowstate import BLOCK, SESSION, SLICE, Parts
+
+
+class SlicedWindows(WindowOperator):
+    """Tumbling and sliding windows. A value is added to one slice, and a window adds up its slices.
+
+    A slice sets a timer for the end of its first window when it begins. Each timer sets the one for the next end."""
+
+    _windows: TimeWindows
+    _fields = SLICE
+
+    def quick(self, take: Callable[[Any], None]) -> Callable[[Any], None]:
+        """Handles values that are ahead of the watermark with as few calls as possible, and leaves the others to `take`."""
+        if not self._is_simple() or self._windows.size < self._windows.slide:
+            return take
+        table, add, slice_of, clock = self._table, self._add, self._windows.slice_of, self._time
+        closed_through = self._closed_through
+
+        def handle(value: Any) -> None:
+            time = self._next_time()
+            if time <= clock.reached or time <= closed_through:
+                return take(value)
+            entry, start = table.current, slice_of(time)
+            held = entry.value
+            if held is None or (part := held.get(start)) is None:
+                held = self._state.to_change()
+                held[start] = part = self._added(value, time, None)
+                self._wake(self._windows.next_end(start, time) - 1, clock.reached)  # type: ignore[operator]
+                return self._keep(held, part)
+            if table.undo is not None:
+                table.undo.steps.append((held.__setitem__, (start, part)))
+            held[start] = part = add(value, part)
+            if entry.generation != table.generation:  # Table.put, without a call
+                entry.generation = table.generation
+                table.dirty.append(entry)
+            if type(part) not in SMALL:
+                self._check_size(held, part)
+
+        return handle
+
+    def _take(self, value: Any, time: int) -> None:
+        windows, reached = self._windows, self._reached()
+        slice_ = windows.slice_of(time)
+        if not (starts := windows.starts(slice_)):  # it is between two windows
+            if self._task.strict and self._event and time + self._lateness <= reached:
+                self._too_late(value, time)
+            return
+        if self._given_up(windows.end(starts[-1]) - 1, reached):
+            return self._too_late(value, time)
+        held = self._state.to_change()
+        before = held.get(slice_)
+        held[slice_] = part = self._added(value, time, before)
+        if before is None:
+            self._wake(next_ := self._next_of(slice_, reached), reached)
+            if next_ <= reached:
+                self._note_kept(held, sum(self._next_of(other, reached) <= reached for other in held), part)
+        self._mark_changed(held, slice_)
+        self._keep(held, part)
+        for start in starts:
+            last = windows.end(start) - 1
+            if last > reached:
+                break
+            if self._given_up(last, reached):
+                continue
+            if last + self._lateness > reached:
+                self._put_window(held, start)
+            else:
+                self._revise_later(str(start))
+
+    def _next_of(self, part: int, reached: int) -> int:
+        """Returns the last ms of the next window that has a slice, or else the ms at which the last one is closed."""
+        end = self._windows.next_end(part, reached + 1)
+        return self._windows.last_end(part) - 1 + self._lateness if end is None else end - 1
+
+    def _put_window(self, held: Parts, start: int, revised: bool = False) -> None:
+        """Puts out the result of a window, if it has a value."""
+        end = self._windows.end(start)
+        if parts := [held[part] for part in sorted(held) if start <= part < end]:
+            if revised:
+                self._revision(TimeWindow(start, end), parts)
+            else:
+                self._result(TimeWindow(start, end), parts, start, end)
+
+    def _over(self, held: Parts, at: int) -> None:
+        if (start := self._windows.ending_at(at + 1)) is not None:
+            self._put_window(held, start)
+        self._tidy(held, at)
+
+    def _tidy(self, held: Parts, reached: int) -> None:
+        windows, closed, next_, like = self._windows, 0, None, None
+        for part in sorted(held):
+            if (end := windows.next_end(part, reached + 1)) is not None:
+                next_ = end - 1 if next_ is None else min(next_, end - 1)
+                break  # the windows of later slices do not end before
+            last = windows.last_end(part) - 1
+            if self._given_up(last, reached):
+                del held[part]
+                if part in held.changed:
+                    held.changed -= {part}
+                if self._lists:
+                    self._values.remove(part, windows.slice_end(part))
+            elif (closing := last + self._lateness) > reached:
+                next_ = closing if next_ is None else next_
+            else:
+                if not closed or closing == reached:
+                    self._wake(closing, reached)
+                closed, like = closed + 1, held[part]
+        if next_ is not None:
+            self._wake(next_, reached)
+        if closed:
+            self._note_kept(held, closed, like)
+
+    def _revise(self, held: Parts, name: str) -> None:
+        self._put_window(held, int(name), revised=True)
+
+    def _early(self, held: Parts, reached: int) -> None:
+        starts = {start for part in held.changed for start in self._windows.starts(part)}
+        held.changed = frozenset()
+        for start in sorted(starts):
+            if self._windows.end(start) - 1 > reached:
+                self._put_window(held, start)
+
+    def _adopt(self, held: Parts, parts: dict[int, Any], timer: int) -> None:
+        for start, part in parts.items():
+            held[start] = self._accumulators.of_former(part)
+            self._wake(max(self._next_of(start, timer - 1), timer), timer - 1)
+
+
+class Sessions(WindowOperator):
+    """Windows that end when nothing comes for a while. A session that grows keeps its timer, which then sets another one."""
+
+    _windows: SessionWindows
+    _fields = SESSION
+
+    def quick(self, take: Callable[[Any], None]) -> Callable[[Any], None]:
+        """Handles values that fall into the only session of their key while it is open, and leaves the others to `take`."""
+        if not self._is_simple():
+            return take
+        table, gap, clock = self._table, self._windows.gap, self._time
+
+        def handle(value: Any) -> None:
+            time, held = self._next_time(), table.current.value
+            if held is not None and len(held) == 1:
+                ((start, (end, part)),) = held.items()
+                if start <= time <= end and end - 1 > clock.reached:
+                    part = self._add(value, part)
+                    if table.undo is not None:
+                        table.undo.steps.append((held.__setitem__, (start, held[start])))
+                    held[start] = max(end, time + gap), part
+                    return self._keep(held, part)
+            take(value)
+
+        return handle
+
+    def _take(self, value: Any, time: int) -> None:
+        reached, lateness, held = self._reached(), self._lateness, self._state.to_change()
+        start, end, whole = time, time + self._windows.gap, None
+        merged = sorted([(part, until) for part, (until, _) in held.items() if part <= end and time <= until])
+        if merged:
+            start, end = min(start, merged[0][0]), max(end, merged[-1][1])
+        if self._given_up(end - 1, reached):
+            return self._too_late(value, time)
+        if self._revises and merged and merged[0][1] - 1 + lateness <= reached:  # the first one closes first
+            pending = [part for part, until in merged if until - 1 + lateness <= reached and part in held.changed]
+            held.notes += tuple((part, until) for part, until in merged if until - 1 <= reached and part not in pending)
+        for part, _ in merged:
+            _, of = held.pop(part)
+            whole = of if whole is None else self._accumulators.merge(whole, of)
+        if held.changed:
+            held.changed -= {part for part, _ in merged}
+        held[start] = end, (whole := self._added(value, time, whole))
+        next_ = self._next_of(end, reached)
+        if not any(reached < self._next_of(until, reached) <= next_ for _, until in merged):
+            self._wake(next_, reached)
+        if end - 1 > reached:
+            self._mark_changed(held, start)
+        elif next_ <= reached:
+            held.changed |= {start}
+            self._revise_later("")
+            self._note_kept(held, sum(until - 1 + lateness <= reached for until, _ in held.values()), whole)
+        self._keep(held, whole)
+        if end - 1 <= reached < next_:
+            self._put_session(held, start, False)
+
+    def _next_of(self, end: int, reached: int) -> int:
+        """Returns the last ms of a session, or if that is over the ms at which it is closed."""
+        return end - 1 if end - 1 > reached else end - 1 + self._lateness
+
+    def _put_session(self, held: Parts, start: int, revised: bool) -> None:
+        """Puts out a session that is complete. One that replaces others is a revision."""
+        end, part = held[start]
+        if start in held.changed:
+            held.changed -= {start}
+        if replaces := held.notes and sorted(note for note in held.notes if start <= note[0] < end):
+            held.notes = tuple(note for note in held.notes if note not in replaces)
+        if revised or replaces:
+            self._revision(TimeWindow(start, end), [part], replaces)
+        else:
+            self._result(TimeWindow(start, end), [part], start, end)
+
+    def _over(self, held: Parts, at: int) -> None:
+        for start, (end, _) in held.items():
+            if end - 1 == at:
+                self._put_session(held, start, False)
+        self._tidy(held, at)
+
+    def _tidy(self, held: Parts, reached: int) -> None:
+        nexts, closed, like = [], 0, None
+        for start, (end, part) in sorted(held.items()):
+            if self._given_up(end - 1, reached):
+                del held[start]
+                if held.changed or held.notes:
+                    held.changed -= {start}
+                    held.notes = tuple(note for note in held.notes if not start <= note[0] < end)
+                if self._lists:
+                    self._values.remove(start, end)
+            elif (next_ := self._next_of(end, reached)) > reached:
+                nexts.append(next_)
+            else:
+                if not closed or next_ == reached:
+                    self._wake(next_, reached)
+                closed, like = closed + 1, part
+        if nexts:
+            self._wake(min(nexts), reached)
+        if closed:
+            self._note_kept(held, closed, like)
+
+    def _revise(self, held: Parts, name: str) -> None:
+        for start in sorted(held.changed):
+            if held[start][0] - 1 + self._lateness <= self._time.reached:
+                self._put_session(held, start, True)
+
+    def _early(self, held: Parts, reached: int) -> None:
+        for start in sorted(held.changed):
+            end, part = held[start]
+            if end - 1 > reached:
+                held.changed -= {start}
+                self._result(TimeWindow(start, end), [part], start, end)
+
+    def _adopt(self, held: Parts, parts: dict[int, Any], timer: int) -> None:
+        for start, (end, part) in parts.items():
+            held[start] = end, self._accumulators.of_former(part)
+            self._wake(max(self._next_of(end, timer - 1), timer), timer - 1)
+        held.changed = frozenset(start for start in held.changed if held[start][0] > timer)
+
+
+@dataclasses.dataclass(frozen=True)
+class CountWindows:
+    """Windows of as many values of a key. Another one begins after each `slide`."""
+
+    size: int
+    slide: int
+    event_time = False
+    span = 0
+
+    def definition(self) -> job.WindowDefinition:
+        return job.WindowDefinition(count=self.size, count_slide=self.slide)
+
+
+class Counted(WindowOperator):
+    """Windows by count. Blocks of values take the place of slices, and the numbers of the values take the place of times."""
+
+    _windows: CountWindows
+    _fields = BLOCK
+
+    def __init__(self, plan: Plan) -> None:
+        super().__init__(plan)
+        self.time_domains, self._block = (), gcd(plan.windows.size, plan.windows.slide)
+
+    def open(self, runtime_context: RuntimeContext) -> None:
+        super().open(runtime_context)
+        self._by_arrival = False  # the places are in that order
+
+    def _now(self) -> int:
+        return self._time.timestamp() or 0
+
+    def _take(self, value: Any, time: int) -> None:
+        size, slide, held = self._windows.size, self._windows.slide, self._state.to_change()
+        number = held[max(held)][0] if held else 0
+        start = number - number % self._block
+        _, first, last, part = held.get(start, (0, time, time, None))
+        part, number = self._added(value, number, part), number + 1
+        held[start] = number, min(first, time), max(last, time), part
+        self._keep(held, part)
+        if number % slide == 0:
+            blocks = [held[start] for start in sorted(held) if start >= number - size]
+            window = TimeWindow(min(block[1] for block in blocks), max(block[2] for block in blocks) + 1)
+            self._result(window, [block[3] for block in blocks], number - size, number)
+            for start in [start for start in held if start < number + slide - size]:
+                del held[start]
+                if self._lists:
+                    self._values.remove(start, start + self._block)
+            self._state.put(held)
+
+    def _adopt(self, held: Parts, parts: dict[int, Any], timer: int) -> None:
+        for start, (first, last, part) in parts.items():
+            held[start] = min(start + self._block, timer), first, last, self._accumulators.of_former(part)
