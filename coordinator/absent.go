@@ -78,9 +78,18 @@ func (m *Machine) ackAbsent(index uint64, ref subtaskRef, part *holdfastv1.Subta
 	j.Pending.Acks = append(j.Pending.Acks, &holdfastv1.SubtaskAck{
 		SubtaskId: part.SubtaskId, OperatorUid: part.OperatorUid, SubtaskIndex: part.SubtaskIndex, FencingToken: part.FencingToken,
 		AckedMs: timeMs, Positions: part.Positions, StateBytes: part.StateBytes, Handles: part.Handles, KeyTypes: cloneKeyTypes(part.KeyTypes),
+		Totals: addTotals(part.Totals), Times: m.eventTimeOf(part.Times),
 	})
 	if hasOutput(ref) {
 		j.AckedOutputs = append(j.AckedOutputs, &internalv1.AckedOutput{SubtaskId: st.Id, Complete: true})
 	}
 	st.FlushedBytes = 0
+}
+
+// eventTimeOf returns how far event time had come at an earlier cut, without the durations of that checkpoint.
+func (m *Machine) eventTimeOf(t *holdfastv1.SubtaskCheckpointTimes) *holdfastv1.SubtaskCheckpointTimes {
+	if !gateOpen(Version8, m.ClusterVersion()) || t == nil || t.WatermarkMs == nil {
+		return nil
+	}
+	return &holdfastv1.SubtaskCheckpointTimes{WatermarkMs: t.WatermarkMs, DataTimeMs: t.DataTimeMs}
 }

@@ -150,6 +150,9 @@ type EdgeView struct {
 	KeyGroups uint32
 	// ChainUID is the first operator of the chain at the other end.
 	ChainUID string
+	// Of an input: TableOf is the kind of the join whose table it carries, if any. Loads is set if its senders wait for a table when they begin.
+	TableOf holdfastv1.OperatorKind
+	Loads   bool
 	// Subtasks are at the other end, by their indexes: of an input all senders, of an output all targets.
 	Subtasks []EdgeSubtask
 }
@@ -170,6 +173,7 @@ func (m *Machine) EdgesOf(subtask uint64) (inputs, outputs []EdgeView) {
 	for _, e := range ref.vertex.Inputs {
 		inputs = append(inputs, viewOfEdge(e, ref.vertex, vertexOfID(ref.job, e.From)))
 	}
+	markTables(ref.job.Spec, inputs)
 	for _, v := range ref.job.Vertices {
 		for _, e := range v.Inputs {
 			if e.From == ref.vertex.Id {

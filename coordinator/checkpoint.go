@@ -129,6 +129,7 @@ func (m *Machine) addAck(ref subtaskRef, a *holdfastv1.SubtaskAck) {
 	} else {
 		a.KeyTypes = nil
 	}
+	a.Totals = m.countedBy(ref.st, a.Totals)
 	p.Acks = append(p.Acks, a)
 	ref.st.FlushedBytes = 0
 	m.touch(ref.job)

@@ -41,7 +41,7 @@ func restoreOfJob(j jobState, checkpoint uint64) (*internalv1.Restore, *holdfast
 	}
 	r.Positions = continuedPositions(j, c)
 	if c != nil {
-		r.Times = continuedTimes(j, c)
+		r.Times, r.Totals, r.ClosedWindows = continuedTimes(j, c), totalsAt(j, c), closedWindows(j, c)
 	}
 	return r, nil
 }

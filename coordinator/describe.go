@@ -39,6 +39,7 @@ func summary(j jobState) *holdfastv1.JobSummary {
 			s.SubtasksRunning++
 		}
 	})
+	sumLosses(s, currentTotals(j, nil))
 	return s
 }
 
@@ -50,7 +51,7 @@ func (m *Machine) Describe(id string) *holdfastv1.JobDescription {
 		return nil
 	}
 	d := &holdfastv1.JobDescription{
-		Summary: summary(j), Spec: proto.CloneOf(j.Spec), Reason: proto.CloneOf(j.Reason), CheckpointCounts: counts(j),
+		Summary: summary(j), Spec: proto.CloneOf(j.Spec), Reason: proto.CloneOf(j.Reason), CheckpointCounts: counts(j), Totals: currentTotals(j, nil),
 	}
 	d.Sinks, d.Generations, d.Locked = m.describeSinks(j), m.describeGenerations(j), j.Locked
 	for _, o := range j.Overrides {
@@ -133,7 +134,7 @@ func withoutHandles(c *holdfastv1.Checkpoint) *holdfastv1.Checkpoint {
 			SubtaskId: a.SubtaskId, OperatorUid: a.OperatorUid, SubtaskIndex: a.SubtaskIndex, FencingToken: a.FencingToken, AckedMs: a.AckedMs,
 			Positions: FullPositions(a.Positions), StateBytes: a.StateBytes, FlushedBytes: a.FlushedBytes,
 			Times: proto.CloneOf(a.Times), UploadedBytes: a.UploadedBytes, OutputRecords: a.OutputRecords, OutputBytes: a.OutputBytes, InFlightBytes: a.InFlightBytes,
-			KeyTypes: cloneKeyTypes(a.KeyTypes),
+			KeyTypes: cloneKeyTypes(a.KeyTypes), Totals: addTotals(a.Totals),
 		})
 	}
 	return out

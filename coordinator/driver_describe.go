@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -145,7 +147,8 @@ func keepFlows(before report, streams []*internalv1.OperatorStream) {
 	}
 }
 
-// DescribeFlow adds to a description of the machine's what hosts say of the flow through its subtasks.
+// DescribeFlow adds to a description of the machine's what hosts say of the flow through its subtasks, and brings its totals up to date.
+// A description without subtasks gets only its totals.
 func (d *Driver) DescribeFlow(now time.Time, m *Machine, to *holdfastv1.JobDescription) {
 	id := to.GetSummary().GetJobId()
 	j := m.byID[id]
@@ -164,10 +167,19 @@ func (d *Driver) DescribeFlow(now time.Time, m *Machine, to *holdfastv1.JobDescr
 			}
 		}
 	}
+	flowOf := func(st subtaskState) *holdfastv1.SubtaskFlow {
+		if st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING {
+			return nil
+		}
+		return flows[attempt{st.Id, st.FencingToken}]
+	}
+	to.Totals = currentTotals(j, func(st subtaskState) []*holdfastv1.OperatorTotals { return flowOf(st).GetTotals() })
+	sumLosses(to.Summary, to.Totals)
 	i := 0
 	forSubtasks(j, func(_ vertexState, st subtaskState) {
-		if st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING {
-			to.Subtasks[i].Flow = flows[attempt{st.Id, st.FencingToken}]
+		if f := flowOf(st); f != nil && i < len(to.Subtasks) {
+			to.Subtasks[i].Flow = proto.CloneOf(f)
+			to.Subtasks[i].Flow.Totals = nil
 		}
 		i++
 	})

@@ -166,7 +166,7 @@ func (m *Machine) applyAckCheckpoint(c *internalv1.AckCheckpoint) *internalv1.Co
 	res := m.answer(ref.st, nil)
 	m.addAck(ref, &holdfastv1.SubtaskAck{
 		AckedMs: c.TimeMs, Positions: c.Positions, StateBytes: c.StateBytes, FlushedBytes: c.FlushedBytes,
-		UploadedBytes: c.UploadedBytes, Times: c.Times, Handles: handles, KeyTypes: c.KeyTypes,
+		UploadedBytes: c.UploadedBytes, Times: c.Times, Handles: handles, KeyTypes: c.KeyTypes, Totals: c.Totals,
 	})
 	return res
 }

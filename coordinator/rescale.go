@@ -120,6 +120,11 @@ func (m *Machine) sameProgram(a, b *holdfastv1.JobSpec) bool {
 	if !gateOpen(Version6, m.ClusterVersion()) {
 		return proto.Equal(a, b)
 	}
+	return SameShape(a, b)
+}
+
+// SameShape reports whether two specifications are equal but for their parallelism.
+func SameShape(a, b *holdfastv1.JobSpec) bool {
 	return len(a.Operators) == len(b.Operators) && proto.Equal(shape(a), shape(b))
 }
 

@@ -95,6 +95,7 @@ func (m *Machine) moveNewest(j jobState, c *internalv1.SeekSource) *holdfastv1.E
 			fmt.Sprintf("a savepoint of checkpoint %d of job %q is being written; try again when that is done", chk.Id, j.Spec.Name))
 	}
 	j.SoughtUid, j.Sought = c.OperatorUid, c.Positions
+	reopenWindows(j)
 	switch {
 	case chk != nil:
 		m.takeSought(j, chk)
@@ -124,6 +125,7 @@ func (m *Machine) takeSought(j jobState, chk *holdfastv1.Checkpoint) {
 	v := vertexOf(j, j.SoughtUid)
 	var replaced []*holdfastv1.Position
 	forgetTime(chk)
+	reopenWindows(j)
 	added := newPositions(v, chk, j.Sought) // of splits that nobody has read: they go with the first ack, since all are looked at together
 	for _, a := range chk.Acks {
 		if !isAckOf(v, a) {

@@ -108,7 +108,7 @@ func (m *Machine) applyReady(index uint64, c *internalv1.Ready) *internalv1.Comm
 		}
 		countInline(ref.job, c.Handles)
 	}
-	m.ack(ref, &holdfastv1.SubtaskAck{AckedMs: c.TimeMs, Positions: c.Positions, Handles: c.Handles, Times: c.Times, KeyTypes: c.KeyTypes})
+	m.ack(ref, &holdfastv1.SubtaskAck{AckedMs: c.TimeMs, Positions: c.Positions, Handles: c.Handles, Times: c.Times, KeyTypes: c.KeyTypes, Totals: c.Totals})
 	return res
 }
 
@@ -133,7 +133,7 @@ func (m *Machine) applyFinish(index uint64, c *internalv1.Finish) *internalv1.Co
 func (m *Machine) finish(index uint64, ref subtaskRef, c *internalv1.Finish) *internalv1.CommandResult {
 	st := ref.st
 	st.Status = holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED
-	st.FinishedPositions = c.Positions
+	st.FinishedPositions, st.Totals = c.Positions, m.countedBy(st, c.Totals)
 	m.setSession(st, "")
 	m.touch(ref.job)
 	res := m.answer(st, nil)
@@ -218,6 +218,9 @@ func (m *Machine) assignOne(index uint64, ref subtaskRef, t *internalv1.AssignTa
 	dropParts(j, func(p *internalv1.AckParts) bool { return p.SubtaskId == st.Id })
 	makeHome(index, ref, t)
 	m.beginRestore(index, ref)
+	if checkpointsEnabled(j) {
+		st.Totals = addTotals(ackOf(completedCheckpoint(j), st.Id).GetTotals())
+	}
 	if !checkpointsEnabled(j) || onHost(j) {
 		return nil
 	}

@@ -3,6 +3,7 @@ package coordinator
 import (
 	"math"
 	"slices"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -31,19 +32,23 @@ func (m *Machine) WatermarksOf(subtask uint64) *holdfastv1.WatermarkStrategy {
 
 // RestoredTime is how far event time had come in what an attempt begins from. math.MinInt64 stands for what is not known.
 type RestoredTime struct {
-	Watermark int64
+	Watermark, DataTime int64
 	// Newest has the highest timestamp of each split, in the order of Assign.splits.
 	Newest []int64
+	// MaxIdleLag is 0 if data time is simply the watermark. Settles is set if time moves to the newest split after a minute of silence.
+	MaxIdleLag time.Duration
+	Settles    bool
 }
 
 // RestoredTimeOf is that of the current attempt of a subtask.
 func (m *Machine) RestoredTimeOf(subtask uint64) RestoredTime {
-	out := RestoredTime{Watermark: math.MinInt64}
+	out := RestoredTime{Watermark: math.MinInt64, DataTime: math.MinInt64}
 	ref, ok := m.bySubtask[subtask]
 	if !ok {
 		return out
 	}
 	j, v, st := ref.job, ref.vertex, ref.st
+	out.MaxIdleLag, out.Settles = maxIdleLag(j.Spec), gateOpen(Version8, m.ClusterVersion())
 	newest := map[splitKey]int64{}
 	for _, p := range restoredPositions(j, v, st) {
 		if p.MaxTimestampMs != nil {
@@ -59,27 +64,58 @@ func (m *Machine) RestoredTimeOf(subtask uint64) RestoredTime {
 	}
 	switch {
 	case fromRestore(j, st):
-		out.Watermark = restoredWatermark(j.Restore, v.Chain)
+		out.Watermark, out.DataTime = restoredTimes(j.Restore, v.Chain)
 	case checkpointsEnabled(j) && st.RestoredCheckpoint != 0:
 		if t := ackOf(remembered(j, st.RestoredCheckpoint), st.Id).GetTimes(); t != nil && t.WatermarkMs != nil {
-			out.Watermark = *t.WatermarkMs
+			out.Watermark, out.DataTime = *t.WatermarkMs, dataTimeOr(t.DataTimeMs, *t.WatermarkMs)
 		}
 	}
 	return out
 }
 
-// restoredWatermark is the least that the operators of a chain had.
-func restoredWatermark(r *internalv1.Restore, chain []string) int64 {
-	least := int64(math.MaxInt64)
+// restoredTimes returns the least times that the operators of a chain had.
+func restoredTimes(r *internalv1.Restore, chain []string) (watermark, data int64) {
+	watermark, data = math.MaxInt64, math.MaxInt64
 	for _, t := range r.Times {
 		if slices.Contains(chain, t.OperatorUid) {
-			least = min(least, t.WatermarkMs)
+			watermark, data = min(watermark, t.WatermarkMs), min(data, dataTimeOr(t.DataTimeMs, t.WatermarkMs))
 		}
 	}
-	if least == math.MaxInt64 {
-		return math.MinInt64
+	if watermark == math.MaxInt64 {
+		return math.MinInt64, math.MinInt64
 	}
-	return least
+	return watermark, data
+}
+
+// dataTimeOr returns a stored data time, which is absent where it equals the watermark.
+func dataTimeOr(data *int64, watermark int64) int64 {
+	if data == nil {
+		return watermark
+	}
+	return *data
+}
+
+// DataTimeOf returns the data time of a chain at a checkpoint; nil: it equals LeastWatermark. The subtasks of a source read different
+// splits, so the slowest counts. Those of other chains share their senders, and the fastest counts, since it may have given up windows.
+func DataTimeOf(c *holdfastv1.Checkpoint, head string, source bool) *int64 {
+	watermark := LeastWatermark(c, head)
+	if watermark == nil {
+		return nil
+	}
+	var times []int64
+	for _, a := range c.GetAcks() {
+		if t := a.GetTimes(); a.OperatorUid == head && t != nil && t.WatermarkMs != nil {
+			times = append(times, dataTimeOr(t.DataTimeMs, *t.WatermarkMs))
+		}
+	}
+	data := slices.Max(times)
+	if source {
+		data = slices.Min(times)
+	}
+	if data >= *watermark {
+		return nil
+	}
+	return &data
 }
 
 // LeastWatermark is how far event time had come in the slowest subtask of a chain at a checkpoint; nil: none says it. One that had
@@ -98,7 +134,7 @@ func continuedTimes(j jobState, c *holdfastv1.Checkpoint) (out []*internalv1.Res
 	for _, v := range j.Vertices {
 		if least := LeastWatermark(c, v.OperatorUid); least != nil {
 			for _, uid := range v.Chain {
-				out = append(out, &internalv1.RestoredTime{OperatorUid: uid, WatermarkMs: *least})
+				out = append(out, &internalv1.RestoredTime{OperatorUid: uid, WatermarkMs: *least, DataTimeMs: DataTimeOf(c, v.OperatorUid, hasSource(v))})
 			}
 		}
 	}
@@ -110,7 +146,7 @@ func forgetTime(c *holdfastv1.Checkpoint) {
 	for _, a := range c.Acks {
 		if a.Times != nil && (a.Times.WatermarkMs != nil || a.Times.PassedWatermarkMs != nil) {
 			a.Times = proto.CloneOf(a.Times)
-			a.Times.WatermarkMs, a.Times.PassedWatermarkMs = nil, nil
+			a.Times.WatermarkMs, a.Times.DataTimeMs, a.Times.PassedWatermarkMs, a.Times.PassedDataTimeMs = nil, nil, nil, nil
 		}
 	}
 }
@@ -123,8 +159,10 @@ func (m *Machine) FollowsSinks(jobID string) bool {
 // SinkTime is how far event time has come for what one subtask of a sink has written.
 type SinkTime struct {
 	// Ms is math.MinInt64 where nothing is known, and math.MaxInt64 at the end.
-	Ms   int64
-	Idle bool
+	Ms int64
+	// DataMs is data time; nil: it equals Ms.
+	DataMs        *int64
+	Idle, Settled bool
 }
 
 // WrittenTimes has one for each subtask of a sink: the watermark that it had passed on at the cut of the newest completed checkpoint
@@ -146,7 +184,7 @@ func (m *Machine) WrittenTimes(jobID, sinkUID string) (times []SinkTime) {
 		for _, st := range v.Subtasks {
 			switch t := acks[st.Id]; {
 			case t != nil && t.PassedWatermarkMs != nil:
-				times = append(times, SinkTime{*t.PassedWatermarkMs, t.PassedIdle})
+				times = append(times, SinkTime{*t.PassedWatermarkMs, t.PassedDataTimeMs, t.PassedIdle, t.PassedSettled})
 			case all && st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED:
 				times = append(times, SinkTime{Ms: math.MaxInt64})
 			default:

@@ -50,10 +50,10 @@ func TestTime_ContinuesWithTheCheckpoint(t *testing.T) {
 	if e != nil {
 		t.Fatal(e)
 	}
-	if got := restoredWatermark(r, []string{"counter"}); got != 1003 {
+	if got, _ := restoredTimes(r, []string{"counter"}); got != 1003 {
 		t.Errorf("the counters continue at %d", got)
 	}
-	if got := restoredWatermark(r, []string{"new"}); got != math.MinInt64 {
+	if got, _ := restoredTimes(r, []string{"new"}); got != math.MinInt64 {
 		t.Errorf("a new operator continues at %d", got)
 	}
 }

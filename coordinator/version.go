@@ -15,7 +15,7 @@ const FirstVersion uint32 = 1
 // build works at. It raises a cluster to the highest one.
 const (
 	MinVersion uint32 = 1
-	MaxVersion uint32 = 7
+	MaxVersion uint32 = 8
 )
 
 // Version2 is the cluster version from which on a submission comes with its specification normalized, records of
@@ -39,6 +39,10 @@ const Version6 uint32 = 6
 
 // Version7 is the cluster version from which on rules say who may do what, and subtasks leave a node that stops at a checkpoint.
 const Version7 uint32 = 7
+
+// Version8 is the cluster version from which on windows and joins have definitions, data time travels beside the watermark, and
+// checkpoints have the totals of operators.
+const Version8 uint32 = 8
 
 // ErrClusterVersion says that a node does not support the cluster's version.
 var ErrClusterVersion = errors.New("the cluster version is not supported")

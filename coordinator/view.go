@@ -152,6 +152,7 @@ func (m *Machine) AssignFrame(id uint64) *holdfastv1.Assign {
 	a.Inputs = edgeIDs(inputs, func(EdgeView) uint32 { return v.Parallelism })
 	a.Outputs = edgeIDs(outputs, func(e EdgeView) uint32 { return uint32(len(e.Subtasks)) })
 	a.KeyTypes = m.keyTypesOf(ref)
+	describeTime(a, j, v)
 	for _, r := range st.FailedRecords {
 		a.FailedRecords = append(a.FailedRecords, proto.CloneOf(r))
 	}

@@ -50,6 +50,9 @@ func Normalize(in *holdfastv1.JobSpec, version uint32) (*holdfastv1.JobSpec, *ho
 			}
 		}
 	}
+	if version < coordinator.Version8 {
+		dropDefinitions(s) // the same: windows and joins work as in earlier releases
+	}
 	if e := checkSince(s, version); e != nil {
 		return nil, e
 	}

@@ -26,6 +26,7 @@ var since = map[protoreflect.FullName]uint32{
 	"holdfast.v1.WatermarkStrategy.alignment_group": coordinator.Version7,
 	"holdfast.v1.WatermarkStrategy.follows_sink":    coordinator.Version7,
 	"holdfast.v1.STATE_KIND_TIMERS":                 coordinator.Version6,
+	"holdfast.v1.JobSpec.strict_time":               coordinator.Version8,
 }
 
 // discardUnknown is the cluster version from which on a job has no field that the node did not know which took its

@@ -15,6 +15,10 @@ const maxGroupBytes = 255
 
 // normalizeWatermarks checks how the sources of a job tell the time. Time is the least of all, so each has to say it or none.
 func normalizeWatermarks(s *holdfastv1.JobSpec) *holdfastv1.Error {
+	s.MaxIdleLagMs = min(s.MaxIdleLagMs, longestMs)
+	if e := normalizeDefinitions(s); e != nil {
+		return e
+	}
 	if !coordinator.EventTime(s) {
 		return nil
 	}
@@ -35,6 +39,10 @@ func normalizeWatermarks(s *holdfastv1.JobSpec) *holdfastv1.Error {
 			return invalid(field, fmt.Sprintf("source %q follows the sink %s, which the job does not have", o.Uid, coordinator.Quote(w.FollowsSink)))
 		case w.FollowsSink != "" && s.Checkpoint.GetIntervalMs() == 0:
 			return invalid(field, fmt.Sprintf("source %q follows a sink, whose time comes with checkpoints, and the job has none", o.Uid))
+		}
+		if s.StrictTime {
+			w.NeverQuiet = true
+			setDefault(&w.IdleMs, longestMs)
 		}
 		setDefault(&w.IdleMs, defaultIdleMs)
 		if w.NeverQuiet {

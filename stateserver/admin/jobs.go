@@ -127,16 +127,7 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 		return nil, err
 	}
 	var before *holdfastv1.JobSpec
-	j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		if id, unknown := m.JobID(spec.Name); unknown == nil {
-			d := m.Describe(id)
-			before = d.GetSpec()
-			jobspec.KeepKeyTypes(spec, before, m.KeyTypesOf(id))
-			if version >= coordinator.Version6 && !coordinator.Ended(d.GetSummary().GetStatus()) && !r.Fresh {
-				e = jobspec.KeepMaxParallelism(spec, r.Spec, before)
-			}
-		}
-	})
+	j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { spec, before, e = settleSpec(m, spec, r, was) })
 	if e != nil {
 		return nil, failure.Status(e)
 	}
@@ -156,12 +147,36 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 		out.Streams = ownStreams(d) + uint32(m.StreamsOf(res.JobId)-len(d.GetSubtasks()))
 	})
 	if out.ReplacesGeneration != 0 && !r.Fresh {
-		out.Warnings = append(out.Warnings, ignoredStarts(before, spec)...)
+		out.Warnings = slices.Concat(out.Warnings, ignoredStarts(before, spec), jobspec.AddedAggregates(before, spec))
 	}
 	if res.Joined && r.Fresh {
 		out.Notes = append(out.Notes, fmt.Sprintf("it keeps its state and its positions: only a new version or a new job begins without them. `holdfast cancel %s` ends this one", spec.Name))
 	}
 	return out, nil
+}
+
+// settleSpec fills in what a submission takes from the last job of its name, whose specification it also returns. was are the operators of the
+// snapshot that the submission names, if any.
+func settleSpec(m *coordinator.Machine, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, was []*holdfastv1.Operator) (settled, before *holdfastv1.JobSpec, e *holdfastv1.Error) {
+	id, unknown := m.JobID(spec.Name)
+	if unknown != nil {
+		jobspec.DropUnrestored(spec, was, r.DroppedStates)
+		return spec, nil, nil
+	}
+	d := m.Describe(id)
+	alive := !coordinator.Ended(d.GetSummary().GetStatus())
+	if before = d.GetSpec(); alive || was == nil {
+		was = before.GetOperators()
+	}
+	jobspec.DropUnrestored(spec, was, r.DroppedStates)
+	jobspec.KeepKeyTypes(spec, before, m.KeyTypesOf(id))
+	if m.ClusterVersion() >= coordinator.Version6 && alive && !r.Fresh {
+		e = jobspec.KeepMaxParallelism(spec, r.Spec, before)
+	}
+	if alive && d.GetSummary().GetRelease() == r.Release {
+		spec = jobspec.KeepUndefined(spec, before)
+	}
+	return spec, before, e
 }
 
 // ignoredStarts are warnings of a new version that says where a source begins, which the job has read already.
@@ -201,7 +216,12 @@ func (j *jobService) settlePartitioners(ctx context.Context, spec *holdfastv1.Jo
 // List implements holdfastv1.JobService.
 func (j *jobService) List(context.Context, *holdfastv1.ListRequest) (*holdfastv1.ListResponse, error) {
 	out := &holdfastv1.ListResponse{}
-	j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { out.Jobs = m.Summaries() })
+	j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
+		out.Jobs = m.Summaries()
+		for _, s := range out.Jobs {
+			j.s.cfg.DescribeFlow(m, &holdfastv1.JobDescription{Summary: s})
+		}
+	})
 	return out, nil
 }
 

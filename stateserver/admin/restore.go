@@ -67,9 +67,7 @@ func (s *Services) restore(ctx context.Context, spec *holdfastv1.JobSpec, from *
 		out.KeyTypes = coordinator.RestoredKeyTypes(was, spec.Operators, seen)
 	}
 	for _, o := range spec.Operators {
-		if at := r.Operator(o.Uid).GetWatermarkMs(); at != 0 && coordinator.EventTime(spec) {
-			out.Times = append(out.Times, &internalv1.RestoredTime{OperatorUid: o.Uid, WatermarkMs: at})
-		}
+		restoreProgress(out, r.Operator(o.Uid), coordinator.EventTime(spec), s.node.ClusterVersion())
 		if o.Source == nil {
 			continue
 		}
@@ -84,6 +82,27 @@ func (s *Services) restore(ctx context.Context, spec *holdfastv1.JobSpec, from *
 			what, n, raftstore.MaxRarePayload-link.CommandOverheadBytes, units(m.Sinks)))
 	}
 	return out, was, nil
+}
+
+// restoreProgress adds how far an operator of a snapshot had come in time, and what it had counted.
+func restoreProgress(to *internalv1.Restore, o *holdfastv1.OperatorSnapshot, eventTime bool, cluster uint32) {
+	uid := o.GetOperator().GetUid()
+	if at := o.GetWatermarkMs(); at != 0 && eventTime {
+		t := &internalv1.RestoredTime{OperatorUid: uid, WatermarkMs: at}
+		if cluster >= coordinator.Version8 {
+			t.DataTimeMs = o.DataTimeMs
+		}
+		to.Times = append(to.Times, t)
+	}
+	if o == nil || cluster < coordinator.Version8 {
+		return
+	}
+	if o.Totals != nil {
+		to.Totals = append(to.Totals, coordinator.BoundTotals([]*holdfastv1.OperatorTotals{o.Totals}, []string{uid})...)
+	}
+	if o.ClosedThroughMs != nil {
+		to.ClosedWindows = append(to.ClosedWindows, &holdfastv1.ClosedWindows{OperatorUid: uid, ThroughMs: *o.ClosedThroughMs})
+	}
 }
 
 func units(sinks []*holdfastv1.SinkSnapshot) (n int) {

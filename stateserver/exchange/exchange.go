@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"time"
 
 	"google.golang.org/grpc"
 
@@ -32,6 +33,8 @@ type Assignment struct {
 	Parallelism, KeyGroupStart, KeyGroupEnd uint32
 	AtLeastOnce, EventTime                  bool
 	Inputs, Outputs                         []coordinator.EdgeView
+	// MaxIdleLag is as in watermark.Strategy.
+	MaxIdleLag time.Duration
 }
 
 // Client takes what comes for the client of an attempt. Calls come one at a time, without locks of this package; they must

@@ -65,7 +65,9 @@ func (f *frame) wire(w way) *internalv1.ExchangeFrame {
 	case finished:
 		m.Content = &internalv1.ExchangeFrame_Finished{Finished: true}
 	case mark:
-		m.Content = &internalv1.ExchangeFrame_Watermark{Watermark: &internalv1.ExchangeWatermark{TimeMs: f.mark.Time, Idle: f.mark.Idle}}
+		m.Content = &internalv1.ExchangeFrame_Watermark{Watermark: &internalv1.ExchangeWatermark{
+			TimeMs: f.mark.Time, DataTimeMs: f.mark.DataTimeMs(), Idle: f.mark.Idle, Settled: f.mark.Settled, Loading: f.mark.Loading,
+		}}
 	}
 	return m
 }
@@ -87,7 +89,11 @@ func frameOf(m *internalv1.ExchangeFrame) *frame {
 	case *internalv1.ExchangeFrame_Finished:
 		f.kind = finished
 	case *internalv1.ExchangeFrame_Watermark:
-		f.kind, f.mark = mark, watermark.Mark{Time: c.Watermark.GetTimeMs(), Idle: c.Watermark.GetIdle()}
+		w := c.Watermark
+		f.kind, f.mark = mark, watermark.Mark{Time: w.GetTimeMs(), Idle: w.GetIdle(), Settled: w.GetSettled(), Loading: w.GetLoading()}
+		if w != nil {
+			f.mark = f.mark.WithDataTimeMs(w.DataTimeMs)
+		}
 	default:
 		return nil
 	}

@@ -45,7 +45,7 @@ func TestX6_RecordsPassOnlyWatermarksByWhichTheyAreOnTime(t *testing.T) {
 		target.wants("inputs", len(target.inputs), 2)
 		target.processed()
 		target.wants("the third input", target.values(), "first a b late")
-		target.wants("time before it", target.TimeAt(3), 20)
+		target.wants("time before it", target.TimeAt(3).Time, 20)
 		target.wants("time before the second", target.in.hand.at(0).after, 2)
 	})
 }

@@ -95,6 +95,7 @@ func originsOf(b *holdfastv1.OutputBatch, from, to int) (origins []*holdfastv1.O
 type originKey struct {
 	operator, topic string
 	partition       uint32
+	revision        bool
 }
 
 // mergeOrigins gives a batch that is made of others their origins.
@@ -109,7 +110,7 @@ func mergeOrigins(out *holdfastv1.OutputBatch, batches []*holdfastv1.OutputBatch
 	offsets, of := make([]int64, 0, len(out.KeyLengths)), make([]uint32, 0, len(out.KeyLengths))
 	places := map[originKey]uint32{}
 	place := func(x *holdfastv1.Origin) uint32 {
-		key := originKey{x.OperatorUid, x.Topic, x.Partition}
+		key := originKey{x.OperatorUid, x.Topic, x.Partition, x.Revision}
 		at, known := places[key]
 		if !known {
 			at = uint32(len(out.Origins))

@@ -149,7 +149,7 @@ func newQueue(p *Port, a *Assignment) *queue {
 		}
 	}
 	if a.EventTime {
-		q.time = newQueueTime(len(q.inlets))
+		q.time = newQueueTime(a, q.inlets)
 	}
 	return q
 }

@@ -2,7 +2,10 @@ package exchange
 
 import (
 	"fmt"
+	"time"
 
+	"github.com/holdfast-io/holdfast/coordinator"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
@@ -13,19 +16,52 @@ type queueTime struct {
 	// told is the newest watermark that the client was given, and marks counts them. It has passed on the first passed of them.
 	told          watermark.Mark
 	marks, passed uint64
-	// done is the time of the newest one that was passed on and is behind everything that was processed.
-	done int64
+	// done is the newest one that was passed on and is behind everything that was processed.
+	done watermark.Mark
 }
 
-func newQueueTime(senders int) *queueTime {
-	return &queueTime{least: watermark.NewLeast(watermark.None, senders), told: watermark.Start, done: watermark.None}
+// newQueueTime makes one for the senders of an assignment, in the order of their inlets.
+func newQueueTime(a *Assignment, inlets []*inlet) *queueTime {
+	inputs := map[uint64]watermark.Input{}
+	for _, e := range a.Inputs {
+		for _, s := range e.Subtasks {
+			in := watermark.Input{Source: e.ChainUID, Role: roleOf(e), Loads: e.Loads}
+			if other, ok := inputs[s.ID]; ok { // a sender that is table and stream at once counts as a stream
+				in.Role = min(in.Role, other.Role)
+			}
+			inputs[s.ID] = in
+		}
+	}
+	least := watermark.NewLeast(watermark.None, 0)
+	for _, in := range inlets {
+		least.Add(inputs[in.sender])
+	}
+	if a.MaxIdleLag > 0 {
+		least.KeepDataTime(watermark.None, a.MaxIdleLag)
+	}
+	return &queueTime{least: least, told: watermark.Mark{Time: watermark.None, Loading: least.Mark().Loading}, done: watermark.Start}
+}
+
+func roleOf(e coordinator.EdgeView) watermark.Role {
+	switch e.TableOf {
+	case holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN:
+		return watermark.PlainTable
+	case holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF:
+		return watermark.VersionedTable
+	default:
+		return watermark.Stream
+	}
 }
 
 // come takes how far time has come for what a sender put out after this.
 func (t *queueTime) come(in *inlet, m watermark.Mark) {
-	if t != nil {
-		t.least.Set(in.index, m)
+	if t == nil {
+		return
 	}
+	if !m.Idle {
+		t.least.Delivered(in.index, time.Now())
+	}
+	t.least.Set(in.index, m)
 }
 
 // due tells whether the client is to be given a watermark. One is on its way at a time, unless something else follows: that has to
@@ -65,12 +101,12 @@ func (s *sender) watermark(m watermark.Mark) {
 }
 
 // TimeFrom tells how far time had come in the restore point. It is called before Begin.
-func (p *Port) TimeFrom(time int64) {
+func (p *Port) TimeFrom(from watermark.Mark) {
 	if p.in != nil && p.in.time != nil {
 		p.in.mu.Lock()
 		defer p.in.mu.Unlock()
-		p.in.time.least.Raise(time)
-		p.in.time.done = time
+		p.in.time.least.Raise(from)
+		p.in.time.done = from
 	}
 }
 
@@ -84,9 +120,9 @@ func (p *Port) WatermarkPassed(m watermark.Mark) {
 
 // TimeAt is how far time has come at a cut before a record of an input: the newest watermark before which the client has processed
 // everything, whether what is due by it is done or not.
-func (p *Port) TimeAt(inputSeq uint64) int64 {
+func (p *Port) TimeAt(inputSeq uint64) watermark.Mark {
 	if p.in == nil || p.in.time == nil {
-		return watermark.None
+		return watermark.Start
 	}
 	p.in.mu.Lock()
 	defer p.in.mu.Unlock()
@@ -94,7 +130,7 @@ func (p *Port) TimeAt(inputSeq uint64) int64 {
 }
 
 // timeAt leaves out the end of time: a job that begins with this has records. The caller holds mu.
-func (q *queue) timeAt(seq uint64) int64 {
+func (q *queue) timeAt(seq uint64) watermark.Mark {
 	at := q.time.done
 	for i := range q.hand.len() {
 		if g := q.hand.at(i); g.mark > 0 && g.after < seq {

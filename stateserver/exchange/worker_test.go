@@ -139,7 +139,7 @@ func (w *worker) run(x *Exchange) {
 	}()
 	w.follow()
 	w.port.Restore(w.flight)
-	w.port.TimeFrom(w.state.time)
+	w.port.TimeFrom(watermark.Mark{Time: w.state.time})
 	w.port.Begin()
 	if w.level == 0 && w.state.time != watermark.None {
 		w.pass(watermark.Mark{Time: w.state.time})
@@ -204,7 +204,7 @@ func (w *worker) cut(n uint64) {
 		seq = 0
 	}
 	if w.level > 0 {
-		w.state.time = w.port.TimeAt(seq)
+		w.state.time = w.port.TimeAt(seq).Time
 	} else if w.time < watermark.End {
 		w.state.time = w.time
 	}

@@ -155,6 +155,9 @@ func (m *States) readSnapshot(ctx context.Context, sub *subject, take func(backe
 	defer r.Close()
 	var wanted []snapshots.Wanted
 	for _, id := range sub.states {
+		if slices.ContainsFunc(sub.spec.GetOperators(), func(o *holdfastv1.Operator) bool { return o.Uid == id.OperatorUid && r.CheckDefinition(o) != nil }) {
+			continue // the job has dropped the windows of another definition
+		}
 		wanted = append(wanted, snapshots.Wanted{OperatorUID: id.OperatorUid, StateName: id.StateName, Number: id.Id, As: declared(sub.spec, id), NowMs: m.node.Now().UnixMilli()})
 	}
 	slices.SortFunc(wanted, func(a, b snapshots.Wanted) int { return cmp.Compare(a.Number, b.Number) })

@@ -22,6 +22,7 @@ type Ready struct {
 	Token, Checkpoint uint64
 	Positions         []*holdfastv1.Position
 	KeyTypes          []*holdfastv1.KeyType
+	Totals            []*holdfastv1.OperatorTotals
 	// Times are those of the checkpoint on this subtask, when it is written.
 	Times         func(now time.Time) *holdfastv1.SubtaskCheckpointTimes
 	OperatorState OperatorStatePart
@@ -58,7 +59,7 @@ func (h *State) Cut(st backend.State, r *Ready) *holdfastv1.Error {
 		defer sn.Release()
 		ack := &internalv1.AckCheckpoint{
 			SubtaskId: h.subtask, FencingToken: r.Token, CheckpointId: r.Checkpoint, Positions: r.Positions,
-			StateBytes: state, FlushedBytes: flushed, KeyTypes: r.KeyTypes,
+			StateBytes: state, FlushedBytes: flushed, KeyTypes: r.KeyTypes, Totals: r.Totals,
 		}
 		base := h.base()
 		handles, err := h.write(ctx, h.files(r.Checkpoint), sn, base, r)
@@ -243,9 +244,9 @@ func (h *State) proposeParts(ctx context.Context, token, checkpoint uint64, part
 // Finish writes the last state of a subtask and ends it in the log. The state
 // stands for the subtask in every later checkpoint; without checkpoints nothing does.
 // The error is why the attempt cannot finish; FENCED if it is over.
-func (h *State) Finish(ctx context.Context, st backend.State, token uint64, positions []*holdfastv1.Position, state OperatorStatePart) *holdfastv1.Error {
+func (h *State) Finish(ctx context.Context, st backend.State, token uint64, end *holdfastv1.Finished, state OperatorStatePart) *holdfastv1.Error {
 	h.uploads.End()
-	f := &internalv1.Finish{SubtaskId: h.subtask, FencingToken: token, Positions: positions, StateBytes: h.bytes(st) + state.Size()}
+	f := &internalv1.Finish{SubtaskId: h.subtask, FencingToken: token, Positions: end.GetPositions(), Totals: end.GetTotals(), StateBytes: h.bytes(st) + state.Size()}
 	parts := [][]*holdfastv1.StateHandle{nil}
 	if h.checkpoints {
 		sn, err := st.Cut(0)

@@ -19,6 +19,11 @@ import (
 // it go on although the snapshot has state that the job has not. The specification is
 // normalized for the cluster version.
 func (r *Reader) CheckFits(spec *holdfastv1.JobSpec, allow bool, cluster uint32) *holdfastv1.Error {
+	for _, o := range spec.Operators {
+		if e := r.CheckDefinition(o); e != nil && !allow {
+			return e
+		}
+	}
 	heads := coordinator.ChainHeads(spec.Operators)
 	for _, o := range r.snap.Metadata.Operators {
 		uid := o.Operator.GetUid()
@@ -28,6 +33,9 @@ func (r *Reader) CheckFits(spec *holdfastv1.JobSpec, allow bool, cluster uint32)
 				return nonRestored(fmt.Sprintf("the snapshot has state of operator %q, which the job does not have", uid), "operator_uid", uid)
 			}
 			continue
+		}
+		if r.CheckDefinition(spec.Operators[i]) != nil {
+			continue // its keyed state is left behind
 		}
 		restored, e := checkOperator(o, spec.Operators[i], allow, cluster)
 		if e == nil && restored {
@@ -41,6 +49,12 @@ func (r *Reader) CheckFits(spec *holdfastv1.JobSpec, allow bool, cluster uint32)
 		}
 	}
 	return nil
+}
+
+// CheckDefinition refuses an operator whose windows or joins differ from those that the snapshot has under its uid. A job that was admitted
+// with such an operator has asked to drop that state, and must not restore it.
+func (r *Reader) CheckDefinition(now *holdfastv1.Operator) *holdfastv1.Error {
+	return jobspec.CheckDefinition(r.Operator(now.GetUid()).GetOperator(), now)
 }
 
 // keyTypeOf is the type of the keys by which an operator has its state, "" if nobody knows.
@@ -103,6 +117,7 @@ func checkOperator(old *holdfastv1.OperatorSnapshot, now *holdfastv1.Operator, a
 	for _, d := range old.Operator.GetStates() {
 		i := slices.IndexFunc(now.States, func(x *holdfastv1.StateDescriptor) bool { return x.Name == d.GetName() })
 		switch {
+		case i >= 0 && jobspec.IgnoresValues(old.Operator, now, d.GetName()):
 		case i >= 0:
 			e := jobspec.CheckRestorable(uid, d, now.States[i])
 			if e == nil && cluster < coordinator.Version4 && NewEvolution(d, now.States[i], 0, 0) != nil {

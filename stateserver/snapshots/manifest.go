@@ -29,9 +29,17 @@ func manifestOf(snap *coordinator.Snapshot, to Target) *holdfastv1.CheckpointMet
 		}
 		if v := vertexOf(snap, o.Uid); v != nil {
 			op.WatermarkMs = coordinator.LeastWatermark(snap.Checkpoint, v.OperatorUID)
+			source := slices.ContainsFunc(snap.Spec.Operators, func(x *holdfastv1.Operator) bool { return x.Uid == v.OperatorUID && x.Source != nil })
+			op.DataTimeMs = coordinator.DataTimeOf(snap.Checkpoint, v.OperatorUID, source)
 			if len(o.States) > 0 {
 				op.Operator.MaxParallelism = v.KeyGroups
 			}
+		}
+		if i := slices.IndexFunc(snap.Totals, func(t *holdfastv1.OperatorTotals) bool { return t.OperatorUid == o.Uid }); i >= 0 {
+			op.Totals = snap.Totals[i]
+		}
+		if i := slices.IndexFunc(snap.ClosedWindows, func(c *holdfastv1.ClosedWindows) bool { return c.OperatorUid == o.Uid }); i >= 0 {
+			op.ClosedThroughMs = new(snap.ClosedWindows[i].ThroughMs)
 		}
 		m.Operators = append(m.Operators, op)
 	}

@@ -33,7 +33,7 @@ func (x *session) openEdges(f facts) {
 	a := f.assign
 	h.edges.port = x.s.cfg.Exchange.Open(exchange.Assignment{
 		Subtask: h.subtask, Epoch: h.token, Index: a.SubtaskIndex, Parallelism: a.Parallelism, KeyGroupStart: a.KeyGroupStart, KeyGroupEnd: a.KeyGroupEnd,
-		AtLeastOnce: f.subtask.AtLeastOnce, EventTime: a.EventTime, Inputs: f.inputs, Outputs: f.outputs,
+		AtLeastOnce: f.subtask.AtLeastOnce, EventTime: a.EventTime, Inputs: f.inputs, Outputs: f.outputs, MaxIdleLag: f.time.MaxIdleLag,
 	}, edgeClient{x, h.token})
 }
 
@@ -58,7 +58,9 @@ func (c edgeClient) Input(m *holdfastv1.Input) {
 }
 
 // Watermark implements [exchange.Client].
-func (c edgeClient) Watermark(m watermark.Mark) { c.held(func() { c.x.pushWatermark(m) }) }
+func (c edgeClient) Watermark(m watermark.Mark) {
+	c.held(func() { c.x.pushWatermark(c.x.makeRoom(m)) })
+}
 
 // Answered implements [exchange.Client].
 func (c edgeClient) Answered(through uint64) {

@@ -30,12 +30,14 @@ type heldTime struct {
 	// resumed: the attempt began on another stream, and the client says here how far it is.
 	resumed bool
 	// cutAt is how far a source had come, short of the end of time, and cut what the newest BarrierPassed was for.
-	cutAt int64
+	cutAt watermark.Mark
 	cut   timeCut
 	// drains is the checkpoint before which a source brings time to its end.
 	drains uint64
 	// look tells of what changes with the clock alone.
 	look *time.Timer
+	// room keeps what windows hold for revisions within the limits of the state.
+	room revisionRoom
 }
 
 // timeCut is what a snapshot has of time: where it stands, and of a source the highest timestamp of each split.
@@ -49,16 +51,17 @@ func (x *session) beginTime(f facts) {
 	if !f.assign.EventTime {
 		return
 	}
-	t := &heldTime{told: watermark.Start, resumed: x.hold.source.resumed, cutAt: f.time.Watermark, strategy: f.watermarks}
+	from := watermark.Mark{Time: f.time.Watermark}.WithDataTime(f.time.DataTime)
+	t := &heldTime{told: watermark.Start, resumed: x.hold.source.resumed, cutAt: from, strategy: f.watermarks, room: newRevisionRoom(f.assign)}
 	t.ordered.atEnd, t.passed, t.followed = watermark.None, watermark.Start, f.followed
 	x.hold.time = t
 	if len(f.assign.Inputs) > 0 {
-		x.hold.edges.port.TimeFrom(f.time.Watermark)
+		x.hold.edges.port.TimeFrom(from)
 		return
 	}
-	t.source = watermark.NewSource(strategyOf(f.watermarks), f.time.Watermark)
+	t.source, t.told.Loading = watermark.NewSource(strategyOf(f), from), f.assign.LoadsTable
 	for _, newest := range f.time.Newest {
-		t.source.Add(newest)
+		t.source.Restore(newest, x.node.Now())
 	}
 	if f.watermarks.GetFollowsSink() != "" {
 		t.source.Follow()
@@ -75,22 +78,38 @@ func (x *session) beganTime(restored bool) {
 	switch {
 	case t == nil || t.source == nil:
 	case restored:
-		x.pushWatermark(watermark.Mark{Time: t.cutAt})
+		from := t.cutAt
+		from.Loading = t.told.Loading
+		x.pushWatermark(from)
 	default:
 		x.tellTime()
 	}
 }
 
-func strategyOf(w *holdfastv1.WatermarkStrategy) watermark.Strategy {
+// settleAfter is how long all splits must have been idle until time moves to the newest of them (rule T6).
+const settleAfter = time.Minute
+
+func strategyOf(f facts) watermark.Strategy {
 	ms := func(n uint64) time.Duration { return time.Duration(n) * time.Millisecond }
-	return watermark.Strategy{Delay: ms(w.GetMaxOutOfOrdernessMs()), Idle: ms(w.GetIdleMs()), Quiet: ms(w.GetQuietMs())}
+	w := f.watermarks
+	s := watermark.Strategy{
+		Delay: ms(w.GetMaxOutOfOrdernessMs()), Idle: ms(w.GetIdleMs()), Quiet: ms(w.GetQuietMs()),
+		MaxIdleLag: f.time.MaxIdleLag, Strict: f.assign.StrictTime, Loads: f.assign.LoadsTable,
+	}
+	switch {
+	case s.Strict:
+		s.Settle = s.Idle
+	case f.time.Settles:
+		s.Settle = settleAfter
+	}
+	return s
 }
 
 // addSplitTimes makes the source know as many splits as its client. The caller holds mu.
 func (x *session) addSplitTimes(splits int) {
 	if t := x.hold.time; t != nil && t.source != nil {
 		for t.source.Splits() < splits {
-			t.source.Add(watermark.None)
+			t.source.Add()
 		}
 	}
 }
@@ -118,14 +137,17 @@ func (x *session) onSourceTimes(f *holdfastv1.SourceTimes) {
 			x.fail(failure.Violation("15.2", fmt.Sprintf("SourceTimes: split %d, and the subtask has %d, numbered from 0", s.Split, t.source.Splits())))
 			return
 		}
-		newest := watermark.None
+		p := watermark.Progress{Newest: watermark.None, AtEnd: s.AtEnd}
 		if s.MaxTimestampMs != nil {
-			newest = max(*s.MaxTimestampMs, math.MinInt64+1)
+			p.Newest = max(*s.MaxTimestampMs, math.MinInt64+1)
 		}
-		t.source.Told(int(s.Split), newest, s.AtEnd, now)
+		if p.Shown = p.Newest; s.DataTimestampMs != nil {
+			p.Shown = min(*s.DataTimestampMs, p.Newest)
+		}
+		t.source.Told(int(s.Split), p, now)
 	}
 	if f.TimeAtEndMs != nil && t.strategy.GetFollowsSink() != "" {
-		t.source.Raise(min(*f.TimeAtEndMs, watermark.End-1))
+		t.source.Reached(min(*f.TimeAtEndMs, watermark.End-1))
 	}
 	if f.Last {
 		t.source.Last()
@@ -140,7 +162,7 @@ func (x *session) tellTime() {
 		return
 	}
 	now := x.node.Now()
-	m := t.source.Mark(now)
+	m := x.makeRoom(t.source.Mark(now))
 	if t.member != nil && m != t.told {
 		x.s.sessions.Notify()
 	}
@@ -173,7 +195,7 @@ func (x *session) tellTime() {
 func (x *session) pushWatermark(m watermark.Mark) {
 	t := x.hold.time
 	t.told, t.underWay, t.cutAt = m, append(t.underWay, m), m.Before(t.cutAt)
-	w := &holdfastv1.Watermark{FencingToken: x.hold.token, TimeMs: m.Time, Idle: m.Idle, Pause: t.ordered.pause}
+	w := &holdfastv1.Watermark{FencingToken: x.hold.token, TimeMs: m.Time, DataTimeMs: m.DataTimeMs(), Idle: m.Idle, TablesLoading: m.Loading, Pause: t.ordered.pause}
 	if t.ordered.atEnd != watermark.None {
 		w.TimeAtEndMs = new(t.ordered.atEnd)
 	}
@@ -190,10 +212,13 @@ func (x *session) onWatermarkPassed(f *holdfastv1.WatermarkPassed) {
 	case t == nil:
 		x.fail(failure.Violation("15.3", "WatermarkPassed: Assign.event_time is not set"))
 		return
-	case len(t.underWay) > 0 && t.underWay[0] == m:
+	case len(t.underWay) > 0 && t.underWay[0].Time == m.Time && t.underWay[0].Idle == m.Idle:
+		if m = t.underWay[0]; f.StateNearLimit {
+			x.giveUpRevisions(m, "the closed windows of one key are near a limit")
+		}
 		t.underWay, t.passed, t.busy = t.underWay[1:], m, t.busy || !m.Idle
 	case t.resumed:
-		x.resumeTime(m)
+		x.resumeTime(m.WithDataTimeMs(f.DataTimeMs))
 		return
 	default:
 		x.fail(failure.Violation("15.3", fmt.Sprintf("WatermarkPassed: %s, and %s; each Watermark is passed on once, as it was, in order", markText(m), t.next())))
@@ -211,19 +236,19 @@ func (x *session) onWatermarkPassed(f *holdfastv1.WatermarkPassed) {
 func (x *session) resumeTime(m watermark.Mark) {
 	if t := x.hold.time; m.Time > t.told.Time {
 		t.told, t.passed, t.cutAt = m, m, m.Before(t.cutAt)
-		t.source.Raise(m.Time)
+		t.source.Raise(m)
 	}
 }
 
 // cutTime notes how far time is at a cut: for the subtask the newest watermark before which everything is processed, whether what is due
 // by it is done or not. The caller holds mu.
-func (x *session) cutTime(f *holdfastv1.BarrierPassed) (watermarkMs *int64) {
+func (x *session) cutTime(f *holdfastv1.BarrierPassed) *watermark.Mark {
 	t := x.hold.time
 	if t == nil {
 		return nil
 	}
 	if t.source == nil {
-		return new(x.hold.edges.port.TimeAt(f.InputSeq))
+		return new(t.room.raise(x.hold.edges.port.TimeAt(f.InputSeq)))
 	}
 	t.cut = timeCut{f.CheckpointId, map[splitID]int64{}}
 	for id, i := range x.hold.shape.order {
@@ -231,7 +256,7 @@ func (x *session) cutTime(f *holdfastv1.BarrierPassed) (watermarkMs *int64) {
 			t.cut.newest[id] = newest
 		}
 	}
-	if t.cutAt == watermark.None {
+	if t.cutAt.Time == watermark.None {
 		return nil
 	}
 	return new(t.cutAt)
@@ -264,7 +289,7 @@ func (x *session) tellTimeOf(f *holdfastv1.SubtaskFlow) {
 	if t == nil {
 		return
 	}
-	f.WatermarkMs, f.LateRecords = t.watermarkMs(), x.hold.source.late
+	f.WatermarkMs, f.DataTimeMs, f.LateRecords = t.watermarkMs(), t.told.DataTimeMs(), x.hold.source.late
 	if t.source == nil {
 		f.HeldBackBy = x.hold.edges.port.HeldBackBy()
 		return

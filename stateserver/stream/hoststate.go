@@ -55,7 +55,7 @@ func (x *hostState) ready(f *holdfastv1.CheckpointReady, state hosting.OperatorS
 	}
 	x.readied = f.CheckpointId
 	h := x.hold
-	r := &hosting.Ready{Token: h.token, Checkpoint: f.CheckpointId, Positions: f.Positions, KeyTypes: f.KeyTypes, OperatorState: state, InFlight: x.inFlight(f.CheckpointId), Times: func(now time.Time) *holdfastv1.SubtaskCheckpointTimes {
+	r := &hosting.Ready{Token: h.token, Checkpoint: f.CheckpointId, Positions: f.Positions, KeyTypes: f.KeyTypes, Totals: f.Totals, OperatorState: state, InFlight: x.inFlight(f.CheckpointId), Times: func(now time.Time) *holdfastv1.SubtaskCheckpointTimes {
 		return h.times.ready(f.CheckpointId, now)
 	}}
 	x.state.Submit(h.token, func(st backend.State) { x.applied(h, f.Seq, x.state.Cut(st, r)) })
@@ -64,7 +64,7 @@ func (x *hostState) ready(f *holdfastv1.CheckpointReady, state hosting.OperatorS
 func (x *hostState) finish(f *holdfastv1.Finished, state hosting.OperatorStatePart) {
 	h := x.hold
 	x.state.Submit(h.token, func(st backend.State) {
-		x.applied(h, f.Seq, x.state.Finish(h.ctx, st, h.token, f.Positions, state))
+		x.applied(h, f.Seq, x.state.Finish(h.ctx, st, h.token, f, state))
 	})
 }
 

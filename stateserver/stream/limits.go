@@ -55,6 +55,8 @@ type shape struct {
 	operatorStates []coordinator.DeclaredOperatorState
 	// keyed are the operators with keyed state.
 	keyed map[string]bool
+	// owners are the operators of the keyed states, by their numbers.
+	owners map[uint32]string
 }
 
 type splitID struct {
@@ -64,11 +66,11 @@ type splitID struct {
 
 func shapeOf(a *holdfastv1.Assign) shape {
 	s := shape{
-		states: map[uint32]bool{}, byPartition: a.CoPartitioned, start: a.KeyGroupStart, end: a.KeyGroupEnd,
+		states: map[uint32]bool{}, owners: map[uint32]string{}, byPartition: a.CoPartitioned, start: a.KeyGroupStart, end: a.KeyGroupEnd,
 		splits: map[splitID]bool{}, order: map[splitID]int{}, inputs: len(a.Inputs) > 0, keyed: map[string]bool{},
 	}
 	for _, id := range a.StateIds {
-		s.states[id.Id], s.keyed[id.OperatorUid] = true, true
+		s.states[id.Id], s.keyed[id.OperatorUid], s.owners[id.Id] = true, true, id.OperatorUid
 	}
 	for i, sp := range a.Splits {
 		s.order[splitID{sp.Topic, sp.Partition}] = i

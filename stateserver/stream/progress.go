@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/coordinator"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -114,4 +115,17 @@ func (h *Sessions) Sources() []Source {
 		out = append(out, *x)
 	}
 	return out
+}
+
+// totals returns what is kept of the totals that the client reports, with the notices of this host. The caller holds mu.
+func (x *session) totals(reported []*holdfastv1.OperatorTotals) []*holdfastv1.OperatorTotals {
+	if t := x.hold.time; t != nil {
+		reported = slices.Concat(reported, t.room.notice)
+	}
+	if len(reported) == 0 || x.node.ClusterVersion() < coordinator.Version8 {
+		return nil
+	}
+	var chain []string
+	x.view(func(m *coordinator.Machine) { chain = m.ChainOf(x.hold.subtask) })
+	return coordinator.BoundTotals(reported, chain)
 }

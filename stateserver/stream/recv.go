@@ -116,6 +116,7 @@ func (x *session) onReady(f *holdfastv1.CheckpointReady) {
 	if x.node.ClusterVersion() < coordinator.Version6 {
 		f.KeyTypes = nil
 	}
+	f.Totals = x.totals(f.Totals)
 	state, e := x.takeOperatorState("CheckpointReady", f.OperatorStates, f.Declined)
 	if e != nil {
 		x.fail(e)
@@ -173,6 +174,7 @@ func (x *session) onFinished(f *holdfastv1.Finished) {
 		return
 	}
 	coordinator.ShortenPositions(f.Positions, x.node.ClusterVersion())
+	f.Totals = x.totals(f.Totals)
 	if e := x.hold.edges; e != nil {
 		e.port.End()
 		e.finishing = true

@@ -53,9 +53,9 @@ func (x *session) followSink(f facts) {
 	}
 	marks := make([]watermark.Mark, len(f.written))
 	for i, w := range f.written {
-		marks[i] = watermark.Mark{Time: w.Ms, Idle: w.Idle}
+		marks[i] = watermark.Mark{Time: w.Ms, Idle: w.Idle, Settled: w.Settled}.WithDataTimeMs(w.DataMs)
 	}
-	t.source.Written(marks)
+	t.source.Written(marks, x.node.Now())
 	x.tellTime()
 }
 
@@ -65,7 +65,8 @@ func (t *heldTime) cutMark() *watermark.Mark {
 	if t == nil || !t.followed {
 		return nil
 	}
-	m := watermark.Mark{Time: t.passed.Time, Idle: t.passed.Idle && !t.busy}
+	m := t.passed
+	m.Idle, m.Settled = m.Idle && !t.busy, m.Settled && !t.busy
 	t.busy = false
 	return &m
 }

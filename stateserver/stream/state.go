@@ -62,7 +62,7 @@ func (x *logState) ready(f *holdfastv1.CheckpointReady, state hosting.OperatorSt
 	now := x.node.Now()
 	r := &internalv1.Ready{
 		SubtaskId: x.hold.subtask, FencingToken: f.FencingToken, Seq: f.Seq, CheckpointId: f.CheckpointId,
-		Positions: f.Positions, TimeMs: now.UnixMilli(), Times: x.hold.times.ready(f.CheckpointId, now), KeyTypes: f.KeyTypes,
+		Positions: f.Positions, TimeMs: now.UnixMilli(), Times: x.hold.times.ready(f.CheckpointId, now), KeyTypes: f.KeyTypes, Totals: f.Totals,
 	}
 	putInto(r, state)
 	if e := x.putInFlight(r); e != nil {
@@ -75,7 +75,7 @@ func (x *logState) ready(f *holdfastv1.CheckpointReady, state hosting.OperatorSt
 func (x *logState) finish(f *holdfastv1.Finished, state hosting.OperatorStatePart) {
 	end := &internalv1.Finish{
 		SubtaskId: x.hold.subtask, FencingToken: f.FencingToken, Seq: f.Seq, Positions: f.Positions, TimeMs: x.node.Now().UnixMilli(),
-		Handles: inlineHandles(state),
+		Handles: inlineHandles(state), Totals: f.Totals,
 	}
 	if e := fitsEntry(end); e != nil {
 		// The client would send it again on its next stream, for ever.

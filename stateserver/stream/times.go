@@ -16,8 +16,8 @@ type barrierTimes struct {
 	// alignment is absent where the first barrier is that of the client.
 	alignment    *uint64
 	sent, passed time.Time
-	// watermarkMs is how far event time was at the cut.
-	watermarkMs *int64
+	// time is how far event time was at the cut.
+	time *watermark.Mark
 	// passedOn is the watermark that the client had passed on by then, where anybody needs that.
 	passedOn *watermark.Mark
 }
@@ -35,9 +35,9 @@ func (t *barrierTimes) barrierSent(checkpoint uint64, triggeredMs int64, first, 
 }
 
 // barrierPassed notes the cut. One of another checkpoint says nothing.
-func (t *barrierTimes) barrierPassed(checkpoint uint64, now time.Time, watermarkMs *int64, passedOn *watermark.Mark) {
+func (t *barrierTimes) barrierPassed(checkpoint uint64, now time.Time, at, passedOn *watermark.Mark) {
 	if checkpoint == t.checkpoint && t.passed.IsZero() {
-		t.passed, t.watermarkMs, t.passedOn = now, watermarkMs, passedOn
+		t.passed, t.time, t.passedOn = now, at, passedOn
 	}
 }
 
@@ -47,9 +47,12 @@ func (t *barrierTimes) ready(checkpoint uint64, now time.Time) *holdfastv1.Subta
 	if checkpoint != t.checkpoint || t.sent.IsZero() {
 		return nil
 	}
-	out := &holdfastv1.SubtaskCheckpointTimes{StartDelayUs: uint64(t.startDelay.Microseconds()), AlignmentUs: t.alignment, WatermarkMs: t.watermarkMs}
+	out := &holdfastv1.SubtaskCheckpointTimes{StartDelayUs: uint64(t.startDelay.Microseconds()), AlignmentUs: t.alignment}
+	if m := t.time; m != nil {
+		out.WatermarkMs, out.DataTimeMs = new(m.Time), m.DataTimeMs()
+	}
 	if m := t.passedOn; m != nil {
-		out.PassedWatermarkMs, out.PassedIdle = new(m.Time), m.Idle
+		out.PassedWatermarkMs, out.PassedDataTimeMs, out.PassedIdle, out.PassedSettled = new(m.Time), m.DataTimeMs(), m.Idle, m.Settled
 	}
 	if !t.passed.IsZero() {
 		out.SyncUs = proto.Uint64(uint64(t.passed.Sub(t.sent).Microseconds()))

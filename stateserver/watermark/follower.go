@@ -1,36 +1,66 @@
 package watermark
 
+import (
+	"slices"
+	"time"
+)
+
 // follower is what a source knows that reads what a sink of its job writes. The time of the sink is that of the source once it has
 // read as far as the sink had written then.
 type follower struct {
 	// written is over the subtasks of the sink; nil before anything is known of them.
 	written *Least
-	// ahead is the newest time of the sink, short of its end: the topic has an end of its own.
-	ahead int64
+	// ahead are times of the sink that the source has yet to reach, the earliest first. The end of time is not among them: the topic has
+	// an end of its own.
+	ahead []Mark
 }
 
+// mostAheadMarks bounds follower.ahead, for a source that lags by very many checkpoints.
+const mostAheadMarks = 4096
+
 // Follow makes the time of a sink that of the source. Timestamps count no more.
-func (s *Source) Follow() { s.follows = &follower{ahead: None} }
+func (s *Source) Follow() { s.follows = &follower{} }
 
 // Written takes how far time has come for what each subtask of the sink has written.
-func (s *Source) Written(marks []Mark) {
+func (s *Source) Written(marks []Mark, now time.Time) {
 	f := s.follows
 	if f.written == nil {
-		f.written = NewLeast(None, len(marks))
+		if f.written = NewLeast(None, len(marks)); s.strategy.MaxIdleLag > 0 {
+			f.written.KeepDataTime(None, s.strategy.MaxIdleLag)
+		}
 	}
 	for i, m := range marks { // all at once: none is idle before another one
-		f.written.inputs[i] = Mark{Time: max(m.Time, f.written.inputs[i].Time), Idle: m.Idle}
+		if f.written.put(i, m) && !m.Idle {
+			f.written.Delivered(i, now)
+		}
 	}
 	f.written.look()
-	f.ahead = f.written.Mark().Before(f.ahead)
+	if m := f.written.Mark(); m.Time != End && m.Time > max(s.AtEnd(), s.least.now.Time) {
+		f.ahead = append(f.ahead[:min(len(f.ahead), mostAheadMarks-1)], m)
+	}
+}
+
+// Reached takes a time of AtEnd for which the source has read everything.
+func (s *Source) Reached(at int64) {
+	f := s.follows
+	s.least.raise(at)
+	for _, m := range f.ahead {
+		if m.Time <= at {
+			s.least.Raise(m)
+		}
+	}
+	f.ahead = slices.DeleteFunc(f.ahead, func(m Mark) bool { return m.Time <= at })
 }
 
 // AtEnd is how far time has come once everything is read that the splits have now; None: no further than it is.
 func (s *Source) AtEnd() int64 {
-	if s.follows == nil || s.follows.ahead <= s.least.now.Time {
+	if s.follows == nil || len(s.follows.ahead) == 0 {
 		return None
 	}
-	return s.follows.ahead
+	if at := s.follows.ahead[len(s.follows.ahead)-1].Time; at > s.least.now.Time {
+		return at
+	}
+	return None
 }
 
 // sinkIdle tells that nothing is on its way from the sink.

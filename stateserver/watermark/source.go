@@ -10,7 +10,18 @@ type Strategy struct {
 	Delay time.Duration
 	// A split that has been read to its end for Idle holds back nothing. After Quiet time continues at the clock's pace; 0: never.
 	Idle, Quiet time.Duration
+	// Settle is how long all splits must have been at their ends until time moves to the newest of them; 0: it never does.
+	Settle time.Duration
+	// MaxIdleLag is how long a silent split holds data time while others deliver; 0: data time is the watermark.
+	MaxIdleLag time.Duration
+	// Strict lets timestamps count that are ahead of the clock.
+	Strict bool
+	// Loads is set for a table: time stands still until the client has reported its splits.
+	Loads bool
 }
+
+// mostAhead is how far a timestamp may be ahead of the clock and still move time.
+const mostAhead = 24 * time.Hour
 
 // pace is how often time is looked at that goes on with the clock.
 const pace = 500 * time.Millisecond
@@ -21,6 +32,7 @@ type Source struct {
 	splits   []split
 	least    *Least
 	last     bool
+	loading  bool
 	// woke is when the first record came after all splits had been idle.
 	woke time.Time
 	// follows is nil where time is made of timestamps.
@@ -29,19 +41,36 @@ type Source struct {
 
 type split struct {
 	newest int64 // timestamp; None: no record was processed
-	atEnd  bool
-	since  time.Time // when it was read to its end
+	// shown is the newest timestamp for data time, in which one that was ahead of the clock counts as the moment when it was read.
+	// reported is what the client last said of it.
+	shown, reported int64
+	atEnd           bool
+	since           time.Time // when it was read to its end
 }
 
-// NewSource begins at the time that a restore point has; None without one.
-func NewSource(s Strategy, from int64) *Source {
-	return &Source{strategy: s, least: NewLeast(from, 0)}
+// NewSource begins at the time that a restore point has; Start without one.
+func NewSource(s Strategy, from Mark) *Source {
+	least := NewLeast(from.Time, 0)
+	if s.MaxIdleLag > 0 {
+		least.KeepDataTime(from.DataTime(), s.MaxIdleLag)
+	}
+	return &Source{strategy: s, least: least, loading: s.Loads}
 }
 
-// Add adds a split, whose newest record had a timestamp; None: nothing is known.
-func (s *Source) Add(newest int64) {
-	s.splits = append(s.splits, split{newest: newest})
-	s.least.Add()
+// Add adds a split of which nothing is known.
+func (s *Source) Add() {
+	s.splits = append(s.splits, split{newest: None, shown: None, reported: None})
+	s.least.Add(Input{})
+}
+
+// Restore adds a split whose newest record in the restore point had a timestamp; None: it had no record. Until the split delivers
+// again, it holds data time where that was restored.
+func (s *Source) Restore(newest int64, now time.Time) {
+	s.Add()
+	if newest == None || !s.strategy.Strict && newest > now.Add(mostAhead).UnixMilli() {
+		return
+	}
+	s.splits[len(s.splits)-1] = split{newest: newest, shown: None + 1, reported: None}
 }
 
 // Splits counts those that were added.
@@ -50,16 +79,30 @@ func (s *Source) Splits() int { return len(s.splits) }
 // Newest is the highest timestamp of a split, None if no record was processed.
 func (s *Source) Newest(i int) int64 { return s.splits[i].newest }
 
-// Told takes how far a split is: the highest timestamp of what was processed, None for nothing, and whether all of it is read.
-func (s *Source) Told(i int, newest int64, atEnd bool, now time.Time) {
+// Progress is how far a split has been read.
+type Progress struct {
+	// Newest is the highest timestamp of what was processed, None for nothing. In Shown, timestamps that were ahead of the clock count as
+	// the moment when they were read.
+	Newest, Shown int64
+	// AtEnd is set if all of the split is read.
+	AtEnd bool
+}
+
+// Told takes the progress of a split.
+func (s *Source) Told(i int, p Progress, now time.Time) {
 	x := &s.splits[i]
-	if (newest > x.newest || !atEnd) && s.idle(now) {
+	if (p.Newest > x.newest || !p.AtEnd) && s.idle(now) {
 		s.woke = now
 	}
-	if atEnd && (!x.atEnd || newest > x.newest) {
+	delivered := p.Shown > x.reported
+	if p.AtEnd && (!x.atEnd || delivered || p.Newest > x.newest) {
 		x.since = now
 	}
-	x.newest, x.atEnd = max(x.newest, newest), atEnd
+	if delivered {
+		x.shown, x.reported = max(x.shown, min(p.Shown, now.UnixMilli())), p.Shown
+		s.least.Delivered(i, now)
+	}
+	x.newest, x.atEnd, s.loading = max(x.newest, p.Newest), p.AtEnd, false
 }
 
 // idle tells whether no split has had anything for long enough.
@@ -78,8 +121,8 @@ func (s *Source) waits(now time.Time) time.Duration {
 	return max(s.woke.Add(s.strategy.Idle/2).Sub(now), 0)
 }
 
-// Raise tells that time has come at least this far.
-func (s *Source) Raise(to int64) { s.least.raise(to) }
+// Raise moves both times at least as far as a mark.
+func (s *Source) Raise(to Mark) { s.least.Raise(to) }
 
 // Last tells that everything of a bounded source is processed.
 func (s *Source) Last() { s.last = true }
@@ -89,20 +132,36 @@ func (s *Source) Mark(now time.Time) Mark {
 	if s.last {
 		return Mark{Time: End}
 	}
+	standing := Mark{Time: s.least.now.Time}.WithDataTime(s.least.Mark().DataTime())
+	if standing.Loading = s.loading && len(s.splits) > 0; standing.Loading {
+		return standing
+	}
 	if s.follows != nil {
-		return Mark{Time: s.least.now.Time, Idle: s.sinkIdle() && s.idle(now)}
+		standing.Idle = s.sinkIdle() && s.idle(now)
+		standing.Settled = standing.Idle && s.follows.written.Mark().Settled
+		return standing
 	}
 	for i := range s.splits { // all at once: none is idle before another one
 		// The clock's pace is taken back where a record comes that is older.
 		s.least.inputs[i] = s.splits[i].mark(s.strategy, now)
 	}
 	if s.waits(now) > 0 {
-		return Mark{Time: s.least.Mark().Time}
+		return standing
 	}
-	before := s.least.now.Time
-	s.least.look()
-	s.least.now.Time = max(before, min(s.least.now.Time, now.UnixMilli()-s.strategy.Delay.Milliseconds()))
-	return s.least.Mark()
+	s.least.moveWatermark()
+	s.least.now.Time = max(standing.Time, min(s.least.now.Time, s.strategy.latest(now)))
+	s.least.moveDataTime()
+	m := s.least.Mark()
+	m.Settled = m.Settled || len(s.splits) == 0 && s.strategy.Settle > 0
+	return m
+}
+
+// latest returns the highest watermark that the clock allows.
+func (s Strategy) latest(now time.Time) int64 {
+	if s.Strict {
+		return End - 1
+	}
+	return now.UnixMilli() - s.Delay.Milliseconds()
 }
 
 // HeldBackBy is the split that time waits for, as of the last Mark; -1: for none.
@@ -120,7 +179,7 @@ func (s *Source) Next(now time.Time) (wait time.Duration) {
 	}
 	soon(s.waits(now))
 	for _, x := range s.splits {
-		if x.newest > now.UnixMilli() { // its time goes on with the clock
+		if x.newest > now.UnixMilli() && !s.strategy.Strict { // its time goes on with the clock
 			soon(pace)
 		}
 		if !x.atEnd {
@@ -128,6 +187,7 @@ func (s *Source) Next(now time.Time) (wait time.Duration) {
 		}
 		still := now.Sub(x.since)
 		soon(s.strategy.Idle - still)
+		soon(s.strategy.Settle - still)
 		switch quiet := s.strategy.Quiet; {
 		case quiet == 0 || x.newest == None:
 		case still < quiet:
@@ -149,6 +209,7 @@ func (x *split) mark(s Strategy, now time.Time) Mark {
 		still = now.Sub(x.since)
 	}
 	m := Mark{Time: None, Idle: x.idle(s, now)}
+	m.Settled = m.Idle && s.Settle > 0 && still >= s.Settle
 	if x.newest == None {
 		return m
 	}
@@ -157,8 +218,11 @@ func (x *split) mark(s Strategy, now time.Time) Mark {
 	if x.atEnd && s.Quiet > 0 && still > s.Quiet {
 		m.Time = plus(m.Time, (still - s.Quiet).Milliseconds())
 	}
-	m.Time = min(m.Time, now.UnixMilli()-delay)
-	return m
+	m.Time = min(m.Time, s.latest(now))
+	if s.MaxIdleLag == 0 {
+		return m
+	}
+	return m.WithDataTime(minus(x.shown, delay+1))
 }
 
 // minus takes a time that is not negative away, and stays above None.

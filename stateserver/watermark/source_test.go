@@ -15,11 +15,15 @@ var (
 func ms(t time.Time) int64 { return t.UnixMilli() }
 
 func sourceOf(splits int) *Source {
-	s := NewSource(strategy, None)
+	s := NewSource(strategy, Start)
 	for range splits {
-		s.Add(None)
+		s.Add()
 	}
 	return s
+}
+
+func (s *Source) told(i int, newest int64, atEnd bool, now time.Time) {
+	s.Told(i, Progress{Newest: newest, Shown: newest, AtEnd: atEnd}, now)
 }
 
 func (s *Source) wants(t *testing.T, now time.Time, want Mark) {
@@ -31,9 +35,9 @@ func (s *Source) wants(t *testing.T, now time.Time, want Mark) {
 
 func TestSource_WaitsForTheSlowestSplit(t *testing.T) {
 	s := sourceOf(2)
-	s.Told(0, ms(noon), false, noon)
+	s.told(0, ms(noon), false, noon)
 	s.wants(t, noon, Start)
-	s.Told(1, ms(noon)-60_000, false, noon)
+	s.told(1, ms(noon)-60_000, false, noon)
 	s.wants(t, noon, Mark{Time: ms(noon) - 65_001})
 	if s.HeldBackBy() != 1 {
 		t.Fatalf("held back by split %d", s.HeldBackBy())
@@ -43,16 +47,16 @@ func TestSource_WaitsForTheSlowestSplit(t *testing.T) {
 // Whoever has not read a split to its end holds time back, however long nothing comes of it: its records are not late.
 func TestSource_SilenceIsNotIdleness(t *testing.T) {
 	s := sourceOf(2)
-	s.Told(0, ms(noon), true, noon)
-	s.Told(1, ms(noon)-60_000, false, noon)
+	s.told(0, ms(noon), true, noon)
+	s.told(1, ms(noon)-60_000, false, noon)
 	s.wants(t, noon.Add(time.Hour), Mark{Time: ms(noon) - 65_001})
-	s.Told(1, ms(noon)-60_000, true, noon.Add(time.Hour))
+	s.told(1, ms(noon)-60_000, true, noon.Add(time.Hour))
 	s.wants(t, noon.Add(time.Hour+4*time.Second), Mark{Time: ms(noon) - 65_001})
 }
 
 func TestSource_RecordsFromTheFuture(t *testing.T) {
 	s := sourceOf(1)
-	s.Told(0, ms(noon.AddDate(3, 0, 0)), false, noon)
+	s.told(0, ms(noon.AddDate(3, 0, 0)), false, noon)
 	s.wants(t, noon, Mark{Time: ms(noon) - 5000})
 	if next := s.Next(noon); next == 0 {
 		t.Fatal("time goes on with the clock, and nobody looks")
@@ -63,14 +67,14 @@ func TestSource_RecordsFromTheFuture(t *testing.T) {
 // An upload of yesterday's records stays as old as it was, and its last window closes.
 func TestSource_GoesOnAtThePaceOfTheClock(t *testing.T) {
 	s, yesterday := sourceOf(2), noon.AddDate(0, 0, -1)
-	s.Told(0, ms(yesterday), true, noon)
-	s.Told(1, ms(yesterday)+2000, true, noon)
+	s.told(0, ms(yesterday), true, noon)
+	s.told(1, ms(yesterday)+2000, true, noon)
 	at := ms(yesterday) - 5001
 	s.wants(t, noon.Add(4*time.Second), Mark{Time: at})
 	s.wants(t, noon.Add(5*time.Second), Mark{Time: at, Idle: true})
 	s.wants(t, noon.Add(10*time.Second), Mark{Time: at, Idle: true})
 	s.wants(t, noon.Add(40*time.Second), Mark{Time: at + 30_000, Idle: true})
-	s.Told(0, ms(yesterday)+90_000, false, noon.Add(time.Minute))
+	s.told(0, ms(yesterday)+90_000, false, noon.Add(time.Minute))
 	s.wants(t, noon.Add(time.Minute), Mark{Time: at + 30_000})
 	s.wants(t, noon.Add(time.Minute+strategy.Idle/2), Mark{Time: ms(yesterday) + 84_999})
 }
@@ -78,37 +82,37 @@ func TestSource_GoesOnAtThePaceOfTheClock(t *testing.T) {
 // After a silence records come to all splits at once, and one is read first: those of the others are not late.
 func TestSource_ABurstAfterSilence(t *testing.T) {
 	s := sourceOf(2)
-	s.Told(0, ms(noon), true, noon)
-	s.Told(1, ms(noon), true, noon)
+	s.told(0, ms(noon), true, noon)
+	s.told(1, ms(noon), true, noon)
 	later := noon.Add(8 * time.Second)
 	s.wants(t, later, Mark{Time: ms(noon) - 5001, Idle: true})
-	s.Told(0, ms(noon)+7000, true, later)
+	s.told(0, ms(noon)+7000, true, later)
 	s.wants(t, later, Mark{Time: ms(noon) - 5001})
 	if next := s.Next(later); next == 0 || next > strategy.Idle/2 {
 		t.Fatalf("the next look is in %s", next)
 	}
-	s.Told(1, ms(noon)+1000, false, later.Add(time.Second))
+	s.told(1, ms(noon)+1000, false, later.Add(time.Second))
 	s.wants(t, later.Add(strategy.Idle/2), Mark{Time: ms(noon) - 4001})
-	s.Told(1, ms(noon)+7000, true, later.Add(3*time.Second))
+	s.told(1, ms(noon)+7000, true, later.Add(3*time.Second))
 	s.wants(t, later.Add(3*time.Second), Mark{Time: ms(noon) + 1999})
 }
 
 // Where a record comes now and then time goes on all the same.
 func TestSource_NowAndThen(t *testing.T) {
 	s := sourceOf(2)
-	s.Told(1, None, true, noon)
-	s.Told(0, ms(noon), true, noon)
+	s.told(1, None, true, noon)
+	s.told(0, ms(noon), true, noon)
 	for i := range 10 {
 		now := noon.Add(time.Duration(i+1) * 6 * time.Second)
-		s.Told(0, ms(now), true, now)
+		s.told(0, ms(now), true, now)
 		s.wants(t, now.Add(4*time.Second), Mark{Time: ms(now) - 5001})
 	}
 }
 
 func TestSource_NeverQuiet(t *testing.T) {
-	s := NewSource(Strategy{Idle: time.Second}, None)
-	s.Add(ms(noon) - 1000)
-	s.Told(0, None, true, noon)
+	s := NewSource(Strategy{Idle: time.Second}, Start)
+	s.Restore(ms(noon)-1000, noon)
+	s.told(0, None, true, noon)
 	s.wants(t, noon.Add(time.Hour), Mark{Time: ms(noon) - 1001, Idle: true})
 	if next := s.Next(noon.Add(time.Hour)); next != 0 {
 		t.Fatalf("nothing changes by itself, and the next look is in %s", next)
@@ -123,8 +127,8 @@ func TestSource_WithoutSplitsHoldsNothingBack(t *testing.T) {
 }
 
 func TestSource_ContinuesWhereItWas(t *testing.T) {
-	s := NewSource(strategy, ms(noon)-1000)
-	s.Add(ms(noon))
+	s := NewSource(strategy, Mark{Time: ms(noon) - 1000})
+	s.Restore(ms(noon), noon)
 	s.wants(t, noon, Mark{Time: ms(noon) - 1000})
 }
 
@@ -144,7 +148,7 @@ func TestSource_Properties(t *testing.T) {
 			if n > 0 {
 				i := rapid.IntRange(0, n-1).Draw(t, "split")
 				newest[i] = ms(noon) + rapid.Int64Range(-100_000, 100_000).Draw(t, "timestamp")
-				s.Told(i, newest[i], rapid.Bool().Draw(t, "at end"), now)
+				s.told(i, newest[i], rapid.Bool().Draw(t, "at end"), now)
 			}
 			got := s.Mark(now)
 			switch {

@@ -2,7 +2,10 @@
 // of a queue (rule X13 of docs/exchange.md). It has no clock of its own.
 package watermark
 
-import "math"
+import (
+	"math"
+	"time"
+)
 
 const (
 	// None is the time of an input that has not told any.
@@ -16,94 +19,244 @@ type Mark struct {
 	Time int64
 	// Idle: nothing is at hand to be read, and so this holds back no other input.
 	Idle bool
+	// Settled is set once the input has been idle for a minute.
+	Settled bool
+	// Loading is set while a table has not been read yet. It holds time where it is.
+	Loading bool
+	// lags is set if data time is behind Time. It is data then.
+	lags bool
+	data int64
 }
 
-// Before is the time, or at its end the one that it was before.
-func (m Mark) Before(was int64) int64 {
-	if m.Time == End {
-		return was
+// DataTime returns how far the records alone have moved time.
+func (m Mark) DataTime() int64 {
+	if m.lags {
+		return m.data
 	}
 	return m.Time
+}
+
+// WithDataTime returns the mark with another data time, which never passes the watermark.
+func (m Mark) WithDataTime(data int64) Mark {
+	m.lags, m.data = data < m.Time && m.Time != End, 0
+	if m.lags {
+		m.data = data
+	}
+	return m
+}
+
+// DataTimeMs returns data time as messages carry it: nil if it equals the watermark.
+func (m Mark) DataTimeMs() *int64 {
+	if !m.lags {
+		return nil
+	}
+	return new(m.data)
+}
+
+// WithDataTimeMs is WithDataTime for the field of a message.
+func (m Mark) WithDataTimeMs(data *int64) Mark {
+	if data == nil {
+		return m.WithDataTime(m.Time)
+	}
+	return m.WithDataTime(*data)
+}
+
+// Before returns the mark, or the earlier one if this is the end of time.
+func (m Mark) Before(earlier Mark) Mark {
+	if m.Time == End {
+		return earlier
+	}
+	return m
 }
 
 // Start is the mark before anything is known.
 var Start = Mark{Time: None}
 
+// Role says how an input counts.
+type Role uint8
+
+const (
+	// Stream is an input that moves and holds time.
+	Stream Role = iota
+	// VersionedTable is the table of an as-of join. It holds time until all inputs have settled.
+	VersionedTable
+	// PlainTable is the table of a plain table join. Once it is read, it neither moves nor holds time.
+	PlainTable
+)
+
+// Input describes one input of a Least.
+type Input struct {
+	// Source is the same for inputs that are parts of one source, or subtasks of one operator.
+	Source string
+	Role   Role
+	// Loads is set if the input begins by reading a table.
+	Loads bool
+}
+
 // Least is the least time over several inputs. It never goes back.
 //
 // Inputs that are idle do not count while there are others. When all are, time continues from where it stands, and as far as the
-// slowest of them goes on: there is no jump to the highest.
+// slowest of them continues. Once all have settled, each source counts with its newest input.
 type Least struct {
 	now    Mark
 	inputs []Mark
+	kinds  []Input
 	// standing: all inputs were idle when stood was the time and base that of each.
 	standing bool
 	stood    int64
 	base     []int64
+	// data is nil where data time equals the watermark.
+	data *dataTime
 }
 
 // NewLeast begins at the time that a restore point has; None without one.
 func NewLeast(from int64, inputs int) *Least {
 	l := &Least{now: Mark{Time: from}}
 	for range inputs {
-		l.Add()
+		l.Add(Input{})
 	}
 	l.look()
 	return l
 }
 
+// KeepDataTime makes data time follow the records, beginning at from. A silent input holds it for maxIdleLag.
+func (l *Least) KeepDataTime(from int64, maxIdleLag time.Duration) {
+	l.data = &dataTime{at: from, maxIdleLag: maxIdleLag, heard: make([]time.Duration, len(l.inputs))}
+}
+
 // Add adds an input of which nothing is known.
-func (l *Least) Add() {
-	l.inputs, l.base = append(l.inputs, Start), append(l.base, None)
+func (l *Least) Add(in Input) {
+	l.inputs, l.kinds, l.base = append(l.inputs, Mark{Time: None, Loading: in.Loads}), append(l.kinds, in), append(l.base, None)
+	if l.data != nil {
+		l.data.heard = append(l.data.heard, l.data.busy)
+	}
 	l.look()
 }
 
-// Set takes what an input tells.
+// Set takes the newest mark of an input.
 func (l *Least) Set(input int, m Mark) {
-	m.Time = max(m.Time, l.inputs[input].Time)
-	if m != l.inputs[input] {
-		l.inputs[input] = m
+	if l.put(input, m) {
 		l.look()
 	}
 }
 
+// put stores a mark, and reports whether it is new.
+func (l *Least) put(input int, m Mark) bool {
+	was, data := l.inputs[input], m.DataTime()
+	m.Time = max(m.Time, was.Time)
+	l.inputs[input] = m.WithDataTime(max(data, was.DataTime()))
+	return l.inputs[input] != was
+}
+
+// Delivered notes that an input has had records. It is called before the mark that they lead to is set.
+func (l *Least) Delivered(input int, now time.Time) {
+	if l.data != nil && l.kinds[input].Role != PlainTable {
+		l.data.delivered(input, now)
+	}
+}
+
 // Mark is how far time has come.
-func (l *Least) Mark() Mark { return l.now }
+func (l *Least) Mark() Mark {
+	if l.data == nil {
+		return l.now
+	}
+	return l.now.WithDataTime(l.data.at)
+}
 
 // HeldBackBy is the input that time waits for; -1: for none.
 func (l *Least) HeldBackBy() int {
+	if by := l.slowestBusy(); by >= 0 || !l.now.Settled {
+		return by
+	}
+	by, sources := l.slowestSource()
+	if sources < 2 {
+		return -1
+	}
+	return by
+}
+
+// slowestBusy returns a table that is loading, else the slowest input that is not idle, else -1.
+func (l *Least) slowestBusy() int {
 	by := -1
 	for i, m := range l.inputs {
-		if !m.Idle && m.Time != End && (by < 0 || m.Time < l.inputs[by].Time) {
+		if m.Loading {
+			return i
+		}
+		if l.counts(i) && !m.Idle && (by < 0 || m.Time < l.inputs[by].Time) {
 			by = i
 		}
 	}
 	return by
 }
 
+// counts reports whether an input may still move or hold time.
+func (l *Least) counts(input int) bool {
+	return l.inputs[input].Time != End && l.kinds[input].Role != PlainTable
+}
+
+// slowestSource finds the newest input of each source that is no table, and returns the slowest of those, or -1.
+func (l *Least) slowestSource() (by, sources int) {
+	newest := map[string]int{}
+	for i, m := range l.inputs {
+		if !l.counts(i) || l.kinds[i].Role != Stream || m.Time == None {
+			continue
+		}
+		if before, ok := newest[l.kinds[i].Source]; !ok || m.Time > l.inputs[before].Time {
+			newest[l.kinds[i].Source] = i
+		}
+	}
+	by = -1
+	for _, i := range newest {
+		if by < 0 || l.inputs[i].Time < l.inputs[by].Time || l.inputs[i].Time == l.inputs[by].Time && i < by {
+			by = i
+		}
+	}
+	return by, len(newest)
+}
+
 func (l *Least) look() {
-	if by := l.HeldBackBy(); by >= 0 {
-		l.standing, l.now.Idle = false, false
-		l.raise(l.inputs[by].Time)
+	l.moveWatermark()
+	l.moveDataTime()
+}
+
+func (l *Least) moveDataTime() {
+	if l.data != nil && !l.now.Loading {
+		l.data.move(l)
+	}
+}
+
+func (l *Least) moveWatermark() {
+	by := l.slowestBusy()
+	l.now.Settled, l.now.Loading = false, by >= 0 && l.inputs[by].Loading
+	if by >= 0 {
+		if l.standing, l.now.Idle = false, false; !l.now.Loading {
+			l.raise(l.inputs[by].Time)
+		}
 		return
 	}
-	// Those that are left are idle or at the end of time.
-	least, idle := End, false
-	for _, m := range l.inputs {
-		if m.Idle && m.Time != End {
-			idle = true
+	// Those that are left are idle or do not count.
+	least, idle, settled := End, false, true
+	for i, m := range l.inputs {
+		if l.counts(i) {
+			idle, settled = true, settled && m.Settled
 			if m.Time != None {
 				least = min(least, m.Time)
 			}
 		}
 	}
-	l.now.Idle = idle || len(l.inputs) == 0
+	l.now.Idle, l.now.Settled = idle || len(l.inputs) == 0, idle && settled
 	switch {
 	case !l.now.Idle:
 		l.raise(End)
 	case least != End:
 		l.raise(least)
 		l.goOn()
+	}
+	if !l.now.Settled {
+		return
+	}
+	if by, _ := l.slowestSource(); by >= 0 {
+		l.raise(l.inputs[by].Time)
 	}
 }
 
@@ -119,7 +272,7 @@ func (l *Least) goOn() {
 	on := End
 	for i, m := range l.inputs {
 		switch {
-		case !m.Idle || m.Time == None || m.Time == End:
+		case !m.Idle || m.Time == None || !l.counts(i):
 		case l.base[i] == None:
 			l.base[i], on = m.Time, 0
 		default:
@@ -129,8 +282,13 @@ func (l *Least) goOn() {
 	l.raise(plus(l.stood, on))
 }
 
-// Raise tells that time has come at least this far.
-func (l *Least) Raise(to int64) { l.raise(to) }
+// Raise moves both times at least as far as a mark.
+func (l *Least) Raise(to Mark) {
+	l.raise(to.Time)
+	if l.data != nil {
+		l.data.at = max(l.data.at, to.DataTime())
+	}
+}
 
 func (l *Least) raise(to int64) { l.now.Time = max(l.now.Time, to) }
 

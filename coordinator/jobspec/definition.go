@@ -1,0 +1,213 @@
+package jobspec
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// normalizeDefinitions checks the definitions of the windows and joins of a job.
+func normalizeDefinitions(s *holdfastv1.JobSpec) *holdfastv1.Error {
+	for _, o := range s.Operators {
+		d, field := o.Definition, fmt.Sprintf("operators[%q].definition", o.Uid)
+		kind := d.GetKind()
+		windowed := kind == holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW || kind == holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW_JOIN
+		hasTable := kind == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN || kind == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF
+		tables := len(slices.DeleteFunc(slices.Clone(o.Inputs), func(in *holdfastv1.OperatorInput) bool { return !in.GetTable() }))
+		switch {
+		case hasTable != (tables > 0) || hasTable && tables == len(o.Inputs):
+			return invalid(field, fmt.Sprintf("operator %q: a table join needs inputs that are its table and inputs that are not, and no other operator has a table", o.Uid))
+		case d == nil:
+			continue
+		case kindNames[kind] == "":
+			return invalid(field, fmt.Sprintf("operator %q has the unknown kind %d", o.Uid, kind))
+		case windowed != (d.Windows != nil):
+			return invalid(field, fmt.Sprintf("operator %q: windows and window joins must define their windows, and other joins must not", o.Uid))
+		}
+		d.AllowedLatenessMs = min(d.AllowedLatenessMs, 1<<62)
+		slices.Sort(d.WrappedStates)
+		if d.Windows.GetTimeZone() == "UTC" {
+			d.Windows.TimeZone = ""
+		}
+	}
+	return nil
+}
+
+// dropDefinitions removes what came with the definitions of windows and joins.
+func dropDefinitions(s *holdfastv1.JobSpec) {
+	s.MaxIdleLagMs = 0
+	for _, o := range s.Operators {
+		if o == nil {
+			continue
+		}
+		o.Definition = nil
+		o.States = slices.DeleteFunc(o.States, func(d *holdfastv1.StateDescriptor) bool { return d.GetName() == coordinator.DataTimers })
+		for _, d := range o.States {
+			if d != nil {
+				d.OnlyIfRestored = false
+			}
+		}
+		for _, in := range o.Inputs {
+			if in != nil {
+				in.Table = false
+			}
+		}
+	}
+}
+
+// KeepUndefined removes the definitions from a specification if it then equals that of the running job. So a process that reconnects after
+// the cluster was upgraded joins its job, instead of replacing it with a new version.
+func KeepUndefined(s, running *holdfastv1.JobSpec) *holdfastv1.JobSpec {
+	undefined := proto.CloneOf(s)
+	if dropDefinitions(undefined); coordinator.SameShape(undefined, running) {
+		return undefined
+	}
+	return s
+}
+
+// DropUnrestored removes the states that a program declares only to convert them, unless the operators that it continues from have them.
+// dropped are the states that the program leaves behind, as in SubmitRequest.
+func DropUnrestored(s *holdfastv1.JobSpec, before []*holdfastv1.Operator, dropped []string) {
+	restored := map[string]bool{}
+	for _, o := range before {
+		for _, d := range o.States {
+			name := o.Uid + "/" + d.Name
+			restored[name] = !slices.Contains(dropped, name) && !slices.Contains(dropped, o.Uid+"/*")
+		}
+	}
+	for _, o := range s.Operators {
+		o.States = slices.DeleteFunc(o.States, func(d *holdfastv1.StateDescriptor) bool { return d.OnlyIfRestored && !restored[o.Uid+"/"+d.Name] })
+	}
+}
+
+var kindNames = map[holdfastv1.OperatorKind]string{
+	holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW:           "a window",
+	holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW_JOIN:      "a window join",
+	holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN:    "an interval join",
+	holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN:       "a table join",
+	holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF: "an as-of table join",
+}
+
+// CheckDefinition refuses an operator that cannot continue with the windows or the joined values of the one before it. State without a
+// definition is from a release that stored none, and adopts the first one.
+func CheckDefinition(was, now *holdfastv1.Operator) *holdfastv1.Error {
+	what := definitionChange(was.GetDefinition(), now.GetDefinition())
+	if what == "" && was.GetDefinition() != nil {
+		what = wrappingChange(was, now)
+	}
+	if what == "" {
+		return nil
+	}
+	drop := now.Uid + "/*"
+	remedy := fmt.Sprintf("Keep the operator as it was, or drop what it holds with HOLDFAST_DROP_STATES=%s (`holdfast run --allow-drop '%s'`; from a savepoint: --allow-non-restored-state)", drop, drop)
+	if now.Definition == nil {
+		remedy = "To go back to a program with an older client, use `holdfast rollback --from-take-over`. " + remedy
+	}
+	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE,
+		fmt.Sprintf("operator %q %s, so the new version cannot take over its state. %s", now.Uid, what, remedy), "operator_uid", now.Uid, "drop", drop)
+}
+
+// definitionChange describes a change that cannot be carried over, or returns "".
+func definitionChange(was, now *holdfastv1.OperatorDefinition) string {
+	switch {
+	case was == nil:
+		return ""
+	case now == nil:
+		return fmt.Sprintf("was %s, and is now another function or was built with an older client", kindNames[was.Kind])
+	case was.Kind != now.Kind:
+		return fmt.Sprintf("was %s and is now %s", kindNames[was.Kind], kindNames[now.Kind])
+	case !proto.Equal(was.Windows, now.Windows):
+		return fmt.Sprintf("had %s and now has %s", describeWindows(was.Windows), describeWindows(now.Windows))
+	case was.Kind == holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN && !was.LeftOuter && now.LeftOuter:
+		return "was an inner join, which does not remember the values without a partner, and is now a left join"
+	}
+	return aggregateChange(was.Aggregates, now.Aggregates)
+}
+
+// wrappingChange describes a state whose values the two versions store in different ways, or returns "".
+func wrappingChange(was, now *holdfastv1.Operator) string {
+	has := func(o *holdfastv1.Operator, name string) bool {
+		return slices.ContainsFunc(o.States, func(d *holdfastv1.StateDescriptor) bool { return d.Name == name })
+	}
+	before, after := was.Definition.WrappedStates, now.Definition.WrappedStates
+	for _, name := range slices.Concat(before, after) {
+		if has(was, name) == has(now, name) && slices.Contains(before, name) != slices.Contains(after, name) {
+			return fmt.Sprintf("stores its values (%s) in another form than before, as when their type is declared in only one of the two versions", name)
+		}
+	}
+	return ""
+}
+
+func aggregateChange(was, now []*holdfastv1.AggregateDefinition) string {
+	named := func(list []*holdfastv1.AggregateDefinition) bool { return len(list) > 0 && list[0].GetName() != "" }
+	if len(was) > 0 && len(now) > 0 && named(was) != named(now) {
+		return "names its aggregates in only one of the two versions"
+	}
+	for _, a := range was {
+		for _, b := range now {
+			if a.GetName() != b.GetName() || a.GetKind() == b.GetKind() || a.GetKind() == "" || b.GetKind() == "" {
+				continue
+			}
+			what := fmt.Sprintf("computed %q and now computes %q", a.Kind, b.Kind)
+			if a.Name != "" {
+				what += fmt.Sprintf(" as its aggregate %q", a.Name)
+			}
+			return what
+		}
+	}
+	return ""
+}
+
+// AddedAggregates returns a warning for each aggregate that a new version adds to a window.
+func AddedAggregates(before, now *holdfastv1.JobSpec) (warnings []string) {
+	for _, was := range before.GetOperators() {
+		i := slices.IndexFunc(now.Operators, func(o *holdfastv1.Operator) bool { return o.Uid == was.Uid })
+		if i < 0 || len(was.Definition.GetAggregates()) == 0 {
+			continue
+		}
+		for _, a := range now.Operators[i].Definition.GetAggregates() {
+			if !slices.ContainsFunc(was.Definition.Aggregates, func(b *holdfastv1.AggregateDefinition) bool { return b.GetName() == a.GetName() }) {
+				warnings = append(warnings, fmt.Sprintf("the aggregate %q of operator %q is new: in windows that are open now it has only the records from now on", a.GetName(), was.Uid))
+			}
+		}
+	}
+	return warnings
+}
+
+// describeWindows says for people which windows there are.
+func describeWindows(w *holdfastv1.WindowDefinition) string {
+	ms := func(n uint64) time.Duration { return time.Duration(n) * time.Millisecond }
+	var words []string
+	switch {
+	case w.GetCount() > 0:
+		words = append(words, fmt.Sprintf("windows of %d values, one every %d values", w.Count, w.CountSlide))
+	case w.GetGapMs() > 0:
+		words = append(words, fmt.Sprintf("sessions with a gap of %s", ms(w.GapMs)))
+	case w.GetSizeMs() == w.GetSlideMs():
+		words = append(words, fmt.Sprintf("tumbling windows of %s", ms(w.GetSizeMs())))
+	default:
+		words = append(words, fmt.Sprintf("windows of %s that slide by %s", ms(w.GetSizeMs()), ms(w.GetSlideMs())))
+	}
+	if w.GetOffsetMs() != 0 {
+		words = append(words, fmt.Sprintf("with an offset of %s", ms(w.OffsetMs)))
+	}
+	if w.GetTimeZone() != "" {
+		words = append(words, "in the time zone "+coordinator.Quote(w.TimeZone))
+	}
+	if w.GetProcessingTime() {
+		words = append(words, "by processing time")
+	}
+	return strings.Join(words, " ")
+}
+
+// IgnoresValues reports whether the type of a state may change because only the keys of its entries count. That holds for the unmatched
+// values of an interval join, which clients stored with different types before they shared one form.
+func IgnoresValues(was, now *holdfastv1.Operator, state string) bool {
+	return state == "unmatched" && was.GetDefinition() == nil && now.GetDefinition().GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN
+}

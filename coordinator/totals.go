@@ -1,0 +1,128 @@
+package coordinator
+
+import (
+	"slices"
+	"strings"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// A client counts from the start of its attempt. The record of the subtask has what the restore point had counted, an ack has the sum of
+// the two, and Restore has what earlier generations counted. So a record counts once, however often it is processed.
+
+// Bounds of the notices of one subtask.
+const maxNotices, maxNoticeKind, maxNoticeText = 16, 32, 512
+
+// BoundTotals returns what is kept of the totals that a client reports: one entry for each operator of the chain that it names, with a bounded
+// number of short notices.
+func BoundTotals(reported []*holdfastv1.OperatorTotals, chain []string) []*holdfastv1.OperatorTotals {
+	var known []*holdfastv1.OperatorTotals
+	room := maxNotices
+	for _, t := range reported {
+		if !slices.Contains(chain, t.GetOperatorUid()) {
+			continue
+		}
+		bounded := combine(&holdfastv1.OperatorTotals{OperatorUid: t.OperatorUid}, t, sum)
+		bounded.Notices = nil
+		for _, n := range t.Notices[:min(len(t.Notices), room)] {
+			bounded.Notices = append(bounded.Notices, &holdfastv1.Notice{Kind: prefix(n.GetKind(), maxNoticeKind), Text: prefix(n.GetText(), maxNoticeText)})
+		}
+		known, room = append(known, bounded), room-len(bounded.Notices)
+	}
+	return addTotals(known)
+}
+
+func prefix(text string, bytes int) string {
+	return strings.ToValidUTF8(text[:min(len(text), bytes)], "")
+}
+
+func sum(a, b uint64) uint64    { return a + b }
+func larger(a, b uint64) uint64 { return max(a, b) }
+
+// combine returns new totals whose counts are computed from those of two others. Of the notices of a kind the first is kept.
+func combine(a, b *holdfastv1.OperatorTotals, count func(a, b uint64) uint64) *holdfastv1.OperatorTotals {
+	t := &holdfastv1.OperatorTotals{
+		OperatorUid: a.OperatorUid, RecordsIn: count(a.RecordsIn, b.RecordsIn), RecordsOut: count(a.RecordsOut, b.RecordsOut),
+		Late: count(a.Late, b.Late), LateEmitted: count(a.LateEmitted, b.LateEmitted), Skipped: count(a.Skipped, b.Skipped),
+		DeadLettered: count(a.DeadLettered, b.DeadLettered), Revised: count(a.Revised, b.Revised),
+	}
+	for _, n := range slices.Concat(a.Notices, b.Notices) {
+		if !slices.ContainsFunc(t.Notices, func(kept *holdfastv1.Notice) bool { return kept.Kind == n.GetKind() }) && len(t.Notices) < maxNotices {
+			t.Notices = append(t.Notices, &holdfastv1.Notice{Kind: n.GetKind(), Text: n.GetText()})
+		}
+	}
+	return t
+}
+
+// mergeTotals combines lists by operator, in the order in which the operators first appear. The result shares nothing with them.
+func mergeTotals(count func(a, b uint64) uint64, lists ...[]*holdfastv1.OperatorTotals) (out []*holdfastv1.OperatorTotals) {
+	places := map[string]int{}
+	for _, t := range slices.Concat(lists...) {
+		at, known := places[t.OperatorUid]
+		if !known {
+			at, places[t.OperatorUid] = len(out), len(out)
+			out = append(out, &holdfastv1.OperatorTotals{OperatorUid: t.OperatorUid})
+		}
+		out[at] = combine(out[at], t, count)
+	}
+	return out
+}
+
+func addTotals(lists ...[]*holdfastv1.OperatorTotals) []*holdfastv1.OperatorTotals {
+	return mergeTotals(sum, lists...)
+}
+
+// totalsAt returns the totals of a job at a checkpoint, with those of what it continues from.
+func totalsAt(j jobState, c *holdfastv1.Checkpoint) []*holdfastv1.OperatorTotals {
+	lists := [][]*holdfastv1.OperatorTotals{j.Restore.GetTotals()}
+	for _, a := range c.GetAcks() {
+		lists = append(lists, a.Totals)
+	}
+	return ofJob(j, addTotals(lists...))
+}
+
+// ofJob orders totals as the specification has the operators. Operators that the job no longer has follow, if they dropped records.
+func ofJob(j jobState, totals []*holdfastv1.OperatorTotals) (out []*holdfastv1.OperatorTotals) {
+	for _, o := range j.Spec.Operators {
+		if i := slices.IndexFunc(totals, func(t *holdfastv1.OperatorTotals) bool { return t.OperatorUid == o.Uid }); i >= 0 {
+			out, totals = append(out, totals[i]), slices.Delete(totals, i, i+1)
+		}
+	}
+	return append(out, slices.DeleteFunc(totals, func(t *holdfastv1.OperatorTotals) bool { return t.Late+t.Skipped+t.DeadLettered == 0 })...)
+}
+
+// currentTotals returns the totals of a job as far as they are known. reported gives what the running attempt of a subtask has counted; it may be nil.
+func currentTotals(j jobState, reported func(subtaskState) []*holdfastv1.OperatorTotals) []*holdfastv1.OperatorTotals {
+	acked := map[uint64][]*holdfastv1.OperatorTotals{}
+	for _, a := range completedCheckpoint(j).GetAcks() {
+		acked[a.SubtaskId] = a.Totals
+	}
+	lists := [][]*holdfastv1.OperatorTotals{j.Restore.GetTotals()}
+	forSubtasks(j, func(_ vertexState, st subtaskState) {
+		live := st.Totals
+		if reported != nil {
+			live = addTotals(live, reported(st))
+		}
+		lists = append(lists, mergeTotals(larger, acked[st.Id], live)) // either may be the newer one
+	})
+	return ofJob(j, addTotals(lists...))
+}
+
+// sumLosses sets the counts of a summary.
+func sumLosses(s *holdfastv1.JobSummary, totals []*holdfastv1.OperatorTotals) {
+	s.Late, s.Skipped, s.DeadLettered = 0, 0, 0
+	for _, t := range totals {
+		s.Late, s.Skipped, s.DeadLettered = s.Late+t.Late, s.Skipped+t.Skipped, s.DeadLettered+t.DeadLettered
+	}
+}
+
+// countedBy returns the totals of a subtask with what its attempt has counted.
+func (m *Machine) countedBy(st subtaskState, attempt []*holdfastv1.OperatorTotals) []*holdfastv1.OperatorTotals {
+	if !gateOpen(Version8, m.ClusterVersion()) {
+		return nil
+	}
+	return addTotals(st.Totals, attempt)
+}
+
+// ChainOf returns the uids of the operators that a subtask runs. They must not be changed.
+func (m *Machine) ChainOf(subtask uint64) []string { return m.bySubtask[subtask].vertex.GetChain() }

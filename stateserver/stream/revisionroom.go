@@ -1,0 +1,92 @@
+package stream
+
+import (
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/raftstore/keyed"
+	"github.com/holdfast-io/holdfast/stateserver/watermark"
+)
+
+const (
+	// While data time lags, the states of windows and joins are compared with their limit once in roomEvery. Above roomPart of the limit,
+	// data time moves up to the watermark. The rest is room for changes that the client has not flushed yet.
+	roomEvery = 100 * time.Millisecond
+	roomPart  = 0.6
+)
+
+// revisionRoom keeps windows and joins from filling their state with what they hold only for revisions (rule T4).
+type revisionRoom struct {
+	// operators are those of the chain that keep anything by data time.
+	operators []string
+	// floor is how far data time was moved to make room.
+	floor    int64
+	lookedAt time.Time
+	full     bool
+	// notice says so for people, once that has happened.
+	notice []*holdfastv1.OperatorTotals
+}
+
+func newRevisionRoom(a *holdfastv1.Assign) revisionRoom {
+	r := revisionRoom{floor: watermark.None}
+	for _, s := range a.StateIds {
+		if s.StateName == coordinator.DataTimers {
+			r.operators = append(r.operators, s.OperatorUid)
+		}
+	}
+	return r
+}
+
+// raise returns a mark whose data time is not below the floor.
+func (r *revisionRoom) raise(m watermark.Mark) watermark.Mark {
+	return m.WithDataTime(max(m.DataTime(), r.floor))
+}
+
+// makeRoom returns a mark for the client, with data time moved up if the state is nearly full. The caller holds mu.
+func (x *session) makeRoom(m watermark.Mark) watermark.Mark {
+	r := &x.hold.time.room
+	if m = r.raise(m); m.DataTime() == m.Time || len(r.operators) == 0 {
+		return m
+	}
+	if time.Since(r.lookedAt) >= roomEvery {
+		r.lookedAt, r.full = time.Now(), x.nearlyFull(r.operators)
+	}
+	if r.full {
+		x.giveUpRevisions(m, "the state is near state.memory.max-size")
+	}
+	return r.raise(m)
+}
+
+// nearlyFull reports whether a state of one of the operators is near the limit of the memory backend. The caller holds mu.
+func (x *session) nearlyFull(operators []string) (full bool) {
+	x.node.Read(func(m *coordinator.Machine, k *keyed.Store) {
+		if v, ok := m.Subtask(x.hold.subtask); !ok || v.OnHost {
+			return
+		}
+		space, _ := m.SpaceOf(x.hold.subtask)
+		for _, d := range space.States {
+			bytes, _, err := k.Bytes(x.hold.subtask, d.ID)
+			full = full || err == nil && d.MaxBytes > 0 && float64(bytes) > roomPart*float64(d.MaxBytes) && slices.Contains(operators, x.hold.shape.owners[d.ID])
+		}
+	})
+	return full
+}
+
+// giveUpRevisions moves data time up to a watermark, and says why. The caller holds mu.
+func (x *session) giveUpRevisions(to watermark.Mark, why string) {
+	r := &x.hold.time.room
+	if len(r.operators) == 0 || to.DataTime() == to.Time {
+		return
+	}
+	if r.floor = max(r.floor, to.Time); r.notice != nil {
+		return
+	}
+	text := "closed windows were given up early because " + why + ", so records of a partition that was silent may be late. " +
+		"Use a state backend with more room (state.backend.type: rocksdb), or strict time"
+	r.notice = []*holdfastv1.OperatorTotals{{OperatorUid: r.operators[0], Notices: []*holdfastv1.Notice{{Kind: "no-room-for-revisions", Text: text}}}}
+	x.log.Warn(text, "operator", r.operators[0])
+	x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_FlushAck{FlushAck: &holdfastv1.FlushAck{
+		FencingToken: x.hold.token, ThroughSeq: x.hold.flying.acked, Notice: text}}})
+}

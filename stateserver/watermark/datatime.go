@@ -1,0 +1,48 @@
+package watermark
+
+import "time"
+
+// dataTime is the least time that the records of several inputs have shown (rule T2 of docs/model/README.md). The clock does not move it.
+type dataTime struct {
+	at         int64
+	maxIdleLag time.Duration
+	// busy is a clock that runs only while inputs deliver records, so that a pause of all of them is the silence of none. heard has
+	// its reading at the last delivery of each input.
+	busy  time.Duration
+	heard []time.Duration
+	last  time.Time
+}
+
+// pauseParts bounds what one gap between deliveries adds to dataTime.busy: this part of the longest silence.
+const pauseParts = 5
+
+func (d *dataTime) delivered(input int, now time.Time) {
+	if !d.last.IsZero() {
+		d.busy += min(max(now.Sub(d.last), 0), d.maxIdleLag/pauseParts)
+	}
+	d.last, d.heard[input] = now, d.busy
+}
+
+// move advances data time as far as the inputs and the watermark allow.
+func (d *dataTime) move(l *Least) {
+	newest := None
+	for i, m := range l.inputs {
+		if l.counts(i) {
+			newest = max(newest, m.DataTime())
+		}
+	}
+	least, held := l.now.Time, false
+	for i, m := range l.inputs {
+		shown := m.DataTime()
+		switch {
+		case !l.counts(i), m.Idle && shown == None:
+			continue
+		case m.Idle && d.busy-d.heard[i] >= d.maxIdleLag:
+			shown = max(shown, minus(newest, d.maxIdleLag.Milliseconds()))
+		}
+		least, held = min(least, shown), true
+	}
+	if held {
+		d.at = max(d.at, least)
+	}
+}
