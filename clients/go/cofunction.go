@@ -90,7 +90,7 @@ func connected[IN1, IN2, OUT, F any](first Stream[IN1], second Stream[IN2], uid,
 		if o, _ := b.shared[key].(*opened); o != nil {
 			return o, nil
 		}
-		op, here, fn := b.context(uid, n.keyed()), b.place(uid), instance(fn)
+		op, here, fn := b.context(n, n.keyed()), b.place(uid), instance(fn)
 		if err := b.open(op, fn); err != nil {
 			return nil, err
 		}

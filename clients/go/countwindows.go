@@ -51,7 +51,7 @@ func (c *countedBlocks[T, V]) complete(parts []windowPart, number int64) ([]wind
 	for _, p := range parts {
 		w.Start, w.End = min(w.Start, p.first), max(w.End, p.last+1)
 	}
-	if err := c.give(w, parts, number-c.size, number); err != nil {
+	if err := c.give(w, parts, number-c.size, number, nil); err != nil {
 		return parts, err
 	}
 	for len(parts) > 0 && parts[0].start < number+c.slide-c.size {
@@ -60,6 +60,8 @@ func (c *countedBlocks[T, V]) complete(parts []windowPart, number int64) ([]wind
 	return parts, c.contents.drop(0, min(number, number+c.slide-c.size))
 }
 
-func (c *countedBlocks[T, V]) over(int64) error { return nil }
+func (c *countedBlocks[T, V]) over(int64, bool) error { return nil }
+
+func (c *countedBlocks[T, V]) revised(string) error { return nil }
 
 func (c *countedBlocks[T, V]) soFar() error { return nil }

@@ -1,6 +1,7 @@
 package holdfast
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -16,18 +17,16 @@ import (
 // headerPrefix is that of the headers that say why a record is a dead letter.
 const headerPrefix = "__holdfast.errors."
 
-// deadLetters are the sinks of the records that fail in a chain, by the uids of their sources.
-type deadLetters struct {
-	of map[string]recordOutput
-	// any takes those of which no source is known.
-	any recordOutput
-}
+// deadLetters are the sinks of the records that fail in a chain. The route without a source takes those whose source is not known.
+type deadLetters map[letterRoute]recordOutput
 
 // openDeadLetters begins them for this attempt.
-func (b *builder) openDeadLetters(nodes map[string]*node) (*deadLetters, error) {
-	l, opened := &deadLetters{of: map[string]recordOutput{}}, map[*node]recordOutput{}
-	for _, uid := range slices.Sorted(maps.Keys(nodes)) {
-		d := nodes[uid]
+func (b *builder) openDeadLetters(nodes map[letterRoute]*node) (deadLetters, error) {
+	l, opened := deadLetters{}, map[*node]recordOutput{}
+	for _, route := range slices.SortedFunc(maps.Keys(nodes), func(x, y letterRoute) int {
+		return cmp.Or(cmp.Compare(x.owner, y.owner), cmp.Compare(x.source, y.source))
+	}) {
+		d := nodes[route]
 		if opened[d] == nil {
 			out, err := b.openSink(d.uid, d.sink, d.sinkSpec)
 			if err != nil {
@@ -35,17 +34,19 @@ func (b *builder) openDeadLetters(nodes map[string]*node) (*deadLetters, error) 
 			}
 			opened[d] = out
 		}
-		l.of[uid] = opened[d]
-		if l.any == nil {
-			l.any = opened[d]
+		if l[route] = opened[d]; !l.has(route.owner) {
+			l[letterRoute{owner: route.owner}] = opened[d]
 		}
 	}
 	return l, nil
 }
 
+// has reports whether the chain has a sink for the action of an operator, or for that of the job.
+func (l deadLetters) has(owner string) bool { return l[letterRoute{owner: owner}] != nil }
+
 // put writes one. Of what failed in another subtask than that of the source it is the record of the source, which is read again; where
 // that is gone, what came from it.
-func (l *deadLetters) put(rt *slot.Runtime, failed *slot.RecordError, job string) error {
+func (l deadLetters) put(rt *slot.Runtime, failed *slot.RecordError, owner, job string) error {
 	r, original := failed.Record, !failed.Moved()
 	if !original {
 		found, there, err := rt.Original(failed.Origin)
@@ -56,10 +57,7 @@ func (l *deadLetters) put(rt *slot.Runtime, failed *slot.RecordError, job string
 			r, original = found, true
 		}
 	}
-	out := l.of[failed.Origin.Split.GetOperatorUid()]
-	if out == nil {
-		out = l.any
-	}
+	out := cmp.Or(l[letterRoute{owner, failed.Origin.Split.GetOperatorUid()}], l[letterRoute{owner: owner}])
 	letter := deadLetter(r, failed, job)
 	if !original {
 		letter.Headers = append(letter.Headers, sink.Header{Key: headerPrefix + "from", Value: []byte(failed.Metadata()["from"])})
@@ -84,6 +82,7 @@ func deadLetter(r Record, failed *slot.RecordError, job string) *sink.Record {
 	for _, h := range []struct{ name, value string }{
 		{"topic", said["topic"]}, {"partition", said["partition"]}, {"offset", said["offset"]}, {"job", job}, {"operator", failed.Operator},
 		{"exception", exceptionName(failed.Err)}, {"message", failed.Why()}, {"stacktrace", said["stack"]},
+		{"unit", cmp.Or(failed.Unit, "record")},
 	} {
 		out.Headers = append(out.Headers, sink.Header{Key: headerPrefix + h.name, Value: []byte(h.value)})
 	}

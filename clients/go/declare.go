@@ -123,7 +123,7 @@ func (op *operatorContext) known(index int) (workingcopy.Entry, error) {
 // growing is the entry of the current key in a state that is changed without being known, with its value where that is needed
 // to tell which record makes it too large.
 func (op *operatorContext) growing(index int) (workingcopy.Entry, error) {
-	if op.rt != nil && op.rt.LooksAtSizes() && !op.rt.Divides() {
+	if op.rt != nil && (op.guard != nil || op.rt.LooksAtSizes()) && !op.rt.Divides() {
 		return op.known(index)
 	}
 	return op.entry(index)

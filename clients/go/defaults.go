@@ -27,6 +27,12 @@ func (e *StreamExecutionEnvironment) readDefaults(r *config.Result) {
 		e.problem(fmt.Errorf("configuration: %w", p))
 	}
 	e.defaults = defaults{job: r.Config.Job, set: r.IsSet, notes: r.Notes}
+	if t := e.defaults.job.Time; t.Strict || t.FlinkSemantics {
+		e.strictTime = true
+	}
+	if e.defaults.set("pipeline.max-idle-lag") {
+		e.maxIdleLag = e.defaults.job.Time.MaxIdleLag
+	}
 	e.readCheckpointing()
 	e.restore = e.defaults.restoreFrom()
 	e.copyBytes, e.flushDelay = int(e.defaults.job.WorkingCopy), e.defaults.job.FlushMaxDelay

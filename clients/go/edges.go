@@ -41,6 +41,8 @@ type edge struct {
 	partitioning holdfastv1.Partitioning
 	// keyType is that of its keys, where it has any.
 	keyType string
+	// table is set if it carries the table of a join.
+	table bool
 	// receive makes what takes its records where they come from other subtasks; check tells whether they can.
 	receive func(b *builder) (func(value []byte) error, error)
 	check   func() error
@@ -128,12 +130,17 @@ func once[T any](n *node, open opener[T]) opener[T] {
 // connect makes what is behind an output, and passes each value to all of it.
 func (o *output[T]) connect(b *builder, direct bool) (func(T) error, error) {
 	var outs []func(T) error
+	var chained []*node
 	for _, c := range o.consumers {
-		open := c.open
+		open, sent := c.open, false
 		for _, e := range b.rt.Outputs() {
 			if e.GetOperatorUid() == c.to.uid && int(e.GetInput()) == c.input {
 				open = func(b *builder, direct bool) (func(T) error, error) { return o.send(b, c, e, direct) }
+				sent, b.task.counts.senders[c.to.uid] = true, o.node.uid
 			}
+		}
+		if !sent {
+			chained = append(chained, c.to)
 		}
 		out, err := open(b, direct)
 		if err != nil {
@@ -152,7 +159,7 @@ func (o *output[T]) connect(b *builder, direct bool) (func(T) error, error) {
 	if len(outs) == 1 {
 		all = outs[0]
 	}
-	if o.assigner == nil {
+	if all = counting(b.task, o.node, chained, direct || b.hosted != nil, all); o.assigner == nil {
 		return all, nil
 	}
 	if direct {

@@ -49,6 +49,11 @@ type StreamExecutionEnvironment struct {
 	defaults   defaults
 	// recordErrors is nil where the configuration says it.
 	recordErrors *RecordErrorAction
+	// policies are those of single operators, by uid.
+	policies map[string]RecordErrorAction
+	// maxIdleLag is 0 where the nodes' default counts.
+	strictTime bool
+	maxIdleLag time.Duration
 	// hosted is set where a node runs the job for a program in the simple mode.
 	hosted *hosted.Options
 

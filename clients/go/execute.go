@@ -126,7 +126,7 @@ func (e *StreamExecutionEnvironment) executeOnce(ctx context.Context, addresses 
 	if err != nil {
 		return err
 	}
-	if err := checkMigrations(spec, submitted.GetSpec()); err != nil {
+	if err := cmp.Or(checkMigrations(spec, submitted.GetSpec()), checkStrictTime(spec, submitted.GetSpec())); err != nil {
 		return err
 	}
 	e.health.admitted()
@@ -240,7 +240,7 @@ func (e *StreamExecutionEnvironment) runSlots(ctx context.Context, spec *holdfas
 		ClientName: "holdfast-go", Version: Version, Logger: e.log, WorkingCopyBytes: e.copyBytes, FlushDelay: e.flushDelay,
 		Sources: map[string]source.Source{}, Busy: r.busy, LooksAtSizes: r.looksAtSizes, TaskSlots: uint32(e.slots), Began: e.health.began, Failed: e.health.failed,
 	}
-	p := &program{jobName: spec.GetName(), nodes: map[string]*node{}, onError: spec.GetRecordErrorAction(), bounds: e.defaults.job.RecordErrors}
+	p := &program{jobName: spec.GetName(), nodes: map[string]*node{}, policies: e.policiesOf(spec)}
 	cfg.Program = p
 	for _, n := range nodes {
 		if n.elsewhere != nil {

@@ -39,6 +39,10 @@ type node struct {
 	leads bool
 	// startsChain: it begins a chain, whatever comes before it; endsChain: so do all operators behind it.
 	startsChain, endsChain bool
+	// writes: it is a sink of any kind.
+	writes bool
+	// definition is set for a window or a join.
+	definition *holdfastv1.OperatorDefinition
 	// takesLetters: it writes the dead letters of the chain that it is in.
 	takesLetters bool
 	// plan opens a copy of the function to learn its states; nil where there is
@@ -63,8 +67,8 @@ type node struct {
 	onNodes *simplev1.KafkaSource
 	// attached: it runs here for the job of another program.
 	attached bool
-	// deadLetters are where records go that fail in a chain which begins with this operator, by the uids of their sources.
-	deadLetters map[string]*node
+	// deadLetters are where records go that fail in a chain which begins with this operator.
+	deadLetters map[letterRoute]*node
 }
 
 // apart tells whether the program wants the operator to begin a chain.
@@ -120,7 +124,7 @@ var jobNamePattern = regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9._ -]{0,127}$`)
 // spec checks the graph and makes the job's specification.
 func (e *StreamExecutionEnvironment) spec(name string) (*holdfastv1.JobSpec, error) {
 	problems := append([]error{}, e.problems...)
-	problems = append(problems, e.addDeadLetters())
+	problems = append(problems, e.checkPolicies(), e.addDeadLetters())
 	if !jobNamePattern.MatchString(name) {
 		problems = append(problems, fmt.Errorf(
 			"the job name %q must be 1 to 128 of the characters A-Z a-z 0-9 . _ - and space, the first one neither dot nor space", name))
@@ -136,7 +140,7 @@ func (e *StreamExecutionEnvironment) spec(name string) (*holdfastv1.JobSpec, err
 	}
 	spec := &holdfastv1.JobSpec{
 		Name: name, Checkpoint: e.checkpoint, StateBackend: e.stateBackend(), RestartStrategy: e.restartStrategy(),
-		RecordErrorAction: e.recordErrorAction().action,
+		RecordErrorAction: e.recordErrorAction().action, StrictTime: e.strictTime, MaxIdleLagMs: milliseconds(e.maxIdleLag),
 	}
 	for _, n := range e.nodes {
 		op, err := e.operator(name, n)
@@ -223,9 +227,9 @@ func (e *StreamExecutionEnvironment) operator(jobName string, n *node) (*holdfas
 	op := &holdfastv1.Operator{
 		Uid: n.uid, Name: n.name, NewChain: n.apart(), Parallelism: uint32(e.parallelismOf(n)), MaxParallelism: uint32(cmp.Or(n.maxParallel, e.maxParallel)),
 	}
-	op.AutoParallelism = e.isAuto(n)
+	op.AutoParallelism, op.Definition = e.isAuto(n), n.definition
 	for _, in := range n.inputs {
-		op.Inputs = append(op.Inputs, &holdfastv1.OperatorInput{OperatorUid: in.from.uid, Partitioning: in.partitioning, KeyType: in.keyType})
+		op.Inputs = append(op.Inputs, &holdfastv1.OperatorInput{OperatorUid: in.from.uid, Partitioning: in.partitioning, KeyType: in.keyType, Table: in.table})
 	}
 	if n.source != nil {
 		s, err := n.source.Spec()

@@ -1,6 +1,7 @@
 package holdfast
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -8,66 +9,65 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/internal/slot"
-	"github.com/holdfast-io/holdfast/internal/config"
 )
 
 // guard lets records fail without ending the attempt, for programs that chose so.
+//
+// What fails is a unit: a record, a timer, the result of a window, or a pair of a join, with everything that it causes in the chain.
+// Units nest, and the innermost one is undone.
 type guard struct {
-	task   *task
-	bounds config.RecordErrors
-	job    string
-	log    *slog.Logger
-	// letters take the records that failed; nil: they are skipped.
-	letters *deadLetters
+	task     *task
+	policies policies
+	job      string
+	log      *slog.Logger
+	letters  deadLetters
 
-	// failed are the records of the run that failed before their turn came.
+	// failed are the records of the run that have failed, some of them before their turn came.
 	failed map[int]*slot.RecordError
-	// marks are how much the outputs of the task had when the record in hand began, undo how to take back what it did to
-	// operator state.
-	marks []int
+	// marks are where the units in hand began, up to depth; the others are room. undo has how to take back changes of operator state.
+	marks []*mark
+	depth int
 	undo  []func()
-	step  func(Record) error
+	// fatal is the failure that ends the attempt. The units around the one that has failed pass it on as it is.
+	fatal error
 
-	tally    tally
-	loggedAt time.Time
-	silent   int
+	tally               tally
+	loggedAt, retriedAt time.Time
+	silent              int
 }
+
+// mark is what a task had when a unit began.
+type mark struct {
+	runtime slot.Mark
+	outputs []int
+	counts  []uint64
+	undo    int
+}
+
+// try runs a unit once. It returns the failure of user code, or an error that ends the attempt.
+type try func() (failed *slot.RecordError, err error)
 
 // errEndedAttempts is why a record fails that the cluster has found to end attempts.
 var errEndedAttempts = errors.New("attempt after attempt ended with this record: its process died, or it took longer than a checkpoint may")
 
-func newGuard(t *task, bounds config.RecordErrors, job string, log *slog.Logger) *guard {
-	g := &guard{task: t, bounds: bounds, job: job, log: log, failed: map[int]*slot.RecordError{}}
-	g.step = func(Record) error {
-		n := t.record
-		for _, s := range t.stages {
-			if _, err := s.process(n, n+1); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	return g
+func newGuard(t *task, p policies, job string, log *slog.Logger) *guard {
+	return &guard{task: t, policies: p, job: job, log: log, failed: map[int]*slot.RecordError{}}
 }
 
-// try calls user code with the i-th record of the run; below 0: with none. An error that is no failure of the record ends the attempt.
-func (g *guard) try(i int, code func(Record) error) (failed *slot.RecordError, err error) {
+// call calls user code for the i-th record of the run; below 0: for none. An error that is no failure of the record ends the attempt.
+func (g *guard) call(i int, code func() error) (failed *slot.RecordError, err error) {
 	defer func() {
 		if v := recover(); v != nil {
 			if !g.task.rt.InUserCode() {
 				panic(v)
 			}
-			failed = g.task.rt.RecordError(i, g.task.operator(), slot.Panic{Value: v}, string(debug.Stack()))
+			failed, err = g.task.rt.RecordError(i, g.task.operator(), slot.Panic{Value: v}, string(debug.Stack())), g.fatal
 		}
 	}()
-	var r Record
-	if i >= 0 {
-		r = g.task.run.Record(i)
-	}
-	err = code(r)
-	switch {
-	case g.task.rt.Err() != nil:
-		return nil, g.task.rt.Err()
+	err = code()
+	switch ends := cmp.Or(g.task.rt.Err(), g.fatal); {
+	case ends != nil:
+		return nil, ends
 	case err == nil, errors.Is(err, slot.ErrKeySpread):
 		return nil, err
 	}
@@ -77,19 +77,21 @@ func (g *guard) try(i int, code func(Record) error) (failed *slot.RecordError, e
 // collect is the first step of a run. It ends early where so many records fail in a row that the attempt will end: each
 // call of user code may take its time then.
 func (g *guard) collect(run *slot.Run, take func(Record) error) (int, error) {
-	clear(g.failed)
-	g.tally.look(time.Now())
+	g.beginRun(run.Len())
 	row := uint32(0)
 	for i := range run.Len() {
-		if i > 0 && (g.task.rt.Attention() || row > g.bounds.TolerableInARow) {
+		if i > 0 && (g.task.rt.Attention() || row > g.policies.settings.TolerableInARow) {
 			return i, nil
 		}
-		g.task.record, row = i, row+1
-		if g.task.rt.EndedAttempts(i) {
-			g.failed[i] = g.task.rt.RecordError(i, g.task.operators[0], errEndedAttempts, "")
+		if g.task.record, row = i, row+1; g.failed[i] != nil {
 			continue
 		}
-		failed, err := g.try(i, take)
+		failed, err := g.retrying(func() (*slot.RecordError, error) { return g.call(i, func() error { return take(run.Record(i)) }) }, func() {
+			g.task.counts.forget(i)
+			for _, s := range g.task.stages {
+				s.drop(func(record int) bool { return record == i })
+			}
+		})
 		if err != nil {
 			return i, err
 		}
@@ -102,31 +104,52 @@ func (g *guard) collect(run *slot.Run, take func(Record) error) (int, error) {
 	return run.Len(), nil
 }
 
-// lookUp finds the entries of all keys. Records whose keys cannot be made have failed.
-func (g *guard) lookUp() error {
-	for again := true; again; {
-		again = false
-		for _, s := range g.task.stages {
-			if len(g.failed) > 0 {
-				s.drop(func(record int) bool { return g.failed[record] != nil })
-			}
-			failed, err := g.try(-1, func(Record) error { return s.lookUp() })
-			if err != nil {
-				return err
-			}
-			if failed == nil {
-				continue
-			}
-			record, operator, why := s.fault()
-			if why == nil {
-				return failed.Err // it does not come again, so nobody knows which record it was
-			}
-			g.failed[record] = g.task.rt.RecordError(record, operator, why, failed.Stack)
-			again = true
-			break
+// beginRun notes which of so many records have ended earlier attempts.
+func (g *guard) beginRun(records int) {
+	clear(g.failed)
+	g.tally.look(time.Now())
+	for i := range records {
+		if g.task.rt.EndedAttempts(i) {
+			g.failed[i] = g.task.rt.RecordError(i, g.task.operators[0], errEndedAttempts, "")
 		}
 	}
-	return nil
+}
+
+// lookUp finds the entries of all keys. Records whose keys cannot be made have failed.
+func (g *guard) lookUp() error {
+	for {
+		record := -1
+		failed, err := g.retrying(func() (failed *slot.RecordError, err error) {
+			record, failed, err = g.lookUpOnce()
+			return failed, err
+		}, func() {})
+		if failed == nil || err != nil {
+			return err
+		}
+		g.failed[record] = failed
+	}
+}
+
+// lookUpOnce returns the first record whose key cannot be made, if there is one.
+func (g *guard) lookUpOnce() (record int, _ *slot.RecordError, _ error) {
+	for _, s := range g.task.stages {
+		if len(g.failed) > 0 {
+			s.drop(func(record int) bool { return g.failed[record] != nil })
+		}
+		failed, err := g.call(-1, s.lookUp)
+		if err != nil {
+			return 0, nil, err
+		}
+		if failed == nil {
+			continue
+		}
+		record, operator, why := s.fault()
+		if why == nil {
+			return 0, nil, failed.Err // it does not come again, so nobody knows which record it was
+		}
+		return record, g.task.rt.RecordError(record, operator, why, failed.Stack), nil
+	}
+	return 0, nil, nil
 }
 
 // process is the second step of records from n on.
@@ -141,131 +164,177 @@ func (g *guard) process(n int) (int, error) {
 	return n, nil
 }
 
-func (g *guard) one(n int) error {
+func (g *guard) one(n int) (err error) {
+	g.begin()
 	failed := g.failed[n]
-	if failed == nil {
-		g.begin()
-		var err error
-		if failed, err = g.try(n, g.step); err != nil {
+	if failed != nil {
+		err = g.setAside(failed)
+	} else {
+		failed, err = g.unit(func() (*slot.RecordError, error) { return g.call(n, g.step) }, func() {
+			for _, s := range g.task.stages {
+				s.rewind(n)
+			}
+		})
+	}
+	if err != nil {
+		return err
+	}
+	for i := 0; failed != nil && i < len(g.task.stages); i++ {
+		g.task.stages[i].skip(n)
+	}
+	if failed != nil {
+		g.failed[n] = failed
+	}
+	return g.task.rt.Commit()
+}
+
+// step is the second step of the record in hand.
+func (g *guard) step() error {
+	n := g.task.record
+	for _, s := range g.task.stages {
+		if _, err := s.process(n, n+1); err != nil {
 			return err
 		}
-		if failed == nil {
-			g.tally.passed()
-			return g.task.rt.Commit()
-		}
-		g.takeBack(n)
 	}
-	return g.pass(failed)
-}
-
-// fire is one for a timer. of adds to a failure which timer it was.
-func (g *guard) fire(call func() error, of func(*slot.RecordError) *slot.RecordError) error {
-	g.begin()
-	failed, err := g.try(-1, func(Record) error { return call() })
-	switch {
-	case err != nil:
-		return err
-	case failed == nil:
-		return g.task.rt.Commit()
-	}
-	g.takeBack(-1)
-	return g.pass(of(failed))
-}
-
-func (g *guard) begin() {
-	g.marks, g.undo = g.marks[:0], g.undo[:0]
-	for _, o := range g.task.outputs {
-		g.marks = append(g.marks, len(o.Buf))
-	}
-	g.task.rt.Begin()
-}
-
-// takeBack undoes what a record did, and leaves out what is still to come of it.
-func (g *guard) takeBack(n int) {
-	for i := len(g.undo) - 1; i >= 0; i-- {
-		g.undo[i]()
-	}
-	for i, o := range g.task.outputs {
-		o.Buf = o.Buf[:g.marks[i]]
-	}
-	g.task.rt.Undo()
-	for _, s := range g.task.stages {
-		s.skip(n)
-	}
-}
-
-// pass counts a record that failed and passes it on, unless it is one too many.
-func (g *guard) pass(failed *slot.RecordError) error {
-	if what, key := g.tally.failed(time.Now(), g.bounds); what != "" {
-		return slot.TooManyFailed(failed, fmt.Sprintf("%s, which is more than execution.record-errors.%s allows; the last one: %s. "+
-			"If something that they need is away, bring it back; if they are to be passed over, raise that bound; then start the program again or run `holdfast resume %s`",
-			what, key, failed, g.job))
-	}
-	g.task.rt.CountFailed()
-	if g.letters != nil {
-		if err := g.letters.put(g.task.rt, failed, g.job); err != nil {
-			return fmt.Errorf("write the dead letter of %s: %w", failed.Origin, err)
-		}
-	}
-	g.tell(failed)
 	return nil
 }
 
-// tell logs at most one of them a second.
-func (g *guard) tell(failed *slot.RecordError) {
+// begin comes before an outermost unit, and slot.Runtime.Commit after it.
+func (g *guard) begin() {
+	g.depth, g.undo = 0, g.undo[:0]
+	g.task.rt.Begin()
+}
+
+// unit runs one until it has succeeded, or has been undone and set aside, in which case it returns the failure. again comes before each
+// retry, and may be nil.
+func (g *guard) unit(once try, again func()) (*slot.RecordError, error) {
+	m := g.mark()
+	failed, err := g.retrying(once, func() {
+		if g.undoTo(m); again != nil {
+			again()
+		}
+	})
+	g.depth--
+	switch {
+	case err != nil:
+		return nil, err
+	case failed == nil:
+		g.tally.passed()
+		return nil, nil
+	}
+	g.undoTo(m)
+	return failed, g.setAside(failed)
+}
+
+// mark notes what the task has now. The caller lowers depth when it needs the mark no more.
+func (g *guard) mark() *mark {
+	if g.depth == len(g.marks) {
+		g.marks = append(g.marks, &mark{})
+	}
+	m := g.marks[g.depth]
+	g.depth++
+	g.task.rt.Mark(&m.runtime)
+	m.outputs, m.counts, m.undo = m.outputs[:0], append(m.counts[:0], g.task.counts.values...), len(g.undo)
+	for _, o := range g.task.outputs {
+		m.outputs = append(m.outputs, len(o.Buf))
+	}
+	return m
+}
+
+// undoTo takes back everything since a mark.
+func (g *guard) undoTo(m *mark) {
+	for i := len(g.undo) - 1; i >= m.undo; i-- {
+		g.undo[i]()
+	}
+	g.undo = g.undo[:m.undo]
+	for i, o := range g.task.outputs {
+		o.Buf = o.Buf[:m.outputs[i]]
+	}
+	copy(g.task.counts.values, m.counts)
+	g.task.rt.UndoTo(&m.runtime)
+}
+
+// retryLogEvery bounds how often retries are logged.
+const retryLogEvery = 10 * time.Second
+
+// retrying tries until that succeeds, or fails in a way that is not retried. undo comes before each pause.
+func (g *guard) retrying(once try, undo func()) (*slot.RecordError, error) {
+	var pause time.Duration
+	var began time.Time
+	for {
+		failed, err := once()
+		if failed == nil || err != nil {
+			return nil, err
+		}
+		action, _ := g.policies.of(failed.Operator, failed.Err)
+		r, defaults := action.retry, &g.policies.settings
+		if r == nil {
+			return failed, nil
+		}
+		if pause == 0 {
+			began = time.Now()
+		}
+		pause = min(max(2*pause, cmp.Or(r.initial, defaults.RetryInitialBackoff)), cmp.Or(r.most, defaults.RetryMaxBackoff))
+		timeout := cmp.Or(r.timeout, defaults.RetryTimeout)
+		left := timeout - time.Since(began)
+		if left <= 0 {
+			failed.Err = fmt.Errorf("it still fails after retries for %s: %w", timeout, failed.Err)
+			return nil, g.end(failed)
+		}
+		if time.Since(g.retriedAt) >= retryLogEvery {
+			g.retriedAt = time.Now()
+			g.log.Warn("a record failed and is retried", "error", failed, "for", time.Since(began).Round(time.Second))
+		}
+		undo()
+		if err := g.task.rt.Pause(min(pause, left)); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// end notes a failure that ends the attempt, and returns it.
+func (g *guard) end(err error) error {
+	g.fatal = err
+	return err
+}
+
+// setAside counts a unit that failed and writes its dead letter, unless its policy is to fail or it is one too many.
+func (g *guard) setAside(failed *slot.RecordError) error {
+	action, owner := g.policies.of(failed.Operator, failed.Err)
+	if errors.Is(failed.Err, errEndedAttempts) { // the cluster decides that by the action of the job
+		action, owner = g.policies.job, ""
+	}
+	if action.fails() || action.retry != nil || action.writesLetters() && !g.letters.has(owner) {
+		return g.end(failed)
+	}
+	if what, key := g.tally.failed(time.Now(), g.policies.settings); what != "" {
+		return g.end(slot.TooManyFailed(failed, fmt.Sprintf("%s, which is more than execution.record-errors.%s allows; the last one: %s. "+
+			"If something that they need is away, bring it back; if they are to be passed over, raise that bound; then start the program again or run `holdfast resume %s`",
+			what, key, failed, g.job)))
+	}
+	what, count := "skipped a record that failed", countSkipped
+	if action.writesLetters() {
+		what, count = "sent a record that failed to the dead-letter topic", countDeadLettered
+		if err := g.letters.put(g.task.rt, failed, owner, g.job); err != nil {
+			return g.end(fmt.Errorf("write the dead letter of %s: %w", failed.Origin, err))
+		}
+	}
+	at := g.task.counts.blamed(failed.Operator)
+	g.task.counts.values[at.index+int(count)]++
+	g.task.rt.CountFailed()
+	if !g.task.rt.Noticed(at.node.uid, "failed") {
+		g.task.rt.Note(at.node.uid, "failed", failed.Error())
+	}
+	g.tell(what, failed)
+	return nil
+}
+
+// tell logs at most one failure a second.
+func (g *guard) tell(what string, failed *slot.RecordError) {
 	if time.Since(g.loggedAt) < time.Second {
 		g.silent++
 		return
 	}
-	what := "skipped a record that failed"
-	if g.letters != nil {
-		what = "sent a record that failed to the dead-letter topic"
-	}
 	g.log.Warn(what, "error", failed, "more_since_last", g.silent)
 	g.loggedAt, g.silent = time.Now(), 0
-}
-
-// tally counts records, and those that failed, to tell bad records from an outage.
-type tally struct {
-	records, failures uint64
-	row               uint32
-	samples           []sample // at most one a second, over the window
-}
-
-// sample is what a tally had at a time.
-type sample struct {
-	at                time.Time
-	records, failures uint64
-}
-
-const (
-	failureWindow = time.Minute
-	// judgedFrom is how many failures a window needs before their share says something.
-	judgedFrom = 100
-)
-
-// look is called now and then, also while nothing fails: the window has what passed before a failure, too.
-func (t *tally) look(now time.Time) {
-	for len(t.samples) > 0 && now.Sub(t.samples[0].at) > failureWindow {
-		t.samples = t.samples[1:]
-	}
-	if n := len(t.samples); n == 0 || now.Sub(t.samples[n-1].at) >= time.Second {
-		t.samples = append(t.samples, sample{now, t.records, t.failures})
-	}
-}
-
-func (t *tally) passed() { t.records, t.row = t.records+1, 0 }
-
-// failed counts one more. If there are too many it says so, and which bound that is.
-func (t *tally) failed(now time.Time, bounds config.RecordErrors) (what, key string) {
-	t.look(now)
-	t.records, t.failures, t.row = t.records+1, t.failures+1, t.row+1
-	records, failures := t.records-t.samples[0].records, t.failures-t.samples[0].failures
-	switch {
-	case t.row > bounds.TolerableInARow:
-		return fmt.Sprintf("%d records in a row failed", t.row), "tolerable-in-a-row"
-	case failures >= judgedFrom && float64(failures) > float64(records)*bounds.TolerableShare:
-		return fmt.Sprintf("%d of the last %d records failed", failures, records), "tolerable-share"
-	}
-	return "", ""
 }

@@ -99,7 +99,7 @@ func rowKeys(keyType string, p holdfastv1.Partitioning) *keying[hosted.Row] {
 
 // Function adds a function with one or two arguments, and returns its outputs of these numbers, which rise; others are nil.
 func (h *hostedEnvironment) Function(step hosted.Step, fn *hosted.Function, arguments []Stream[hosted.Row], wanted []uint32) (streams []*DataStream[hosted.Row]) {
-	n := h.env.add(&node{uid: step.UID, name: "Function: " + step.UID, ends: fn.Sink})
+	n := h.env.add(&node{uid: step.UID, name: "Function: " + step.UID, ends: fn.Sink, writes: fn.Sink})
 	if fn.Sink {
 		n.name = "Sink: " + step.UID
 	}
@@ -221,7 +221,9 @@ func (h *hostedEnvironment) ExecuteSources(ctx context.Context, jobID string, sl
 		return &programError{err}
 	}
 	for i, n := range e.nodes {
-		n.buildTake = func(b *builder) (func(int) error, error) { return passOn(b, b.place(n.uid), readers[i]()), nil }
+		n.buildTake = func(b *builder) (func(int) error, error) {
+			return counting(b.task, n, nil, true, passOn(b, b.place(n.uid), readers[i]())), nil
+		}
 	}
 	e.slots = 0 // the variable is about the slots of the program itself
 	e.health.admitted()

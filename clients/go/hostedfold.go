@@ -152,7 +152,7 @@ func (f *foldedByProgram) partOf(w waitingValue) (found windowPart) {
 	held, _ := w.entries[f.stored.index].Value()
 	for len(held) > 0 {
 		p, rest, err := f.stored.format.next(held)
-		if err != nil || p.start > w.place { // they were read and written for this value
+		if err != nil || p.start > w.place || f.stored.format.isReplaced(p) { // they were read and written for this value
 			break
 		}
 		found, held = p, rest

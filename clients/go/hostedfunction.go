@@ -66,7 +66,7 @@ func declare(op *operatorContext, fn *hosted.Function) (states []rawState, conte
 
 // openCalled makes the operator of a function, and what is after its outputs.
 func openCalled(b *builder, n *node, fn *hosted.Function, keyed bool, outputs []*output[hosted.Row]) (*called, error) {
-	c := &called{fn: fn, op: b.context(n.uid, keyed), task: b.hosted, here: b.place(n.uid), seed: maphash.MakeSeed()}
+	c := &called{fn: fn, op: b.context(n, keyed), task: b.hosted, here: b.place(n.uid), seed: maphash.MakeSeed()}
 	where := c.op.hostedPlace()
 	where.CustomParallelism = customParallelism(b.rt, outputs)
 	var err error
@@ -126,7 +126,7 @@ func (c *called) keepTime(b *builder, n *node) error {
 		return nil
 	}
 	t.FireSome = c.fire
-	return t.UseTimers(n.uid, eventTimers, processingTimers)
+	return t.UseTimers(n.uid)
 }
 
 func (c *called) snapshot(checkpoint uint64) (states []*holdfastv1.OperatorState, err error) {
@@ -153,14 +153,14 @@ func (c *called) argument(b *builder, argument int, keyed bool) func(hosted.Row)
 }
 
 // fire is slot.Timed.FireSome.
-func (c *called) fire(timers []workingcopy.Timer, processing bool) error {
-	return c.task.fire(timers, processing, func(from, to int) (int, error) {
+func (c *called) fire(timers []workingcopy.Timer, domain slot.Domain) error {
+	return c.task.fire(c.op, timers, domain, func(from, to int) (int, error) {
 		rows, causes, times := make([]hosted.Row, 0, to-from), make([]int, 0, to-from), make([]int64, 0, to-from)
 		for i := from; i < to; i++ {
-			f := firingOf(timers[i], processing)
+			f := firingOf(timers[i], domain)
 			rows, causes, times = append(rows, hosted.Row{Key: []byte(f.key), Value: []byte(f.timer.Name)}), append(causes, i), append(times, f.timer.Timestamp)
 		}
-		if c.batch.Kind, c.batch.Argument, c.batch.Keyed = hosted.EventTimers, 0, true; processing {
+		if c.batch.Kind, c.batch.Argument, c.batch.Keyed = hosted.EventTimers, 0, true; domain == slot.ProcessingTime {
 			c.batch.Kind = hosted.ProcessingTimers
 		}
 		return to, c.callAll(rows, causes, times)
@@ -194,8 +194,8 @@ func (c *called) call() error {
 		c.enter(0)
 		return c.task.blame(errCallTooLarge)
 	}
-	if t := c.op.time; t != nil {
-		b.Watermark, b.ProcessingTime = t.watermark(), t.processingTime()
+	if c.op.time != nil {
+		b.Watermark, b.ProcessingTime = c.watermark(), c.op.rt.ProcessingTime()
 	}
 	err := c.instance.Process(b, c)
 	if thrown, ok := errors.AsType[*hosted.Failure](err); ok && c.task.failed == nil && c.op.rt.Err() == nil { // else it is of another function
@@ -206,6 +206,17 @@ func (c *called) call() error {
 		return c.task.breaks(err)
 	}
 	return nil
+}
+
+// watermark returns the current one for the function. A function without timers that takes the results of a window is that window's function
+// to the program, so it has the watermark that fires the window.
+func (c *called) watermark() int64 {
+	if in := c.op.node.inputs; len(in) == 1 && !c.fn.Timers {
+		if window := c.task.windows[in[0].from]; window != nil {
+			return window.Watermark
+		}
+	}
+	return c.op.time.Watermark
 }
 
 // enter makes a row of the batch the one in hand.
@@ -375,11 +386,34 @@ func (c *called) Write(held []byte) (int, error) {
 			b.Rows, b.Times, rest = append(b.Rows, r), append(b.Times, int64(binary.LittleEndian.Uint64(e.Value))), after
 		}
 		if t := c.op.time; t != nil {
-			b.Watermark, b.ProcessingTime = t.watermark(), t.processingTime()
+			b.Watermark, b.ProcessingTime = t.Watermark, c.op.rt.ProcessingTime()
 		}
-		if err := c.instance.Process(b, nil); err != nil {
+		if err := c.writeBatch(); err != nil {
 			return 0, fmt.Errorf("sink %q: %w", c.op.uid, err)
 		}
 	}
 	return len(held), nil
+}
+
+// writeBatch calls a sink. Its rows are no longer part of a unit, so a failure is either retried, from the row that failed, or ends the attempt.
+func (c *called) writeBatch() error {
+	b, g := &c.batch, c.task.guard
+	if g == nil {
+		return c.instance.Process(b, nil)
+	}
+	failed, err := g.retrying(func() (*slot.RecordError, error) {
+		err := c.instance.Process(b, nil)
+		thrown, ok := errors.AsType[*hosted.Failure](err)
+		if !ok {
+			return nil, err
+		}
+		b.Rows, b.Times = b.Rows[thrown.Row:], b.Times[thrown.Row:]
+		failed := c.op.rt.RecordError(-1, c.op.uid, err, thrown.Stack)
+		failed.Record.Value = b.Rows[0].Value
+		return failed, nil
+	}, func() {})
+	if failed != nil {
+		return failed.Err
+	}
+	return err
 }

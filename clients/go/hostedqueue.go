@@ -37,11 +37,9 @@ func newQueue[T any](b *builder, uid string, work func(q *queue[T]) error) *queu
 func (q *queue[T]) add(v T, bytes int) error {
 	t := q.task
 	if len(q.values) == queueRows || q.bytes+bytes > queueBytes {
-		record, at, firing, operator := t.record, t.outputAt, t.firing, t.at
-		if err := q.drain(); err != nil {
+		if err := t.drainAside(q); err != nil {
 			return err
 		}
-		t.record, t.outputAt, t.firing, t.at = record, at, firing, operator
 	}
 	q.values, q.causes, q.times = append(q.values, v), append(q.causes, t.record), append(q.times, t.timestamp())
 	q.bytes += bytes

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/internal/hosted"
 	"github.com/holdfast-io/holdfast/clients/go/internal/slot"
@@ -29,6 +28,11 @@ type hostedTask struct {
 	// span is how many the next round may have, where the job lets records fail. alone: always one, for there is state that cannot be taken back.
 	span  int
 	alone bool
+	// hasUnits: the chain has a window or a join. isolated: the round has one record or timer, and each of its results and pairs is followed
+	// to the end of the chain before the next one begins, so that it can fail alone.
+	hasUnits, isolated bool
+	// windows has the time of each window of the chain.
+	windows map[*node]*timing
 	// bytes are about what the round has put out.
 	bytes int
 }
@@ -51,16 +55,8 @@ type rowFailure struct {
 // Collect implements slot.Task.
 func (t *hostedTask) Collect(run *slot.Run) (int, error) {
 	t.run, t.collected = run, run.Len()
-	g := t.guard
-	if g == nil {
-		return t.collected, nil
-	}
-	clear(g.failed)
-	g.tally.look(time.Now())
-	for i := range t.collected {
-		if t.rt.EndedAttempts(i) {
-			g.failed[i] = t.rt.RecordError(i, t.operators[0], errEndedAttempts, "")
-		}
+	if t.guard != nil {
+		t.guard.beginRun(t.collected)
 	}
 	return t.collected, nil
 }
@@ -72,12 +68,9 @@ func (t *hostedTask) LookUp() error { return nil }
 func (t *hostedTask) Failing() (int, string) { return -1, "" }
 
 // Process implements slot.Task.
-func (t *hostedTask) Process(n int) (int, error) {
-	var known map[int]*slot.RecordError
-	if t.guard != nil {
-		known = t.guard.failed
-	}
-	return t.round(n, t.collected, known, t.takeRecords, func(f *rowFailure) *slot.RecordError { return f.of(t.rt, f.index) })
+func (t *hostedTask) Process(n int) (next int, err error) {
+	t.counts.ended, err = t.round(n, t.collected, t.task.failed(), t.takeRecords, func(f *rowFailure) *slot.RecordError { return f.of(t.rt, f.index) })
+	return t.counts.ended, err
 }
 
 // takeRecords begins records, at least one, and returns which is next.
@@ -92,13 +85,14 @@ func (t *hostedTask) takeRecords(n, to int) (int, error) {
 	return n, nil
 }
 
-// fire runs timers that are due, each of another key. begin runs some of them.
-func (t *hostedTask) fire(timers []workingcopy.Timer, processing bool, begin func(from, to int) (int, error)) (err error) {
+// fire runs timers of an operator that are due, each of another key. begin runs some of them.
+func (t *hostedTask) fire(op *operatorContext, timers []workingcopy.Timer, domain slot.Domain, begin func(from, to int) (int, error)) (err error) {
 	t.timers = timers
+	clear(t.revising)
 	defer func() { t.timers, t.firing = nil, nil }()
 	known := map[int]*slot.RecordError{}
 	name := func(f *rowFailure) *slot.RecordError {
-		return firingOf(timers[f.index], processing).name(f.of(t.rt, -1))
+		return firingOf(timers[f.index], domain).name(op, f.of(t.rt, -1))
 	}
 	for n := 0; n < len(timers) && err == nil; {
 		n, err = t.round(n, len(timers), known, begin, name)
@@ -110,38 +104,121 @@ func (t *hostedTask) fire(timers []workingcopy.Timer, processing bool, begin fun
 // one does is taken back, and done again up to that one. known has the failures whose turn has not come.
 func (t *hostedTask) round(n, end int, known map[int]*slot.RecordError, begin func(from, to int) (int, error), name func(*rowFailure) *slot.RecordError) (int, error) {
 	g := t.guard
-	for g == nil || known[n] == nil {
-		to := end
-		if g != nil {
-			to = t.guardedEnd(n, end, known)
-			g.begin()
+	if g == nil {
+		next, err := t.work(n, end, begin)
+		failed, err := t.outcome(err, name)
+		if failed != nil {
+			return n, failed
 		}
-		next, err := t.work(n, to, begin)
-		switch {
-		case err == nil:
-			return next, t.commit(next - n)
-		case t.rt.Err() != nil:
-			return n, t.rt.Err()
-		case t.failed == nil:
+		if err != nil {
 			return n, err
-		case g == nil:
-			return n, name(t.failed)
 		}
-		g.takeBack(-1)
-		known[t.failed.index], t.span = name(t.failed), max(t.failed.index-n, 1)
+		return next, t.commit()
 	}
-	g.begin() // the dead letter is all that this round puts out
-	if err := g.pass(known[n]); err != nil {
+	for known[n] == nil && !t.alone {
+		g.begin()
+		m := g.mark()
+		next, err := t.work(n, t.guardedEnd(n, end, known), begin)
+		failed, err := t.outcome(err, name)
+		if err != nil {
+			return n, err
+		}
+		if failed == nil {
+			for range next - n {
+				g.tally.passed()
+			}
+			t.span = min(2*t.span, queueRows)
+			return next, t.commit()
+		}
+		g.undoTo(m)
+		known[t.failed.index], t.span = failed, max(t.failed.index-n, 1)
+	}
+	if err := t.isolate(n, known[n], begin, name); err != nil {
 		return n, err
 	}
-	return n + 1, t.rt.Commit()
+	return n + 1, t.commit()
+}
+
+// isolate runs one record or timer as a unit. suspected is how it has failed in a longer round, if it has. That stands only if the program
+// has named this very row: a limit is blamed on the last row of its key, and a result or pair on the record or timer that caused it.
+func (t *hostedTask) isolate(n int, suspected *slot.RecordError, begin func(from, to int) (int, error), name func(*rowFailure) *slot.RecordError) error {
+	g := t.guard
+	g.begin()
+	if suspected != nil && errors.Is(suspected.Err, errEndedAttempts) {
+		return g.setAside(suspected)
+	}
+	if suspected != nil {
+		if _, thrown := errors.AsType[*hosted.Failure](suspected.Err); !thrown || t.hasUnits {
+			suspected = nil
+		}
+	}
+	t.isolated = true
+	defer func() { t.isolated = false }()
+	_, err := g.unit(func() (failed *slot.RecordError, err error) {
+		if failed, suspected = suspected, nil; failed != nil {
+			return failed, nil
+		}
+		_, err = t.work(n, n+1, begin)
+		return t.outcome(err, name)
+	}, nil)
+	return err
+}
+
+// outcome tells the failure of a row from an error that ends the attempt.
+func (t *hostedTask) outcome(err error, name func(*rowFailure) *slot.RecordError) (*slot.RecordError, error) {
+	switch {
+	case err == nil:
+		return nil, nil
+	case t.rt.Err() != nil:
+		return nil, t.rt.Err()
+	case t.guard != nil && t.guard.fatal != nil:
+		return nil, t.guard.fatal
+	case t.failed == nil:
+		return nil, err
+	}
+	return name(t.failed), nil
+}
+
+// tryUnit runs one result or pair of an operator through the rest of the chain. record is as in guard.call.
+func (t *hostedTask) tryUnit(order, record int, code func() error) (*slot.RecordError, error) {
+	err := t.blame(code())
+	if err == nil {
+		err = t.drainAfter(order)
+	}
+	for _, q := range t.queues {
+		if q.place() > order {
+			q.drop()
+		}
+	}
+	failed, err := t.outcome(cmp.Or(t.broken, err), func(f *rowFailure) *slot.RecordError { return f.of(t.rt, record) })
+	t.failed = nil
+	return failed, err
+}
+
+// drainAfter works off the queues of the operators that come after one, and keeps the value in hand.
+func (t *hostedTask) drainAfter(order int) error {
+	for _, q := range t.queues {
+		if q.place() > order {
+			if err := t.drainAside(q); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// drainAside works off a queue in the middle of a value.
+func (t *hostedTask) drainAside(q queued) error {
+	record, at, firing, operator := t.record, t.outputAt, t.firing, t.at
+	if err := q.drain(); err != nil {
+		return err
+	}
+	t.record, t.outputAt, t.firing, t.at = record, at, firing, operator
+	return nil
 }
 
 // guardedEnd is where a round ends that may be taken back.
 func (t *hostedTask) guardedEnd(n, end int, known map[int]*slot.RecordError) int {
-	if t.alone {
-		return n + 1
-	}
 	end = min(end, n+t.span)
 	for i := n; i < end && len(known) > 0; i++ {
 		if known[i] != nil {
@@ -165,13 +242,9 @@ func (t *hostedTask) work(from, to int, begin func(from, to int) (int, error)) (
 	return next, cmp.Or(t.broken, err)
 }
 
-// commit ends a round of so many that went well.
-func (t *hostedTask) commit(n int) error {
-	if g := t.guard; g != nil {
-		t.span = min(2*t.span, queueRows)
-		for i := 0; i < n && t.timers == nil; i++ {
-			g.tally.passed()
-		}
+// commit ends a round that went well.
+func (t *hostedTask) commit() error {
+	if t.guard != nil {
 		if err := t.rt.Commit(); err != nil {
 			return err
 		}
@@ -237,8 +310,8 @@ func (b *builder) buildHosted(n *node) (err error) {
 }
 
 // fireSome is slot.Timed.FireSome for an operator whose code is here.
-func (t *timing) fireSome(task *hostedTask, timers []workingcopy.Timer, processing bool) error {
-	return task.fire(timers, processing, func(from, to int) (int, error) {
+func (t *timing) fireSome(task *hostedTask, timers []workingcopy.Timer, domain slot.Domain) error {
+	return task.fire(t.op, timers, domain, func(from, to int) (int, error) {
 		defer func() { t.op.current = nil }()
 		if err := t.lookUp(timers[from:to]); err != nil {
 			return from, task.breaks(err)
@@ -250,7 +323,7 @@ func (t *timing) fireSome(task *hostedTask, timers []workingcopy.Timer, processi
 			task.record, task.firing, task.outputAt = i, &timers[i], outputTime{}
 			t.keys = append(t.keys[:0], timers[i].Key()...)
 			t.findEntries(timers[i].Group)
-			if err := t.run(firingOf(timers[i], processing)); err != nil {
+			if err := t.run(firingOf(timers[i], domain)); err != nil {
 				return i, task.blame(err)
 			}
 		}

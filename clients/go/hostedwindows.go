@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/internal/hosted"
 	"github.com/holdfast-io/holdfast/clients/go/internal/statecodec"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // lateRows is the side output of the windows of a plan.
@@ -21,12 +22,12 @@ func (h *hostedEnvironment) Window(step hosted.Step, in *KeyedStream[string, hos
 	}
 	switch aggregate, typ := how.Aggregate, how.Type; {
 	case how.Fold != nil:
-		results = windowed(w, step.UID, false, func() (contents[hosted.Row, []byte], finisher[string, []byte, hosted.Row], any) {
+		results = windowed(w, step.UID, how.Kind, false, func() (contents[hosted.Row, []byte], finisher[string, []byte, hosted.Row], any) {
 			f := &foldedByProgram{fn: how.Fold, typ: how.AccumulatorType}
 			return f, windowRow(func(dst, list []byte) []byte { return append(dst, list...) }), f
 		})
 	case aggregate == hosted.List:
-		results = rowWindows(w, step.UID, typ, func() contents[hosted.Row, []hosted.Row] { return &listed[hosted.Row]{} }, appendRows)
+		results = rowWindows(w, step.UID, how.Kind, typ, func() contents[hosted.Row, []hosted.Row] { return &listed[hosted.Row]{} }, appendRows)
 	case aggregate == hosted.Count:
 		results = aggregateRows(w, step.UID, "", Count[hosted.Row]())
 	case typ == "int64":
@@ -53,7 +54,7 @@ func aggregateNumbers[N int64 | float64](w *WindowedStream[string, hosted.Row], 
 }
 
 func aggregateRows[ACC any, N int64 | float64](w *WindowedStream[string, hosted.Row], uid, typ string, fn AggregateFunction[hosted.Row, ACC, N]) *DataStream[hosted.Row] {
-	return rowWindows(w, uid, typ, func() contents[hosted.Row, N] { return &aggregated[hosted.Row, ACC, N]{fn: fn} }, statecodec.KeyEncoder[N]())
+	return rowWindows(w, uid, aggregateKind(fn, ""), typ, func() contents[hosted.Row, N] { return &aggregated[hosted.Row, ACC, N]{fn: fn} }, statecodec.KeyEncoder[N]())
 }
 
 func appendRows(dst []byte, rows []hosted.Row) []byte {
@@ -64,8 +65,8 @@ func appendRows(dst []byte, rows []hosted.Row) []byte {
 }
 
 // rowWindows adds windows whose results are rows, with a value that encode makes.
-func rowWindows[V any](w *WindowedStream[string, hosted.Row], uid, typ string, kept func() contents[hosted.Row, V], encode func([]byte, V) []byte) *DataStream[hosted.Row] {
-	return windowed(w, uid, false, func() (contents[hosted.Row, V], finisher[string, V, hosted.Row], any) {
+func rowWindows[V any](w *WindowedStream[string, hosted.Row], uid, aggregate, typ string, kept func() contents[hosted.Row, V], encode func([]byte, V) []byte) *DataStream[hosted.Row] {
+	return windowed(w, uid, aggregate, false, func() (contents[hosted.Row, V], finisher[string, V, hosted.Row], any) {
 		return typedRows[V]{kept(), typ}, windowRow(encode), nil
 	})
 }
@@ -74,7 +75,14 @@ func rowWindows[V any](w *WindowedStream[string, hosted.Row], uid, typ string, k
 func windowRow[V any](encode func([]byte, V) []byte) finisher[string, V, hosted.Row] {
 	return func(key string, window TimeWindow, value V, out Collector[hosted.Row]) error {
 		both := encode(append(make([]byte, 0, len(key)+numberBytes), key...), value)
-		out.Collect(hosted.Row{Key: both[:len(key)], Value: both[len(key):], More: &hosted.More{Has: hosted.HasWindow, Start: window.Start, End: window.End}})
+		more := &hosted.More{Has: hosted.HasWindow, Start: window.Start, End: window.End}
+		if r := RevisionOf(out); r != nil {
+			more.Has, more.Right = more.Has|hosted.HasRevision, []byte{}
+			for _, w := range r.Replaces {
+				more.Right = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(more.Right, uint64(w.Start)), uint64(w.End))
+			}
+		}
+		out.Collect(hosted.Row{Key: both[:len(key)], Value: both[len(key):], More: more})
 		return nil
 	}
 }
@@ -129,18 +137,14 @@ func (h *hostedEnvironment) Join(step hosted.Step, left, right *KeyedStream[stri
 	default:
 		fn.table = &tableJoinAsOf[string, row, row, row]{join: pair}
 	}
-	for i := 0; fn.table != nil && i < len(right.base.parts); i++ {
-		right.base.parts[i].out.node.loadTable()
-	}
-	kind := map[hosted.JoinKind]string{hosted.WindowJoin: "WindowJoin", hosted.IntervalJoin: "IntervalJoin", hosted.TableJoin: "TableJoin", hosted.TableJoinAsOf: "TableJoinAsOf"}[j.Kind]
-	return h.settle(step, joining[string, row, row, row](left, right, step.UID, kind, false, fn))
+	return h.settle(step, joining[string, row, row, row](left, right, step.UID, false, fn))
 }
 
 // leftOfRows is what all joins of rows do alike.
 type leftOfRows interface {
 	RichFunction
 	TimerFunction[string, hosted.Row]
-	takeLeft(r hosted.Row, out Collector[hosted.Row]) error
+	takeLeft(r hosted.Row, out *collector[hosted.Row]) error
 }
 
 // rowJoin is a join of rows whose values have types. One of pairs and table is set.
@@ -149,6 +153,17 @@ type rowJoin struct {
 	join  hosted.Join
 	pairs joiner[hosted.Row, hosted.Row, hosted.Row]
 	table joiner[hosted.Row, TableRow[string, hosted.Row], hosted.Row]
+}
+
+func (j *rowJoin) definition() *holdfastv1.OperatorDefinition {
+	if j.pairs != nil {
+		return j.pairs.definition()
+	}
+	d := j.table.definition()
+	if j.join.Kind == hosted.TableJoinAsOf {
+		d.WrappedStates = []string{"rows of the simple mode"} // they are stored in base64, which programs in Go and Python do not read
+	}
+	return d
 }
 
 // Open implements RichFunction.
@@ -164,14 +179,14 @@ func (j *rowJoin) Open(ctx RuntimeContext) error {
 	return j.leftOfRows.Open(ctx)
 }
 
-func (j *rowJoin) takeLeft(r hosted.Row, out Collector[hosted.Row]) error {
+func (j *rowJoin) takeLeft(r hosted.Row, out *collector[hosted.Row]) error {
 	if err := checkNumber(j.join.LeftType, r); err != nil {
 		return err
 	}
 	return j.leftOfRows.takeLeft(r, out)
 }
 
-func (j *rowJoin) takeRight(r hosted.Row, out Collector[hosted.Row]) error {
+func (j *rowJoin) takeRight(r hosted.Row, out *collector[hosted.Row]) error {
 	if j.table != nil && r.Value == nil {
 		return j.table.takeRight(TableRow[string, hosted.Row]{}, out)
 	}

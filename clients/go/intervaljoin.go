@@ -1,15 +1,25 @@
 package holdfast
 
-// intervalJoin joins values whose times are not too far apart. Each is kept until no other one can come that belongs to it.
+import (
+	"errors"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// intervalJoin joins values whose times are not too far apart. Each is kept until data time says that no partner can come any more. A left
+// value without a partner is emitted as soon as the watermark says so.
 type intervalJoin[K Key, L, R, OUT any] struct {
 	join         JoinFunction[L, R, OUT]
 	lower, upper int64
+	op           *operatorContext
 	time         *TimerService
-	late         lateRecords
 	left         *timeline[L]
 	right        *timeline[R]
-	// alone are the left values that had no right one yet, of a left join.
-	alone *timeline[bool]
+	// alone are the left values that had no right one yet, of a left join. Only its keys count.
+	alone  *timeline[bool]
+	strict bool
+	// leftSpan and rightSpan are how long after its own time a value expires.
+	leftSpan, rightSpan int64
 	// step: values are given up at multiples of it, so that not each one needs a timer.
 	step int64
 }
@@ -17,9 +27,17 @@ type intervalJoin[K Key, L, R, OUT any] struct {
 // givenUpIn is in how many steps the values of an interval are given up.
 const givenUpIn = 8
 
+func (j *intervalJoin[K, L, R, OUT]) definition() *holdfastv1.OperatorDefinition {
+	return &holdfastv1.OperatorDefinition{Kind: holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN, LowerMs: j.lower, UpperMs: j.upper, LeftOuter: j.join.left}
+}
+
 // Open implements RichFunction.
 func (j *intervalJoin[K, L, R, OUT]) Open(ctx RuntimeContext) (err error) {
-	j.time, j.late, j.step = ctx.TimerService(), lateRecords{op: ctx.operator()}, max((j.upper-j.lower)/givenUpIn, 1)
+	j.op, j.time, j.step = ctx.operator(), ctx.TimerService(), max((j.upper-j.lower)/givenUpIn, 1)
+	j.op.builtIn, j.leftSpan, j.rightSpan = true, j.upper, -j.lower
+	if j.strict = j.op.rt != nil && j.op.rt.StrictTime(); j.strict { // as Flink's
+		j.step, j.leftSpan, j.rightSpan = 1, max(j.leftSpan, 0), max(j.rightSpan, 0)
+	}
 	if j.join.left {
 		j.step = 1
 		if j.alone, err = timelineOf[bool](ctx, "unmatched"); err != nil {
@@ -32,63 +50,90 @@ func (j *intervalJoin[K, L, R, OUT]) Open(ctx RuntimeContext) (err error) {
 	return err
 }
 
-// giveUpAt sets a timer for when no partner of a value can come any more.
-func (j *intervalJoin[K, L, R, OUT]) giveUpAt(at int64) error {
+func floorMod(n, by int64) int64 { return (n%by + by) % by }
+
+// expireAt sets a timer for the expiry of a value. It follows data time if event timers up to passed have fired.
+func (j *intervalJoin[K, L, R, OUT]) expireAt(at, passed int64) error {
 	if rest := floorMod(at, j.step); rest != 0 {
 		at += j.step - rest
+	}
+	if at <= passed && !j.strict {
+		return j.time.set(dataTime, at, true)
 	}
 	return j.time.RegisterEventTimeTimer(at)
 }
 
-func floorMod(n, by int64) int64 { return (n%by + by) % by }
+// admit counts the value in hand if it is late. keep reports whether a partner may still come for it.
+func (j *intervalJoin[K, L, R, OUT]) admit(at, span int64) (inTime, keep bool) {
+	inTime, keep = max(at, at+span) > j.time.dataTime(), at+span > j.time.dataTime()
+	if j.strict {
+		inTime, keep = at >= j.time.CurrentWatermark(), true
+	}
+	if inTime = inTime && !j.op.task.isRevision(); !inTime {
+		j.op.countLate("")
+	} else if j.alone != nil && !j.strict && max(at, at+span) <= j.time.CurrentWatermark() {
+		j.op.noticeBehindWatermark("left values that were emitted without a partner are not taken back")
+	}
+	return inTime, keep
+}
 
-func (j *intervalJoin[K, L, R, OUT]) takeLeft(v L, out Collector[OUT]) error {
-	at, reached := j.time.Timestamp(), j.time.CurrentWatermark()
-	if max(at, at+j.upper) <= reached {
-		j.late.count(at)
+func (j *intervalJoin[K, L, R, OUT]) takeLeft(v L, out *collector[OUT]) error {
+	at := j.time.Timestamp()
+	inTime, keep := j.admit(at, j.leftSpan)
+	if !inTime {
 		return nil
 	}
 	others, err := j.right.between(at+j.lower, at+j.upper)
 	if err != nil {
 		return err
 	}
-	if at+j.upper > reached { // others may come
-		n, err := j.left.append(at, v)
-		if err == nil && j.alone != nil && len(others) == 0 {
-			err = j.alone.put(at, n, true)
-		}
-		if err == nil {
-			err = j.giveUpAt(at + j.upper)
-		}
-		if err != nil {
+	unmatched := j.alone != nil && len(others) == 0
+	if keep {
+		if err := j.keepLeft(at, v, unmatched); err != nil {
 			return err
 		}
-	} else if j.alone != nil && len(others) == 0 {
-		return j.join.put(v, nil, out)
+	} else if unmatched {
+		return j.join.emit(j.op, v, nil, at, nil, out)
 	}
 	for i := range others {
-		if err := j.put(v, &others[i].v, max(at, others[i].at), out); err != nil {
+		if err := j.join.emit(j.op, v, &others[i].v, max(at, others[i].at), nil, out); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (j *intervalJoin[K, L, R, OUT]) takeRight(v R, out Collector[OUT]) error {
-	at, reached := j.time.Timestamp(), j.time.CurrentWatermark()
-	if max(at, at-j.lower) <= reached {
-		j.late.count(at)
+func (j *intervalJoin[K, L, R, OUT]) keepLeft(at int64, v L, unmatched bool) error {
+	reached := j.time.CurrentWatermark()
+	n, err := j.left.append(at, v)
+	if err == nil && unmatched {
+		err = j.alone.put(at, n, true)
+	}
+	if err == nil && unmatched && at+j.leftSpan <= reached && !j.strict {
+		// Its partner is probably in the same backlog. It waits as long as a value of now would, unless data time decides sooner.
+		err = j.time.RegisterEventTimeTimer(reached + max(j.upper, 1))
+	}
+	if err != nil {
+		return err
+	}
+	return j.expireAt(at+j.leftSpan, reached)
+}
+
+func (j *intervalJoin[K, L, R, OUT]) takeRight(v R, out *collector[OUT]) error {
+	at := j.time.Timestamp()
+	inTime, keep := j.admit(at, j.rightSpan)
+	if !inTime {
 		return nil
 	}
 	others, err := j.left.between(at-j.upper, at-j.lower)
 	if err != nil {
 		return err
 	}
-	if at-j.lower > reached { // others may come
+	if keep {
 		if _, err := j.right.append(at, v); err != nil {
 			return err
 		}
-		if err := j.giveUpAt(at - j.lower); err != nil {
+		if err := j.expireAt(at+j.rightSpan, j.time.CurrentWatermark()); err != nil {
 			return err
 		}
 	}
@@ -98,44 +143,65 @@ func (j *intervalJoin[K, L, R, OUT]) takeRight(v R, out Collector[OUT]) error {
 				return err
 			}
 		}
-		if err := j.put(o.v, &v, max(at, o.at), out); err != nil {
+		if err := j.join.emit(j.op, o.v, &v, max(at, o.at), nil, out); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// put gives what a pair makes its time.
-func (j *intervalJoin[K, L, R, OUT]) put(left L, right *R, at int64, out Collector[OUT]) error {
-	j.time.op.time.putOutAt(outputTime{at, true})
-	defer j.time.op.time.putOutAt(outputTime{})
-	return j.join.put(left, right, out)
-}
-
-// OnTimer gives up what is over. It implements TimerFunction.
+// OnTimer emits left values without a partner, and gives up what has expired. It implements TimerFunction.
 func (j *intervalJoin[K, L, R, OUT]) OnTimer(timer Timer, _ K, out Collector[OUT]) error {
-	over, err := j.left.take(beginOfTime, timer.Timestamp-j.upper)
+	if j.alone != nil {
+		if err := j.emitUnmatched(timer, out.(*collector[OUT])); err != nil {
+			return err
+		}
+	}
+	expired, passed := min(timer.Timestamp, j.time.dataTime()), timer.Timestamp
+	if timer.TimeDomain == dataTime {
+		passed = j.time.CurrentWatermark()
+	}
+	return errors.Join(expire(j, j.left, j.leftSpan, expired, passed), expire(j, j.right, j.rightSpan, expired, passed))
+}
+
+func (j *intervalJoin[K, L, R, OUT]) emitUnmatched(timer Timer, out *collector[OUT]) error {
+	places, err := j.alone.takePlaces(beginOfTime, timer.Timestamp-j.leftSpan)
 	if err != nil {
 		return err
 	}
-	if _, err := j.right.take(beginOfTime, timer.Timestamp+j.lower); err != nil || j.alone == nil {
-		return err
-	}
-	alone, err := j.alone.take(beginOfTime, timer.Timestamp-j.upper)
-	if err != nil {
-		return err
-	}
-	for _, o := range over {
-		if len(alone) == 0 {
-			break
+	for _, place := range places {
+		o, found, err := j.left.get(place)
+		at := o.at + max(j.upper, 0)
+		if timer.TimeDomain == EventTime && at <= j.time.dataTime() {
+			at = max(at, timer.Timestamp) // if the interval has become shorter, its own time would be late further on
 		}
-		if alone[0].at != o.at || alone[0].n != o.n {
-			continue
+		if err == nil && found {
+			err = j.join.emit(j.op, o.v, nil, at, nil, out)
 		}
-		alone = alone[1:]
-		if err := j.put(o.v, nil, max(o.at, timer.Timestamp), out); err != nil {
+		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// expire drops the values of one side that have expired, and sets the timers of the next ones. Most have theirs already, but not if they were
+// kept for data time or the bounds have changed. passed is as in expireAt.
+func expire[K Key, L, R, OUT, V any](j *intervalJoin[K, L, R, OUT], side *timeline[V], span, expired, passed int64) error {
+	from := int64(beginOfTime)
+	if expired > beginOfTime+max(span, 0) {
+		if err := side.drop(beginOfTime, expired-span); err != nil {
+			return err
+		}
+	}
+	for {
+		at, found, err := side.first(from)
+		if err == nil && found {
+			err = j.expireAt(at+span, passed)
+		}
+		if err != nil || !found || at+span > passed || passed == endOfTime {
+			return err
+		}
+		from = passed - span + 1
+	}
 }

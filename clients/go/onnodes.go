@@ -101,7 +101,7 @@ func (e *StreamExecutionEnvironment) checkOnNodes() (errs []error) {
 	refuse := func(src *node, why string) {
 		errs = append(errs, fmt.Errorf("the source %q runs on the nodes, and %s; or leave OnNodes out", src.uid, why))
 	}
-	letters := e.recordErrorAction().action == holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_DEAD_LETTER
+	letters := e.recordErrorAction().writesLetters() || slices.ContainsFunc(slices.Collect(maps.Values(e.policies)), RecordErrorAction.writesLetters)
 	for _, n := range e.nodes {
 		if slices.ContainsFunc(n.inputs, func(in edge) bool { return in.partitioning == holdfastv1.Partitioning_PARTITIONING_CO_PARTITIONED }) {
 			for _, src := range sourcesOf(n, map[*node]bool{}) {

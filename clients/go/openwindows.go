@@ -1,21 +1,30 @@
 package holdfast
 
 import (
+	"math"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/clients/go/internal/slot"
+	"github.com/holdfast-io/holdfast/clients/go/internal/windows"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // openWindows are the windows of the key in hand that are open: its state, its timers, and the results of the call in hand.
 type openWindows[T, V any] struct {
 	storedParts
-	contents   contents[T, V]
+	contents contents[T, V]
+	// typ is that of the accumulators.
+	typ        string
 	time       *TimerService
 	early      *TimerService
 	processing bool
-	lateness   int64
-	every      int64 // ms between early results, 0: there are none
-	results    []windowResult[V]
+	// revises is set if closed windows are kept until data time has passed them.
+	revises  bool
+	lateness int64
+	// closedThrough is the last ms of the newest window that an earlier version of the program has given up.
+	closedThrough int64
+	every         int64 // ms between early results, 0: there are none
+	results       []windowResult[V]
 	// acc is used again.
 	acc []byte
 }
@@ -24,18 +33,30 @@ type openWindows[T, V any] struct {
 type windowResult[V any] struct {
 	window TimeWindow
 	value  V
+	// revision is nil for a first result.
+	revision *Revision
 }
 
 // The type of accumulators is a part of the state's name: one of another type is another state, which nodes do not drop unasked.
-const windowsState, earlyTimers = "windows-", "early"
+const windowsState = "windows-"
+
+// Names of timers. After revisionTimers comes the start of the window, unless it is a session.
+const earlyTimers, revisionTimers = "early", "revise:"
+
+// mostClosedParts is how many parts a key may keep only for revisions: each value of the key is copied with all of them.
+const mostClosedParts = 256
 
 func openWindowsOf[T, V any](ctx RuntimeContext, plan *windowPlan[T], kept contents[T, V]) (*openWindows[T, V], error) {
 	o := &openWindows[T, V]{
 		storedParts: storedParts{op: ctx.operator()}, contents: kept, time: ctx.TimerService(), processing: plan.windows.processing,
 		lateness: plan.lateness.Milliseconds(), every: plan.early.Milliseconds(),
 	}
-	o.early = o.time.Named(earlyTimers)
+	o.early, o.revises, o.closedThrough = o.time.Named(earlyTimers), plan.late == nil && !o.processing, math.MinInt64
+	if o.op.builtIn = true; o.op.rt != nil {
+		o.closedThrough = o.op.rt.ClosedThrough(o.op.uid)
+	}
 	typ, err := kept.open(ctx)
+	o.typ = typ
 	if err != nil {
 		return nil, err
 	}
@@ -62,6 +83,57 @@ func (o *openWindows[T, V]) reached() int64 {
 	return o.time.CurrentWatermark()
 }
 
+// horizon returns the time by which windows are given up.
+func (o *openWindows[T, V]) horizon() int64 {
+	if o.revises {
+		return o.time.dataTime()
+	}
+	return o.reached()
+}
+
+// givenUp reports whether records are late for a window, by a time that is not after the horizon.
+func (o *openWindows[T, V]) givenUp(w windows.Window, at int64) bool {
+	return w.GivenUp(at, o.lateness) || w.MaxTime() <= o.closedThrough
+}
+
+// expiry returns the time at which a window is given up.
+func (o *openWindows[T, V]) expiry(w windows.Window) int64 {
+	return windows.Later(w.MaxTime(), o.lateness)
+}
+
+// revise notes that a closed window is to be emitted again at the end of the batch.
+func (o *openWindows[T, V]) revise(window string) error {
+	return o.op.time.setTimer(dataTime, slot.Earliest, revisionTimers+window, true)
+}
+
+// keepUntil sets a timer for when data time reaches the expiry of a closed window.
+func (o *openWindows[T, V]) keepUntil(expiry int64) error { return o.time.set(dataTime, expiry, true) }
+
+// closedParts are those of a key that are kept only for revisions.
+type closedParts struct {
+	parts, bytes int
+	// first is the earliest of their expiries.
+	first int64
+}
+
+func (c *closedParts) add(p windowPart, expiry int64) {
+	if c.parts == 0 || expiry < c.first {
+		c.first = expiry
+	}
+	c.parts, c.bytes = c.parts+1, c.bytes+len(p.acc)
+}
+
+// keep sets the timer that gives up the first of the closed parts, and asks for room if they are too many.
+func (o *openWindows[T, V]) keep(closed closedParts) error {
+	if closed.parts == 0 {
+		return nil
+	}
+	if closed.parts > mostClosedParts || o.op.rt.CheckValueBytes(2*closed.bytes) != nil {
+		o.op.rt.StateNearLimit()
+	}
+	return o.keepUntil(closed.first)
+}
+
 // add takes a value into a part.
 func (o *openWindows[T, V]) add(p *windowPart, v T, place int64) (err error) {
 	o.acc, err = o.contents.add(o.acc[:0], p.acc, v, place)
@@ -69,10 +141,27 @@ func (o *openWindows[T, V]) add(p *windowPart, v T, place int64) (err error) {
 	return err
 }
 
-// give adds the result of a window, which has some parts.
-func (o *openWindows[T, V]) give(w TimeWindow, parts []windowPart, from, to int64) error {
-	v, err := o.contents.result(parts, from, to)
-	o.results = append(o.results, windowResult[V]{w, v})
+// give adds the result of a window, which has some parts. If that cannot be computed, only this result fails.
+func (o *openWindows[T, V]) give(w TimeWindow, parts []windowPart, from, to int64, revision *Revision) error {
+	if f := o.op.folding; f != nil { // a value that cannot be added fails itself
+		if err := f.settle(); err != nil {
+			return err
+		}
+	}
+	var v V
+	done, err := o.op.unit(func() (err error) {
+		v, err = o.contents.result(parts, from, to)
+		return err
+	}, func() (string, string, letter) {
+		var accumulators []any
+		for _, p := range parts {
+			accumulators = append(accumulators, typedValue(o.typ, p.acc))
+		}
+		return "window", "the window " + w.String(), letter{"window": w, "accumulators": accumulators}
+	})
+	if done && err == nil {
+		o.results = append(o.results, windowResult[V]{w, v, revision})
+	}
 	return err
 }
 
@@ -86,14 +175,8 @@ func (o *openWindows[T, V]) wake(over int64) error {
 
 // change notes that early results are to have a part.
 func (o *openWindows[T, V]) change(parts []windowPart, i int) error {
-	if o.every == 0 {
+	if o.every == 0 || parts[i].changed {
 		return nil
-	}
-	for _, p := range parts {
-		if p.changed {
-			parts[i].changed = true
-			return nil
-		}
 	}
 	parts[i].changed = true
 	now := o.time.CurrentProcessingTime()

@@ -39,7 +39,13 @@ type operatorContext struct {
 	// timed: the function has asked for its TimerService; fires: it has OnTimer.
 	timed, fires bool
 	// time is nil before the first record.
-	time timekeeper
+	time *timing
+	// builtIn is set for a window or a join, and waitsForTable for a plain table join.
+	builtIn, waitsForTable bool
+	// task and node are nil while the job is planned. counts is where those of the operator begin in the task's.
+	task   *task
+	node   *node
+	counts int
 	// rowTypes are the types of the states in which a window or a join of the simple mode keeps values, by name.
 	rowTypes map[string]string
 	// folding is nil unless it is a window of the simple mode whose values the program folds.
@@ -47,6 +53,9 @@ type operatorContext struct {
 	// guard is nil where nothing is ever taken back.
 	guard *guard
 }
+
+// count adds one to a count of the operator.
+func (op *operatorContext) count(of countOf) { op.task.counts.values[op.counts+int(of)]++ }
 
 // undo notes how to take back a change of operator state.
 func (op *operatorContext) undo(change func()) {
@@ -243,6 +252,8 @@ func (k *keyedStage[IN]) skip(record int) {
 		k.next++
 	}
 }
+
+func (k *keyedStage[IN]) rewind(record int) { k.next, _ = slices.BinarySearch(k.records, record) }
 
 // process is the second step of some records.
 func (k *keyedStage[IN]) process(n, to int) (int, error) {

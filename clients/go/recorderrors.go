@@ -1,26 +1,86 @@
 package holdfast
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
+	"maps"
 	"slices"
+	"time"
 
+	"github.com/holdfast-io/holdfast/clients/go/internal/hosted"
 	"github.com/holdfast-io/holdfast/clients/go/sink"
-	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/config"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // RecordErrorAction says what becomes of a record on which a deserializer, a key selector, a function or a serializer
-// fails, by an error that it returns or by a panic: [Fail], [Skip], [DeadLetter] or [DeadLetterTopic].
+// fails, by an error that it returns or by a panic: [Fail], [Retry], [Skip], [DeadLetter] or [DeadLetterTopic]. The result of a window,
+// a pair of a join and a timer each fail on their own, like a record.
 type RecordErrorAction struct {
 	action holdfastv1.RecordErrorAction
 	sink   sink.Sink
 	topic  string
+	// retry is nil for the other actions.
+	retry *retryPolicy
+}
+
+// retryPolicy says which failures are retried, and for how long. Durations of 0 are those of the configuration.
+type retryPolicy struct {
+	initial, most, timeout time.Duration
+	applies                func(error) bool
 }
 
 // Fail ends the attempt: the job restarts before the record. It is the default.
 func Fail() RecordErrorAction { return RecordErrorAction{} }
+
+// Retry undoes what the record did and processes it again after a pause, which doubles each time. If the record still fails after the
+// timeout, the attempt ends as with [Fail]: nothing is set aside. Use it for functions that call a database or a service.
+//
+// The pauses and the timeout are those of execution.record-errors.retry.*: 100 ms at first, 10 s at most, and 5 minutes in all.
+// Checkpoints wait meanwhile.
+func Retry() RecordErrorAction { return RecordErrorAction{retry: &retryPolicy{}} }
+
+// WithBackoff sets the first and the longest pause of [Retry].
+func (a RecordErrorAction) WithBackoff(initial, longest time.Duration) RecordErrorAction {
+	return a.changeRetry(func(r *retryPolicy) { r.initial, r.most = initial, longest })
+}
+
+// WithTimeout sets how long [Retry] tries one record.
+func (a RecordErrorAction) WithTimeout(timeout time.Duration) RecordErrorAction {
+	return a.changeRetry(func(r *retryPolicy) { r.timeout = timeout })
+}
+
+// If limits [Retry] to the errors for which transient returns true. Others get the action of the job.
+func (a RecordErrorAction) If(transient func(error) bool) RecordErrorAction {
+	return a.changeRetry(func(r *retryPolicy) { r.applies = transient })
+}
+
+func (a RecordErrorAction) changeRetry(change func(*retryPolicy)) RecordErrorAction {
+	r := *cmp.Or(a.retry, &retryPolicy{})
+	change(&r)
+	a.retry = &r
+	return a
+}
+
+func (a RecordErrorAction) check() error {
+	switch r := a.retry; {
+	case r == nil:
+	case a.action != holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_UNSPECIFIED:
+		return errors.New("WithBackoff, WithTimeout and If belong to Retry, and not to Skip or DeadLetter")
+	case min(r.initial, r.most, r.timeout) < 0:
+		return errors.New("the pauses and the timeout of Retry must not be negative")
+	}
+	return nil
+}
+
+func (a RecordErrorAction) fails() bool {
+	return a.retry == nil && a.action == holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_UNSPECIFIED
+}
+
+func (a RecordErrorAction) writesLetters() bool {
+	return a.action == holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_DEAD_LETTER
+}
 
 // Skip undoes what the record did, counts it, and continues with the next one.
 func Skip() RecordErrorAction {
@@ -44,12 +104,51 @@ func DeadLetterTopic(topic string) RecordErrorAction {
 // own affair.
 func (e *StreamExecutionEnvironment) OnRecordError(a RecordErrorAction) { e.recordErrors = &a }
 
+// OnRecordErrorOf sets the action for failures in the code of one operator, in place of that of the job. It is
+// [DataStream.OnRecordError] for sinks, which return no stream.
+func (e *StreamExecutionEnvironment) OnRecordErrorOf(uid string, a RecordErrorAction) {
+	if e.policies == nil {
+		e.policies = map[string]RecordErrorAction{}
+	}
+	e.policies[uid] = a
+}
+
+// OnRecordError sets the action for failures in the operator that makes this stream, in place of that of the job. The key selector of a
+// keyed operator counts as its code, and so does the deserializer of a source.
+func (s *DataStream[T]) OnRecordError(a RecordErrorAction) *DataStream[T] {
+	if s.op == nil {
+		s.env.problem(errors.New("OnRecordError is for one operator: call it before Union, Rebalance, Broadcast and PartitionCustom"))
+		return s
+	}
+	s.env.OnRecordErrorOf(s.op.uid, a)
+	return s
+}
+
+// checkPolicies refuses actions that cannot work, and passes that of a source on the nodes to the operator that deserializes its records.
+func (e *StreamExecutionEnvironment) checkPolicies() error {
+	errs := []error{e.recordErrorAction().check()}
+	for _, uid := range slices.Sorted(maps.Keys(e.policies)) {
+		switch i := slices.IndexFunc(e.nodes, func(n *node) bool { return n.uid == uid }); {
+		case i < 0:
+			errs = append(errs, fmt.Errorf("OnRecordErrorOf names the operator %q, which the job does not have", uid))
+		case e.nodes[i].elsewhere != nil:
+			errs = append(errs, fmt.Errorf("operator %q runs in another program, so it cannot have an action of its own for records that fail here", uid))
+		case e.nodes[i].onNodes != nil:
+			e.policies[e.nodes[i+1].uid] = e.policies[uid]
+		}
+		errs = append(errs, e.policies[uid].check())
+	}
+	return errors.Join(errs...)
+}
+
 // recordErrorAction is the program's, else the configured one.
 func (e *StreamExecutionEnvironment) recordErrorAction() RecordErrorAction {
 	if e.recordErrors != nil {
 		return *e.recordErrors
 	}
 	switch c := e.defaults.job.RecordErrors; c.Action {
+	case "retry":
+		return Retry()
 	case "skip":
 		return Skip()
 	case "dead-letter":
@@ -58,107 +157,47 @@ func (e *StreamExecutionEnvironment) recordErrorAction() RecordErrorAction {
 	return Fail()
 }
 
-// deadLetterSource is a source that knows where its records can be written to.
-type deadLetterSource interface {
-	// DeadLetterSink is a topic beside those that are read.
-	DeadLetterSink(topic string, guarantee sink.DeliveryGuarantee) sink.Sink
+// policies are the actions of a job and of its operators.
+type policies struct {
+	job RecordErrorAction
+	own map[string]RecordErrorAction
+	// settings have the bounds, and the defaults of retries.
+	settings config.RecordErrors
 }
 
-// addDeadLetters gives every operator that may begin a chain a sink for records that fail there, if the program wants any. They are
-// operators of the job, so that checkpoints cover them.
-func (e *StreamExecutionEnvironment) addDeadLetters() error {
-	a := e.recordErrorAction()
-	if a.action != holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_DEAD_LETTER {
-		return nil
+// policiesOf returns those of a job as the cluster has it, which may be that of another program.
+func (e *StreamExecutionEnvironment) policiesOf(spec *holdfastv1.JobSpec) policies {
+	p := policies{job: e.recordErrorAction(), own: e.policies, settings: e.defaults.job.RecordErrors}
+	if p.job.action != spec.GetRecordErrorAction() {
+		p.job = RecordErrorAction{action: spec.GetRecordErrorAction()}
 	}
-	// A keyed operator begins one at any parallelism above 1, which the job may get later.
-	heads, sinks := e.heads(func(*node) bool { return true }), map[*node]sink.Sink{}
-	for _, n := range slices.Clone(e.nodes) {
-		if n.deadLetters != nil || heads[n] != n || n.sink != nil || n.elsewhere != nil || n.onNodes != nil {
-			continue
-		}
-		byPlace := map[string]*node{}
-		n.deadLetters = map[string]*node{}
-		for _, src := range sourcesOf(n, map[*node]bool{}) {
-			if sinks[src] == nil {
-				to, err := e.deadLetterSink(a, src.source)
-				if err != nil {
-					return fmt.Errorf("dead letters of source %q: %w", src.uid, err)
-				}
-				sinks[src] = to
-			}
-			place, uid := "", n.uid+"-dead-letters"
-			if a.topic != "" { // it is on the cluster of the source
-				spec, _ := src.source.Spec()
-				place = spec.Properties[bootstrapServers]
-			}
-			if byPlace[place] == nil {
-				if len(byPlace) > 0 {
-					uid = n.uid + "-" + src.uid + "-dead-letters"
-				}
-				byPlace[place] = e.add(&node{uid: uid, name: "Sink: " + uid, ends: true, takesLetters: true, inputs: []edge{{from: n, partitioning: holdfastv1.Partitioning_PARTITIONING_FORWARD}}, sink: sinks[src]})
-			}
-			n.deadLetters[src.uid] = byPlace[place]
-		}
-	}
-	return nil
+	return p
 }
 
-// sourcesOf are the sources from which the values of an operator come.
-func sourcesOf(n *node, seen map[*node]bool) (out []*node) {
-	if seen[n] {
-		return nil
-	}
-	seen[n] = true
-	if n.source != nil {
-		return []*node{n}
-	}
-	for _, in := range n.inputs {
-		out = append(out, sourcesOf(in.from, seen)...)
-	}
-	return out
+// tolerate reports whether a failure may be survived in a chain that begins with an operator.
+func (p policies) tolerate(head *node) bool {
+	// A chain that begins with a sink has nowhere to put dead letters, and a record that fails there must not be lost.
+	return !p.job.fails() && (!p.job.writesLetters() || len(head.deadLetters) > 0) || len(p.own) > 0
 }
 
-func (e *StreamExecutionEnvironment) deadLetterSink(a RecordErrorAction, src source.Source) (sink.Sink, error) {
-	to := a.sink
-	if isNilValue(to) {
-		if a.topic == "" {
-			return nil, errors.New("execution.record-errors.action is dead-letter: name a topic with execution.record-errors.dead-letter-topic, or use env.OnRecordError(holdfast.DeadLetter(...))")
-		}
-		beside, ok := src.(deadLetterSource)
-		if !ok {
-			return nil, errors.New("the source is not Kafka: give holdfast.DeadLetter a sink")
-		}
-		guarantee := sink.None
-		if e.checkpoint.GetIntervalMs() > 0 {
-			guarantee = sink.AtLeastOnce
-		}
-		to = beside.DeadLetterSink(a.topic, guarantee)
+// of returns the action for a failure in the code of an operator. owner is that operator if the action is its own, else empty.
+func (p policies) of(uid string, err error) (a RecordErrorAction, owner string) {
+	if own, ok := p.own[uid]; ok && own.retry.covers(err) {
+		return own, uid
 	}
-	written, err := to.Spec()
-	if err != nil {
-		return nil, err
+	if p.job.retry.covers(err) {
+		return p.job, ""
 	}
-	read, err := src.Spec()
-	if err == nil && readsSink(read, written) {
-		err = fmt.Errorf("the source reads the dead-letter topic %s: its records would come again and again", written.Topics[0])
-	}
-	return to, err
+	return Fail(), ""
 }
 
-// bootstrapServers is the property by which Kafka clusters are told apart.
-const bootstrapServers = "bootstrap.servers"
-
-// readsSink tells whether what goes to a sink comes back by the source.
-func readsSink(read source.Spec, written sink.Spec) bool {
-	if len(written.Topics) == 0 || read.Connector != written.Connector || read.Properties[bootstrapServers] != written.Properties[bootstrapServers] {
+// covers reports whether an action with this policy applies to an error. Actions that do not retry apply to all.
+func (r *retryPolicy) covers(err error) bool {
+	if r == nil {
+		return true
+	}
+	if thrown, ok := errors.AsType[*hosted.Failure](err); ok && thrown.NoRetry {
 		return false
 	}
-	return matches(read.TopicPattern, written.Topics[0]) || slices.Contains(read.Topics, written.Topics[0])
-}
-
-// matches tells whether a pattern of topics, if there is one, has a topic.
-func matches(pattern, topic string) bool {
-	found, err := regexp.MatchString("^(?:"+pattern+")$", topic)
-	return pattern != "" && err == nil && found
+	return r.applies == nil || r.applies(err)
 }

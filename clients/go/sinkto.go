@@ -33,11 +33,12 @@ func SimpleStringSerializer(value string, r *sink.Record) error {
 // the hosts write what is before the cut of a completed checkpoint, whatever becomes of
 // this process: readers with isolation.level=read_committed see each of them once.
 //
-// Where event time goes through the job a record has the time of its value, unless the serializer sets another one.
+// Where event time goes through the job a record has the time of its value, unless the serializer sets another one. A Kafka record
+// whose time is negative, or more than 50 minutes ahead of the clock, gets the time of writing.
 //
 // A sink has the parallelism of the stream that it ends.
 func SinkTo[T any](s *DataStream[T], uid string, sk sink.Sink, serialize Serializer[T]) {
-	n := s.env.add(&node{uid: uid, name: "Sink: " + uid, sink: sk, ends: true})
+	n := s.env.add(&node{uid: uid, name: "Sink: " + uid, sink: sk, ends: true, writes: true})
 	if isNilValue(sk) || serialize == nil {
 		s.env.problem(fmt.Errorf("sink %q needs a sink and a serializer", uid))
 		n.sink = nil
@@ -64,6 +65,40 @@ type recordOutput interface {
 
 // openSink begins a sink for this attempt.
 func (b *builder) openSink(uid string, sk sink.Sink, spec *holdfastv1.SinkSpec) (recordOutput, error) {
+	out, err := b.openOutput(uid, sk, spec)
+	if err != nil || spec.GetConnector() != "kafka" {
+		return out, err
+	}
+	return &kafkaTimes{out: out}, nil
+}
+
+// kafkaMostAhead is how far the timestamp of a Kafka record may be ahead of the clock. By default a broker refuses more than an hour.
+const kafkaMostAhead = 50 * time.Minute
+
+// kafkaTimes gives records the time of writing in place of a timestamp that a broker would refuse.
+type kafkaTimes struct {
+	out recordOutput
+	// latest is a timestamp that is known to be allowed, so that the clock is rarely read.
+	latest int64
+}
+
+// allows reports whether a broker with default settings accepts a timestamp.
+func (k *kafkaTimes) allows(at int64) bool {
+	if at > k.latest {
+		k.latest = time.Now().Add(kafkaMostAhead).UnixMilli()
+	}
+	return at >= 0 && at <= k.latest
+}
+
+// Put implements recordOutput.
+func (k *kafkaTimes) Put(r *sink.Record) error {
+	if !k.allows(r.Timestamp.UnixMilli()) {
+		r.Timestamp = time.Time{}
+	}
+	return k.out.Put(r)
+}
+
+func (b *builder) openOutput(uid string, sk sink.Sink, spec *holdfastv1.SinkSpec) (recordOutput, error) {
 	guarantee := spec.GetDeliveryGuarantee()
 	if guarantee == holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE {
 		return b.rt.SinkOutput(uid, spec.GetTopics())

@@ -4,13 +4,15 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"strconv"
 
 	"github.com/holdfast-io/holdfast/clients/go/internal/windows"
 )
 
 // slicedWindows are tumbling and sliding windows. A value is added to one slice, and a window adds up its slices.
 //
-// A slice sets a timer for the end of its first window when it begins. Each timer sets the one for the next end.
+// A slice sets a timer for the end of its first window when it begins. Each timer sets the one for the next end. A slice
+// whose windows are all closed waits for a timer of data time.
 type slicedWindows[T, V any] struct {
 	*openWindows[T, V]
 	windows *windows.Aligned
@@ -20,17 +22,17 @@ func (s *slicedWindows[T, V]) take(v T) (bool, error) {
 	s.results = s.results[:0]
 	at := s.at()
 	slice := s.windows.Slice(at)
-	if s.format.numbers && s.lateness == 0 && s.every == 0 {
+	if s.format.numbers && s.lateness == 0 && s.every == 0 && (s.processing || slice.MaxTime() > s.op.time.Watermark) {
 		if found, err := s.addInPlace(v, at, slice.Start); found || err != nil {
 			return true, err
 		}
 	}
 	last, ok := s.windows.LastOf(at)
-	if !ok {
-		return true, nil // it is between two windows
+	reached, horizon := s.reached(), s.horizon()
+	if !ok { // it is between two windows, and Flink calls it late by its own time
+		return s.processing || !s.op.rt.StrictTime() || windows.Later(at, s.lateness) > reached, nil
 	}
-	reached := s.reached()
-	if last.GivenUp(reached, s.lateness) {
+	if s.givenUp(last, horizon) {
 		return false, nil
 	}
 	parts, err := s.load()
@@ -41,7 +43,12 @@ func (s *slicedWindows[T, V]) take(v T) (bool, error) {
 	if !found {
 		parts = slices.Insert(parts, i, windowPart{start: slice.Start})
 		s.parts = parts
-		if err := s.wake(s.next(slice.Start, reached)); err != nil {
+		if last.GivenUp(reached, s.lateness) {
+			err = s.keepUntil(s.expiry(last))
+		} else {
+			err = s.wake(s.next(slice.Start, reached))
+		}
+		if err != nil {
 			return true, err
 		}
 	}
@@ -51,8 +58,8 @@ func (s *slicedWindows[T, V]) take(v T) (bool, error) {
 	if err == nil {
 		err = s.save(parts)
 	}
-	if err == nil && s.lateness > 0 {
-		err = s.again(parts, at, reached)
+	if err == nil && slice.Fires(reached) {
+		err = s.again(parts, at, reached, horizon)
 	}
 	return true, err
 }
@@ -76,19 +83,37 @@ func (s *slicedWindows[T, V]) addInPlace(v T, at, start int64) (found bool, err 
 	return true, err
 }
 
-// again gives the results of windows that were complete before a value came, and are not given up.
-func (s *slicedWindows[T, V]) again(parts []windowPart, at, reached int64) (err error) {
+// again handles the windows that were complete before a value came, and are not given up. Within their lateness they give a result at once;
+// after it they are revised.
+func (s *slicedWindows[T, V]) again(parts []windowPart, at, reached, horizon int64) (err error) {
 	s.windows.Each(at, func(w windows.Window) bool {
-		if w.Fires(reached) && !w.GivenUp(reached, s.lateness) {
-			err = s.complete(parts, w)
+		switch {
+		case !w.Fires(reached) || s.givenUp(w, horizon):
+		case w.GivenUp(reached, s.lateness):
+			err = s.revise(strconv.FormatInt(w.Start, 10))
+		default:
+			err = s.complete(parts, w, nil)
 		}
 		return err == nil && w.Fires(reached)
 	})
 	return err
 }
 
+func (s *slicedWindows[T, V]) revised(window string) error {
+	start, err := strconv.ParseInt(window, 10, 64)
+	if err != nil {
+		return errWindowState
+	}
+	parts, err := s.load()
+	if err != nil {
+		return err
+	}
+	w, _ := s.windows.LastOf(start)
+	return s.complete(parts, w, &Revision{})
+}
+
 // complete gives the result of a window, if there is a value in it.
-func (s *slicedWindows[T, V]) complete(parts []windowPart, w windows.Window) error {
+func (s *slicedWindows[T, V]) complete(parts []windowPart, w windows.Window, revision *Revision) error {
 	from := 0
 	for from < len(parts) && parts[from].start < w.Start {
 		from++
@@ -100,7 +125,7 @@ func (s *slicedWindows[T, V]) complete(parts []windowPart, w windows.Window) err
 	if from == to {
 		return nil
 	}
-	return s.give(TimeWindow(w), parts[from:to], w.Start, w.End)
+	return s.give(TimeWindow(w), parts[from:to], w.Start, w.End, revision)
 }
 
 // next is the first ms after reached with which something of a slice is over: a window, or the lateness of the last one.
@@ -109,37 +134,47 @@ func (s *slicedWindows[T, V]) next(start, reached int64) int64 {
 		return w.MaxTime()
 	}
 	last, _ := s.windows.LastOf(start)
-	return windows.Later(last.MaxTime(), s.lateness)
+	return s.expiry(last)
 }
 
-func (s *slicedWindows[T, V]) over(at int64) error {
+func (s *slicedWindows[T, V]) over(at int64, byData bool) error {
 	parts, err := s.load()
 	if err != nil || len(parts) == 0 {
 		return err
 	}
 	w := s.windows.FirstAfter(at)
-	regular := w.MaxTime() == at // else the program has other windows than when the timer was set, or something is given up
+	regular := w.MaxTime() == at && !byData // else something is given up
 	if regular {
-		if err := s.complete(parts, w); err != nil {
+		if err := s.complete(parts, w, nil); err != nil {
 			return err
 		}
 	}
-	next, kept := int64(math.MaxInt64), parts[:0]
+	closedBy, horizon := at, min(at, s.horizon())
+	if byData {
+		closedBy = s.reached()
+	}
+	next, kept, closed := int64(math.MaxInt64), parts[:0], closedParts{}
 	for _, p := range parts {
-		if last, _ := s.windows.LastOf(p.start); last.GivenUp(at, s.lateness) {
+		switch last, _ := s.windows.LastOf(p.start); {
+		case last.GivenUp(horizon, s.lateness):
 			if err := s.contents.drop(p.start, s.windows.Slice(p.start).End); err != nil {
 				return err
 			}
 			continue
-		}
-		if kept = append(kept, p); !regular || s.windows.FirstAfter(p.start).MaxTime() <= at { // else it has its own timer
+		case last.GivenUp(closedBy, s.lateness):
+			closed.add(p, s.expiry(last))
+		case !byData && (!regular || s.windows.FirstAfter(p.start).MaxTime() <= at): // else it has its own timer
 			next = min(next, s.next(p.start, at))
 		}
+		kept = append(kept, p)
 	}
 	if next < math.MaxInt64 {
 		if err := s.wake(next); err != nil {
 			return err
 		}
+	}
+	if err := s.keep(closed); err != nil {
+		return err
 	}
 	return s.save(kept)
 }
@@ -164,7 +199,7 @@ func (s *slicedWindows[T, V]) soFar() error {
 		})
 	}
 	for _, w := range open {
-		if err := s.complete(parts, w); err != nil {
+		if err := s.complete(parts, w, nil); err != nil {
 			return err
 		}
 	}

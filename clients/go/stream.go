@@ -149,7 +149,7 @@ func (s *DataStream[T]) PrintTo(w io.Writer) {
 	if isNilValue(w) {
 		s.env.problem(errors.New("PrintTo needs a writer"))
 	}
-	n := s.env.add(&node{uid: s.env.sinkUID(s.parts[0].out.node.uid), name: "Sink: Print", ends: true})
+	n := s.env.add(&node{uid: s.env.sinkUID(s.parts[0].out.node.uid), name: "Sink: Print", ends: true, writes: true})
 	lines := s.env.writer(w)
 	attach(s, n, func(b *builder, direct bool) (func(T) error, error) {
 		p := &printer[T]{out: &slot.Output{W: lines}}

@@ -1,50 +1,63 @@
 package holdfast
 
-// tableJoin joins each value with the newest row of its key. Before the table is read the values wait.
+import (
+	"errors"
+
+	"github.com/holdfast-io/holdfast/clients/go/internal/slot"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// tableJoin joins each value with the newest row of its key. In each attempt, values wait until the table is read.
 type tableJoin[K Key, L, R, OUT any] struct {
 	join    JoinFunction[L, R, OUT]
+	op      *operatorContext
 	time    *TimerService
 	waiting *timeline[L]
 	row     *MapState[bool, R]
 }
 
+func (j *tableJoin[K, L, R, OUT]) definition() *holdfastv1.OperatorDefinition {
+	return &holdfastv1.OperatorDefinition{Kind: holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN, LeftOuter: j.join.left}
+}
+
 // Open implements RichFunction.
 func (j *tableJoin[K, L, R, OUT]) Open(ctx RuntimeContext) (err error) {
-	j.time = ctx.TimerService()
+	j.op, j.time = ctx.operator(), ctx.TimerService()
+	j.op.builtIn, j.op.waitsForTable = true, true
 	if j.waiting, err = timelineOf[L](ctx, leftState); err == nil {
 		j.row, err = GetMapState(ctx, MapStateDescriptor[bool, R]{Name: rightState}) // with one entry: a row may be of any type
 	}
 	return err
 }
 
-func (j *tableJoin[K, L, R, OUT]) takeLeft(v L, out Collector[OUT]) error {
-	if j.time.CurrentWatermark() > beginOfTime {
-		return j.put(v, out)
+func (j *tableJoin[K, L, R, OUT]) takeLeft(v L, out *collector[OUT]) error {
+	if j.op.time.WaitsForTable {
+		if _, err := j.waiting.append(j.time.Timestamp(), v); err != nil {
+			return err
+		}
+		return j.time.RegisterEventTimeTimer(slot.Earliest)
 	}
-	if _, err := j.waiting.append(j.time.Timestamp(), v); err != nil {
+	row, err := j.newestRow()
+	if err != nil || row == nil && !j.join.left {
 		return err
 	}
-	return j.time.RegisterEventTimeTimer(beginOfTime + 1)
+	return j.join.put(v, row, out) // the record has only this pair, so it fails as a record
 }
 
-func (j *tableJoin[K, L, R, OUT]) takeRight(r TableRow[K, R], _ Collector[OUT]) error {
+func (j *tableJoin[K, L, R, OUT]) takeRight(r TableRow[K, R], _ *collector[OUT]) error {
 	if r.Value == nil {
 		return j.row.Remove(true)
 	}
 	return j.row.Put(true, *r.Value)
 }
 
-func (j *tableJoin[K, L, R, OUT]) put(v L, out Collector[OUT]) error {
+// newestRow returns that of the key in hand, nil if it has none.
+func (j *tableJoin[K, L, R, OUT]) newestRow() (*R, error) {
 	row, found, err := j.row.Get(true)
-	switch {
-	case err != nil:
-		return err
-	case found:
-		return j.join.put(v, &row, out)
-	case j.join.left:
-		return j.join.put(v, nil, out)
+	if err != nil || !found {
+		return nil, err
 	}
-	return nil
+	return &row, nil
 }
 
 // OnTimer is called when the table is read. It implements TimerFunction.
@@ -53,10 +66,12 @@ func (j *tableJoin[K, L, R, OUT]) OnTimer(_ Timer, _ K, out Collector[OUT]) erro
 	if err != nil {
 		return err
 	}
-	defer j.time.op.time.putOutAt(outputTime{})
 	for _, w := range waiting {
-		j.time.op.time.putOutAt(outputTime{w.at, true})
-		if err := j.put(w.v, out); err != nil {
+		row, err := j.newestRow()
+		if err == nil && (row != nil || j.join.left) {
+			err = j.join.emit(j.op, w.v, row, w.at, nil, out.(*collector[OUT]))
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -66,35 +81,49 @@ func (j *tableJoin[K, L, R, OUT]) OnTimer(_ Timer, _ K, out Collector[OUT]) erro
 // tableJoinAsOf joins each value with the row that its key had at the time of the value, once no older row can come.
 type tableJoinAsOf[K Key, L, R, OUT any] struct {
 	join    JoinFunction[L, R, OUT]
+	op      *operatorContext
 	time    *TimerService
-	late    lateRecords
 	waiting *timeline[L]
 	// rows are versions: a list of one row, or of none where the key was deleted.
 	rows *timeline[[]R]
 }
 
+func (j *tableJoinAsOf[K, L, R, OUT]) definition() *holdfastv1.OperatorDefinition {
+	return &holdfastv1.OperatorDefinition{Kind: holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF, LeftOuter: j.join.left}
+}
+
 // Open implements RichFunction.
 func (j *tableJoinAsOf[K, L, R, OUT]) Open(ctx RuntimeContext) (err error) {
-	j.time, j.late = ctx.TimerService(), lateRecords{op: ctx.operator()}
+	j.op, j.time = ctx.operator(), ctx.TimerService()
+	j.op.builtIn = true
 	if j.waiting, err = timelineOf[L](ctx, leftState); err == nil {
 		j.rows, err = timelineOf[[]R](ctx, rightState)
 	}
 	return err
 }
 
-func (j *tableJoinAsOf[K, L, R, OUT]) takeLeft(v L, _ Collector[OUT]) error {
-	at := j.time.Timestamp()
-	if at <= j.time.CurrentWatermark() {
-		j.late.count(at) // the row of its time may be gone
+func (j *tableJoinAsOf[K, L, R, OUT]) takeLeft(v L, _ *collector[OUT]) error {
+	at, reached := j.time.Timestamp(), j.time.CurrentWatermark()
+	if at <= j.time.dataTime() || j.op.task.isRevision() {
+		j.op.countLate("") // the row of its time may be gone
 		return nil
 	}
 	if _, err := j.waiting.append(at, v); err != nil {
 		return err
 	}
-	return j.time.RegisterEventTimeTimer(at)
+	if at > reached {
+		return j.time.RegisterEventTimeTimer(at)
+	}
+	// The row of its time may be in the same backlog, so it waits for whichever time moves first.
+	j.op.noticeBehindWatermark("results are not taken back if the row of their time comes later")
+	return errors.Join(j.time.set(dataTime, at, true), j.time.RegisterEventTimeTimer(reached+1))
 }
 
-func (j *tableJoinAsOf[K, L, R, OUT]) takeRight(r TableRow[K, R], _ Collector[OUT]) error {
+func (j *tableJoinAsOf[K, L, R, OUT]) takeRight(r TableRow[K, R], _ *collector[OUT]) error {
+	if j.op.task.isRevision() {
+		j.op.countLate("")
+		return nil
+	}
 	at, version := j.time.Timestamp(), []R{}
 	if r.Value != nil {
 		version = append(version, *r.Value)
@@ -115,7 +144,6 @@ func (j *tableJoinAsOf[K, L, R, OUT]) OnTimer(timer Timer, _ K, out Collector[OU
 	if err != nil {
 		return err
 	}
-	defer j.time.op.time.putOutAt(outputTime{})
 	next := 0
 	for _, w := range waiting {
 		for next < len(versions) && versions[next].at <= w.at {
@@ -128,12 +156,20 @@ func (j *tableJoinAsOf[K, L, R, OUT]) OnTimer(timer Timer, _ K, out Collector[OU
 		if row == nil && !j.join.left {
 			continue
 		}
-		j.time.op.time.putOutAt(outputTime{w.at, true})
-		if err := j.join.put(w.v, row, out); err != nil {
+		if err := j.join.emit(j.op, w.v, row, w.at, nil, out.(*collector[OUT])); err != nil {
 			return err
 		}
 	}
-	return j.giveUp(versions)
+	expired := len(versions)
+	for expired > 0 && versions[expired-1].at > j.time.dataTime() {
+		expired--
+	}
+	if last := len(versions) - 1; expired <= last && (last > 0 || len(versions[last].v) == 0) {
+		if err := j.time.set(dataTime, versions[last].at, true); err != nil {
+			return err
+		}
+	}
+	return j.giveUp(versions[:expired])
 }
 
 // giveUp keeps only the newest of some versions, and not even that if it is a deletion.

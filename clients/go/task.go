@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"sync"
 
 	"github.com/holdfast-io/holdfast/clients/go/internal/slot"
 	"github.com/holdfast-io/holdfast/clients/go/internal/workingcopy"
-	"github.com/holdfast-io/holdfast/internal/config"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -30,11 +30,17 @@ type task struct {
 	stages  []stage
 	// guard is nil where a record that fails ends the attempt.
 	guard *guard
+	// hosted is set for a program in the simple mode.
+	hosted *hostedTask
 	// whole: a stage takes all of a run at once; together: it has several records in hand.
 	whole    bool
 	together bool
 	// firing is the timer that fires, nil where a record is in hand.
 	firing *workingcopy.Timer
+	// revising has the timers that have emitted a revision, by task.record. revision is the one that a window is emitting.
+	revising map[int]bool
+	revision *Revision
+	counts   counts
 	// outputAt is the time of what is put out, where that is another one.
 	outputAt  outputTime
 	outputs   []*slot.Output
@@ -56,6 +62,8 @@ type stage interface {
 	// drop forgets records before lookUp, skip what is left of one in the second step.
 	drop(failed func(record int) bool)
 	skip(record int)
+	// rewind lets the second step of a record begin again.
+	rewind(record int)
 }
 
 // Collect implements slot.Task.
@@ -86,10 +94,26 @@ func (t *task) timestamp() int64 {
 
 // origin is where the record in hand comes from. What a function puts out that has a whole run in hand comes from no single one.
 func (t *task) origin() slot.Origin {
-	if t.together || t.firing != nil {
-		return slot.Origin{}
+	if revision := t.isRevision(); revision || t.together || t.firing != nil {
+		return slot.Origin{Revision: revision}
 	}
 	return t.run.Origin(t.record)
+}
+
+// isRevision reports whether the value in hand follows from a revised result of a window.
+func (t *task) isRevision() bool {
+	if t.firing != nil {
+		return len(t.revising) > 0 && t.revising[t.record]
+	}
+	return t.run.IsRevision(t.record)
+}
+
+// failed returns the records of the run in hand that have failed.
+func (t *task) failed() map[int]*slot.RecordError {
+	if t.guard == nil {
+		return nil
+	}
+	return t.guard.failed
 }
 
 // LookUp implements slot.Task.
@@ -135,7 +159,12 @@ type place struct {
 func (p place) enter() { p.task.at = p.at }
 
 // Process implements slot.Task.
-func (t *task) Process(n int) (int, error) {
+func (t *task) Process(n int) (next int, err error) {
+	t.counts.ended, err = t.process(n)
+	return t.counts.ended, err
+}
+
+func (t *task) process(n int) (int, error) {
 	if t.guard != nil {
 		return t.guard.process(n)
 	}
@@ -155,6 +184,7 @@ func (t *task) Process(n int) (int, error) {
 
 // Reset implements slot.Task.
 func (t *task) Reset() {
+	t.counts.endRun(t.failed())
 	t.run, t.collected = nil, 0
 	for _, s := range t.stages {
 		s.reset()
@@ -206,8 +236,11 @@ func (b *builder) place(uid string) place {
 }
 
 // context makes the RuntimeContext of an operator.
-func (b *builder) context(uid string, keyed bool) *operatorContext {
-	return &operatorContext{guard: b.task.guard, jobName: b.jobName, uid: uid, keyed: keyed, rt: b.rt, log: b.log.With("operator", uid), restored: b.rt.OperatorState}
+func (b *builder) context(n *node, keyed bool) *operatorContext {
+	return &operatorContext{
+		guard: b.task.guard, jobName: b.jobName, uid: n.uid, keyed: keyed, rt: b.rt, log: b.log.With("operator", n.uid), restored: b.rt.OperatorState,
+		task: b.task, node: n, counts: b.task.counts.operator(n),
+	}
 }
 
 // open opens a function for this attempt and closes it at its end.
@@ -224,12 +257,10 @@ func (b *builder) open(op *operatorContext, fn any) error {
 
 // program makes tasks for slots.
 type program struct {
-	jobName string
-	nodes   map[string]*node
-	// onError is what becomes of records that fail, within bounds.
-	onError holdfastv1.RecordErrorAction
-	bounds  config.RecordErrors
-	hosted  bool
+	jobName  string
+	nodes    map[string]*node
+	policies policies
+	hosted   bool
 }
 
 // NewTask implements slot.Program.
@@ -238,24 +269,26 @@ func (p *program) NewTask(rt *slot.Runtime) (slot.Task, error) {
 	if n == nil || n.source == nil && len(rt.Inputs()) == 0 {
 		return nil, fmt.Errorf("this program has no source %q", rt.OperatorUID())
 	}
-	b := &builder{jobName: p.jobName, log: rt.Logger(), rt: rt, task: &task{rt: rt}, shared: map[any]any{}}
-	// A chain that begins with a sink has nowhere to put dead letters, and a record that fails there must not be lost.
-	noLetters := len(n.deadLetters) == 0 && p.onError == holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_DEAD_LETTER
-	if p.onError != holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_UNSPECIFIED && !noLetters {
-		b.task.guard = newGuard(b.task, p.bounds, p.jobName, b.log)
+	t := &task{rt: rt, revising: map[int]bool{}, counts: counts{senders: map[string]string{}}}
+	t.counts.operator(n)
+	rt.CountWith(func() []*holdfastv1.OperatorTotals { return t.counts.totals(t.failed()) })
+	b := &builder{jobName: p.jobName, log: rt.Logger(), rt: rt, task: t, shared: map[any]any{}}
+	if p.policies.tolerate(n) {
+		t.guard = newGuard(t, p.policies, p.jobName, b.log)
 	}
 	var made slot.Task = b.task
 	var err error
 	switch {
 	case p.hosted:
-		b.hosted, b.nodes = &hostedTask{task: b.task, span: queueRows}, p.nodes
+		b.hosted, b.nodes = &hostedTask{task: b.task, span: queueRows, windows: map[*node]*timing{}}, p.nodes
+		t.hosted = b.hosted
 		made, err = b.hosted, b.buildHosted(n)
 	case len(rt.Inputs()) > 0:
 		b.task.head, err = n.receive(b)
 	default:
 		b.task.head, err = n.build(b)
 	}
-	if err == nil && len(n.deadLetters) > 0 {
+	if err == nil && t.guard != nil {
 		b.task.guard.letters, err = b.openDeadLetters(n.deadLetters)
 	}
 	if err != nil {
@@ -294,6 +327,8 @@ func (u *unkeyedStage[T]) skip(record int) {
 		u.next++
 	}
 }
+
+func (u *unkeyedStage[T]) rewind(record int) { u.next, _ = slices.BinarySearch(u.records, record) }
 
 // without is the values of records that have not failed.
 func without[T any](values []T, records []int, failed func(record int) bool) ([]T, []int) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -185,7 +186,7 @@ func (e *StreamExecutionEnvironment) checkThrough(operators []*holdfastv1.Operat
 // passTo adds the sink that writes a keyed stream to a topic.
 func passTo[K Key, T any](s *KeyedStream[K, T], uid string, to *throughSink) {
 	env := s.base.env
-	n := env.add(&node{uid: uid, name: "Sink: " + to.topic.Name(), sink: to, ends: true})
+	n := env.add(&node{uid: uid, name: "Sink: " + to.topic.Name(), sink: to, ends: true, writes: true})
 	output := s.base.parts[0].out
 	// The key says where values go, whatever was said before.
 	attach(partitioned(s.base, holdfastv1.Partitioning_PARTITIONING_FORWARD, nil), n, func(b *builder, direct bool) (func(T) error, error) {
@@ -210,6 +211,10 @@ func passTo[K Key, T any](s *KeyedStream[K, T], uid string, to *throughSink) {
 	}
 }
 
+// revisionHeader marks a record that follows from a revised result of a window. timestampHeader has the time of a value, in decimal
+// milliseconds, where Kafka would refuse it as the timestamp of the record.
+const revisionHeader, timestampHeader = "__holdfast.revision", "__holdfast.timestamp"
+
 // passing makes a record of each value.
 type passing[T any] struct {
 	task   *task
@@ -217,6 +222,7 @@ type passing[T any] struct {
 	out    recordOutput
 	key    func(dst []byte, v T) []byte
 	codec  edgecodec.Codec[T]
+	times  kafkaTimes
 	record sink.Record
 	keys   []byte
 	// room begins with the origin of the records.
@@ -241,13 +247,20 @@ func (p *passing[T]) add(v T) error {
 	p.room = value
 	r := &p.record
 	*r = sink.Record{Key: p.keys, Value: value, Headers: r.Headers[:0]}
-	if at := p.task.timestamp(); at > 0 {
+	if at := p.task.timestamp(); !p.times.allows(at) {
+		r.Headers = append(r.Headers, sink.Header{Key: timestampHeader, Value: strconv.AppendInt(nil, at, 10)})
+	} else if at > 0 {
 		r.Timestamp = time.UnixMilli(at)
 	}
 	if len(p.task.rt.Inputs()) == 0 && p.task.firing == nil {
 		for _, h := range p.task.run.Record(p.task.record).Headers() {
-			r.Headers = append(r.Headers, sink.Header{Key: strings.ToValidUTF8(h.Key, "?"), Value: h.Value})
+			if h.Key != revisionHeader && h.Key != timestampHeader {
+				r.Headers = append(r.Headers, sink.Header{Key: strings.ToValidUTF8(h.Key, "?"), Value: h.Value})
+			}
 		}
+	}
+	if p.task.isRevision() {
+		r.Headers = append(r.Headers, sink.Header{Key: revisionHeader})
 	}
 	return p.out.Put(r)
 }
@@ -264,13 +277,14 @@ func (p *passing[T]) cut(checkpoint uint64) ([]*holdfastv1.OperatorState, error)
 func readThrough[T any](b *builder, o *output[T]) (func(*slot.Run) (int, error), error) {
 	here := b.place(o.node.uid)
 	jobs := &lineage{job: originJob(b.rt.JobID())}
-	if err := b.open(b.context(o.node.uid, false), jobs); err != nil {
+	if err := b.open(b.context(o.node, false), jobs); err != nil {
 		return nil, err
 	}
 	codec, err := o.codec()
 	if err != nil {
 		return nil, err
 	}
+	b.rt.OwnTimestamps()
 	out, err := o.connect(b, false)
 	take := func(r Record) error {
 		here.enter()
@@ -282,6 +296,7 @@ func readThrough[T any](b *builder, o *output[T]) (func(*slot.Run) (int, error),
 		if err != nil {
 			return fmt.Errorf("decode: %w", err)
 		}
+		readHeaders(r, b.task.run, b.task.record)
 		return out(v)
 	}
 	return func(run *slot.Run) (int, error) {
@@ -299,4 +314,20 @@ func readThrough[T any](b *builder, o *output[T]) (func(*slot.Run) (int, error),
 		}
 		return run.Len(), nil
 	}, err
+}
+
+// readHeaders gives the i-th record of a run the time that its value had before the topic, and marks it if it is a revision.
+func readHeaders(r Record, run *slot.Run, i int) {
+	at := r.TimestampMillis
+	for _, h := range r.Headers() {
+		switch h.Key {
+		case revisionHeader:
+			run.MarkRevision(i)
+		case timestampHeader:
+			if ms, err := strconv.ParseInt(string(h.Value), 10, 64); err == nil {
+				at = ms
+			}
+		}
+	}
+	run.SetTimestamp(i, at)
 }

@@ -1,9 +1,11 @@
 package holdfast
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/clients/go/internal/workingcopy"
 )
@@ -12,6 +14,8 @@ import (
 type timeline[V any] struct {
 	values *MapState[[]byte, V]
 	place  []byte
+	// arrived is the number of the newest value, where values are numbered in the order of their arrival.
+	arrived uint64
 }
 
 func timelineOf[V any](ctx RuntimeContext, name string) (*timeline[V], error) {
@@ -28,6 +32,16 @@ func (l *timeline[V]) key(at int64, n uint64) []byte {
 }
 
 func (l *timeline[V]) put(at int64, n uint64, v V) error { return l.values.Put(l.key(at, n), v) }
+
+// add puts a value of a window, the n-th of its slice. In strict time the number tells the order of arrival instead: it starts from the clock
+// and the attempt, so that it also rises across restarts.
+func (l *timeline[V]) add(at int64, n uint64, v V) error {
+	if rt := l.values.op.rt; rt.StrictTime() {
+		l.arrived = max(l.arrived+1, (uint64(rt.ProcessingTime())+rt.Attempt())<<20)
+		n = l.arrived
+	}
+	return l.put(at, n, v)
+}
 
 func (l *timeline[V]) remove(at int64, n uint64) error { return l.values.Remove(l.key(at, n)) }
 
@@ -93,22 +107,59 @@ func (l *timeline[V]) between(from, to int64) ([]timed[V], error) {
 	return found, nil
 }
 
-// list is between without times.
+// list returns the values of a window, which add has put.
 func (l *timeline[V]) list(from, to int64) (values []V, err error) {
 	found, err := l.between(from, to)
+	if l.values.op.rt.StrictTime() {
+		slices.SortStableFunc(found, func(a, b timed[V]) int { return cmp.Compare(a.n, b.n) })
+	}
 	for _, f := range found {
 		values = append(values, f.v)
 	}
 	return values, err
 }
 
+// first returns the earliest time from one on that has a value.
+func (l *timeline[V]) first(from int64) (at int64, found bool, err error) {
+	_, places, err := l.places(from, endOfTime)
+	if err != nil || len(places) == 0 {
+		return 0, false, err
+	}
+	at, _, err = l.parse(places[0])
+	return at, true, err
+}
+
+// takePlaces removes the values of some times without decoding them, and returns their keys.
+func (l *timeline[V]) takePlaces(from, to int64) ([]string, error) {
+	_, places, err := l.places(from, to)
+	places = slices.Clone(places) // removing changes the order that they are part of
+	for _, place := range places {
+		if l.place = append(l.place[:0], place...); err == nil {
+			err = l.values.Remove(l.place)
+		}
+	}
+	return places, err
+}
+
+// drop removes the values of some times.
+func (l *timeline[V]) drop(from, to int64) error {
+	_, err := l.takePlaces(from, to)
+	return err
+}
+
 // take removes the values of some times, and returns them.
 func (l *timeline[V]) take(from, to int64) ([]timed[V], error) {
 	found, err := l.between(from, to)
-	for _, f := range found {
-		if err := l.remove(f.at, f.n); err != nil {
-			return nil, err
-		}
+	if err != nil {
+		return nil, err
 	}
-	return found, err
+	return found, l.drop(from, to)
+}
+
+// get returns the value with a key of takePlaces.
+func (l *timeline[V]) get(place string) (v timed[V], found bool, err error) {
+	if v.at, v.n, err = l.parse(place); err == nil {
+		v.v, found, err = l.values.Get(l.key(v.at, v.n))
+	}
+	return v, found, err
 }

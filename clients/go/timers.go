@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/holdfast-io/holdfast/clients/go/internal/slot"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -17,6 +18,8 @@ const (
 	EventTime TimeDomain = iota
 	// ProcessingTime is the clock of the node.
 	ProcessingTime
+	// dataTime follows the records alone. Only windows and joins have such timers.
+	dataTime
 )
 
 // String implements fmt.Stringer.
@@ -42,18 +45,6 @@ type TimerFunction[K Key, OUT any] interface {
 	OnTimer(timer Timer, key K, out Collector[OUT]) error
 }
 
-// timekeeper is what is behind the TimerServices of an operator: an attempt, or a test without a cluster.
-type timekeeper interface {
-	// timestamp is that of the record in hand, or of the timer that fires.
-	timestamp() int64
-	watermark() int64
-	processingTime() int64
-	// putOutAt gives what is put out from here on another time, until it is called with none.
-	putOutAt(at outputTime)
-	// setTimer sets or deletes a timer of the key in hand.
-	setTimer(domain TimeDomain, time int64, name string, set bool) error
-}
-
 // outputTime is a time in ms, if it is set.
 type outputTime struct {
 	ms  int64
@@ -63,7 +54,7 @@ type outputTime struct {
 // TimerService tells a function the time, and sets timers. Times are in ms since 1970. RuntimeContext has it.
 //
 // A timer is one for its key, time, name and clock, however often it is set. It is state: checkpoints have it, and it fires
-// once. One for a time that is over fires right after the record in hand.
+// once. One for a time that is over fires right after the record in hand; in strict time, with the next watermark.
 type TimerService struct {
 	op   *operatorContext
 	name string
@@ -78,21 +69,24 @@ var (
 // Named is for timers of another name, without a character 0: OnTimer tells them apart by it.
 func (s *TimerService) Named(name string) *TimerService { return &TimerService{s.op, name} }
 
-// CurrentWatermark is how far event time has come: math.MinInt64 at the beginning, math.MaxInt64 at its end. A watermark that makes
-// timers due is the current one once they have fired.
+// CurrentWatermark is how far event time has come: math.MinInt64 at the beginning, math.MaxInt64 at its end. In OnTimer it is
+// the watermark that fires the timer.
 func (s *TimerService) CurrentWatermark() int64 {
 	if s.op.time == nil {
 		return math.MinInt64
 	}
-	return s.op.time.watermark()
+	return s.op.time.Watermark
 }
+
+// dataTime returns how far the records alone have moved time.
+func (s *TimerService) dataTime() int64 { return s.op.time.DataTime }
 
 // CurrentProcessingTime is the clock of the node.
 func (s *TimerService) CurrentProcessingTime() int64 {
 	if s.op.time == nil {
 		return time.Now().UnixMilli()
 	}
-	return s.op.time.processingTime()
+	return s.op.rt.ProcessingTime()
 }
 
 // Timestamp is that of the record in hand, or of the timer that fires; 0 for a record without one.
@@ -100,7 +94,7 @@ func (s *TimerService) Timestamp() int64 {
 	if s.op.time == nil {
 		return 0
 	}
-	return s.op.time.timestamp()
+	return s.op.task.timestamp()
 }
 
 // RegisterEventTimeTimer sets a timer for the key in hand, which fires when the watermark reaches the time.
@@ -133,9 +127,6 @@ func (s *TimerService) set(domain TimeDomain, time int64, set bool) error {
 	return s.op.time.setTimer(domain, time, s.name, set)
 }
 
-// Names of the states in which timers are.
-const eventTimers, processingTimers = "$event-time", "$processing-time"
-
 // TimerService implements RuntimeContext.
 func (op *operatorContext) TimerService() *TimerService {
 	op.timed = true
@@ -147,14 +138,19 @@ func (op *operatorContext) timerStates() []*holdfastv1.StateDescriptor {
 	if !op.timed || !op.keyed || !op.fires {
 		return nil
 	}
+	if op.builtIn {
+		return append(timerStates(), timerState(slot.DataTime))
+	}
 	return timerStates()
 }
 
-func timerStates() (out []*holdfastv1.StateDescriptor) {
-	for _, name := range []string{eventTimers, processingTimers} {
-		out = append(out, &holdfastv1.StateDescriptor{Name: name, Kind: holdfastv1.StateKind_STATE_KIND_TIMERS, Type: "bytes"})
-	}
-	return out
+// timerStates are those of a user's function.
+func timerStates() []*holdfastv1.StateDescriptor {
+	return []*holdfastv1.StateDescriptor{timerState(slot.EventTime), timerState(slot.ProcessingTime)}
+}
+
+func timerState(domain slot.Domain) *holdfastv1.StateDescriptor {
+	return &holdfastv1.StateDescriptor{Name: slot.TimerStates[domain], Kind: holdfastv1.StateKind_STATE_KIND_TIMERS, Type: "bytes"}
 }
 
 // firing is a timer that fires, with its encoded key.

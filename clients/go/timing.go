@@ -21,6 +21,8 @@ type timing struct {
 	// found are the entries of timers that were looked up and have not fired, of which warm are in the processor's cache.
 	found []workingcopy.Entry
 	warm  int
+	// setAtEnd counts the timers that each key has set since time came to its end.
+	setAtEnd map[string]int
 	// What follows is used again.
 	keys          []byte
 	ends          []int
@@ -37,30 +39,34 @@ func (b *builder) keepTime(op *operatorContext, n *node, call func(firing) error
 		return nil
 	}
 	t := &timing{op: op, task: b.task, call: call, entries: []workingcopy.Entry{}}
-	op.time, op.fires, t.Order = t, call != nil, n.order
+	op.time, op.fires, t.Order, t.WaitsForTable = t, call != nil, n.order, op.waitsForTable
 	b.rt.AddTimed(&t.Timed)
 	if !op.keyed || !op.fires {
 		return nil
 	}
 	t.LookUp, t.Fire = t.lookUp, t.fire
 	if task := b.hosted; task != nil {
-		t.FireSome = func(timers []workingcopy.Timer, processing bool) error { return t.fireSome(task, timers, processing) }
+		t.FireSome = func(timers []workingcopy.Timer, domain slot.Domain) error { return t.fireSome(task, timers, domain) }
+		if task.hasUnits = true; n.definition.GetWindows() != nil {
+			task.windows[n] = t
+		}
 	}
-	return t.UseTimers(op.uid, eventTimers, processingTimers)
+	return t.UseTimers(op.uid)
 }
 
-func (t *timing) timestamp() int64      { return t.task.timestamp() }
-func (t *timing) watermark() int64      { return t.Watermark }
-func (t *timing) processingTime() int64 { return t.op.rt.ProcessingTime() }
-
+// putOutAt gives what is emitted from here on another time, until it is called with none.
 func (t *timing) putOutAt(at outputTime) { t.task.outputAt = at }
 
+// setTimer sets or deletes a timer of the key in hand.
 func (t *timing) setTimer(domain TimeDomain, time int64, name string, set bool) error {
 	if t.op.current == nil {
 		return errNoRecord
 	}
 	if err := t.op.rt.Err(); err != nil {
 		return err
+	}
+	if t.Watermark == endOfTime && set && domain == EventTime && !t.op.builtIn && !t.maySetAtEnd() {
+		return nil
 	}
 	group := uint32(0)
 	if t.op.rt.CoPartitioned() {
@@ -70,8 +76,25 @@ func (t *timing) setTimer(domain TimeDomain, time int64, name string, set bool) 
 	if err := t.op.rt.CheckTimer(timer); err != nil {
 		return err
 	}
-	t.SetTimer(domain == ProcessingTime, timer, set)
+	t.SetTimer(slot.Domain(domain), timer, set)
 	return nil
+}
+
+// mostTimersAtEnd is how many timers a key may set once time has come to its end. They are all due, so a timer that always sets the next
+// one would keep the job from ending.
+const mostTimersAtEnd = 1000
+
+// maySetAtEnd counts a timer of the key in hand, and reports whether it is to be set.
+func (t *timing) maySetAtEnd() bool {
+	if t.setAtEnd == nil {
+		t.setAtEnd = map[string]int{}
+	}
+	if t.setAtEnd[string(t.op.key)]++; t.setAtEnd[string(t.op.key)] <= mostTimersAtEnd {
+		return true
+	}
+	t.op.rt.Notice(t.op.uid, "timers-at-end", fmt.Sprintf("the input has ended, and the timers of the key %s have set %d new ones since. Further timers are ignored, so that the job can end. "+
+		"To end sooner, set no timer when the current watermark is the end of time", slot.ShownValue(t.op.shownKey(t.op.key)), mostTimersAtEnd))
+	return false
 }
 
 // lookUp finds the entries of many timers, so that what is missing can be asked for at once.
@@ -115,7 +138,7 @@ func (t *timing) findEntries(group uint32) {
 }
 
 // fire calls the function for a timer, with the state of its key.
-func (t *timing) fire(timer workingcopy.Timer, processing bool) error {
+func (t *timing) fire(timer workingcopy.Timer, domain slot.Domain) error {
 	op := t.op
 	t.keys = append(t.keys[:0], timer.Key()...)
 	t.findEntries(timer.Group)
@@ -129,23 +152,40 @@ func (t *timing) fire(timer workingcopy.Timer, processing bool) error {
 	}
 	t.timer, t.task.firing = timer, &t.timer
 	defer func() { op.current, t.task.firing = nil, nil }()
-	f := firingOf(timer, processing)
-	if g := t.task.guard; g != nil {
-		return g.fire(func() error { return t.run(f) }, func(e *slot.RecordError) *slot.RecordError { return f.name(e) })
+	if len(t.task.revising) > 0 {
+		clear(t.task.revising)
+	}
+	f := firingOf(timer, domain)
+	if t.task.guard != nil {
+		return t.fireGuarded(f)
 	}
 	if err := t.run(f); err != nil {
-		return f.name(op.rt.RecordError(-1, t.task.operator(), err, ""))
+		return f.name(op, op.rt.RecordError(-1, t.task.operator(), err, ""))
 	}
 	return nil
 }
 
-func firingOf(timer workingcopy.Timer, processing bool) firing {
-	name, _, _ := strings.Cut(timer.Name(), "\x00") // what a Python program has set says what type its key has
-	f := firing{timer: Timer{Timestamp: timer.Time(), Name: name}, key: timer.Key()}
-	if processing {
-		f.timer.TimeDomain = ProcessingTime
+// fireGuarded runs a timer as a unit that may fail.
+func (t *timing) fireGuarded(f firing) error {
+	g := t.task.guard
+	g.begin()
+	_, err := g.unit(func() (*slot.RecordError, error) {
+		t.task.outputAt = outputTime{}
+		failed, err := g.call(-1, func() error { return t.run(f) })
+		if failed != nil {
+			f.name(t.op, failed)
+		}
+		return failed, err
+	}, nil)
+	if err != nil {
+		return err
 	}
-	return f
+	return t.op.rt.Commit()
+}
+
+func firingOf(timer workingcopy.Timer, domain slot.Domain) firing {
+	name, _, _ := strings.Cut(timer.Name(), "\x00") // what a Python program has set says what type its key has
+	return firing{timer: Timer{Timestamp: timer.Time(), TimeDomain: TimeDomain(domain), Name: name}, key: timer.Key()}
 }
 
 func (t *timing) run(f firing) error {
@@ -153,9 +193,9 @@ func (t *timing) run(f firing) error {
 	return t.call(f)
 }
 
-// name says of which timer a failure is.
-func (f firing) name(e *slot.RecordError) *slot.RecordError {
-	e.Record = Record{Key: []byte(f.key), TimestampMillis: f.timer.Timestamp}
-	e.Timer = fmt.Sprintf("the timer of %s at %d", f.timer.TimeDomain, f.timer.Timestamp)
-	return e
+// name says of which timer of an operator a failure is.
+func (f firing) name(op *operatorContext, e *slot.RecordError) *slot.RecordError {
+	t := f.timer
+	return op.nameUnit(e, "timer", fmt.Sprintf("the timer of %s at %d", t.TimeDomain, t.Timestamp), []byte(f.key), t.Timestamp,
+		letter{"timer": letter{"timestamp": t.Timestamp, "domain": t.TimeDomain.String(), "name": t.Name}})
 }

@@ -96,6 +96,15 @@ func (c *collector[T]) end(err error) error {
 	return err
 }
 
+// take is end for one of several results of a call. It forgets the error, so that the next result can be emitted.
+func (c *collector[T]) take(err error) error {
+	err, c.err = c.end(err), nil
+	return err
+}
+
+// revision implements reviser.
+func (c *collector[T]) revision() *Revision { return c.here.task.revision }
+
 // Collect implements Collector.
 func (c *collector[T]) Collect(v T) {
 	if c.err != nil {
@@ -153,7 +162,7 @@ func plan[F any](op *operatorContext, fn F) (err error) {
 
 // build makes the operator of one attempt, and everything behind it.
 func build[IN, OUT, F any](b *builder, direct bool, out *output[OUT], by *keying[IN], fn F, bind func(F, emitter[OUT], place) handler[IN]) (func(IN) error, error) {
-	op, here := b.context(out.node.uid, by != nil), b.place(out.node.uid)
+	op, here := b.context(out.node, by != nil), b.place(out.node.uid)
 	if err := b.open(op, fn); err != nil {
 		return nil, err
 	}

@@ -87,6 +87,29 @@ func (w WatermarkStrategy[T]) proto() *holdfastv1.WatermarkStrategy {
 	return p
 }
 
+// EnableStrictTime lets only records move event time, as in Flink. Each window then has one result, but a silent partition holds all
+// windows open, unless its source has WithIdleness. It is the key pipeline.strict-time.
+//
+// By default the clock closes windows too, and records that come afterwards revise their results: see [Revision].
+func (e *StreamExecutionEnvironment) EnableStrictTime() { e.strictTime = true }
+
+// SetMaxIdleLag sets how long a partition may be silent while others deliver, before closed windows stop being kept for its records.
+// It is the key pipeline.max-idle-lag, and 5 minutes by default.
+func (e *StreamExecutionEnvironment) SetMaxIdleLag(lag time.Duration) {
+	if e.maxIdleLag = lag; lag < time.Millisecond {
+		e.problem(fmt.Errorf("the max idle lag must be at least 1 ms, got %s", lag))
+	}
+}
+
+// checkStrictTime refuses a cluster that has left strict time out of a job.
+func checkStrictTime(spec, taken *holdfastv1.JobSpec) error {
+	if !spec.GetStrictTime() || taken.GetStrictTime() {
+		return nil
+	}
+	return &StatusError{Reason: holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
+		Message: "the node is of an earlier release, which does not know strict time; upgrade all nodes first"}
+}
+
 // AssignTimestampsAndWatermarks says how time is told from a source. It stands right behind [FromSource], or behind [Map] and [Filter]
 // that make the values of its records. Without it a job that needs time takes the timestamps of the records, which may be 5 seconds late.
 func AssignTimestampsAndWatermarks[T any](s *DataStream[T], strategy WatermarkStrategy[T]) *DataStream[T] {

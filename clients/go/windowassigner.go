@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/internal/windows"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // TimeWindow is the time from Start on, before End, in ms since 1970.
@@ -42,7 +43,7 @@ const (
 
 // fields are how many of those of a windowPart are kept.
 func (k windowKind) fields() int {
-	return map[windowKind]int{alignedWindows: 1, sessionWindows: 2, countedWindows: 4}[k]
+	return map[windowKind]int{alignedWindows: 1, sessionWindows: sessionFields, countedWindows: 4}[k]
 }
 
 // TumblingEventTimeWindows are windows of a size, one after the other: of a minute, they begin with each minute.
@@ -119,4 +120,22 @@ func (a WindowAssigner) check() error {
 
 func (a WindowAssigner) aligned() (*windows.Aligned, error) {
 	return windows.NewAligned(a.size, a.slide, a.offset, a.zone)
+}
+
+// definition describes the windows for the job's specification.
+func (a WindowAssigner) definition() *holdfastv1.WindowDefinition {
+	d := &holdfastv1.WindowDefinition{ProcessingTime: a.processing}
+	switch a.kind {
+	case countedWindows:
+		d.Count, d.CountSlide = uint64(a.counted), uint64(a.interval)
+	case sessionWindows:
+		d.GapMs = milliseconds(a.size)
+	default:
+		d.SizeMs, d.SlideMs = milliseconds(a.size), milliseconds(a.slide)
+		d.OffsetMs = uint64(floorMod(a.offset.Milliseconds(), max(a.slide.Milliseconds(), 1)))
+		if a.zone != nil {
+			d.TimeZone = a.zone.String()
+		}
+	}
+	return d
 }

@@ -150,7 +150,7 @@ func (l *listed[T]) open(ctx RuntimeContext) (typ string, err error) {
 
 func (l *listed[T]) add(dst, old []byte, v T, place int64) ([]byte, error) {
 	n := counted(old)
-	return binary.LittleEndian.AppendUint64(dst, n+1), l.values.put(place, n, v)
+	return binary.LittleEndian.AppendUint64(dst, n+1), l.values.add(place, n, v)
 }
 
 // counted is an accumulator that counts.
@@ -178,6 +178,5 @@ func (l *listed[T]) result(_ []windowPart, from, to int64) ([]T, error) {
 }
 
 func (l *listed[T]) drop(from, to int64) error {
-	_, err := l.values.take(from, to-1)
-	return err
+	return l.values.drop(from, to-1)
 }

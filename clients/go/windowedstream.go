@@ -3,6 +3,8 @@ package holdfast
 import (
 	"fmt"
 	"time"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // WindowedStream is a stream whose values are in windows.
@@ -42,14 +44,36 @@ type WindowResult[K Key, OUT any] struct {
 	Key    K          `json:"key"`
 	Window TimeWindow `json:"window"`
 	Value  OUT        `json:"value"`
+	// Revision is nil for a first result.
+	Revision *Revision `json:"revision,omitempty"`
 }
+
+// Revision marks the result of a window that is emitted after the watermark has closed the window. That happens when records come in order
+// after the clock has moved time on, as after a pause of their producer. A revision has the whole result, and replaces any earlier one of
+// its window. There are none in strict time: see [StreamExecutionEnvironment.EnableStrictTime].
+type Revision struct {
+	// Replaces lists the sessions, emitted earlier, that have become part of a revised session.
+	Replaces []TimeWindow `json:"replaces,omitempty"`
+}
+
+// RevisionOf tells a [ProcessWindowFunction] whether its call is for a revision. It returns nil for a first result.
+func RevisionOf[OUT any](out Collector[OUT]) *Revision {
+	if r, ok := out.(reviser); ok {
+		return r.revision()
+	}
+	return nil
+}
+
+// reviser is a collector that knows which result of a window is being emitted.
+type reviser interface{ revision() *Revision }
 
 // Window puts the values of each key into windows:
 //
 //	perMinute := holdfast.Window(words, holdfast.TumblingEventTimeWindows(time.Minute))
 //	counts := holdfast.AggregateWindow(perMinute, "counts", holdfast.Count[string]())
 //
-// A window gives its result when the watermark has reached its end, once.
+// A window gives its result when the watermark has reached its end. Records that come after the clock has moved the watermark
+// there lead to a [Revision].
 func Window[K Key, T any](s *KeyedStream[K, T], windows WindowAssigner) *WindowedStream[K, T] {
 	return &WindowedStream[K, T]{keyed: s, plan: windowPlan[T]{windows: windows}}
 }
@@ -84,24 +108,25 @@ func (w *WindowedStream[K, T]) EarlyResults(every time.Duration) *WindowedStream
 
 // AggregateWindow gives a result for each window. Of its values only the accumulator is kept.
 func AggregateWindow[K Key, T, ACC, OUT any](w *WindowedStream[K, T], uid string, fn AggregateFunction[T, ACC, OUT]) *DataStream[WindowResult[K, OUT]] {
-	return windowed(w, uid, isNilValue(fn), func() (contents[T, OUT], finisher[K, OUT, WindowResult[K, OUT]], any) {
+	return windowed(w, uid, aggregateKind(fn, "aggregate"), isNilValue(fn), func() (contents[T, OUT], finisher[K, OUT, WindowResult[K, OUT]], any) {
 		return &aggregated[T, ACC, OUT]{fn: fn}, asResult[K, OUT], nil
 	})
 }
 
 // ReduceWindow makes one value of all in a window.
 func ReduceWindow[K Key, T any](w *WindowedStream[K, T], uid string, fn ReduceFunction[T]) *DataStream[WindowResult[K, T]] {
-	return windowed(w, uid, isNilValue(fn), func() (contents[T, T], finisher[K, T, WindowResult[K, T]], any) {
+	return windowed(w, uid, aggregateKind(fn, "reduce"), isNilValue(fn), func() (contents[T, T], finisher[K, T, WindowResult[K, T]], any) {
 		return &reduced[T]{fn: fn}, asResult[K, T], nil
 	})
 }
 
 func asResult[K Key, OUT any](key K, w TimeWindow, value OUT, out Collector[WindowResult[K, OUT]]) error {
-	out.Collect(WindowResult[K, OUT]{key, w, value})
+	out.Collect(WindowResult[K, OUT]{key, w, value, RevisionOf(out)})
 	return nil
 }
 
-// ProcessWindowFunction makes any number of values of those in a window. They come in the order of their times.
+// ProcessWindowFunction makes any number of values of those in a window. They come in the order of their times; in strict time,
+// in the order of their arrival.
 type ProcessWindowFunction[K Key, IN, OUT any] interface {
 	Process(key K, window TimeWindow, elements []IN, out Collector[OUT]) error
 }
@@ -117,14 +142,14 @@ func (f ProcessWindowFunc[K, IN, OUT]) Process(key K, window TimeWindow, element
 // ProcessWindow gives a function all values of a window. Until then the cluster keeps them one by one; their type is as in
 // [ValueStateDescriptor]. AggregateWindow needs less room.
 func ProcessWindow[K Key, T, OUT any](w *WindowedStream[K, T], uid string, fn ProcessWindowFunction[K, T, OUT]) *DataStream[OUT] {
-	return windowed(w, uid, isNilValue(fn), func() (contents[T, []T], finisher[K, []T, OUT], any) {
+	return windowed(w, uid, "values", isNilValue(fn), func() (contents[T, []T], finisher[K, []T, OUT], any) {
 		fn := instance(fn)
 		return &listed[T]{}, fn.Process, fn
 	})
 }
 
-// windowed adds the operator. begin is windowing.begin.
-func windowed[K Key, T, V, OUT any](w *WindowedStream[K, T], uid string, missing bool, begin func() (contents[T, V], finisher[K, V, OUT], any)) *DataStream[OUT] {
+// windowed adds the operator. aggregate is the kind of what it computes, and begin is windowing.begin.
+func windowed[K Key, T, V, OUT any](w *WindowedStream[K, T], uid, aggregate string, missing bool, begin func() (contents[T, V], finisher[K, V, OUT], any)) *DataStream[OUT] {
 	env := w.keyed.base.env
 	if err := w.plan.check(); err != nil {
 		env.problem(fmt.Errorf("the windows of operator %q: %w", uid, err))
@@ -141,6 +166,10 @@ func windowed[K Key, T, V, OUT any](w *WindowedStream[K, T], uid string, missing
 			return c.end(fn.take(v))
 		}}
 	})
+	out.op.definition = &holdfastv1.OperatorDefinition{
+		Kind: holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW, Windows: w.plan.windows.definition(), Aggregates: []*holdfastv1.AggregateDefinition{{Kind: aggregate}},
+		AllowedLatenessMs: milliseconds(w.plan.lateness), LateOutput: w.plan.late != nil, EarlyResultsMs: milliseconds(w.plan.early),
+	}
 	if w.all {
 		out.SetParallelism(1)
 	}

@@ -1,6 +1,11 @@
 package holdfast
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"errors"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
 
 // sided is a value of one of two streams.
 type sided[L, R any] struct {
@@ -35,9 +40,9 @@ func (b *bothListed[L, R]) add(dst, old []byte, v sided[L, R], place int64) ([]b
 	n := counted(old)
 	dst = binary.LittleEndian.AppendUint64(dst, n+1)
 	if v.isRight {
-		return dst, b.right.put(place, n, v.right)
+		return dst, b.right.add(place, n, v.right)
 	}
-	return dst, b.left.put(place, n, v.left)
+	return dst, b.left.add(place, n, v.left)
 }
 
 func (b *bothListed[L, R]) merge(dst []byte, parts []windowPart) ([]byte, error) {
@@ -52,36 +57,59 @@ func (b *bothListed[L, R]) result(_ []windowPart, from, to int64) (v bothSides[L
 }
 
 func (b *bothListed[L, R]) drop(from, to int64) error {
-	_, err := b.left.take(from, to-1)
-	if err == nil {
-		_, err = b.right.take(from, to-1)
-	}
-	return err
+	return errors.Join(b.left.drop(from, to-1), b.right.drop(from, to-1))
 }
 
 // windowJoin is the windows of two streams.
 type windowJoin[K Key, L, R, OUT any] struct {
 	windows *windowing[K, sided[L, R], bothSides[L, R], OUT]
+	join    JoinFunction[L, R, OUT]
+}
+
+func (w *windowJoin[K, L, R, OUT]) definition() *holdfastv1.OperatorDefinition {
+	return &holdfastv1.OperatorDefinition{Kind: holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW_JOIN, Windows: w.windows.plan.windows.definition(), LeftOuter: w.join.left}
+}
+
+// joinAll emits the pairs of a window.
+func (w *windowJoin[K, L, R, OUT]) joinAll(_ K, window TimeWindow, v bothSides[L, R], _ Collector[OUT]) error {
+	op, out := w.windows.op, w.windows.out
+	at := op.task.timestamp()
+	for _, left := range v.left {
+		for i := range v.right {
+			if err := w.join.emit(op, left, &v.right[i], at, &window, out); err != nil {
+				return err
+			}
+		}
+		if len(v.right) == 0 && w.join.left {
+			if err := w.join.emit(op, left, nil, at, &window, out); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // Open implements RichFunction.
 func (w *windowJoin[K, L, R, OUT]) Open(ctx RuntimeContext) error {
 	w.windows = instance(w.windows)
+	w.windows.begin = func() (contents[sided[L, R], bothSides[L, R]], finisher[K, bothSides[L, R], OUT], any) {
+		return &bothListed[L, R]{}, w.joinAll, nil
+	}
 	return w.windows.Open(ctx)
 }
 
-func (w *windowJoin[K, L, R, OUT]) takeLeft(v L, out Collector[OUT]) error {
+func (w *windowJoin[K, L, R, OUT]) takeLeft(v L, out *collector[OUT]) error {
 	w.windows.out = out
 	return w.windows.take(sided[L, R]{left: v})
 }
 
-func (w *windowJoin[K, L, R, OUT]) takeRight(v R, out Collector[OUT]) error {
+func (w *windowJoin[K, L, R, OUT]) takeRight(v R, out *collector[OUT]) error {
 	w.windows.out = out
 	return w.windows.take(sided[L, R]{right: v, isRight: true})
 }
 
 // OnTimer implements TimerFunction.
 func (w *windowJoin[K, L, R, OUT]) OnTimer(timer Timer, key K, out Collector[OUT]) error {
-	w.windows.out = out
+	w.windows.out = out.(*collector[OUT])
 	return w.windows.OnTimer(timer, key, out)
 }

@@ -12,7 +12,7 @@ type windowPart struct {
 	start, end int64
 	// first and last are the times of values that are counted.
 	first, last int64
-	// changed: early results have not had it yet.
+	// changed: early results have not had it yet. Of a session that the watermark has closed: its revision is pending.
 	changed bool
 	acc     []byte
 }
@@ -23,6 +23,8 @@ type windowPart struct {
 //
 // Before an accumulator that is not a number stands its length, in 4 bytes. So a count in a tumbling window has 16 bytes, which is what
 // the working copy keeps beside its key.
+//
+// After the sessions come those whose results a revision is to replace, with start and end swapped and an empty accumulator.
 type partFormat struct {
 	numbers bool
 	fields  int
@@ -69,6 +71,13 @@ func (f partFormat) append(dst []byte, p windowPart) []byte {
 	return append(dst, p.acc...)
 }
 
+// isReplaced reports whether a part is only the note of a session that a revision is to replace.
+func (f partFormat) isReplaced(p windowPart) bool {
+	return p.end < p.start && f.fields == sessionFields
+}
+
+const sessionFields = 2
+
 // find is where the accumulator of a slice begins, in parts that have numbers and have not changed; below 0: there is none.
 func (f partFormat) find(b []byte, start int64) int {
 	for at := len(b) - 2*numberBytes; at >= 0; at -= 2 * numberBytes {
@@ -84,6 +93,8 @@ type storedParts struct {
 	op     *operatorContext
 	index  int
 	format partFormat
+	// replaced are the sessions of the key whose results a revision is to replace. load sets them, and save keeps them.
+	replaced []TimeWindow
 	// What follows is used again.
 	parts         []windowPart
 	held, scratch []byte
@@ -96,13 +107,17 @@ func (o *storedParts) load() ([]windowPart, error) {
 		return nil, err
 	}
 	held, _ := e.Value()
-	o.held, o.parts = append(o.held[:0], held...), o.parts[:0]
+	o.held, o.parts, o.replaced = append(o.held[:0], held...), o.parts[:0], o.replaced[:0]
 	for b := o.held; len(b) > 0; {
 		var p windowPart
 		if p, b, err = o.format.next(b); err != nil {
 			return nil, o.op.stateError(o.index, "read", err)
 		}
-		o.parts = append(o.parts, p)
+		if o.format.isReplaced(p) {
+			o.replaced = append(o.replaced, TimeWindow{Start: p.end, End: p.start})
+		} else {
+			o.parts = append(o.parts, p)
+		}
 	}
 	return o.parts, nil
 }
@@ -120,6 +135,13 @@ func (o *storedParts) save(parts []windowPart) error {
 	o.scratch = o.scratch[:0]
 	for _, p := range parts {
 		o.scratch = o.format.append(o.scratch, p)
+	}
+	for _, w := range o.replaced {
+		note := windowPart{start: w.End, end: w.Start}
+		if o.format.numbers {
+			note.acc = make([]byte, numberBytes)
+		}
+		o.scratch = o.format.append(o.scratch, note)
 	}
 	if err := o.op.rt.CheckPieced(len(o.scratch)); err != nil {
 		return o.op.stateError(o.index, "write", fmt.Errorf("the open windows of a key: %w", err))

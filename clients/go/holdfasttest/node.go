@@ -2,6 +2,7 @@ package holdfasttest
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/sink"
@@ -22,15 +23,21 @@ type node struct {
 	token       uint64
 	inputs      uint64
 	checkpoints uint64
-	// through is the highest input that is processed, passed the newest watermark that is, and ready the checkpoint.
+	// through is the highest input that is processed, and ready the checkpoint.
 	through, ready uint64
-	passed         int64
-	reached        int64
+	// reached and data are the watermark and data time. passing is set until the program has passed them on.
+	reached, data int64
+	passing       bool
+	// loading is set while the tables of joins count as not read yet.
+	loading        bool
 	operatorStates []*holdfastv1.OperatorState
 }
 
 func newNode(test *Test, stream *faketest.Stream, spec *holdfastv1.JobSpec) *node {
-	n := &node{test: test, stream: stream, spec: spec, state: newState(spec), reached: math.MinInt64}
+	n := &node{test: test, stream: stream, spec: spec, state: newState(spec), reached: math.MinInt64, data: math.MinInt64}
+	n.loading = slices.ContainsFunc(spec.GetOperators(), func(o *holdfastv1.Operator) bool {
+		return o.GetDefinition().GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN
+	})
 	n.assign()
 	return n
 }
@@ -48,10 +55,11 @@ func (n *node) timed() bool {
 // assign begins an attempt with the state that there is.
 func (n *node) assign() {
 	n.token++
-	n.inputs, n.through, n.passed = 0, 0, math.MinInt64
+	n.inputs, n.through = 0, 0
 	a := &holdfastv1.Assign{
 		FencingToken: n.token, Attempt: n.token, OperatorUid: inputsUID, Parallelism: 1, MaxParallelism: 128, KeyGroupEnd: 128,
 		CheckpointsEnabled: true, RestoredCheckpointId: n.ready, LatestCompletedId: n.ready, EventTime: n.timed(), StateIds: n.state.ids,
+		DataTime: true, StrictTime: n.spec.GetStrictTime(),
 		Inputs: []*holdfastv1.EdgeId{{Id: 1, OperatorUid: inputsUID, FromUid: sourceUID, Parallelism: 1}},
 	}
 	if len(n.operatorStates) > 0 {
@@ -61,8 +69,8 @@ func (n *node) assign() {
 	if len(n.operatorStates) > 0 {
 		n.stream.Restored(n.token, n.operatorStates...)
 	}
-	if n.reached > math.MinInt64 {
-		n.watermark(n.reached)
+	if n.timed() && !n.loading {
+		n.watermark(n.reached, n.data)
 	}
 }
 
@@ -80,16 +88,25 @@ func (n *node) input(at int64, v sent) {
 	n.settle()
 }
 
-func (n *node) watermark(at int64) {
+// readTables ends the loading of tables, so that the values that have waited are joined.
+func (n *node) readTables() {
+	n.test.t.Helper()
+	if n.loading {
+		n.watermark(n.reached, n.data)
+	}
+}
+
+// watermark moves the watermark and data time, and waits for what follows.
+func (n *node) watermark(at, data int64) {
 	n.test.t.Helper()
 	if !n.timed() {
 		n.test.t.Fatal("nothing in the program has to do with event time: no timers, no windows, and no watermark strategy")
 	}
-	n.reached = max(n.reached, at)
+	n.reached, n.data, n.passing, n.loading = max(n.reached, at), max(n.data, data), true, false
 	n.stream.Send(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Watermark{
-		Watermark: &holdfastv1.Watermark{FencingToken: n.token, TimeMs: n.reached},
+		Watermark: &holdfastv1.Watermark{FencingToken: n.token, TimeMs: n.reached, DataTimeMs: new(n.data)},
 	}})
-	n.until(func() bool { return n.passed == n.reached })
+	n.until(func() bool { return !n.passing })
 	n.settle()
 }
 
@@ -99,7 +116,11 @@ func (n *node) settle() {
 	if len(n.state.timers) == 0 {
 		return
 	}
-	for n.checkpoint(); n.state.due(n.reached, n.test.clock.Now()); n.checkpoint() {
+	event := n.reached
+	if n.spec.GetStrictTime() {
+		event = math.MinInt64 // timers for a time that is over wait for the next watermark
+	}
+	for n.checkpoint(); n.state.due(event, max(n.data, math.MinInt64+1), n.test.clock.Now()); n.checkpoint() {
 	}
 }
 
@@ -172,7 +193,7 @@ func (n *node) take(m *holdfastv1.OperatorMessage) {
 		}
 	case *holdfastv1.OperatorMessage_WatermarkPassed:
 		if m.WatermarkPassed.GetFencingToken() == n.token {
-			n.passed = m.WatermarkPassed.GetTimeMs()
+			n.passing = false
 		}
 	case *holdfastv1.OperatorMessage_Failed:
 		if m.Failed.GetFencingToken() == n.token {

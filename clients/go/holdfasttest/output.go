@@ -52,7 +52,11 @@ func (p *tap[T]) Map(v T) (struct{}, error) {
 // TakeRows returns what has come out since it was last taken.
 func (o *Output[T]) TakeRows() []Row[T] {
 	o.test.t.Helper()
-	o.test.start()
+	o.test.start().readTables()
+	return o.takeRows()
+}
+
+func (o *Output[T]) takeRows() []Row[T] {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	rows := o.rows
@@ -73,7 +77,14 @@ func (o *Output[T]) Take() []T {
 // Expect fails the test unless exactly these values have come out since it was last looked, in this order.
 func (o *Output[T]) Expect(values ...T) {
 	o.test.t.Helper()
-	if got := o.Take(); len(got)+len(values) > 0 && !reflect.DeepEqual(got, values) {
+	if n := o.test.start(); len(values) > 0 { // to expect nothing leaves values waiting for their table
+		n.readTables()
+	}
+	var got []T
+	for _, r := range o.takeRows() {
+		got = append(got, r.Value)
+	}
+	if len(got)+len(values) > 0 && !reflect.DeepEqual(got, values) {
 		o.test.t.Errorf("came out: %v\nexpected: %v", got, values)
 	}
 }

@@ -22,6 +22,9 @@ type state struct {
 	timers map[uint32]holdfast.TimeDomain
 }
 
+// dataTime is the domain of the timers that windows and joins set for data time.
+const dataTime = holdfast.ProcessingTime + 1
+
 func newState(spec *holdfastv1.JobSpec) *state {
 	s := &state{descriptors: map[uint32]*holdfastv1.StateDescriptor{}, values: map[uint32]map[string][]byte{}, timers: map[uint32]holdfast.TimeDomain{}}
 	for _, o := range spec.GetOperators() {
@@ -31,8 +34,11 @@ func newState(spec *holdfastv1.JobSpec) *state {
 			s.descriptors[id], s.values[id] = d, map[string][]byte{}
 			if d.GetKind() == holdfastv1.StateKind_STATE_KIND_TIMERS {
 				s.timers[id] = holdfast.EventTime
-				if d.GetName() == "$processing-time" {
+				switch d.GetName() {
+				case "$processing-time":
 					s.timers[id] = holdfast.ProcessingTime
+				case "$data-time":
+					s.timers[id] = dataTime
 				}
 			}
 		}
@@ -118,12 +124,9 @@ func (s *state) answerDue(sec *holdfastv1.KeySection, now int64) *holdfastv1.Tim
 }
 
 // due tells whether a timer is to fire.
-func (s *state) due(watermark, now int64) bool {
+func (s *state) due(watermark, data, now int64) bool {
 	for id, domain := range s.timers {
-		until := watermark
-		if domain == holdfast.ProcessingTime {
-			until = now
-		}
+		until := map[holdfast.TimeDomain]int64{holdfast.EventTime: watermark, holdfast.ProcessingTime: now, dataTime: data}[domain]
 		for stored := range s.values[id] {
 			if timerOf(stored).time <= until {
 				return true

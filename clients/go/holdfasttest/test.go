@@ -8,6 +8,9 @@
 //	words.Send("a", "b", "a")
 //	counts.Expect("a 1", "b 1", "a 2")
 //
+// Rows that are sent before the first watermark, and before the test first takes or expects any output, are what the table of a join has when the job
+// starts: values wait for them.
+//
 // The lines between are those of the program. It runs as in a job, with the client's own state, limits and timers; the node that it
 // talks to is in the process of the test. A call returns when everything that follows from it has happened.
 package holdfasttest
@@ -110,13 +113,24 @@ const startsWithin = 30 * time.Second
 // Watermark says that no older values are to come, in ms since 1970: timers that are due fire, and windows close.
 func (test *Test) Watermark(time int64) {
 	test.t.Helper()
-	test.start().watermark(time)
+	test.start().watermark(time, time)
+}
+
+// Quiet moves the watermark as the clock of a cluster does while no records come. Windows close as with [Test.Watermark], but values that
+// follow for them lead to revisions until a call of Watermark has passed them.
+func (test *Test) Quiet(time int64) {
+	test.t.Helper()
+	n := test.start()
+	if n.spec.GetStrictTime() {
+		test.t.Fatal("the clock does not move strict time: call Watermark")
+	}
+	n.watermark(time, n.data)
 }
 
 // End says that no more values come, and event time goes to its end.
 func (test *Test) End() {
 	test.t.Helper()
-	test.start().watermark(endOfTime)
+	test.start().watermark(endOfTime, endOfTime)
 }
 
 // Advance lets time pass: timers of processing time that are due fire.

@@ -36,6 +36,8 @@ type Source struct {
 	starting, stopping *OffsetsInitializer
 	token              TokenFunc // nil: the properties say where tokens are
 	onNodes            bool
+	// resets is set if the program has given auto.offset.reset, and table if a join takes the source as its table.
+	resets, table bool
 }
 
 // shownOfSource are the properties that tell two jobs apart and are no secrets.
@@ -78,7 +80,7 @@ func NewSource(topic string, properties Properties) *Source {
 func NewTopicsSource(topics []string, properties Properties) *Source {
 	p := Properties{"isolation.level": "read_committed", "auto.offset.reset": "latest"}
 	maps.Copy(p, properties)
-	return &Source{topics: slices.Clone(topics), properties: p}
+	return &Source{topics: slices.Clone(topics), properties: p, resets: properties["auto.offset.reset"] != ""}
 }
 
 // NewTopicPatternSource is NewSource for all topics whose whole name matches a regular
@@ -151,7 +153,18 @@ func (s *Source) startingOffsets() (OffsetsInitializer, error) {
 		return *s.starting, nil
 	}
 	reset, err := s.reset()
+	if s.table && (!s.resets || reset == ResetEarliest) {
+		return Earliest(), err
+	}
 	return CommittedOffsets(reset), err
+}
+
+// AsTable returns the source as the table of a join, which needs all rows: it starts at the earliest offsets, unless WithStartingOffsets or
+// auto.offset.reset names another place. TableJoin and TableJoinAsOf call it.
+func (s *Source) AsTable() source.Source {
+	c := *s
+	c.table = true
+	return &c
 }
 
 // checkOffsets finds starting and stopping offsets that can never work.

@@ -24,8 +24,8 @@ type instance struct {
 	*function
 	number uint32
 	// The columns of its calls are used again.
-	values, keys, headers, topics, rights hosted.Column
-	packer                                packer
+	values, keys, headers, topics, rights, revisions hosted.Column
+	packer                                           packer
 }
 
 // open is hosted.Function.Open.
@@ -57,7 +57,7 @@ func (in *instance) call(c *simplev1.Call, take func(*simplev1.Answer) error) er
 			if n := c.GetRecords().GetCount(); n > 0 && f.GetRecord() >= n {
 				return in.breaks("S10", errors.New("its failure names a record that the call does not have"))
 			}
-			return &hosted.Failure{Row: int(f.GetRecord()), Exception: text(f.GetException()), Message: text(f.GetMessage()), Stack: text(f.GetStack())}
+			return &hosted.Failure{Row: int(f.GetRecord()), Exception: text(f.GetException()), Message: text(f.GetMessage()), Stack: text(f.GetStack()), NoRetry: f.GetNoRetry()}
 		}
 		for i := 0; take != nil && i < len(parts); i++ {
 			if err := take(parts[i]); err != nil {
@@ -172,6 +172,12 @@ func (in *instance) addMore(out *simplev1.Records, rows []row, has hosted.Has) {
 	out.Headers = bytes(hosted.HasHeaders, &in.headers, func(m *hosted.More) []byte { return m.Headers })
 	out.Topics = bytes(hosted.HasPosition, &in.topics, func(m *hosted.More) []byte { return m.Topic })
 	out.Rights = bytes(hosted.HasRight, &in.rights, func(m *hosted.More) []byte { return m.Right })
+	out.Revisions = bytes(hosted.HasRevision, &in.revisions, func(m *hosted.More) []byte {
+		if m.Has&hosted.HasRevision == 0 {
+			return nil
+		}
+		return m.Right
+	})
 	each(hosted.HasPosition, func(m *hosted.More) {
 		out.Partitions, out.Offsets = append(out.Partitions, m.Partition), append(out.Offsets, m.Offset)
 	})

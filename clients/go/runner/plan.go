@@ -196,9 +196,37 @@ func (b *building) build() error {
 	}
 	return b.eachStep(func(i int, s *simplev1.Step, step hosted.Step) error {
 		outputs, err := b.step(i, s, step)
-		b.outputs = append(b.outputs, outputs)
-		return err
+		if b.outputs = append(b.outputs, outputs); err != nil || s.GetOnError() == nil {
+			return err
+		}
+		return b.setPolicy(step.UID, s.GetOnError())
 	})
+}
+
+// setPolicy gives a step its own action for records that fail.
+func (b *building) setPolicy(uid string, e *simplev1.RecordErrors) error {
+	var action holdfast.RecordErrorAction
+	var d durations
+	switch e.GetAction() {
+	case "fail":
+	case "skip":
+		action = holdfast.Skip()
+	case "retry":
+		action = holdfast.Retry().WithBackoff(d.of("initial_backoff_ms", e.GetInitialBackoffMs()), d.of("max_backoff_ms", e.GetMaxBackoffMs())).
+			WithTimeout(d.of("timeout_ms", e.GetTimeoutMs()))
+	case "dead-letter":
+		if action = holdfast.DeadLetterTopic(e.GetDeadLetterTopic()); e.GetDeadLetters() != nil {
+			to, err := b.kafkaSink(e.GetDeadLetters())
+			if err != nil {
+				return fmt.Errorf("dead letters: %w", err)
+			}
+			action = holdfast.DeadLetter(to)
+		}
+	default:
+		return fmt.Errorf("the action of on_error must be fail, retry, skip or dead-letter, got %.40q", e.GetAction())
+	}
+	b.graph.Environment().OnRecordErrorOf(uid, action)
+	return d.err
 }
 
 // noteUses notes what a step takes.

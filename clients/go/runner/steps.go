@@ -128,7 +128,7 @@ func (b *building) window(step hosted.Step, w *simplev1.Window, arguments []hold
 		return nil, errors.New("windows with a fold go by time, and have no aggregate")
 	}
 	var d durations
-	windows, how := d.assigner(w.GetAssigner()), hosted.Window{Aggregate: hosted.Aggregate(aggregate), Type: typ, Late: late}
+	windows, how := d.assigner(w.GetAssigner()), hosted.Window{Aggregate: hosted.Aggregate(aggregate), Kind: text(w.GetAggregateKind()), Type: typ, Late: late}
 	if how.Lateness, how.Early = d.of("allowed_lateness_ms", w.GetAllowedLatenessMs()), d.of("early_results_ms", w.GetEarlyResultsMs()); d.err != nil {
 		return nil, d.err
 	}

@@ -122,6 +122,8 @@ type Failure struct {
 	// Row is an index into the batch.
 	Row                       int
 	Exception, Message, Stack string
+	// NoRetry is set if the policy of the step is to retry, but not after this exception.
+	NoRetry bool
 }
 
 // Error implements error.
@@ -151,6 +153,8 @@ const (
 // Window is what windows keep of their values, and when they give results.
 type Window struct {
 	Aggregate Aggregate
+	// Kind says what the program computes from the values or accumulators, where Aggregate is List.
+	Kind string
 	// Type is that of the values.
 	Type string
 	// Fold is nil, or makes accumulators of a type. A row has a list of values, and as Right the accumulator so far, or nil. It emits one

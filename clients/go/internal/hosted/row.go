@@ -27,12 +27,14 @@ const (
 	HasTimestamp
 	HasWindow
 	HasRight
+	HasRevision
 )
 
 // More is what only some rows have.
 type More struct {
-	Has                           Has
-	Partition                     int32
+	Has       Has
+	Partition int32
+	// With HasRevision, Right lists the sessions that the result of a window replaces, as in simple.proto.
 	Headers, Topic, Right         []byte
 	Offset, Timestamp, Start, End int64
 }

@@ -73,6 +73,7 @@ type attempt struct {
 
 	published published
 	time      timing
+	totals    totals
 	// completed is the newest checkpoint that is known to be completed; the input ended
 	// after the barrier of checkpoint endAfter.
 	completed uint64
@@ -269,7 +270,8 @@ func (a *attempt) loop(ctx context.Context) error {
 			}
 			a.tellTimes(false)
 		}
-		timer.Reset(min(until(a.flushTime()), until(a.timesDue())))
+		a.shareTotals()
+		timer.Reset(min(until(a.flushTime()), until(a.timesDue()), until(a.totalsDue())))
 		var p *polled
 		a.slot.session.progress.turn(a.waitsFor())
 		select {

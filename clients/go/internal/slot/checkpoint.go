@@ -20,6 +20,7 @@ type seal struct {
 	// ends are where the splits ended then, as far as the source knew.
 	ends     []int64
 	operator operatorSnapshot
+	totals   []*holdfastv1.OperatorTotals
 	// output are the marks of the sinks at the cut.
 	output []mark
 }
@@ -87,7 +88,7 @@ func (a *attempt) cut(b *holdfastv1.Barrier) error {
 	a.store.Seal()
 	a.flushing = false // what was being flushed is in the seal now
 	a.dirtySince = time.Time{}
-	a.seal = &seal{checkpoint: n, positions: slices.Clone(a.positions), ends: a.poller.highWatermarks(), operator: operator, output: a.markSinks(b.GetThen() > holdfastv1.BarrierThen_BARRIER_THEN_CONTINUE)}
+	a.seal = &seal{checkpoint: n, positions: slices.Clone(a.positions), ends: a.poller.highWatermarks(), operator: operator, totals: a.totals.now(), output: a.markSinks(b.GetThen() > holdfastv1.BarrierThen_BARRIER_THEN_CONTINUE)}
 	a.halted = 0 // a newer barrier says what counts now
 	if b.GetThen() > holdfastv1.BarrierThen_BARRIER_THEN_CONTINUE {
 		a.halted = n
@@ -117,7 +118,7 @@ func (a *attempt) ready() bool {
 	m := &holdfastv1.OperatorMessage{
 		Message: &holdfastv1.OperatorMessage_CheckpointReady{CheckpointReady: &holdfastv1.CheckpointReady{
 			FencingToken: a.token, Seq: seq, CheckpointId: s.checkpoint, Positions: a.positionsProto(s.positions, s.ends),
-			OperatorStates: operator.states, Declined: operator.declined,
+			OperatorStates: operator.states, Declined: operator.declined, Totals: s.totals,
 		}},
 	}
 	size := proto.Size(m)
@@ -183,7 +184,7 @@ func (a *attempt) finish() error {
 	seq := a.lastSeq + 1
 	a.push(frame{seq: seq, message: &holdfastv1.OperatorMessage{
 		Message: &holdfastv1.OperatorMessage_Finished{Finished: &holdfastv1.Finished{
-			Seq: seq, Positions: a.positionsProto(a.positions, a.poller.highWatermarks()), OperatorStates: operator.states,
+			Seq: seq, Positions: a.positionsProto(a.positions, a.poller.highWatermarks()), OperatorStates: operator.states, Totals: a.totals.now(),
 		}},
 	}})
 	return nil

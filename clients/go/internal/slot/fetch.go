@@ -97,21 +97,41 @@ func (a *attempt) fetchInRecord() error {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(a.ctx))
 	defer cancel()
 	defer context.AfterFunc(a.ctx, func() { time.AfterFunc(a.slot.drainWithin, cancel) })()
-	defer func() {
-		// Taking messages lowered the flag that ends a run behind this record.
-		if a.stopped != nil || len(a.deferred) > 0 || len(a.slot.queue) > 0 {
-			a.slot.inbox.poke()
-		}
-	}()
-	if err := a.fetch(ctx, a.waitInRecord); err != nil {
+	return a.endWaitInRecord(a.fetch(ctx, a.waitInRecord))
+}
+
+// Pause waits in the middle of a record. An error means that the attempt was taken away or told to stop meanwhile.
+func (rt *Runtime) Pause(d time.Duration) error {
+	a := rt.a
+	a.userCode = false
+	defer func() { a.userCode = true }()
+	a.slot.session.progress.turn(backpressured)
+	defer a.slot.session.progress.turn(busy)
+	ctx, cancel := context.WithTimeout(a.ctx, d)
+	defer cancel()
+	err := a.stopped
+	for err == nil {
+		err = a.waitInRecord(ctx)
+	}
+	if errors.Is(err, errDrain) && a.ctx.Err() == nil {
+		err = nil // the time is up
+	}
+	return a.endWaitInRecord(err)
+}
+
+// endWaitInRecord follows a wait in the middle of a record, which ended with err.
+func (a *attempt) endWaitInRecord(err error) error {
+	if err != nil {
 		// Half a record must not be flushed, whatever ended it.
-		a.stopped = err
-		if errors.Is(err, errDrain) {
+		if a.stopped = err; errors.Is(err, errDrain) {
 			a.stopped = a.end()
 		}
-		return a.stopped
 	}
-	return nil
+	// Taking messages lowered the flag that ends a run behind this record.
+	if a.stopped != nil || len(a.deferred) > 0 || len(a.slot.queue) > 0 || a.time.overdue {
+		a.slot.inbox.poke()
+	}
+	return a.stopped
 }
 
 // waitInRecord handles one message without touching the order of records.

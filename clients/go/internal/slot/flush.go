@@ -119,6 +119,8 @@ func (a *attempt) acknowledge(through uint64) error {
 // endBatch makes the results of the records so far visible: at once with
 // checkpoints, otherwise once they are durable (rule 5.8).
 func (a *attempt) endBatch(ctx context.Context) error {
+	a.totals.stale = true
+	a.shareTotals()
 	if !a.checkpoints() && a.store.Dirty() {
 		a.beginFlush()
 	}

@@ -201,6 +201,9 @@ func (a *attempt) collect(b *source.Batch, from int) (int, error) {
 		err = a.task.LookUp()
 	}
 	a.userCode, a.inRecords = false, false
+	if a.stopped != nil {
+		return 0, a.stopped
+	}
 	if err != nil {
 		return 0, userFailure(a.blame(err, ""))
 	}
@@ -224,7 +227,7 @@ func (a *attempt) process(b *source.Batch, from, i int) (next int, err error) {
 		return from + n, nil
 	}
 	if a.assign.GetEventTime() {
-		a.time.source.note(&a.records, i-from, n)
+		a.noteTimes(i-from, n)
 	}
 	// Of records of one split that follow each other the last one tells the position.
 	for ; i < from+n; i++ {

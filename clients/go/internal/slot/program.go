@@ -66,6 +66,8 @@ type Run struct {
 	moved bool
 	// times are timestamps that the program has made, nil where it makes none.
 	times, timeRoom []int64
+	// revisions are the records of a source that the task has marked as revisions.
+	revisions map[int]bool
 }
 
 // Len is the number of records.

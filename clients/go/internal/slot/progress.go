@@ -20,6 +20,7 @@ type progress struct {
 	splits    []source.Split
 	inHand    *holdfastv1.RecordPlace // nil: there is none, or the host need not know it
 	times     taskTimes
+	totals    []*holdfastv1.OperatorTotals
 	// failed counts records that failed and did not end the attempt.
 	failed atomic.Uint64
 	// late counts records that came after everything that they belong to was closed.
@@ -32,7 +33,7 @@ func (p *progress) begin(attempt uint64, reader source.Reader, splits []source.S
 	defer p.mu.Unlock()
 	p.attempt, p.records, p.positions, p.splits = attempt, 0, p.positions[:0], splits
 	p.reader, _ = reader.(source.HighWatermarker)
-	p.times = taskTimes{since: time.Now()}
+	p.times, p.totals = taskTimes{since: time.Now()}, nil
 	p.failed.Store(0)
 	p.late.Store(0)
 }
@@ -42,6 +43,13 @@ func (p *progress) reached(records uint64, positions []source.Position) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.records, p.positions = records, append(p.positions[:0], positions...)
+}
+
+// counted takes the newest totals.
+func (p *progress) counted(totals []*holdfastv1.OperatorTotals) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.totals = totals
 }
 
 // end is told before the reader is closed.
@@ -58,7 +66,7 @@ func (p *progress) report() *holdfastv1.SourceProgress {
 	if p.attempt == 0 {
 		return nil
 	}
-	out := &holdfastv1.SourceProgress{Attempt: p.attempt, Records: p.records, FailedRecords: p.failed.Load(), LateRecords: p.late.Load(), Times: p.times.report()}
+	out := &holdfastv1.SourceProgress{Attempt: p.attempt, Records: p.records, FailedRecords: p.failed.Load(), LateRecords: p.late.Load(), Times: p.times.report(), Totals: p.totals}
 	if p.reader == nil {
 		return out
 	}

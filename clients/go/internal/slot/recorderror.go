@@ -26,8 +26,8 @@ type RecordError struct {
 	Err      error
 	// Stack is that of a panic, or empty.
 	Stack string
-	// Timer names the timer that fired where no record was in hand.
-	Timer string
+	// Unit is window, pair or timer where that has failed, and not a whole record. Where names it for people, and Record is its dead letter.
+	Unit, Where string
 	// Origin is the record of a source that it is, or comes from.
 	Origin Origin
 	// moved is set for a record of another subtask.
@@ -52,7 +52,7 @@ func (rt *Runtime) RecordError(i int, operator string, err error, stack string) 
 	e.moved = &moved{from: r.Topic}
 	if rt.a.show != nil {
 		key, value := rt.a.show(r)
-		e.moved.key, e.moved.value = shownValue(key), shownValue(value)
+		e.moved.key, e.moved.value = ShownValue(key), ShownValue(value)
 	}
 	return e
 }
@@ -61,7 +61,8 @@ func (rt *Runtime) RecordError(i int, operator string, err error, stack string) 
 // is the number of the operator's input.
 func (rt *Runtime) ShowRecords(show func(source.Record) (key, value any)) { rt.a.show = show }
 
-func shownValue(v any) string {
+// ShownValue returns the beginning of a key or a value, for people.
+func ShownValue(v any) string {
 	switch v := v.(type) {
 	case nil:
 		return ""
@@ -75,8 +76,15 @@ func shownValue(v any) string {
 
 // Error names the place of the record and shows a piece of it.
 func (e *RecordError) Error() string {
-	if e.Timer != "" {
-		return fmt.Sprintf("%s: operator %s: %s", e.Timer, e.Operator, e.Why())
+	if e.Unit != "" {
+		where := e.Where
+		if e.Origin.Split != nil {
+			where = fmt.Sprintf("%s, %s", e.Origin, where)
+		}
+		if e.Unit == "timer" {
+			return fmt.Sprintf("%s: operator %s: %s", where, e.Operator, e.Why())
+		}
+		return fmt.Sprintf("%s: operator %s: %s; value %s", where, e.Operator, e.Why(), shown(e.Record.Value))
 	}
 	where, value := e.Origin.String(), ""
 	if m := e.moved; m != nil {
@@ -91,7 +99,7 @@ func (e *RecordError) Error() string {
 }
 
 // Moved tells that the record is of another subtask: Record has what came from there, and Origin may name that of the source.
-func (e *RecordError) Moved() bool { return e.moved != nil }
+func (e *RecordError) Moved() bool { return e.moved != nil && e.Unit == "" }
 
 // Unwrap returns the error of the user code.
 func (e *RecordError) Unwrap() error { return e.Err }

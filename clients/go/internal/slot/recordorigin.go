@@ -14,6 +14,8 @@ type Origin struct {
 	// Split is nil where it comes from no single record, or nobody knows from which. Its own offset does not count.
 	Split  *holdfastv1.Origin
 	Offset int64
+	// Revision is set, without a Split, for what follows from a revised result of a window.
+	Revision bool
 }
 
 // String names it for people.
@@ -39,6 +41,8 @@ type origins struct {
 	// nothing.
 	of    []uint32
 	known bool
+	// revisions is set if any record is one.
+	revisions bool
 }
 
 // originSplits are the splits of a source as records that it sends to other subtasks name them.
@@ -61,7 +65,7 @@ func takeOrigins(b *holdfastv1.OutputBatch) (origins, error) {
 		slices.ContainsFunc(of, func(i uint32) bool { return int(i) >= len(splits) }):
 		return origins{}, errOrigins
 	}
-	return origins{splits: splits, of: of, known: true}, nil
+	return origins{splits: splits, of: of, known: true, revisions: slices.ContainsFunc(splits, (*holdfastv1.Origin).GetRevision)}, nil
 }
 
 // offset is that of record i of a batch of other subtasks in its source, 0 where it is not known.
@@ -83,25 +87,45 @@ func (o *origins) split(i int) *holdfastv1.Origin {
 func (r *Run) Origin(i int) Origin {
 	i += r.from
 	if !r.moved {
-		return Origin{r.origins.splits[r.batch.Split(i)], r.batch.Offset(i)}
+		return Origin{Split: r.origins.splits[r.batch.Split(i)], Offset: r.batch.Offset(i)}
 	}
 	if !r.origins.known {
 		return Origin{}
 	}
 	if split := r.origins.split(i); split.GetTopic() != "" {
-		return Origin{split, r.batch.Offset(i)}
+		return Origin{Split: split, Offset: r.batch.Offset(i)}
 	}
 	return Origin{}
 }
+
+// IsRevision reports whether the i-th record follows from a revised result of a window.
+func (r *Run) IsRevision(i int) bool {
+	if r.origins.revisions {
+		return r.origins.split(r.from + i).GetRevision()
+	}
+	return r.revisions != nil && r.revisions[i]
+}
+
+// MarkRevision makes IsRevision true for a record of a source.
+func (r *Run) MarkRevision(i int) {
+	if r.revisions == nil {
+		r.revisions = map[int]bool{}
+	}
+	r.revisions[i] = true
+}
+
+// revisionSplit stands for Origin.Revision in a batch.
+var revisionSplit = &holdfastv1.Origin{Revision: true}
 
 // splitKey names a split of a source.
 type splitKey struct {
 	operator, topic string
 	partition       uint32
+	revision        bool
 }
 
 func (o Origin) key() splitKey {
-	return splitKey{o.Split.GetOperatorUid(), o.Split.GetTopic(), o.Split.GetPartition()}
+	return splitKey{o.Split.GetOperatorUid(), o.Split.GetTopic(), o.Split.GetPartition(), o.Split.GetRevision()}
 }
 
 // originColumns make the columns of a batch that say where its records come from.
@@ -116,6 +140,9 @@ type originColumns struct {
 func (b *outputBatch) addOrigin(o Origin) {
 	c := &b.columns
 	n := len(c.KeyLengths) - 1
+	if o.Revision {
+		o.Split = revisionSplit
+	}
 	if len(c.RecordOffsets) < n || n == 0 {
 		if o.Split == nil {
 			return // as all before it
@@ -147,7 +174,7 @@ func (b *outputBatch) originAt(o Origin) uint32 {
 	at = uint32(len(b.columns.Origins))
 	b.origins.places[key] = at
 	x := again(&b.columns.Origins)
-	x.OperatorUid, x.Topic, x.Partition, x.Offset = key.operator, key.topic, key.partition, o.Offset
+	x.OperatorUid, x.Topic, x.Partition, x.Offset, x.Revision = key.operator, key.topic, key.partition, o.Offset, key.revision
 	b.bytes += len(key.operator) + len(key.topic) + originOverhead
 	return at
 }

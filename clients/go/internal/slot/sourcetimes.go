@@ -37,12 +37,24 @@ const tableSilence = time.Second
 // LoadsTable is called while the task is made, where the source is a table.
 func (rt *Runtime) LoadsTable() { rt.a.time.source.loads = true }
 
-// splitTime has the highest timestamp that was processed, noTime if there was none, and what the host was told.
+// splitTime is how far a split has come, and what the host was told.
 type splitTime struct {
-	max, toldMax     int64
-	atEnd, toldAtEnd bool
-	wasAtEnd         bool
-	told             bool
+	splitProgress
+	sent splitProgress
+	told bool
+	// maxOffset is that of the record with the highest timestamp.
+	maxOffset int64
+	// Of a table: loadUntil is where the split ended when that was first known, -1 before. wasAtEnd is set once it has been read that far.
+	loadUntil int64
+	wasAtEnd  bool
+}
+
+// splitProgress is what SourceTimes says of a split.
+type splitProgress struct {
+	// max is the highest timestamp that was processed, noTime if there was none. In shown, timestamps that were ahead of the clock count as
+	// the moment when they were read.
+	max, shown int64
+	atEnd      bool
 }
 
 // noTime is that of a record without a timestamp.
@@ -50,16 +62,7 @@ const noTime = math.MinInt64
 
 func (s *sourceTimes) grow(n int) {
 	for len(s.splits) < n {
-		s.splits = append(s.splits, splitTime{max: noTime, toldMax: noTime})
-	}
-}
-
-// note follows the records of the run from i on, before to.
-func (s *sourceTimes) note(r *Run, i, to int) {
-	s.grow(len(r.splits))
-	for ; i < to; i++ {
-		split := &s.splits[r.batch.Split(r.from+i)]
-		split.max = max(split.max, r.time(i))
+		s.splits = append(s.splits, splitTime{splitProgress: splitProgress{max: noTime, shown: noTime}, loadUntil: -1})
 	}
 }
 
@@ -79,6 +82,12 @@ func (a *attempt) lookAtEnds() (knows bool) {
 		default:
 			s.splits[i].atEnd = i < len(ends) && ends[i] >= 0 && next >= ends[i]
 		}
+		if t := &s.splits[i]; s.loads && i < len(ends) && ends[i] >= 0 {
+			if t.loadUntil < 0 {
+				t.loadUntil = ends[i]
+			}
+			t.wasAtEnd = t.wasAtEnd || next >= t.loadUntil
+		}
 	}
 	return ends != nil
 }
@@ -97,14 +106,17 @@ func (a *attempt) tellTimes(atOnce bool) {
 	m := &holdfastv1.SourceTimes{FencingToken: a.token, Last: s.last, TimeAtEndMs: a.timeAtEnd()}
 	for i := range s.splits {
 		sp := &s.splits[i]
-		if sp.told && sp.max == sp.toldMax && sp.atEnd == sp.toldAtEnd {
+		if sp.told && sp.splitProgress == sp.sent {
 			continue
 		}
 		t := &holdfastv1.SplitTime{Split: uint32(i), AtEnd: sp.atEnd}
 		if sp.max != noTime {
 			t.MaxTimestampMs = new(sp.max)
 		}
-		sp.told, sp.toldMax, sp.toldAtEnd = true, sp.max, sp.atEnd
+		if sp.shown != sp.max {
+			t.DataTimestampMs = new(sp.shown)
+		}
+		sp.told, sp.sent = true, sp.splitProgress
 		m.Splits = append(m.Splits, t)
 	}
 	s.toldAt = time.Now()
@@ -142,7 +154,7 @@ func (a *attempt) timesDue() (time.Time, bool) {
 		return s.toldAt.Add(timesEvery), true
 	}
 	for i := range s.splits {
-		if sp := &s.splits[i]; !sp.told || !sp.atEnd || sp.max != sp.toldMax {
+		if sp := &s.splits[i]; !sp.told || !sp.atEnd || sp.splitProgress != sp.sent {
 			return s.toldAt.Add(timesEvery), true
 		}
 	}

@@ -24,6 +24,10 @@ type timing struct {
 	drain *holdfastv1.Barrier
 	// firing: timers fire. overdue: one was set for a time that is over.
 	firing, overdue bool
+	// revisionsPending: windows are to be revised at the end of the batch. revising: that has come.
+	revisionsPending, revising bool
+	// nearLimit is for the next WatermarkPassed.
+	nearLimit bool
 	// alarm rings at alarmAt for timers of processing time.
 	alarm   *time.Timer
 	alarmAt int64
@@ -39,7 +43,8 @@ type timing struct {
 func (a *attempt) beginTime() {
 	slices.SortStableFunc(a.time.operators, func(x, y *Timed) int { return cmp.Compare(x.Order, y.Order) })
 	a.time.alarmAt = math.MaxInt64
-	if slices.ContainsFunc(a.time.operators, func(o *Timed) bool { return o.processing != nil }) {
+	a.time.source.loads = a.time.source.loads || a.assign.GetLoadsTable()
+	if slices.ContainsFunc(a.time.operators, func(o *Timed) bool { return o.timers[ProcessingTime] != nil }) {
 		a.time.rang.Store(true) // what is overdue fires before the first record
 	}
 }
@@ -94,14 +99,14 @@ func (a *attempt) ring() {
 }
 
 // due tells that passTime has something to do.
-func (t *timing) due() bool { return t.next != nil || t.overdue || t.rang.Load() }
+func (t *timing) due() bool { return t.next != nil || t.overdue || t.revising || t.rang.Load() }
 
 // passTime fires the timers that are due, and passes the newest watermark on. It is called between two batches.
 func (a *attempt) passTime(ctx context.Context) error {
 	if a.time.alarmAt < math.MaxInt64 && a.time.alarmAt <= a.store.Now() {
 		a.time.rang.Store(true)
 	}
-	if !a.time.due() {
+	if a.time.revising = a.time.revisionsPending; !a.time.due() {
 		return nil
 	}
 	a.slowTimer.Reset(slowBatch)
@@ -143,16 +148,11 @@ func (a *attempt) passTimeInBatch(ctx context.Context, inRun bool) error {
 
 // passEventTime fires what a watermark makes due, or, without one, what was set for a time that is over.
 func (a *attempt) passEventTime(ctx context.Context, next *holdfastv1.Watermark, inRun bool) error {
-	a.time.overdue = false
+	revise := a.time.revising || next != nil
+	a.time.overdue, a.time.revising, a.time.revisionsPending = false, false, a.time.revisionsPending && !revise
 	for _, o := range a.time.operators {
-		if next != nil && o.event != nil {
-			o.event.Reach(next.GetTimeMs())
-		}
-		if err := a.fire(ctx, o, o.event, inRun); err != nil {
+		if err := a.passOperator(ctx, o, next, revise, inRun); err != nil {
 			return err
-		}
-		if next != nil {
-			o.Watermark = next.GetTimeMs()
 		}
 	}
 	if next == nil {
@@ -169,6 +169,29 @@ func (a *attempt) passEventTime(ctx context.Context, next *holdfastv1.Watermark,
 	a.tellTimes(false)
 	a.passWatermark()
 	return nil
+}
+
+// passOperator fires the timers of one operator. Pending revisions come first, since the others may give up their windows.
+func (a *attempt) passOperator(ctx context.Context, o *Timed, next *holdfastv1.Watermark, revise, inRun bool) error {
+	data := o.timers[DataTime]
+	first := next != nil && o.Watermark == math.MinInt64 // restored revisions need the time at which they were pending
+	fires := first && o.reach(next)
+	if data != nil && revise {
+		data.Reach(Earliest)
+		if err := a.fire(ctx, o, DataTime, inRun); err != nil {
+			return err
+		}
+	}
+	if fires || next != nil && !first && o.reach(next) || next == nil && !a.assign.GetStrictTime() {
+		if err := a.fire(ctx, o, EventTime, inRun); err != nil {
+			return err
+		}
+	}
+	if data == nil || next == nil {
+		return nil
+	}
+	data.Reach(o.DataTime)
+	return a.fire(ctx, o, DataTime, inRun)
 }
 
 // fireOverdue fires what the record in hand has set for a time that is over.
@@ -188,8 +211,9 @@ func (a *attempt) passWatermark() {
 	}
 	a.sendOutput()
 	a.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_WatermarkPassed{WatermarkPassed: &holdfastv1.WatermarkPassed{
-		FencingToken: a.token, TimeMs: a.time.passed.GetTimeMs(), Idle: a.time.passed.GetIdle(),
+		FencingToken: a.token, TimeMs: a.time.passed.GetTimeMs(), DataTimeMs: a.time.passed.DataTimeMs, Idle: a.time.passed.GetIdle(), StateNearLimit: a.time.nearLimit,
 	}}})
+	a.time.nearLimit = false
 }
 
 func (a *attempt) stopAlarm() {
@@ -201,16 +225,17 @@ func (a *attempt) stopAlarm() {
 func (a *attempt) passProcessingTime(ctx context.Context, inRun bool) error {
 	next := int64(math.MaxInt64)
 	for _, o := range a.time.operators {
-		if o.processing == nil {
+		timers := o.timers[ProcessingTime]
+		if timers == nil {
 			continue
 		}
-		if !o.processing.Firing() { // else it was not asked for the host's clock yet
-			o.processing.Reach(a.store.Now())
+		if !timers.Firing() { // else it was not asked for the host's clock yet
+			timers.Reach(a.store.Now())
 		}
-		if err := a.fire(ctx, o, o.processing, inRun); err != nil {
+		if err := a.fire(ctx, o, ProcessingTime, inRun); err != nil {
 			return err
 		}
-		next = min(next, o.processing.Next())
+		next = min(next, timers.Next())
 	}
 	if a.time.alarmAt = next; next < math.MaxInt64 {
 		a.setAlarm(next)
@@ -219,16 +244,17 @@ func (a *attempt) passProcessingTime(ctx context.Context, inRun bool) error {
 }
 
 // fire runs the timers that are due, between two records. A cut may come between two of them.
-func (a *attempt) fire(ctx context.Context, o *Timed, timers *workingcopy.Timers, inRun bool) error {
+func (a *attempt) fire(ctx context.Context, o *Timed, domain Domain, inRun bool) error {
+	timers := o.timers[domain]
 	for timers != nil && timers.Firing() {
 		if timers.Question() != nil {
-			if err := a.askDue(ctx, timers, timers == o.processing && timers.Reached() == math.MinInt64); err != nil {
+			if err := a.askDue(ctx, timers, domain == ProcessingTime && timers.Reached() == math.MinInt64); err != nil {
 				return err
 			}
 			continue
 		}
 		if o.FireSome != nil {
-			if err := a.fireSome(ctx, o, timers, inRun); err != nil {
+			if err := a.fireSome(ctx, o, domain, inRun); err != nil {
 				return err
 			}
 			continue
@@ -246,7 +272,7 @@ func (a *attempt) fire(ctx context.Context, o *Timed, timers *workingcopy.Timers
 			continue
 		}
 		a.userCode = true
-		err := o.Fire(timer, timers == o.processing)
+		err := o.Fire(timer, domain)
 		a.userCode = false
 		if err = cmp.Or(a.stopped, err); err != nil {
 			return userFailure(err)
@@ -256,8 +282,8 @@ func (a *attempt) fire(ctx context.Context, o *Timed, timers *workingcopy.Timers
 }
 
 // fireSome runs the next timers at once, up to the second one of a key: the first may delete that, or set one before it.
-func (a *attempt) fireSome(ctx context.Context, o *Timed, timers *workingcopy.Timers, inRun bool) error {
-	t := &a.time
+func (a *attempt) fireSome(ctx context.Context, o *Timed, domain Domain, inRun bool) error {
+	t, timers := &a.time, o.timers[domain]
 	if !inRun && t.fired >= longRun {
 		if err := a.makeRoom(ctx); err != nil {
 			return err
@@ -278,7 +304,7 @@ func (a *attempt) fireSome(ctx context.Context, o *Timed, timers *workingcopy.Ti
 	}
 	began := time.Now()
 	a.userCode = true
-	err := o.FireSome(t.upcoming, timers == o.processing)
+	err := o.FireSome(t.upcoming, domain)
 	a.userCode = false
 	if err = cmp.Or(a.stopped, err); err != nil {
 		return userFailure(err)

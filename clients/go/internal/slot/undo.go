@@ -6,12 +6,13 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/clients/go/internal/workingcopy"
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Begin lets Undo take back what follows in the state and in the outputs that the host publishes, until Commit. It is for
-// one record, within a call of Process.
+// Begin lets UndoTo take back what follows in the state and in the outputs that the host publishes, until Commit. It is for
+// one record or timer, or one round of them.
 func (rt *Runtime) Begin() {
 	rt.a.store.Begin()
 	for _, o := range rt.a.published.outputs {
@@ -19,11 +20,26 @@ func (rt *Runtime) Begin() {
 	}
 }
 
-// Undo takes back what happened since Begin.
-func (rt *Runtime) Undo() {
-	rt.a.store.Undo()
+// Mark is a point after Begin to which UndoTo can return. It may be used again for a later point.
+type Mark struct {
+	state workingcopy.Mark
+	// held has the bytes and the number of records that each output held back.
+	held [][2]int
+}
+
+// Mark notes the present point in m.
+func (rt *Runtime) Mark(m *Mark) {
+	m.state, m.held = rt.a.store.Mark(), m.held[:0]
 	for _, o := range rt.a.published.outputs {
-		o.holds, o.held, o.heldOrigins = false, o.held[:0], o.heldOrigins[:0]
+		m.held = append(m.held, [2]int{len(o.held), len(o.heldOrigins)})
+	}
+}
+
+// UndoTo takes back what happened since a mark.
+func (rt *Runtime) UndoTo(m *Mark) {
+	rt.a.store.UndoTo(m.state)
+	for i, o := range rt.a.published.outputs {
+		o.held, o.heldOrigins = o.held[:m.held[i][0]], o.heldOrigins[:m.held[i][1]]
 	}
 }
 

@@ -37,12 +37,21 @@ func (s *Store) Begin() {
 	j.changes, j.timers, j.bytes = j.changes[:0], j.timers[:0], j.bytes[:0]
 }
 
-// Undo gives every entry the value that it had at Begin. Frames have nothing of what happened since: none may be taken
+// Mark is a point after Begin to which UndoTo can return. The zero value is Begin itself.
+type Mark struct{ changes, timers int }
+
+// Mark returns the present point. Begin must have been called.
+func (s *Store) Mark() Mark { return Mark{len(s.journal.changes), len(s.journal.timers)} }
+
+// Undo gives every entry the value that it had at Begin.
+func (s *Store) Undo() { s.UndoTo(Mark{}) }
+
+// UndoTo gives every entry the value that it had at a mark. Frames have nothing of what happened since: none may be taken
 // between the two. An entry that changed counts as changed, and the next flush has its value once more.
-func (s *Store) Undo() {
+func (s *Store) UndoTo(m Mark) {
 	j := s.journal
 	s.journal = nil
-	for i := len(j.changes) - 1; i >= 0; i-- {
+	for i := len(j.changes) - 1; i >= m.changes; i-- {
 		b := &j.changes[i]
 		if b.entry.detail() != nil {
 			j.restore(b)
@@ -50,9 +59,11 @@ func (s *Store) Undo() {
 		}
 		b.entry.change(j.of(b.value), b.found)
 	}
-	for i := len(j.timers) - 1; i >= 0; i-- {
+	for i := len(j.timers) - 1; i >= m.timers; i-- {
 		j.timers[i].restore()
 	}
+	clear(j.changes[m.changes:])
+	j.changes, j.timers = j.changes[:m.changes], j.timers[:m.timers]
 	s.journal = j
 }
 

@@ -1,0 +1,80 @@
+package slot
+
+import (
+	"slices"
+	"time"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// totalsEvery is how often the totals that heartbeats carry are brought up to date.
+const totalsEvery = 500 * time.Millisecond
+
+// totals are what the operators of an attempt have counted, and what they have to tell people (section 17 of the protocol).
+type totals struct {
+	// count is nil for a task that counts nothing.
+	count   func() []*holdfastv1.OperatorTotals
+	notices map[string][]*holdfastv1.Notice
+	// stale is set if something may have changed since the heartbeats got them, which was at sharedAt.
+	stale    bool
+	sharedAt time.Time
+}
+
+// CountWith sets what returns the totals of the chain between two records. It is called while the task is made.
+func (rt *Runtime) CountWith(count func() []*holdfastv1.OperatorTotals) { rt.a.totals.count = count }
+
+// Noticed reports whether an operator has had a notice of a kind in this attempt.
+func (rt *Runtime) Noticed(operatorUID, kind string) bool {
+	return rt.a.totals.noticed(operatorUID, kind)
+}
+
+// Notice logs the first notice of a kind for an operator, and keeps it for `holdfast describe`.
+func (rt *Runtime) Notice(operatorUID, kind, text string) { rt.a.notice(operatorUID, kind, text) }
+
+// Note is Notice for a text that the caller logs itself.
+func (rt *Runtime) Note(operatorUID, kind, text string) { rt.a.totals.note(operatorUID, kind, text) }
+
+func (a *attempt) notice(operatorUID, kind, text string) {
+	if a.totals.note(operatorUID, kind, text) {
+		a.log.Warn(text, "of", operatorUID)
+	}
+}
+
+func (t *totals) note(operatorUID, kind, text string) (first bool) {
+	if t.noticed(operatorUID, kind) {
+		return false
+	}
+	if t.notices == nil {
+		t.notices = map[string][]*holdfastv1.Notice{}
+	}
+	t.notices[operatorUID] = append(t.notices[operatorUID], &holdfastv1.Notice{Kind: kind, Text: bounded(text, maxWhyBytes)})
+	return true
+}
+
+func (t *totals) noticed(operatorUID, kind string) bool {
+	return slices.ContainsFunc(t.notices[operatorUID], func(n *holdfastv1.Notice) bool { return n.GetKind() == kind })
+}
+
+// now returns the totals of this moment. They do not change afterwards.
+func (t *totals) now() []*holdfastv1.OperatorTotals {
+	if t.count == nil {
+		return nil
+	}
+	all := t.count()
+	for _, o := range all {
+		o.Notices = slices.Clone(t.notices[o.GetOperatorUid()])
+	}
+	return all
+}
+
+// shareTotals gives the heartbeats the totals, if that is due. It is called between two records.
+func (a *attempt) shareTotals() {
+	if at, due := a.totalsDue(); due && !time.Now().Before(at) {
+		a.totals.stale, a.totals.sharedAt = false, time.Now()
+		a.slot.session.progress.counted(a.totals.now())
+	}
+}
+
+func (a *attempt) totalsDue() (time.Time, bool) {
+	return a.totals.sharedAt.Add(totalsEvery), a.totals.stale
+}
