@@ -62,7 +62,8 @@ class Builtin(Function):
 
     def _wake(self, at: int, reached: int) -> None:
         """Sets a timer for a moment: of event time if that has only `reached` an earlier one, and else of data time."""
-        self._time.set_timer(TimeDomain.EVENT_TIME if at > reached else DATA_TIME, min(at, END_OF_TIME), "")
+        if at <= END_OF_TIME or reached < END_OF_TIME:
+            self._time.set_timer(TimeDomain.EVENT_TIME if at > reached else DATA_TIME, min(at, END_OF_TIME), "")
 
     def _late(self, value: Any, time: int, why: str) -> None:
         """Counts a value that comes too late, and puts it out at the side if the program reads that output."""

@@ -10,7 +10,7 @@ from .descriptors import MapStateDescriptor, ValueStateDescriptor
 from .errors import StateError
 from .functions import RuntimeContext
 from .joining import Join, Joining
-from .timers import BEGIN_OF_TIME, DATA_TIME, END_OF_TIME, PENDING, TimeDomain
+from .timers import BEGIN_OF_TIME, DATA_TIME, PENDING, TimeDomain
 from .windowstate import SIDES, Values, wrapped_sides
 
 FIRST, (LEFT, RIGHT) = BEGIN_OF_TIME, SIDES
@@ -91,7 +91,7 @@ class IntervalJoin(Joining):
                 self._wake(self._due(0, first), reached)
         for side, kept in enumerate(self._kept):
             kept.remove(FIRST, min(timestamp, self._time.data_time) - self._lives[side] + 1)
-            if (first := kept.first_time()) is not None and timestamp < END_OF_TIME:
+            if (first := kept.first_time()) is not None:
                 self._wake(self._due(side, first), reached)
 
 

@@ -102,7 +102,7 @@ class Reader:
         records = self._consumer.consume(min(most, self._most), 0)
         if not records:
             record = self._consumer.poll(0.1)
-            records = [] if record is None else [record]
+            records = [] if record is None else [record, *self._consumer.consume(min(most, self._most) - 1, 0)]  # of one fetch
         elif sample := records[::64]:
             self._most = max(BATCH_BYTES * len(sample) // (sum(map(len, sample)) + 1), 1)
         self._moved = self._moved or bool(records)

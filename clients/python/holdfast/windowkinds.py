@@ -22,9 +22,9 @@ class SlicedWindows(WindowOperator):
     _windows: TimeWindows
     _fields = SLICE
 
-    def quick(self, take: Callable[[Any], None]) -> Callable[[Any], None]:
+    def _quick(self, take: Callable[[Any], None]) -> Callable[[Any], None]:
         """Handles values that are ahead of the watermark with as few calls as possible, and leaves the others to `take`."""
-        if not self._is_simple() or self._windows.size < self._windows.slide:
+        if self._windows.size < self._windows.slide:
             return take
         table, add, slice_of, clock = self._table, self._add, self._windows.slice_of, self._time
         closed_through = self._closed_through
@@ -145,10 +145,8 @@ class Sessions(WindowOperator):
     _windows: SessionWindows
     _fields = SESSION
 
-    def quick(self, take: Callable[[Any], None]) -> Callable[[Any], None]:
+    def _quick(self, take: Callable[[Any], None]) -> Callable[[Any], None]:
         """Handles values that fall into the only session of their key while it is open, and leaves the others to `take`."""
-        if not self._is_simple():
-            return take
         table, gap, clock = self._table, self._windows.gap, self._time
 
         def handle(value: Any) -> None:
@@ -220,7 +218,7 @@ class Sessions(WindowOperator):
     def _tidy(self, held: Parts, reached: int) -> None:
         nexts, closed, like = [], 0, None
         for start, (end, part) in sorted(held.items()):
-            if self._given_up(end - 1, reached):
+            if end - 1 <= reached and self._given_up(end - 1, reached):
                 del held[start]
                 if held.changed or held.notes:
                     held.changed -= {start}

@@ -130,9 +130,20 @@ class WindowOperator(Builtin):
     def _own_time(self) -> int:
         return BEGIN_OF_TIME if self._task.revised() else self._now()
 
-    def _is_simple(self) -> bool:
-        """Reports whether a value ahead of the watermark changes nothing but one accumulator."""
-        return self._event and not (self._plan.early or self._lists or self._former)
+    def quick(self, take: Callable[[Any], None]) -> Callable[[Any], None]:
+        if not self._event or self._plan.early or self._lists:
+            return take
+        handle = self._quick(take)
+
+        def after_converting(value: Any) -> None:
+            self._convert()
+            handle(value)
+
+        return handle if self._former is None else after_converting
+
+    def _quick(self, take: Callable[[Any], None]) -> Callable[[Any], None]:
+        """Returns what handles values where one that is in time changes nothing but an accumulator."""
+        return take
 
     def _now(self) -> int:
         """Returns the time that counts for the value in hand."""

@@ -291,3 +291,15 @@ def test_the_table_of_a_join_starts_at_the_earliest_offset_unless_told_otherwise
     orders.key_by(str).join_table(rates, max)
     split, *_ = rates._node.source.discover(pb.DiscoverSplits(operator_uid="rates", resolve_offsets=True), threading.Event())
     assert split.start_offset == start and orders._node.source is shared and shared.default_offsets is None
+
+
+def test_records_that_were_fetched_together_come_in_one_batch(fake, source):
+    """The first batch decides the type of keys, so its first record must not come alone."""
+    broker = fake()
+    broker.create("t")
+    broker.write("t", *"abcde")
+    words = source(broker)
+    reader, until = words.open(*words.found()), time.monotonic() + 20
+    while not (records := reader.poll(100).records) and time.monotonic() < until:
+        pass
+    assert len(records) == 5

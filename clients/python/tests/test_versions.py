@@ -190,3 +190,10 @@ def test_a_timer_that_two_programs_have_set_gives_one_result():
     earlier(test, "w", 7, [9])
     test.end()
     assert test.output() == [1]
+
+
+def test_a_lateness_beyond_the_end_of_time_lets_the_job_end():
+    test = StreamTest(lambda values: windows_of(values).allowed_lateness((1 << 63) - 1).count())
+    test.send("a")
+    test.end()
+    assert test.output() == [1]
