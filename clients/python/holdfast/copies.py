@@ -93,6 +93,8 @@ def _tuple(value: tuple[Any, ...]) -> tuple[Any, ...]:
 
 
 def _fields(value: Any) -> Any:
+    if not value.__dict__:
+        return value  # a marker, which programs compare with `is`
     made = object.__new__(type(value))
     made.__dict__.update(_dict(value.__dict__))
     return made

@@ -6,10 +6,11 @@ import struct
 from collections.abc import Callable
 from typing import Any
 
-from confluent_kafka import TIMESTAMP_CREATE_TIME, TIMESTAMP_NOT_AVAILABLE
+from confluent_kafka import TIMESTAMP_CREATE_TIME, TIMESTAMP_NOT_AVAILABLE, Message
 
 from ._proto import operator_pb2 as pb
 from .codec import split
+from .copies import UNCHANGING
 from .crossing import Typed
 
 LENGTH, NULL = struct.Struct("<I"), 0xFFFFFFFF
@@ -104,3 +105,6 @@ class Record:
             found.append(None if length == NULL else data[at : at + length])
             at += 0 if length == NULL else length
         return found
+
+
+UNCHANGING.update((Record, Message))  # a deserializer may pass its record on as the value

@@ -11,9 +11,10 @@ from .errors import StateError
 from .functions import RuntimeContext
 from .joining import Join, Joining
 from .timers import BEGIN_OF_TIME, DATA_TIME, PENDING, TimeDomain
-from .windowstate import SIDES, Values, wrapped_sides
+from .windowstate import SIDES, SIGN, Values, wrapped_sides
 
 FIRST, (LEFT, RIGHT) = BEGIN_OF_TIME, SIDES
+REVISION = SIGN  # the numbers of waiting values that come from a revised result begin here
 STEPS = 8  # in which the values of an interval are given up
 
 
@@ -114,7 +115,7 @@ class TableJoin(Joining):
     def process_element1(self, value: Any) -> None:
         self._convert()
         if self._time.loading:
-            self._waiting.append(self._time.timestamp(), value)
+            self._waiting.append(self._time.timestamp(), value, REVISION if self._task.revised() else 0)
             self._time.set_timer(TimeDomain.EVENT_TIME, PENDING, "")
         elif (row := self._row.get(True)) is not None or self._join.left:
             self._pair(value, row, self._time.timestamp())  # the record has only this pair, so it fails as a record
@@ -125,9 +126,11 @@ class TableJoin(Joining):
 
     def on_timer(self, timestamp: int, domain: Any, name: str) -> None:
         self._convert()
-        for time, _, value in self._waiting.take_all():
+        for time, number, value in self._waiting.take_all():
             if (row := self._row.get(True)) is not None or self._join.left:
+                self._task.revising = number >= REVISION
                 self._joined(value, row, time)
+        self._task.revising = False
 
     def _convert(self) -> None:
         """Moves what the key has in the states of earlier releases to today's."""

@@ -139,8 +139,9 @@ class Stage:
         first, end = bisect_left(records, start), bisect_left(records, stop)
         self.task.several, self.operator.keyless = False, self.keyless
         if self.whole:
-            if first < end:
-                self._run_batch(first, end, [entries[first:end] for entries in self.entries])
+            step = 1 if self.task.origins.has_revisions else max(end - first, 1)  # what a revision causes keeps its mark
+            for i in range(first, end, step):
+                self._run_batch(i, i + step, [entries[i : i + step] for entries in self.entries])
         elif len(self.tables) == 1:
             (table,), left = self.tables, iter(self.entries[0][first:end])
             self.task.hand = records, left, end

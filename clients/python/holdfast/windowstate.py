@@ -146,10 +146,10 @@ class Values:
         """Reports whether the job has the state: one that only earlier releases wrote may be missing."""
         return self._map is not None
 
-    def append(self, time: int, value: Any) -> int:
-        """Adds one behind those of the same time, and returns its number."""
-        last = self._map._ordered().last(_place(time), _place(time, 2 * SIGN - 1))
-        number = 0 if last is None else _time_and_number(last)[1] + 1
+    def append(self, time: int, value: Any, first: int = 0) -> int:
+        """Adds one behind those of the same time, and returns its number. Numbers count from `first` on: 0 or SIGN."""
+        last = self._map._ordered().last(_place(time, first), _place(time, first + SIGN - 1))
+        number = first if last is None else _time_and_number(last)[1] + 1
         self.add(time, number, value)
         return number
 

@@ -159,7 +159,10 @@ def test_what_cannot_be_copied_is_passed_on():
         def __del__(self):
             pass
 
-    parts = {"lock": threading.Lock(), "connection": Connection(), "marker": object(), "color": Color.RED, "class": Plain}
+    class End:
+        pass
+
+    parts = {"lock": threading.Lock(), "connection": Connection(), "marker": object(), "color": Color.RED, "class": Plain, "end": End()}
     assert all(copied(parts)[name] is part for name, part in parts.items())
     circle = []
     circle.append(circle)

@@ -92,6 +92,12 @@ def test_the_mark_of_a_revision_and_a_time_ahead_go_through_a_topic():
     assert (job.task.origins.is_revision(0), job.task.origins.time(0), written.headers[0]) == (True, ahead, ("trace", b"1"))
 
 
+def test_a_batch_function_takes_a_revision_alone():
+    job = Run(lambda stream, job: stream.key_by(str).process_batch(lambda batch, _: [(batch.values, job.task.revised())]).print())
+    job.begin("a", "b").task.origins.mark_revision(1)
+    assert job.go() == (2, ["(['a'], False)", "(['b'], True)"])
+
+
 def test_values_wait_for_the_table_in_every_attempt(run):
     def build(env, source, results):
         rows = env.from_source(source, lambda record: ("k", "new"), uid="rows")

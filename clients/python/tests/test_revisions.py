@@ -124,7 +124,8 @@ def test_last_results_do_not_depend_on_how_far_the_clock_ran_ahead(size, slide, 
     assert any(window.is_revision for _, window, _ in results) and test.late_records == 0 and is_empty(test, "a", "b")
 
 
-def test_a_revision_passes_a_table_join_and_is_late_at_the_next_window():
+@pytest.mark.parametrize("waits", [False, True], ids=["at once", "after the table is read again"])
+def test_a_revision_passes_a_table_join_and_is_late_at_the_next_window(waits):
     def build(values, rows):
         counts = windows_of(values).count(uid="minutes").key_by(lambda _: "k").join_table(rows, lambda n, row: n * row)
         return counts, windows_of(counts.map(abs), 100).sum(uid="hours")
@@ -133,10 +134,22 @@ def test_a_revision_passes_a_table_join_and_is_late_at_the_next_window():
     test.send(("k", 10), to="rows")
     test.send("a", at=1, to="values")
     test.watermark(20, data_time=1)
+    test._loading = waits
+    test.restart()
     test.send("b", at=2, to="values")
+    test.restart()
     test.end()
     assert (test.output(), test.output(1), test.totals("hours")["late"]) == ([10, 20], [10], 1)
     assert "it is a revision" in test.notices("hours")["late"]
+
+
+def test_a_revised_window_is_an_ordinary_value():
+    keep = hf.stateful(last=hf.ValueStateDescriptor("last", hf.TimeWindow))(lambda window, last: [last.update(window), last.value()][1:])
+    test = StreamTest(lambda values: windows_of(values).count(lambda key, window, n: window).key_by(lambda window: window).flat_map(keep))
+    test.send("a", at=1)
+    test.watermark(20, data_time=1)
+    test.send("b", at=2)
+    assert [(type(window), window) for window in test.output()] == [(hf.TimeWindow, (0, 10))] * 2
 
 
 def test_too_much_that_is_kept_for_revisions_asks_for_data_time_to_move():
