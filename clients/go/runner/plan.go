@@ -161,7 +161,7 @@ func options(x *session, plan *simplev1.Plan) *hosted.Options {
 	x.change(func() { t = x.ticket })
 	return &hosted.Options{
 		JobName: plan.GetJobName(), Release: plan.GetRelease(), Getenv: func(name string) string { return variables[name] },
-		Configuration: config.Load(from), OwnParallelism: own, ProcessID: t.process, ClientName: name, ClientVersion: version,
+		Configuration: configure(from, plan, x.log), OwnParallelism: own, ProcessID: t.process, ClientName: name, ClientVersion: version,
 		Admitted: t.stage == stageAdmitted, StandsBy: t.stage != stageNew, Dial: x.dial, Logger: x.log,
 	}
 }
