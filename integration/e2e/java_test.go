@@ -14,7 +14,7 @@ import (
 )
 
 // javaTopics is how many ClusterJobsTest.java expects.
-const javaTopics = 8
+const javaTopics = 24
 
 // runTool runs a program to its end, with more variables, and returns what it printed.
 func runTool(t *testing.T, env []string, program string, args ...string) string {

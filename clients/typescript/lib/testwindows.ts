@@ -73,7 +73,7 @@ function panes(by: WindowAssigner, lateness: number, host: Host, result: (pane: 
       const due = counted.push(item) % (by.countSlide || by.count) === 0
       return due ? result({ start: 0, end: 0, sides: [counted.slice(-by.count), []] }) : undefined
     }
-    const time = by.processingTime ? host.now(true) : Math.min(item.time, Number.MAX_SAFE_INTEGER - size - gap)
+    const time = by.processingTime ? host.now(true) : item.time
     const starts = gap ? [time] : []
     const last = Math.floor((time - Number(by.offsetMs)) / slide) * slide + Number(by.offsetMs)
     for (let start = last; start > time - size; start -= slide) starts.unshift(start)
@@ -108,7 +108,7 @@ export function window(how: Window, key: Item["key"], host: Host): Keyed {
         ? items.toSorted((a, b) => sliceOf(a) - sliceOf(b))
         : inOrder(items, host)
     const value = toBuffer(await fold(ordered.map((item) => item.value as Buffer)))
-    const time = !by.count ? end - 1 : host.strict ? Infinity : (items.at(-1)?.time ?? 0)
+    const time = by.count ? (items.at(-1)?.time ?? 0) : end - 1
     const revision =
       replaces && Buffer.concat(replaces.flatMap((old) => [old.start, old.end].map((at) => toBuffer(integer.encode(at)))))
     return host.put({ key, start, end, time, value, revision })

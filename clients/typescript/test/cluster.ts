@@ -1,4 +1,4 @@
-// cluster.js SERVERS TOPIC - tests against the nodes of HOLDFAST_ADDRESS and an empty topic, from integration/e2e/typescript.
+// cluster.js SERVERS TOPIC... - tests against the nodes of HOLDFAST_ADDRESS and empty topics, from integration/e2e/typescript.
 import assert from "node:assert/strict"
 import { randomUUID } from "node:crypto"
 import { test } from "node:test"
@@ -15,6 +15,38 @@ async function results<T>(stream: hf.Stream<T>, options: Partial<hf.JobOptions> 
   const got: T[] = []
   await run(stream.forEach((values) => void got.push(...values)).job({ name: unique(), checkpointInterval: 200, ...options }))
   return got
+}
+
+const [bootstrapServers = "", ...topics] = process.argv.slice(2)
+const topic = () => ({ bootstrapServers, topics: topics.shift() ?? assert.fail("the test needs more topics") })
+type Topic = ReturnType<typeof topic>
+
+const write = (to: Topic, values: unknown[]) =>
+  run(
+    hf
+      .fromValues(values)
+      .toKafka({ ...to, guarantee: "at-least-once" })
+      .job({ name: unique(), checkpointInterval: 200 }),
+  )
+
+async function until(condition: () => boolean): Promise<void> {
+  for (let tries = 0; !condition(); tries++) {
+    assert.ok(tries < 2000, `it has not happened that ${condition}`)
+    await sleep(50)
+  }
+}
+
+/** Runs a job that does not end while `f` looks at what it puts out. */
+async function during<T>(stream: hf.Stream<T>, f: (got: T[]) => Promise<void>, name = unique()): Promise<void> {
+  const [got, stop] = [[] as T[], new AbortController()]
+  const job = stream.forEach((values) => void got.push(...values)).job({ name, checkpointInterval: 200 })
+  const stopped = assert.rejects(run(job, { signal: stop.signal }), { reason: "STOPPED" })
+  try {
+    await Promise.race([f(got), stopped])
+  } finally {
+    stop.abort()
+    await stopped
+  }
 }
 
 test("each case", { concurrency: 4 }, async (t) => {
@@ -96,7 +128,7 @@ test("windows follow the clock of a time zone", async () => {
 })
 
 test("time passes in a job that does not end, until the signal stops it", async () => {
-  const [kafka, base] = [{ bootstrapServers: process.argv[2] ?? "", topics: process.argv[3] ?? "" }, Date.UTC(2024, 0)]
+  const [kafka, base] = [topic(), Date.UTC(2024, 0)]
   const eventTime = { timestamp: (text: string) => base + Number(text), outOfOrderness: 0, quiet: "never" } as const
   const times = hf.fromKafka({ ...kafka, start: "earliest", eventTime }).keyBy(() => "key")
   const [late, got, stop] = [hf.sideOutput<string>(), [] as string[], new AbortController()]
@@ -120,16 +152,8 @@ test("time passes in a job that does not end, until the signal stops it", async 
   const job = lines.forEach((values) => void got.push(...values)).job({ name: unique(), checkpointInterval: 200 })
   const stopped = assert.rejects(run(job, { signal: stop.signal }), { reason: "STOPPED", exitStatus: 1 })
   async function produce(values: string[], ...awaited: string[]) {
-    await run(
-      hf
-        .fromValues(values)
-        .toKafka({ ...kafka, guarantee: "at-least-once" })
-        .job({ name: unique(), checkpointInterval: 200 }),
-    )
-    for (let tries = 0; !awaited.every((line) => got.includes(line)); tries++) {
-      assert.ok(tries < 2000, `${awaited} has not come, only ${got}`)
-      await sleep(50)
-    }
+    await write(kafka, values)
+    await until(() => awaited.every((line) => got.includes(line)))
   }
   try {
     await produce(["100", "2500"], "window 0 1", "early 2", "timer undefined 100")
@@ -144,4 +168,120 @@ test("time passes in a job that does not end, until the signal stops it", async 
     got.filter((line) => !line.startsWith("early")),
     want,
   )
+})
+
+type Event = { key: string; at: number; n: number }
+const events = (from: Topic, options: { stop?: "latest"; quiet?: number } = {}) =>
+  hf
+    .fromKafka({
+      ...from,
+      start: "earliest",
+      stop: options.stop,
+      format: hf.json<Event>(),
+      eventTime: { timestamp: (event) => event.at, outOfOrderness: 0, idle: 100, quiet: options.quiet ?? "never" },
+    })
+    .keyBy((event) => event.key)
+
+test("dead letters have the record, the window or the pair", async () => {
+  const [input, dead] = [topic(), topic()]
+  const bad = [
+    { key: 7, at: 1, n: 1 },
+    { key: "a", n: 1 },
+    { key: "a", at: 2, n: "4" },
+  ]
+  await write(input, [{ key: "a", at: 5, n: 0 }, ...bad, { key: "a", at: 15, n: 2 }])
+  const keyed = events(input, { stop: "latest" })
+  const sums = keyed.window({ size: 10 }).sum((event) => event.n)
+  const pairs = keyed.join(
+    hf.fromValues(["row"], { uid: "rows" }).keyBy(() => "a"),
+    { table: "newest" },
+  )
+  const divided = sums.map(({ value }) => 100n / BigInt(value)).union(pairs.map(({ left }) => 10n / BigInt(left.n)))
+  assertSame(await results(divided, { onRecordError: { ...dead, guarantee: "exactly-once" } }), [50n, 5n])
+  const format = ({ headers, value }: hf.KafkaMessage) => [
+    String(headers.find(([name]) => name.endsWith(".unit"))?.[1]),
+    JSON.parse(String(value)),
+  ]
+  await during(hf.fromKafka({ ...dead, start: "earliest", format }), async (letters) => {
+    await until(() => letters.length >= 5)
+    assertSame(letters, [
+      ...bad.map((record) => ["record", record]),
+      ["window", { key: "a", window: { start: 0, end: 10 }, result: 0 }],
+      ["pair", { key: "a", left: { key: "a", at: 5, n: 0 }, right: "row" }],
+    ])
+  })
+})
+
+test("a version with other windows is refused", async () => {
+  const [input, name] = [topic(), unique()]
+  await write(input, [
+    { key: "a", at: 1, n: 100 },
+    { key: "a", at: 11, n: 200 },
+  ])
+  const windows = (size: number) => events(input).window({ size })
+  await during(
+    windows(10).sum((event) => event.n),
+    async (sums) => {
+      await until(() => sums.length === 1)
+      for (const [release, other] of [windows(50).sum((event) => event.n), windows(10).max((event) => event.n)].entries()) {
+        const job = other.forEach(() => {}).job({ name, checkpointInterval: 200 })
+        await assert.rejects(run(job, { env: { ...process.env, HOLDFAST_RELEASE: `v${release}` } }), {
+          reason: "STATE_INCOMPATIBLE",
+        })
+      }
+      await write(input, [
+        { key: "a", at: 12, n: 50 },
+        { key: "a", at: 99, n: 0 },
+      ])
+      await until(() => sums.some(({ value }) => value === 250))
+    },
+    name,
+  )
+})
+
+test("records that come after a pause revise their session", async () => {
+  const input = topic()
+  await during(events(input, { quiet: 100 }).window({ gap: 10 }).count(), async (got) => {
+    for (const at of [1, 2]) {
+      await write(input, [{ key: "a", at, n: 1 }])
+      await until(() => got.length === at)
+    }
+    assert.deepEqual(got, [
+      { key: "a", start: 1, end: 11, value: 1 },
+      { key: "a", start: 1, end: 12, value: 2, revision: true, replaces: [{ start: 1, end: 11 }] },
+    ])
+  })
+})
+
+test("early results of a day reach Kafka", async () => {
+  const [input, output, at, day] = [topic(), topic(), Date.now(), 86_400_000]
+  await write(input, [{ key: "a", at, n: 1 }])
+  const counts = events(input)
+    .window({ size: day, offset: at % day, earlyResults: 100 })
+    .count()
+  counts.toKafka({ ...output, guarantee: "exactly-once" }, ({ key, value }) => `${key} ${value}`)
+  await during(counts, () =>
+    during(hf.fromKafka({ ...output, start: "earliest" }), (lines) => until(() => lines.includes("a 1"))),
+  )
+})
+
+test("a table is read from its beginning, and first at every start", async () => {
+  const [input, table, name] = [topic(), topic(), unique()]
+  for (const count of [1, 300]) {
+    const last = `k${count - 1}`
+    await write(
+      table,
+      Array.from({ length: count }, (_, n) => `k${n}`),
+    )
+    await write(input, [{ key: last, at: 1, n: 0 }])
+    const rows = hf.fromKafka({ ...table, uid: "rows", format: ({ value }) => sleep(2, String(value)) }) // stands for a larger table
+    await during(
+      events(input).leftJoin(rows.keyBy(String), { table: "newest" }),
+      async (pairs) => {
+        await until(() => pairs.some(({ key }) => key === last))
+        assert.equal(pairs.find(({ key }) => key === last)?.right, last)
+      },
+      name,
+    )
+  }
 })

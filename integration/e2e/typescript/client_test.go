@@ -64,11 +64,17 @@ func wantExit(t *testing.T, p *harness.Process, status int) {
 	}
 }
 
+// emptyTopics is how many test/cluster.ts expects.
+const emptyTopics = 9
+
 // TestTypeScript_Features runs test/cluster.ts, with TLS: state, timers, windows, joins, failures and attached functions.
 func TestTypeScript_Features(t *testing.T) {
 	program := built(t, "cluster.js")
 	c, k := harness.Processes(t, harness.Options{Size: 1, TLS: true}), kafka.Shared(t)
-	args := []string{"--test-reporter=spec", program, k.Bootstrap, k.Topic("times", 1)}
+	args := []string{"--test-reporter=spec", program, k.Bootstrap}
+	for i := range emptyTopics {
+		args = append(args, k.Topic(fmt.Sprintf("empty-%d", i), 1))
+	}
 	wantExit(t, start(t, harness.Command{Path: "node", Args: args, Env: c.ClientEnv()}), 0)
 }
 

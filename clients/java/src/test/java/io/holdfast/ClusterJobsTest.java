@@ -6,8 +6,7 @@ import static org.junit.jupiter.api.Assertions.*;
 import io.holdfast.functions.*;
 import io.holdfast.kafka.*;
 import io.holdfast.state.*;
-import io.holdfast.time.TumblingEventTimeWindows;
-import io.holdfast.time.WatermarkStrategy;
+import io.holdfast.time.*;
 import io.holdfast.types.*;
 import java.io.IOException;
 import java.time.Duration;
@@ -25,7 +24,7 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 
 /**
  * Jobs on the nodes at HOLDFAST_TEST_CLUSTER, with the Kafka at HOLDFAST_TEST_KAFKA. That has the empty topics
- * HOLDFAST_TEST_TOPICS-0 to -7, of two partitions each.
+ * HOLDFAST_TEST_TOPICS-0 to -23, of two partitions each.
  */
 @EnabledIfEnvironmentVariable(named = "HOLDFAST_TEST_CLUSTER", matches = ".+")
 @Timeout(300)
@@ -84,9 +83,9 @@ class ClusterJobsTest extends FlinkJobs {
         return System.getenv("HOLDFAST_TEST_TOPICS") + "-" + TOPICS.getAndIncrement();
     }
 
-    private static KafkaSink<String> sink(String topic) {
+    private static KafkaSink<String> sink(String topic, int partition) {
         return KafkaSink.<String>builder().setBootstrapServers(KAFKA).setTopics(topic).setRecordSerializer(
-                (value, context, time) -> new ProducerRecord<>(null, 0, null, null, value.getBytes(UTF_8), List.of()));
+                (value, context, time) -> new ProducerRecord<>(null, partition, null, null, value.getBytes(UTF_8), List.of()));
     }
 
     private static KafkaSource<String> source(String topic) {
@@ -94,8 +93,12 @@ class ClusterJobsTest extends FlinkJobs {
     }
 
     private static void produce(String topic, String... values) throws Exception {
+        produce(topic, 0, values);
+    }
+
+    private static void produce(String topic, int partition, String... values) throws Exception {
         StreamExecutionEnvironment writer = onCluster(StreamExecutionEnvironment.getExecutionEnvironment()).enableCheckpointing(1_000);
-        writer.fromData(values).sinkTo(sink(topic).setDeliveryGuarantee(DeliveryGuarantee.AT_LEAST_ONCE));
+        writer.fromData(values).sinkTo(sink(topic, partition).setDeliveryGuarantee(DeliveryGuarantee.AT_LEAST_ONCE));
         writer.execute("produce-" + UUID.randomUUID());
     }
 
@@ -295,6 +298,134 @@ class ClusterJobsTest extends FlinkJobs {
         until(() -> !aside.isEmpty());
         has(closed, "1");
         has(aside, "2");
+    }
+
+    /** Events that are written as "key time number". A silent partition holds time for a moment only, and the clock moves none. */
+    private static KeyedStream<Event, String> timed(StreamExecutionEnvironment of, KafkaSource<String> source, Duration quiet) {
+        return of.enableCheckpointing(100).addSource(source).uid("events").map(line -> line.split(" "))
+                .map(f -> new Event(f[0], Long.parseLong(f[1]), Integer.parseInt(f[2])))
+                .assignTimestampsAndWatermarks(WatermarkStrategy.<Event>forMonotonousTimestamps()
+                .withTimestampAssigner((e, any) -> e.time())
+                        .withIdleness(Duration.ofMillis(100)).withQuietTime(quiet)).keyBy(Event::key);
+    }
+
+    private List<String> letters(String topic, int count) throws Exception {
+        return read(topic, count).stream().map(letter -> text(letter.headers().stream().filter(h -> h.key().endsWith(".unit")).findAny()
+                .orElseThrow().value()) + " " + text(letter.value())).sorted().toList();
+    }
+
+    @Test
+    void deadLettersHaveTheRecordTheWindowOrThePair() throws Exception {
+        String in = topic();
+        String dead = topic();
+        produce(in, "a 5 0", "a no-time 1", "a 15 2");
+        KeyedStream<Event, String> events = timed(env.setDeadLetterTopic(dead), source(in).setBounded(OffsetsInitializer.latest()), null);
+        List<?> results = test.output(events.window(TumblingEventTimeWindows.of(TEN)).aggregate(Aggregation.sum(Event::number, Types.INT),
+                (key, window, sum, out) -> out.collect(100 / sum.iterator().next())));
+        List<?> pairs = test.output(events.map(Event::number).returns(Types.INT).keyBy(any -> "a")
+                .joinTable(env.fromData("row").returns(Types.STRING).keyBy(any -> "a")).apply((number, row) -> 10 / number));
+        run();
+        has(results, "50");
+        has(pairs, "5");
+        assertEquals(List.of("pair {\"key\":\"a\",\"left\":0,\"right\":\"row\"}", "record a no-time 1",
+                "window {\"key\":\"a\",\"window\":{\"start\":0,\"end\":10},\"result\":0}"), letters(dead, 3));
+    }
+
+    private interface Version {
+        SingleOutputStreamOperator<Event> of(KeyedStream<Event, String> events);
+    }
+
+    @Test
+    void aVersionWithOtherWindowsIsRefused() throws Exception {
+        String in = topic();
+        produce(in, "a 1 100", "a 11 200");
+        List<Version> versions = List.of(events -> events.window(TumblingEventTimeWindows.of(TEN)).sum("number"),
+                events -> events.window(TumblingEventTimeWindows.of(TEN.multipliedBy(5))).sum("number"),
+                events -> events.window(TumblingEventTimeWindows.of(TEN)).max("number"));
+        List<Integer> sums = test.output(versions.get(0).of(timed(env, source(in), null)).uid("sums").map(Event::number));
+        start(env, this::run);
+        until(() -> sums.contains(100));
+        for (Version version : versions.subList(1, 3)) {
+            StreamTest next = new StreamTest();
+            next.output(version.of(timed(onCluster(next.env(), "v" + versions.indexOf(version)), source(in), null)).uid("sums")
+                    .map(Event::number));
+            JobExecutionException refusal = assertThrows(JobExecutionException.class, () -> next.env().execute(job));
+            assertEquals("STATE_INCOMPATIBLE", refusal.getReason(), refusal.getMessage());
+        }
+        produce(in, "a 12 50", "a 99 0");
+        until(() -> sums.contains(250));
+    }
+
+    @Test
+    void earlyResultsOfADayReachKafka() throws Exception {
+        String in = topic();
+        String out = topic();
+        long now = System.currentTimeMillis();
+        produce(in, "a " + now + " 1");
+        timed(env, source(in), null).window(TumblingEventTimeWindows.of(Duration.ofDays(1), Duration.ofMillis(now % 86_400_000)))
+                .earlyResults(Duration.ofMillis(100)).sum("number").map(sum -> sum.key() + sum.number())
+                .sinkTo(sink(out, 0).setDeliveryGuarantee(DeliveryGuarantee.EXACTLY_ONCE));
+        start(env, this::run);
+        assertEquals("a1", text(read(out, 1).get(0).value()));
+    }
+
+    @Test
+    void aTableIsReadFromItsBeginningAndFirstAtEveryStart() throws Exception {
+        String in = topic();
+        String table = topic();
+        Properties kafka = new Properties();
+        kafka.put(ConsumerConfig.BOOTSTRAP_SERVERS_CONFIG, KAFKA);
+        for (String last : List.of("k0", "k299")) {
+            produce(table, IntStream.rangeClosed(0, Integer.parseInt(last.substring(1))).mapToObj(n -> "k" + n).toArray(String[]::new));
+            produce(in, last + " 1 0");
+            StreamTest program = new StreamTest();
+            KeyedStream<String, String> rows = program.env().addSource(new KafkaSource<>(table, new SimpleStringSchema(), kafka))
+                    .uid("rows")
+                    .map(row -> {
+                        Thread.sleep(2); // stands for a larger table
+                        return row;
+                    }).keyBy(row -> row);
+            List<String> joined = program.output(timed(onCluster(program.env()), source(in), null).joinTable(rows).leftOuter()
+                    .apply((event, row) -> event.key() + " " + row).uid("join"));
+            Future<Void> running = start(program.env(), () -> program.env().execute(job));
+            until(() -> List.copyOf(joined).stream().anyMatch(line -> line.startsWith(last + " ")));
+            assertTrue(joined.contains(last + " " + last), joined.toString());
+            program.env().stop();
+            assertThrows(ExecutionException.class, running::get);
+            started.remove(program.env());
+        }
+    }
+
+    @Test
+    void valuesThatComeAfterAPauseReviseTheirSession() throws Exception {
+        String in = topic();
+        produce(in, "a 1 1");
+        List<String> results = test.output(timed(env, source(in), Duration.ofMillis(100)).window(EventTimeSessionWindows.withGap(TEN))
+                .aggregate(Aggregation.count(), (key, window, count, out) -> out.collect(window + " " + count + " " + Revision.of(out))));
+        start(env, this::run);
+        until(() -> results.size() == 1);
+        produce(in, "a 2 1");
+        until(() -> results.size() == 2);
+        assertEquals(List.of("[1, 11) [1] null", "[1, 12) [2] Revision[replaces=[[1, 11)]]"), results);
+    }
+
+    @Test
+    void withFlinksSemanticsEachBranchHasItsOwnTimeAndTheFutureCounts() throws Exception {
+        String in = topic();
+        long ahead = 4_000_000_000_000L;
+        DataStream<Long> times = env.enableFlinkSemantics().addSource(source(in)).map(text -> Long.parseLong(text) + ahead);
+        List<List<Long>> counts = Stream.of(0, 60).map(bound -> test.<Long>output(times.assignTimestampsAndWatermarks(
+                WatermarkStrategy.<Long>forBoundedOutOfOrderness(Duration.ofMillis(bound)).withTimestampAssigner((time, any) -> time))
+                .windowAll(TumblingEventTimeWindows.of(TEN))
+                .aggregate(Aggregation.count(), (key, window, count, out) -> count.forEach(out::collect)))).toList();
+        produce(in, 0, "1", "20");
+        produce(in, 1, "20");
+        start(env, this::run);
+        until(() -> !counts.get(0).isEmpty());
+        produce(in, 0, "2", "75");
+        produce(in, 1, "75");
+        until(() -> !counts.get(1).isEmpty());
+        assertEquals(List.of(1L, 2L), List.of(counts.get(0).get(0), counts.get(1).get(0)));
     }
 
     /** Counts by key and by subtask, and tells whether it knows a rule. */

@@ -225,4 +225,35 @@ class FlinkApiTest {
             assertEquals(file.getValue(), Modes.of(Map.of(), Map.of("HOLDFAST_CONFIG", path.toString())), file.getKey());
         }
     }
+
+    @Test
+    void differsATombstoneDoesNotFail() throws IOException {
+        JsonDeserializationSchema<Bean> schema = new JsonDeserializationSchema<>(Bean.class);
+        schema.open(new SchemaContext(FLINK));
+        assertNull(schema.deserialize(null));
+        assertEquals("", new SimpleStringSchema().deserialize(null));
+    }
+
+    @Test
+    void differsASourceWithoutWatermarksHasTheDefaultOnes() throws Exception {
+        env.enableFlinkSemantics().fromSource(new KafkaSource<>("in", new SimpleStringSchema(), new Properties()),
+                WatermarkStrategy.noWatermarks(), "in").windowAll(TumblingEventTimeWindows.of(Jobs.TEN)).max(0).print();
+        assertFalse(env.graph.compile().get(0).getKafkaSource().hasWatermarks(), "the nodes give a source without any the default");
+    }
+
+    @Test
+    void eachDifferenceOfThePageHasItsTest() throws IOException {
+        String page = Files.readString(Path.of("../../docs/migration.md"));
+        List<String> rows = page.substring(page.indexOf("### What still differs")).lines().dropWhile(line -> !line.startsWith("|---"))
+                .skip(1).takeWhile(line -> line.startsWith("|")).map(row -> row.replaceAll(".*\\| `(\\w+)` \\|$", "$1")).toList();
+        List<String> tests = new ArrayList<>();
+        try (java.util.stream.Stream<Path> files = Files.walk(Path.of("src/test/java"))) {
+            for (Path file : files.filter(Files::isRegularFile).toList()) {
+                java.util.regex.Pattern.compile("@Test\\s+void (\\w+)").matcher(Files.readString(file)).results()
+                        .forEach(found -> tests.add(found.group(1)));
+            }
+        }
+        assertEquals(List.of(), rows.stream().filter(row -> !tests.contains(row)).toList(), "rows without a test");
+        assertEquals(List.of(), tests.stream().filter(name -> name.startsWith("differs") && !rows.contains(name)).toList(), "no row");
+    }
 }

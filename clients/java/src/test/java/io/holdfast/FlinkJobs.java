@@ -1,6 +1,6 @@
 package io.holdfast;
 
-import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.*;
 
 import io.holdfast.functions.*;
 import io.holdfast.state.*;
@@ -135,7 +135,7 @@ abstract class FlinkJobs extends ValueJobs {
     }
 
     @Test
-    void windowsOfACountAndTheirTime() throws Exception {
+    void differsAWindowOfACountHasTheTimeOfItsLastValue() throws Exception {
         KeyedStream<Event, String> keyed = keyed("a 9 1", "a 8 2", "a 7 3", "a 16 4", "a 15 5", "a 14 6", "a 3 7");
         List<?> gapped = test.output(keyed.countWindow(2, 3).process(new Numbers<>()).map(line -> line.replaceAll(".* \\[", "[")));
         DataStream<Event> sums = keyed.countWindow(4, 2).sum("number");
@@ -144,8 +144,8 @@ abstract class FlinkJobs extends ValueJobs {
         List<?> byTheClock = test.output(keyed.window(TumblingProcessingTimeWindows.of(Duration.ofDays(100))).sum("number"));
         run();
         has(gapped, "[2, 3]", "[5, 6]");
-        has(times, "3 t=" + Long.MAX_VALUE, "10 t=" + Long.MAX_VALUE, "18 t=" + Long.MAX_VALUE);
-        has(thenByTime, "31");
+        has(times, "3 t=8", "10 t=16", "18 t=14");
+        has(thenByTime, "3", "28");
         has(byTheClock);
     }
 
@@ -263,5 +263,57 @@ abstract class FlinkJobs extends ValueJobs {
         }));
         run();
         has(numbers, "1");
+    }
+
+    @Test
+    void differsTimersAtTheEndOfTheInputAreLimited() throws Exception {
+        List<?> fired = test.output(keyed("a 1 1").process(new KeyedProcessFunction<String, Event, Long>() {
+            @Override
+            public void processElement(Event event, Context ctx, Collector<Long> out) {
+                ctx.timerService().registerEventTimeTimer(1);
+            }
+
+            @Override
+            public void onTimer(long time, OnTimerContext ctx, Collector<Long> out) {
+                ctx.timerService().registerEventTimeTimer(time + 1);
+                out.collect(time);
+            }
+        }));
+        run();
+        assertEquals(1_001, fired.size());
+    }
+
+    @Test
+    void differsOpenIsCalledOnceMore() throws Exception {
+        java.util.function.IntSupplier opened = new java.util.concurrent.atomic.AtomicInteger()::incrementAndGet; // shared by the copies
+        List<?> calls = test.output(keyed("a 1 1").map(new RichMapFunction<Event, Integer>() {
+            private int number;
+
+            @Override
+            public void open(OpenContext context) {
+                number = opened.getAsInt();
+            }
+
+            @Override
+            public Integer map(Event event) {
+                return number;
+            }
+        }));
+        run();
+        has(calls, "2");
+    }
+
+    @Test
+    void differsAMapStateHoldsNoNull() {
+        test.output(keyed("a 1 1").map(new RichMapFunction<Event, Event>() {
+            private final MapStateDescriptor<String, String> names = new MapStateDescriptor<>("names", Types.STRING, Types.STRING);
+
+            @Override
+            public Event map(Event event) throws Exception {
+                getRuntimeContext().getMapState(names).put("a", null);
+                return event;
+            }
+        }));
+        assertTrue(assertThrows(Exception.class, this::run).getMessage().contains("cannot hold null"));
     }
 }

@@ -78,8 +78,7 @@ final class LocalWindows implements LocalRunner.LocalStep {
             // A record in the gap between two windows has none, and only strict time calls it late.
             late = time - start < size || runner.strict && time + lateness <= now();
             for (long before = 0; time - start + before < size; before += slide) {
-                long end = start - before + size;
-                late &= !add(argument, row, start - before, end < start - before ? Long.MAX_VALUE : end);
+                late &= !add(argument, row, start - before, start - before + size);
             }
         }
         if (late) {
@@ -91,8 +90,7 @@ final class LocalWindows implements LocalRunner.LocalStep {
         List<LocalRunner.Row> rows = counted.computeIfAbsent(row.key(), any -> new ArrayList<>());
         rows.add(row);
         if (rows.size() % (assigner.getCountSlide() > 0 ? assigner.getCountSlide() : assigner.getCount()) == 0) {
-            emit(row.key(), rows.subList(Math.max(rows.size() - assigner.getCount(), 0), rows.size()),
-                    runner.strict ? Long.MAX_VALUE : row.time(), null, null);
+            emit(row.key(), rows.subList(Math.max(rows.size() - assigner.getCount(), 0), rows.size()), row.time(), null, null);
         }
     }
 
