@@ -13,6 +13,8 @@ export type Item = {
   end?: number
   /** A row of `Records.revisions`. */
   revision?: Buffer
+  /** In a window: how many records of its key came before it. */
+  arrival?: number
 } & {
   headers?: Buffer | null
   topic?: string
@@ -67,7 +69,9 @@ function panes(by: WindowAssigner, lateness: number, host: Host, result: (pane: 
     })
     return true
   }
-  return async (item, argument) => {
+  let arrivals = 0
+  return async (record, argument) => {
+    const item = { ...record, arrival: arrivals++ }
     if (host.marked()) return host.put(item, 1) // a revision is late, so that it is not added twice
     if (by.count) {
       const due = counted.push(item) % (by.countSlide || by.count) === 0
@@ -84,7 +88,8 @@ function panes(by: WindowAssigner, lateness: number, host: Host, result: (pane: 
 }
 
 const gcd = (a: number, b: number): number => (b ? gcd(b, a % b) : a)
-const inOrder = (items: Item[], host: Host) => (host.strict ? items : items.toSorted((a, b) => a.time - b.time))
+const inOrder = (items: Item[], host: Host) =>
+  items.toSorted((a, b) => (host.strict ? 0 : a.time - b.time) || (a.arrival ?? 0) - (b.arrival ?? 0))
 
 export function window(how: Window, key: Item["key"], host: Host): Keyed {
   const { assigner, aggregate, allowedLatenessMs, earlyResultsMs } = how

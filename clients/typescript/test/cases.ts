@@ -165,6 +165,19 @@ export const cases: Record<string, Case> = {
     want: perSecond("4,1", 7, 2, 3),
     options: { strictTime: true },
   },
+  "in strict time merged sessions have their values as they came": {
+    stream: () =>
+      byUser([
+        ["a", 101],
+        ["a", 50],
+        ["a", 73],
+      ])
+        .window({ gap: 50 })
+        .values()
+        .map((r) => r.value.map((e) => e.at)),
+    want: [[101, 50, 73]],
+    options: { strictTime: true },
+  },
   "the results of windows go into larger ones": {
     stream: () =>
       show(

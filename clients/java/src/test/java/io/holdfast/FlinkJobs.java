@@ -71,7 +71,10 @@ abstract class FlinkJobs extends ValueJobs {
         List<?> slidingDigits = test.output(sliding.aggregate(new Digits()));
         List<?> last = test.output(tumbling.reduce((a, b) -> b).union(sliding.reduce((a, b) -> b),
                 keyed.window(EventTimeSessionWindows.withGap(TEN)).reduce((a, b) -> b)).map(Event::number));
+        List<?> merged = test.output(keyed("a 21 1", "a 5 2", "a 13 3").window(EventTimeSessionWindows.withGap(TEN))
+                .process(new Numbers<>()));
         run();
+        has(merged, "a [5, 31) [1, 2, 3]");
         has(values, "a [0, 10) [1, 2, 3]");
         has(digits, "123");
         has(slidingDigits, "2", "123", "13");

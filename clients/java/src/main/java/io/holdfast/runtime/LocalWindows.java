@@ -32,6 +32,7 @@ final class LocalWindows implements LocalRunner.LocalStep {
     private final long lateness;
     private final boolean revises;
     private final List<Pane> panes = new ArrayList<>();
+    private final Map<LocalRunner.Row, Integer> arrivals = new IdentityHashMap<>();
     /** The records of each key, for windows of a count. */
     private final Map<ByteString, List<LocalRunner.Row>> counted = new HashMap<>();
 
@@ -64,6 +65,7 @@ final class LocalWindows implements LocalRunner.LocalStep {
     public void take(int argument, LocalRunner.Row row) throws Exception {
         long time = assigner.getProcessingTime() ? runner.clock() : row.time();
         boolean late;
+        arrivals.putIfAbsent(row, arrivals.size());
         if (runner.revising) {
             late = true;
         } else if (assigner.getCount() > 0) {
@@ -139,7 +141,8 @@ final class LocalWindows implements LocalRunner.LocalStep {
     /** Returns records in the order in which a node gives them. Accumulators get them as they come, one slice of time after the other. */
     private List<LocalRunner.Row> ordered(List<LocalRunner.Row> rows) {
         if (!step.getWindow().hasFold()) {
-            return runner.strict ? rows : rows.stream().sorted(Comparator.comparingLong(LocalRunner.Row::time)).toList();
+            return rows.stream().sorted(Comparator.<LocalRunner.Row>comparingLong(row -> runner.strict ? 0 : row.time())
+                    .thenComparing(arrivals::get)).toList();
         }
         long slice = BigInteger.valueOf(assigner.getSizeMs()).gcd(BigInteger.valueOf(assigner.getSlideMs())).longValue();
         return slice == 0 || assigner.getProcessingTime() ? rows
