@@ -192,11 +192,9 @@ test("dead letters have the record, the window or the pair", async () => {
   await write(input, [{ key: "a", at: 5, n: 0 }, ...bad, { key: "a", at: 15, n: 2 }])
   const keyed = events(input, { stop: "latest" })
   const sums = keyed.window({ size: 10 }).sum((event) => event.n)
-  const pairs = keyed.join(
-    hf.fromValues(["row"], { uid: "rows" }).keyBy(() => "a"),
-    { table: "newest" },
-  )
-  const divided = sums.map(({ value }) => 100n / BigInt(value)).union(pairs.map(({ left }) => 10n / BigInt(left.n)))
+  const counted = keyed.process({}, ({ n }) => (typeof n === "number" ? n : undefined)).keyBy(() => "a")
+  const pairs = counted.join(counted, { window: { size: 10 } })
+  const divided = sums.map(({ value }) => 100n / BigInt(value)).union(pairs.map(({ left }) => 10n / BigInt(left)))
   assertSame(await results(divided, { onRecordError: { ...dead, guarantee: "exactly-once" } }), [50n, 5n])
   const format = ({ headers, value }: hf.KafkaMessage) => [
     String(headers.find(([name]) => name.endsWith(".unit"))?.[1]),
@@ -207,7 +205,7 @@ test("dead letters have the record, the window or the pair", async () => {
     assertSame(letters, [
       ...bad.map((record) => ["record", record]),
       ["window", { key: "a", window: { start: 0, end: 10 }, result: 0 }],
-      ["pair", { key: "a", left: { key: "a", at: 5, n: 0 }, right: "row" }],
+      ["pair", { key: "a", window: { start: 0, end: 10 }, left: 0, right: 0 }],
     ])
   })
 })

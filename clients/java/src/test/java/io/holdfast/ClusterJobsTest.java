@@ -322,13 +322,13 @@ class ClusterJobsTest extends FlinkJobs {
         KeyedStream<Event, String> events = timed(env.setDeadLetterTopic(dead), source(in).setBounded(OffsetsInitializer.latest()), null);
         List<?> results = test.output(events.window(TumblingEventTimeWindows.of(TEN)).aggregate(Aggregation.sum(Event::number, Types.INT),
                 (key, window, sum, out) -> out.collect(100 / sum.iterator().next())));
-        List<?> pairs = test.output(events.map(Event::number).returns(Types.INT).keyBy(any -> "a")
-                .joinTable(env.fromData("row").returns(Types.STRING).keyBy(any -> "a")).apply((number, row) -> 10 / number));
+        KeyedStream<Integer, String> numbers = events.map(Event::number).returns(Types.INT).keyBy(any -> "a");
+        List<?> pairs = test.output(numbers.join(numbers).window(TumblingEventTimeWindows.of(TEN)).apply((left, right) -> 10 / left));
         run();
         has(results, "50");
         has(pairs, "5");
-        assertEquals(List.of("pair {\"key\":\"a\",\"left\":0,\"right\":\"row\"}", "record a no-time 1",
-                "window {\"key\":\"a\",\"window\":{\"start\":0,\"end\":10},\"result\":0}"), letters(dead, 3));
+        assertEquals(List.of("pair {\"key\":\"a\",\"left\":0,\"right\":0,\"window\":{\"start\":0,\"end\":10}}", "record a no-time 1",
+                "window {\"key\":\"a\",\"result\":0,\"window\":{\"start\":0,\"end\":10}}"), letters(dead, 3));
     }
 
     private interface Version {

@@ -71,7 +71,14 @@ abstract class FailingJobs extends Jobs {
                 .apply(divide));
         List<?> unmatched = test.output(events("a 1 1", "a 1 0", "a 1 2").keyBy(Event::key).intervalJoin(events("b 0 0").keyBy(Event::key))
                 .between(Duration.ZERO, TEN).leftOuter().apply(divide));
+        List<?> ofOneRecord = test.output(events("a 1 1", "a 1 0", "a 1 2").keyBy(Event::key).intervalJoin(events("a 2 0")
+                .keyBy(Event::key))
+                .between(Duration.ZERO, TEN).apply(divide));
+        List<?> ofTheOther = test.output(events("a 1 0").keyBy(Event::key).intervalJoin(events("a 2 1", "a 2 0", "a 2 2").keyBy(Event::key))
+                .between(Duration.ZERO, TEN).apply((left, right) -> divide.join(right, left)));
         run();
+        has(ofOneRecord, "100", "50");
+        has(ofTheOther, "100", "50");
         has(waited, "100", "50");
         has(unmatched, "100", "50");
     }
