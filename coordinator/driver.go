@@ -245,6 +245,8 @@ func (d *Driver) findLost(now time.Time, j jobState) []*internalv1.Command {
 		}
 		if slices.Contains(d.reports[st.NodeId].stopped, st.SessionId) {
 			lose.Error = Failure(lose.Error.Reason, "the operator process was stopped: it closed its stream", "stopped", "true")
+		} else if d.moved(now, j, st) {
+			lose.Error = Failure(lose.Error.Reason, "it was moved to another node, and begins there from the newest checkpoint", "stopped", "true")
 		} else if d.fresh(now, st.NodeId) && !d.isBack(now, j, st) {
 			lose.Died, lose.InHand = true, d.inHand(st).GetRecord()
 		}

@@ -20,6 +20,8 @@ const (
 	stayTime = 10 * time.Minute
 	// afterCheckpoint is when an attempt that ends with its stream may be moved: little is processed again.
 	afterCheckpoint = time.Second
+	// restartSlack is how many more streams a node may have than another one before an attempt is ended only to spread its output.
+	restartSlack = 8
 )
 
 // asked is a stream, by its slot, that was asked to go to another node.
@@ -53,7 +55,11 @@ func (d *Driver) Moves(now time.Time, m *Machine, node string) (out []*internalv
 			load = running
 		}
 		to := leastLoaded(hosts, load)
-		if load[node]-load[to.NodeId] <= slack(load, len(hosts)) || !d.movable(now, m, node, s, false) {
+		allowed := slack(load, len(hosts))
+		if id, holds := m.bySession[s.SessionId]; holds && !resumable(m.bySubtask[id]) && !onHost(m.bySubtask[id].job) {
+			allowed = max(allowed, restartSlack)
+		}
+		if load[node]-load[to.NodeId] <= allowed || !d.movable(now, m, node, s, false) {
 			continue
 		}
 		load[node]--
@@ -132,6 +138,12 @@ func (d *Driver) moving(now time.Time, st subtaskState) bool {
 	a, ok := d.spread.asked[st.InstanceId]
 	return ok && now.Sub(a.at) < moveTime && !d.exited(st.ProcessId) &&
 		!slices.ContainsFunc(d.reports[a.to].streams, func(s *internalv1.OperatorStream) bool { return s.InstanceId == st.InstanceId })
+}
+
+// moved tells whether the stream that had a subtask was asked to go, and has come to the other node.
+func (d *Driver) moved(now time.Time, j jobState, st subtaskState) bool {
+	a, ok := d.spread.asked[st.InstanceId]
+	return ok && a.to != st.NodeId && now.Sub(a.at) < moveTime+d.cfg.ReconnectGrace && d.isBack(now, j, st)
 }
 
 // movable tells whether a stream may be asked to go now. For one with a subtask of a region all others of that begin again: only

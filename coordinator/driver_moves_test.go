@@ -224,3 +224,23 @@ func BenchmarkDriver_StepOf500Jobs(b *testing.B) {
 		}
 	}
 }
+
+// A move would restart a healthy job for little gain.
+func TestMoves_AFewJobsWithOutputOnTheirHostStay(t *testing.T) {
+	c := newCrowd(t, 4, withSink)
+	for _, s := range c.streams["n1"] {
+		s.OperatorUids = append(s.OperatorUids, "sink")
+	}
+	for range 400 {
+		c.passMoving(100 * time.Millisecond)
+		for _, j := range c.m.jobs {
+			if v, _ := c.m.Subtask(j.Vertices[0].Subtasks[0].Id); v.Pending != nil {
+				c.must(ready(v.ID, v.Token, v.LastSeq+1, v.Pending.ID, 100))
+				c.must(ackOutput(v.ID, v.Token, v.Pending.ID, inlineOutput("sink", 0, "")))
+			}
+		}
+	}
+	if done := c.m.jobs[0].LatestCompleted; c.asked != 0 || done < 2 {
+		t.Errorf("%d attempts were moved in %d checkpoints", c.asked, done)
+	}
+}
