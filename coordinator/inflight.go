@@ -55,16 +55,40 @@ func (m *Machine) inFlightLimit(ref subtaskRef) int {
 // another one has.
 func (m *Machine) goesOnInFlight(j jobState) bool {
 	next := m.candidateOf(j)
-	return next.GetRescales() && !EventTime(j.Spec) && len(lostEdges(next.Spec, next.Vertices, j.Vertices)) == 0
+	return next.GetRescales() && !EventTime(j.Spec) && len(lostEdges(next.Spec, next.Vertices, j.Vertices, m.ClusterVersion())) == 0
+}
+
+// InputFor finds the input of an operator that takes what was on its way to it in an earlier version: the one from the same sender, or else
+// the one at the same place, whose sender is new.
+func InputFor(spec *holdfastv1.JobSpec, uid string, input uint32, from string) (uint32, string, bool) {
+	at := slices.IndexFunc(spec.Operators, func(o *holdfastv1.Operator) bool { return o.Uid == uid })
+	if at < 0 {
+		return 0, "", false
+	}
+	inputs := spec.Operators[at].Inputs
+	there := int(input) < len(inputs)
+	if there && inputs[input].OperatorUid == from {
+		return input, from, true
+	}
+	if i := slices.IndexFunc(inputs, func(in *holdfastv1.OperatorInput) bool { return in.OperatorUid == from }); i >= 0 {
+		return uint32(i), from, true
+	}
+	if there {
+		return input, inputs[input].OperatorUid, true
+	}
+	return 0, "", false
 }
 
 // Where a job has an operator in one chain with its input, records that were in flight between the two have no edge. Then that
 // operator begins a chain of its own, for as long as the job has this parallelism.
 
 // lostEdges are the operators of a specification to which vertices of an earlier job have an edge, and its own vertices have not.
-func lostEdges(spec *holdfastv1.JobSpec, vertices, earlier []vertexState) (uids []string) {
+func lostEdges(spec *holdfastv1.JobSpec, vertices, earlier []vertexState, version uint32) (uids []string) {
 	for _, v := range earlier {
 		for _, e := range v.Inputs {
+			if input, from, ok := InputFor(spec, e.OperatorUid, e.Input, e.FromUid); ok && gateOpen(Version8, version) {
+				e = &internalv1.Edge{OperatorUid: e.OperatorUid, Input: input, FromUid: from}
+			}
 			here := func(v vertexState) bool {
 				return slices.ContainsFunc(v.Inputs, func(x *internalv1.Edge) bool {
 					return x.OperatorUid == e.OperatorUid && x.Input == e.Input && x.FromUid == e.FromUid
@@ -100,7 +124,7 @@ func KeepEdges(spec *holdfastv1.JobSpec, flying []*holdfastv1.InFlightRecords, v
 	for _, r := range flying {
 		edges.Inputs = append(edges.Inputs, &internalv1.Edge{OperatorUid: r.OperatorUid, Input: r.Input, FromUid: r.FromUid})
 	}
-	if with := withChains(spec, lostEdges(spec, buildVertices(spec, version), []vertexState{edges}), version); with != nil {
+	if with := withChains(spec, lostEdges(spec, buildVertices(spec, version), []vertexState{edges}, version), version); with != nil {
 		spec.Operators = with.Operators
 	}
 }
@@ -120,7 +144,7 @@ func (m *Machine) keepFlyingEdges(j jobState, r *internalv1.Restore) {
 			}
 		}
 	}
-	spec := withChains(j.Spec, lostEdges(j.Spec, j.Vertices, flying), m.ClusterVersion())
+	spec := withChains(j.Spec, lostEdges(j.Spec, j.Vertices, flying, m.ClusterVersion()), m.ClusterVersion())
 	if spec == nil {
 		return
 	}
@@ -154,7 +178,7 @@ func (m *Machine) StreamsOf(jobID string) int {
 		return 0
 	}
 	if old := m.byID[j.ReplacesJobId]; old != nil && waits(j) {
-		if spec := withChains(j.Spec, lostEdges(j.Spec, j.Vertices, old.Vertices), m.ClusterVersion()); spec != nil {
+		if spec := withChains(j.Spec, lostEdges(j.Spec, j.Vertices, old.Vertices, m.ClusterVersion()), m.ClusterVersion()); spec != nil {
 			return countSubtasks(&internalv1.Job{Vertices: buildVertices(spec, m.ClusterVersion())})
 		}
 	}

@@ -25,10 +25,10 @@ func (m *States) InFlight(ctx context.Context, log *slog.Logger, subtask, token 
 		return nil, err
 	}
 	log = log.With("subtask", subtask, "checkpoint", sub.restore.CheckpointID, "what", "records between subtasks")
-	return retryRestore(ctx, log, sub, time.Now(), func() ([]*holdfastv1.InFlight, error) { return m.tryInFlight(ctx, sub) })
+	return retryRestore(ctx, log, sub, time.Now(), func() ([]*holdfastv1.InFlight, error) { return m.tryInFlight(ctx, log, sub) })
 }
 
-func (m *States) tryInFlight(ctx context.Context, sub *subject) ([]*holdfastv1.InFlight, error) {
+func (m *States) tryInFlight(ctx context.Context, log *slog.Logger, sub *subject) ([]*holdfastv1.InFlight, error) {
 	if sub.restore.From == nil {
 		if sub.restore.InFlight == nil {
 			return nil, nil
@@ -45,7 +45,37 @@ func (m *States) tryInFlight(ctx context.Context, sub *subject) ([]*holdfastv1.I
 	if err != nil {
 		return nil, err
 	}
+	for _, f := range all {
+		for _, records := range f.Records {
+			if !reroute(sub.spec, records, func(uid string) bool { return r.Operator(uid) == nil }) {
+				log.Warn("records that were on their way to an operator are dropped: this version has neither it nor a new one in its place",
+					"operator", records.OperatorUid, "from", records.FromUid, "records", len(records.Batch.GetKeyLengths()))
+			}
+		}
+	}
 	return all, m.checkEdges(sub, all)
+}
+
+// reroute addresses records to the input that takes them in this version: one of their operator or, if that is gone, that of the only
+// new operator behind their sender. It returns false if there is none.
+func reroute(spec *holdfastv1.JobSpec, r *holdfastv1.InFlightRecords, isNew func(uid string) bool) bool {
+	if input, from, ok := coordinator.InputFor(spec, r.OperatorUid, r.Input, r.FromUid); ok {
+		r.Input, r.FromUid = input, from
+		return true
+	}
+	var heirs []*holdfastv1.InFlightRecords
+	for _, o := range spec.Operators {
+		for i, in := range o.Inputs {
+			if in.OperatorUid == r.FromUid && isNew(o.Uid) {
+				heirs = append(heirs, &holdfastv1.InFlightRecords{OperatorUid: o.Uid, Input: uint32(i)})
+			}
+		}
+	}
+	if len(heirs) != 1 {
+		return false
+	}
+	r.OperatorUid, r.Input = heirs[0].OperatorUid, heirs[0].Input
+	return true
 }
 
 // checkEdges refuses records for an operator of the subtask's chain that come on no edge any more: nobody could give them to it.
