@@ -150,29 +150,11 @@ func keepFlows(before report, streams []*internalv1.OperatorStream) {
 // DescribeFlow adds to a description of the machine's what hosts say of the flow through its subtasks, and brings its totals up to date.
 // A description without subtasks gets only its totals.
 func (d *Driver) DescribeFlow(now time.Time, m *Machine, to *holdfastv1.JobDescription) {
-	id := to.GetSummary().GetJobId()
-	j := m.byID[id]
+	j := m.byID[to.GetSummary().GetJobId()]
 	if j == nil || ended(j.Status) {
 		return
 	}
-	type attempt struct{ subtask, token uint64 }
-	flows := map[attempt]*holdfastv1.SubtaskFlow{}
-	for _, r := range d.reports {
-		if now.Sub(r.at) > d.cfg.NodeSilence {
-			continue
-		}
-		for _, s := range r.byJob[id] {
-			if f := s.Flow; f != nil {
-				flows[attempt{f.SubtaskId, f.FencingToken}] = f.Flow
-			}
-		}
-	}
-	flowOf := func(st subtaskState) *holdfastv1.SubtaskFlow {
-		if st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING {
-			return nil
-		}
-		return flows[attempt{st.Id, st.FencingToken}]
-	}
+	flowOf := d.flows(now, j)
 	to.Totals = currentTotals(j, func(st subtaskState) []*holdfastv1.OperatorTotals { return flowOf(st).GetTotals() })
 	sumLosses(to.Summary, to.Totals)
 	i := 0
@@ -183,4 +165,26 @@ func (d *Driver) DescribeFlow(now time.Time, m *Machine, to *holdfastv1.JobDescr
 		}
 		i++
 	})
+}
+
+// flows returns a function that gives what the host of a running subtask has reported of late, or nil.
+func (d *Driver) flows(now time.Time, j jobState) func(subtaskState) *holdfastv1.SubtaskFlow {
+	type attempt struct{ subtask, token uint64 }
+	flows := map[attempt]*holdfastv1.SubtaskFlow{}
+	for _, r := range d.reports {
+		if now.Sub(r.at) > d.cfg.NodeSilence {
+			continue
+		}
+		for _, s := range r.byJob[j.JobId] {
+			if f := s.Flow; f != nil {
+				flows[attempt{f.SubtaskId, f.FencingToken}] = f.Flow
+			}
+		}
+	}
+	return func(st subtaskState) *holdfastv1.SubtaskFlow {
+		if st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING {
+			return nil
+		}
+		return flows[attempt{st.Id, st.FencingToken}]
+	}
 }

@@ -1,8 +1,10 @@
 package coordinator
 
 import (
+	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -126,3 +128,31 @@ func (m *Machine) countedBy(st subtaskState, attempt []*holdfastv1.OperatorTotal
 
 // ChainOf returns the uids of the operators that a subtask runs. They must not be changed.
 func (m *Machine) ChainOf(subtask uint64) []string { return m.bySubtask[subtask].vertex.GetChain() }
+
+// Totals returns those of the jobs that work, by name, with what the attempts have reported to the driver if there is one.
+func (m *Machine) Totals(d *Driver, now time.Time) map[string][]*holdfastv1.OperatorTotals {
+	out := map[string][]*holdfastv1.OperatorTotals{}
+	for _, j := range m.jobs {
+		if ended(j.Status) || waits(j) {
+			continue
+		}
+		var reported func(subtaskState) []*holdfastv1.OperatorTotals
+		if d != nil {
+			flowOf := d.flows(now, j)
+			reported = func(st subtaskState) []*holdfastv1.OperatorTotals { return flowOf(st).GetTotals() }
+		}
+		out[j.Spec.Name] = currentTotals(j, reported)
+	}
+	return out
+}
+
+// DropReasons words the counts of dropped records that are not 0, such as "3 late, 1 skipped".
+func DropReasons(late, skipped, deadLettered uint64) string {
+	var parts []string
+	for i, n := range []uint64{late, skipped, deadLettered} {
+		if n > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", n, []string{"late", "skipped", "dead-lettered"}[i]))
+		}
+	}
+	return strings.Join(parts, ", ")
+}

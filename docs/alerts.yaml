@@ -46,6 +46,10 @@ groups:
         expr: sum by (job_name, operator) (increase(holdfast_stateserver_source_failed_records_total[10m])) > 0
         annotations:
           summary: Job {{ $labels.job_name }} has skipped records of {{ $labels.operator }}, or sent them to its dead-letter topic.
+      - alert: HoldfastRecordsDropped
+        expr: max by (job_name, reason) (increase(holdfast_stateserver_job_dropped_records_total[10m])) > 0
+        annotations:
+          summary: Job {{ $labels.job_name }} has dropped records ({{ $labels.reason }}). `holdfast describe {{ $labels.job_name }}` says where and why.
       # Set the limit to several times the longest interval between checkpoints.
       - alert: HoldfastCheckpointsDoNotComplete
         expr: time() - max by (job_name) (holdfast_coordinator_newest_checkpoint_timestamp_seconds) > 300

@@ -126,7 +126,11 @@ func (j *job) notices() (out []notice) {
 }
 
 func jobPage(j *job, p *page) error {
+	p.Notices = append(p.Notices, j.operatorNotices()...)
 	p.add(block{Tiles: j.tiles()}, block{Title: "Job graph", Text: j.bottleneck(), Graph: drawGraph(j, nil)}, j.chainTable().card())
+	if len(j.GetTotals()) > 0 {
+		p.add(j.totalsTable().card())
+	}
 	if charts := j.trends.charts(j.id()); len(charts) > 0 {
 		p.add(block{Title: "The last five minutes", Charts: charts, Note: "The node notes these figures while a page of the job is open."})
 	}
@@ -144,6 +148,9 @@ func (j *job) tiles() []fact {
 		{"Lag", known(all.lag, count).noted("records, at the last checkpoint")},
 		{"Latest checkpoint", checkpoint},
 		{"Subtasks", textf("%d / %d", s.GetSubtasksRunning(), s.GetSubtasks()).noted(fmt.Sprintf("%s, %d on standby", plural(s.GetRestarts(), "restart"), j.GetStandbySlots()))},
+	}
+	if len(j.GetTotals()) > 0 {
+		tiles = append(tiles, j.droppedTile())
 	}
 	if all.watermark != nil {
 		tiles = append(tiles, fact{"Event time", text(behind(*all.watermark)).noted(j.heldBack(all.heldBackBy))})
@@ -193,7 +200,7 @@ func (j *job) chainTable() *table {
 			name.Note = strings.TrimSpace(name.Note + " → " + plain(o.GetUid()))
 		}
 		t.add(name, c.status(), textf("%d / %d", c.running(), len(c.subtasks)), known(c.in, perSecond), known(c.out, perSecond),
-			c.loadCell(), c.pressureCell(), c.watermarkCell(), id(c.late), known(c.lag, count))
+			c.loadCell(), c.pressureCell(), c.watermarkCell(), id(j.lateIn(c)), known(c.lag, count))
 	}
 	return t.compact()
 }

@@ -49,7 +49,7 @@ func subtaskTable(c *chain) *table {
 }
 
 func watermarkTable(c *chain) *table {
-	t := newTable("Watermarks", "", "Subtask", "Watermark", "Against the clock", "*Held back by", "#Late records")
+	t := newTable("Watermarks", "", "Subtask", "Watermark", "Against the clock", "*Held back by", "#Late in this attempt")
 	for _, s := range c.subtasks {
 		if f := s.GetFlow(); f != nil && f.WatermarkMs != nil {
 			t.add(number(s.GetIndex()), text(eventTime(f.GetWatermarkMs())), text(behind(f.GetWatermarkMs())), code(f.GetHeldBackBy()), number(f.GetLateRecords()))

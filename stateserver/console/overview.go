@@ -20,17 +20,17 @@ func overviewPage(v *visit) (*page, error) {
 	slices.SortStableFunc(jobs, func(a, b *holdfastv1.JobSummary) int {
 		return cmp.Or(cmp.Compare(b.GetEndedMs(), a.GetEndedMs()), cmp.Compare(a.GetName(), b.GetName()))
 	})
-	running := newTable("Running jobs", "No job is running. Start one with: holdfast run -- PROGRAM", "*Job", "Status", "#Subtasks", "Started", "#Duration", "#Checkpoint", "#Restarts")
-	ended := newTable("Completed jobs", "No job has ended.", "*Job", "Status", "Started", "Ended", "#Duration", "#Restarts")
+	running := newTable("Running jobs", "No job is running. Start one with: holdfast run -- PROGRAM", "*Job", "Status", "#Subtasks", "Started", "#Duration", "#Checkpoint", "#Restarts", "#Dropped")
+	ended := newTable("Completed jobs", "No job has ended.", "*Job", "Status", "Started", "Ended", "#Duration", "#Restarts", "#Dropped")
 	for _, j := range jobs {
 		name := cell{Text: plain(j.GetName()), Path: jobPath(j.GetName())}
 		if coordinator.Ended(j.GetStatus()) {
 			name.Path = jobPath(j.GetJobId()) // its name may be another job's by now
-			ended.add(name, jobStatus(j), text(moment(j.GetCreatedMs())), text(moment(j.GetEndedMs())), jobDuration(j), number(j.GetRestarts()))
+			ended.add(name, jobStatus(j), text(moment(j.GetCreatedMs())), text(moment(j.GetEndedMs())), jobDuration(j), number(j.GetRestarts()), dropped(j))
 			continue
 		}
 		running.add(name, jobStatus(j), textf("%d / %d", j.GetSubtasksRunning(), j.GetSubtasks()), text(moment(j.GetCreatedMs())), jobDuration(j),
-			id(j.GetLatestCompletedCheckpoint()), number(j.GetRestarts()))
+			id(j.GetLatestCompletedCheckpoint()), number(j.GetRestarts()), dropped(j))
 	}
 	tiles := jobTiles(jobs)
 	if c, err := v.describeCluster(); err == nil { // the jobs are worth showing without it

@@ -213,3 +213,9 @@ func TestDiff_RefusesWhatIsTooLarge(t *testing.T) {
 	})
 	r.want(r.get("/jobs/j/state/diff?a=7&b=live"), 422, "up to 100,000 keys and 32.0 MiB, and checkpoint 7 has more")
 }
+
+func TestPages_ShowDroppedRecords(t *testing.T) {
+	r := startRig(t)
+	r.want(r.get("/"), 200, "12 late")
+	r.want(r.get("/jobs/1"), 200, "12 late at ")
+}

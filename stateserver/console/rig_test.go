@@ -100,7 +100,7 @@ func (n *node) OIDC() (access.OIDC, bool) { return n.issuer, n.issuer.Issuer != 
 func oddJob() *holdfastv1.JobDescription {
 	failure := &holdfastv1.Error{Reason: holdfastv1.ErrorReason_ERROR_REASON_SINK_MARKER_LOST, Message: odd, Metadata: map[string]string{"stack": odd, odd: odd}}
 	return &holdfastv1.JobDescription{
-		Summary: &holdfastv1.JobSummary{JobId: "1", Name: odd, Status: holdfastv1.JobStatus_JOB_STATUS_SUSPENDED, Release: odd, LatestCompletedCheckpoint: 7},
+		Summary: &holdfastv1.JobSummary{JobId: "1", Name: odd, Status: holdfastv1.JobStatus_JOB_STATUS_SUSPENDED, Release: odd, LatestCompletedCheckpoint: 7, Late: 12},
 		Spec: &holdfastv1.JobSpec{Checkpoint: &holdfastv1.CheckpointConfig{IntervalMs: 1000, SavepointDirectory: odd}, Operators: []*holdfastv1.Operator{
 			{Uid: "in", Name: odd, Parallelism: 2, Source: &holdfastv1.SourceSpec{Topics: []string{odd}, Properties: map[string]string{odd: odd}}},
 			{Uid: odd, Parallelism: 2, States: []*holdfastv1.StateDescriptor{{Name: odd, Type: "string"}},
@@ -111,6 +111,7 @@ func oddJob() *holdfastv1.JobDescription {
 		Reason: failure, Exceptions: []*holdfastv1.ExceptionRecord{{Error: failure}}, WaitsFor: odd,
 		Sinks:       []*holdfastv1.SinkDescription{{Id: "s", Topics: []string{odd}, Problem: failure}},
 		Generations: []*holdfastv1.Generation{{Number: 1, Difference: odd}},
+		Totals:      []*holdfastv1.OperatorTotals{{OperatorUid: odd, Late: 12, Notices: []*holdfastv1.Notice{{Kind: "late", Text: odd}}}},
 	}
 }
 

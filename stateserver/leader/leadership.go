@@ -158,6 +158,13 @@ func (l *Leadership) DescribeFlow(m *coordinator.Machine, d *holdfastv1.JobDescr
 	}
 }
 
+// Totals returns those of the jobs that have not ended, by name. Only the leader knows more than the newest checkpoint.
+func (l *Leadership) Totals(m *coordinator.Machine) map[string][]*holdfastv1.OperatorTotals {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return m.Totals(l.driver, l.now())
+}
+
 // Run leads whenever this node is the leader, until ctx ends.
 func (l *Leadership) Run(ctx context.Context) {
 	changes, stop := l.store.LeaderChanges()

@@ -6,7 +6,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -26,6 +25,9 @@ An exception is how an attempt failed: USER (the program failed), EXTERNAL (some
 outside failed, such as Kafka) or INTERNAL (Holdfast or the client library failed). An
 attempt that is LOST, because its process or node is gone, does not count against the
 restart strategy. --exceptions shows the newest 16 of both.
+
+A job that has dropped records (late, skipped or dead-lettered) says so at the top. The
+totals count since the job began, through restarts and new versions.
 
 Where records go through several operators, a table has how many in the last seconds, and
 what the slowest subtask does with its time: an operator that begins a chain stands for
@@ -79,6 +81,7 @@ func (a *app) writeDescription(w io.Writer, v descriptionView) error {
 	} else {
 		a.field(w, "status", "%s", a.style.Word(v.Status))
 	}
+	a.writeDropped(w, v)
 	a.field(w, "created", "%s", render.Time(v.CreatedMs))
 	if v.EndedMs != 0 {
 		a.field(w, "ended", "%s", render.Time(v.EndedMs))
@@ -113,13 +116,8 @@ func (a *app) writeDescription(w io.Writer, v descriptionView) error {
 			a.field(w, "hot keys", "%s: subtask %d has %s of its records", f.OperatorUID, *f.SlowestSubtask, hotText(f.HotKeys))
 		}
 	}
-	if text := eventTime(v.SubtaskList, time.Now()); text != "" {
-		a.field(w, "event time", "%s", text)
-	}
-	for _, f := range v.Flow {
-		if f.LateRecords > 0 {
-			a.field(w, "late", "%s: %s came too late since its attempts began", f.OperatorUID, plural(int(f.LateRecords), "record", "records"))
-		}
+	if v.eventTime != "" {
+		a.field(w, "event time", "%s", v.eventTime)
 	}
 	if v.RestartStrategy != "" {
 		a.field(w, "restart", "%s", v.RestartStrategy)
@@ -177,7 +175,7 @@ func descriptionTables(v descriptionView) []render.Table {
 			positions.Add(name, fmt.Sprintf("%s/%d", p.Topic, p.Partition), p.NextOffset, dashNil(p.HighWatermark), dashNil(p.Lag))
 		}
 	}
-	return []render.Table{generationTable(v.Generations), operators, flowTable(v.Flow), subtasks, sizes, positions, sinkTable(v.Sinks)}
+	return []render.Table{generationTable(v.Generations), operators, totalsTable(v.Totals), flowTable(v.Flow), subtasks, sizes, positions, sinkTable(v.Sinks)}
 }
 
 // limit is that of a state, and from 80 % on how full it is.

@@ -94,7 +94,7 @@ func viewSubtaskFlow(f *holdfastv1.SubtaskFlow, keyType string) *subtaskFlowView
 	return &subtaskFlowView{
 		RecordsIn: f.GetRecordsInPerSecond(), BytesIn: f.BytesInPerSecond, RecordsOut: f.RecordsOutPerSecond, BytesOut: f.BytesOutPerSecond,
 		QueuePercent: f.QueuePercent, timesView: timesView{f.BusyMsPerSecond, f.IdleMsPerSecond, f.BackpressuredMsPerSecond},
-		HotKeys: viewHotKeys(f.GetHotKeys(), keyType), timeView: timeView{f.WatermarkMs, f.GetHeldBackBy(), f.GetLateRecords()},
+		HotKeys: viewHotKeys(f.GetHotKeys(), keyType), timeView: timeView{f.WatermarkMs, f.DataTimeMs, f.GetHeldBackBy(), f.GetLateRecords()},
 	}
 }
 

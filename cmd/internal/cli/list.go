@@ -158,6 +158,9 @@ func (a *app) writeJobs(w io.Writer, list []listedJob, f listFlags) error {
 	}
 	var notes []string
 	for _, j := range list {
+		if j.count() > 0 && (!j.ended || f.all || len(f.statuses) > 0) {
+			notes = append(notes, fmt.Sprintf("%s has dropped %s (%s); `holdfast describe` says where and why", j.Name, plural(j.count(), "record", "records"), j.reasons()))
+		}
 		if j.CheckpointsHeld != "" {
 			notes = append(notes, j.Name+": "+j.CheckpointsHeld)
 		}

@@ -28,6 +28,7 @@ type jobView struct {
 	CheckpointsHeld string `json:"checkpoints_held,omitempty"`
 	Generation      uint32 `json:"generation,omitempty"`
 	Release         string `json:"release,omitempty"`
+	droppedView
 }
 
 func viewJob(j *holdfastv1.JobSummary) jobView {
@@ -37,6 +38,7 @@ func viewJob(j *holdfastv1.JobSummary) jobView {
 		Subtasks: j.GetSubtasks(), SubtasksRunning: j.GetSubtasksRunning(),
 		LatestCompletedCheckpoint: j.GetLatestCompletedCheckpoint(), Restarts: j.GetRestarts(),
 		CheckpointsHeld: j.GetCheckpointsHeld(), Generation: j.GetGeneration(), Release: j.GetRelease(),
+		droppedView: droppedView{j.GetLate(), j.GetSkipped(), j.GetDeadLettered()},
 	}
 }
 
@@ -190,12 +192,16 @@ type descriptionView struct {
 	// Generations are the versions of its program, oldest first.
 	Generations []generationView `json:"generations,omitempty"`
 	Locked      bool             `json:"locked,omitempty"`
+	// Totals are by operator, since the first generation began.
+	Totals []totalsView `json:"totals,omitempty"`
 
 	// What only people read: whether no process works on the job, its restarts without those
 	// after a stop, and the records a second.
 	waits    bool
 	restarts uint64
 	rate     string
+	// eventTime is how far it has come at the ends of the job.
+	eventTime string
 }
 
 func viewDescription(d *holdfastv1.JobDescription) descriptionView {
@@ -238,7 +244,8 @@ func viewDescription(d *holdfastv1.JobDescription) descriptionView {
 	for _, s := range d.GetSubtasks() {
 		v.SubtaskList = append(v.SubtaskList, viewSubtask(s, keyTypes[s.GetOperatorUid()]))
 	}
-	v.Flow = viewFlow(v.SubtaskList)
+	v.Flow, v.Totals = viewFlow(v.SubtaskList), viewTotals(d.GetTotals())
+	v.eventTime = eventTime(v.SubtaskList, senders(d.GetSpec()), time.Now())
 	if f := slowest(v.Flow); f != nil {
 		v.SlowestOperator = f.OperatorUID
 	}

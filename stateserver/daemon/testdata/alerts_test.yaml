@@ -28,6 +28,8 @@ tests:
       - {series: 'holdfast_stateserver_source_lag_records{job="holdfast",instance="n3",job_name="clicks",operator="source"}', values: '0 0 0 0+1500x77'}
       - {series: 'holdfast_stateserver_source_failed_records_total{job="holdfast",instance="n1",job_name="payments",operator="source"}', values: '0x80'}
       - {series: 'holdfast_stateserver_source_failed_records_total{job="holdfast",instance="n3",job_name="clicks",operator="source"}', values: '0x70 0+1x9'}
+      - {series: 'holdfast_stateserver_job_dropped_records_total{job="holdfast",instance="n1",job_name="payments",reason="late"}', values: '4x80'}
+      - {series: 'holdfast_stateserver_job_dropped_records_total{job="holdfast",instance="n1",job_name="clicks",reason="late"}', values: '0x70 7x9'}
       - {series: 'holdfast_coordinator_sink_units{job="holdfast",instance="n1",job_name="payments"}', values: '1x80'}
       - {series: 'holdfast_coordinator_sink_units{job="holdfast",instance="n1",job_name="clicks"}', values: '0+5x80'}
       - {series: 'holdfast_coordinator_sinks_with_problem{job="holdfast",instance="n1",job_name="payments"}', values: '0x80'}
@@ -47,6 +49,11 @@ tests:
         exp_alerts:
           - exp_labels: {job_name: clicks, operator: source}
             exp_annotations: {summary: 'Job clicks has skipped records of source, or sent them to its dead-letter topic.'}
+      - alertname: HoldfastRecordsDropped
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job_name: clicks, reason: late}
+            exp_annotations: {summary: 'Job clicks has dropped records (late). `holdfast describe clicks` says where and why.'}
       # All is well in the first minutes.
       - {alertname: HoldfastCheckpointsDoNotComplete, eval_time: 5m, exp_alerts: []}
       - {alertname: HoldfastJobStalled, eval_time: 2m, exp_alerts: []}

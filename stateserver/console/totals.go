@@ -1,0 +1,66 @@
+package console
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// dropped counts the records of a job that have no part in its results, and says why.
+func dropped(s *holdfastv1.JobSummary) cell {
+	all := s.GetLate() + s.GetSkipped() + s.GetDeadLettered()
+	if all == 0 {
+		return number(all)
+	}
+	return cell{Text: count(all), Tone: warn, Note: coordinator.DropReasons(s.GetLate(), s.GetSkipped(), s.GetDeadLettered())}
+}
+
+// droppedTile also says where.
+func (j *job) droppedTile() fact {
+	tile := dropped(j.GetSummary())
+	var places []string
+	for _, t := range j.GetTotals() {
+		if reasons := coordinator.DropReasons(t.GetLate(), t.GetSkipped(), t.GetDeadLettered()); reasons != "" {
+			places = append(places, reasons+" at "+plain(t.GetOperatorUid()))
+		}
+	}
+	if len(places) == 0 {
+		return fact{"Dropped records", tile.noted("none late, skipped or dead-lettered")}
+	}
+	return fact{"Dropped records", tile.noted(strings.Join(places, "; "))}
+}
+
+// operatorNotices are what the operators have noticed about the results.
+func (j *job) operatorNotices() (out []notice) {
+	for _, t := range j.GetTotals() {
+		for _, n := range t.GetNotices() {
+			out = append(out, notice{Tone: warn, Text: fmt.Sprintf("%s: %s", plain(t.GetOperatorUid()), lines(n.GetText()))})
+		}
+	}
+	return out
+}
+
+// lateIn counts the late records of a chain. A program whose library keeps no totals counts since its attempts began.
+func (j *job) lateIn(c *chain) (late uint64) {
+	if len(j.GetTotals()) == 0 {
+		return c.late
+	}
+	for _, t := range j.GetTotals() {
+		if slices.ContainsFunc(c.operators, func(o *holdfastv1.Operator) bool { return o.GetUid() == t.GetOperatorUid() }) {
+			late += t.GetLate() + t.GetLateEmitted()
+		}
+	}
+	return late
+}
+
+func (j *job) totalsTable() *table {
+	t := newTable("Totals since the job began", "", "*Operator", "#Records in", "#Records out", "#Late", "#To a late output", "#Skipped", "#Dead-lettered", "#Revised")
+	for _, v := range j.GetTotals() {
+		t.add(code(v.GetOperatorUid()), number(v.GetRecordsIn()), number(v.GetRecordsOut()), id(v.GetLate()), id(v.GetLateEmitted()),
+			id(v.GetSkipped()), id(v.GetDeadLettered()), id(v.GetRevised()))
+	}
+	return t
+}
