@@ -148,10 +148,8 @@ func TestTime_RecordOfTheYear2099(t *testing.T) {
 	defer p.begin("")()
 	before := (time.Now().Unix() - 3600) * 1000
 	p.send(0, before, time.Date(2099, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli())
-	p.expect(fmt.Sprintf("%d:1", before)) // time has come as far as the clock
-	now := time.Now().Unix() * 1000
-	p.send(0, now-1000, now-2000)
-	p.expect(fmt.Sprintf("%d:1", before), fmt.Sprintf("%d:1", now-2000), fmt.Sprintf("%d:1", now-1000))
+	p.send(0, before+500, before+20_000)
+	p.expect(fmt.Sprintf("%d:2", before))
 }
 
 // TestTime_LateStaysLateAfterRestore: how far time has come is part of a checkpoint, so a record that was late is late for the next job, too.

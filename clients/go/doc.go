@@ -13,5 +13,9 @@
 // With SetParallelism, or HOLDFAST_PARALLELISM, each operator has several subtasks, and the values behind KeyBy go to the subtask
 // that has the state of their key.
 //
+// Within a chain values are passed as Go passes them: a struct is copied, but what its pointers, slices and maps refer to is shared with the
+// next function and with other branches. So do not change a value after it was emitted, and copy one before changing it in a stream that
+// branches. State, windows and joins keep serialized copies.
+//
 // Names are Flink's. The protocol that it speaks is docs/protocol.md.
 package holdfast

@@ -133,7 +133,7 @@ func TestTableJoin_WaitsUntilTheTableIsRead(t *testing.T) {
 	})
 	test.left.SendAt(10, "a1", "b1")
 	test.right.SendAt(20, "a2", "a3")
-	test.expect(t)
+	test.out.Expect()
 	test.Watermark(0)
 	test.expect(t, "10 a1+a3", "10 b1 alone")
 	test.left.SendAt(11, "a4")

@@ -32,7 +32,11 @@ func (j *tableJoin[K, L, R, OUT]) Open(ctx RuntimeContext) (err error) {
 
 func (j *tableJoin[K, L, R, OUT]) takeLeft(v L, out *collector[OUT]) error {
 	if j.op.time.WaitsForTable {
-		if _, err := j.waiting.append(j.time.Timestamp(), v); err != nil {
+		var first uint64
+		if j.op.task.isRevision() {
+			first = revisedValues
+		}
+		if _, err := j.waiting.appendFrom(j.time.Timestamp(), first, v); err != nil {
 			return err
 		}
 		return j.time.RegisterEventTimeTimer(slot.Earliest)
@@ -60,22 +64,40 @@ func (j *tableJoin[K, L, R, OUT]) newestRow() (*R, error) {
 	return &row, nil
 }
 
-// OnTimer is called when the table is read. It implements TimerFunction.
-func (j *tableJoin[K, L, R, OUT]) OnTimer(_ Timer, _ K, out Collector[OUT]) error {
-	waiting, err := j.waiting.take(beginOfTime, endOfTime)
+// OnTimer is called when the table is read. Values that follow from a revision get a timer of their own, which marks what it emits.
+func (j *tableJoin[K, L, R, OUT]) OnTimer(timer Timer, _ K, out Collector[OUT]) error {
+	waiting, err := j.waiting.between(beginOfTime, endOfTime)
 	if err != nil {
 		return err
 	}
+	revisions := timer.Name == revisionTimers
+	if t := j.op.task; revisions {
+		t.revising[t.record] = true
+	}
 	for _, w := range waiting {
-		row, err := j.newestRow()
-		if err == nil && (row != nil || j.join.left) {
-			err = j.join.emit(j.op, w.v, row, w.at, nil, out.(*collector[OUT]))
+		switch revised := w.n >= revisedValues; {
+		case revised == revisions:
+			err = j.release(w, out.(*collector[OUT]))
+		case revised:
+			err = j.time.Named(revisionTimers).RegisterEventTimeTimer(slot.Earliest)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// release joins a value that has waited.
+func (j *tableJoin[K, L, R, OUT]) release(w timed[L], out *collector[OUT]) error {
+	if err := j.waiting.remove(w.at, w.n); err != nil {
+		return err
+	}
+	row, err := j.newestRow()
+	if err != nil || row == nil && !j.join.left {
+		return err
+	}
+	return j.join.emit(j.op, w.v, row, w.at, nil, out)
 }
 
 // tableJoinAsOf joins each value with the row that its key had at the time of the value, once no older row can come.

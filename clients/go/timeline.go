@@ -46,8 +46,20 @@ func (l *timeline[V]) add(at int64, n uint64, v V) error {
 func (l *timeline[V]) remove(at int64, n uint64) error { return l.values.Remove(l.key(at, n)) }
 
 // append puts a value behind the others of its time, and returns its number.
-func (l *timeline[V]) append(at int64, v V) (n uint64, err error) {
+func (l *timeline[V]) append(at int64, v V) (n uint64, err error) { return l.appendFrom(at, 0, v) }
+
+// revisedValues is the lowest number of values that follow from a revision.
+const revisedValues = 1 << 63
+
+// appendFrom is append among the values whose numbers begin at 0, or among those that begin at revisedValues.
+func (l *timeline[V]) appendFrom(at int64, first uint64, v V) (n uint64, err error) {
 	_, places, err := l.places(at, at)
+	revised, _ := slices.BinarySearch(places, string(l.key(at, revisedValues)))
+	if n = first; first == 0 {
+		places = places[:revised]
+	} else {
+		places = places[revised:]
+	}
 	if err == nil && len(places) > 0 {
 		_, n, err = l.parse(places[len(places)-1])
 		n++

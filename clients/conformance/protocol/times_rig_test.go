@@ -18,14 +18,19 @@ const beginOfTime, endOfTime = math.MinInt64, math.MaxInt64
 
 // passing is how far an attempt has come in event time.
 type passing struct {
-	// timers are those of event time that are set, by their keys.
-	timers map[string]bool
+	// timers are those that are set.
+	timers map[storedTimer]bool
 	// newest is what SourceTimes has told of the splits, cut the same at the newest BarrierPassed.
 	newest, cut map[uint32]int64
 	atEnd, last bool
 	// marks are the watermarks that came back, and before how much output stood in front of each.
 	marks  []int64
 	before []int
+}
+
+type storedTimer struct {
+	state uint32
+	key   string
 }
 
 // timer is what its key says (rule 15.6).
@@ -59,7 +64,7 @@ func (r *rig) hasTime() bool {
 func (r *rig) ofTimers(id uint32) bool {
 	for _, s := range r.assigned.GetStateIds() {
 		if s.GetId() == id {
-			return s.GetStateName() == "$event-time" || s.GetStateName() == "$processing-time"
+			return slices.Contains([]string{"$event-time", "$processing-time", "$data-time"}, s.GetStateName())
 		}
 	}
 	return false
@@ -71,29 +76,34 @@ func (r *rig) setTimer(op faketest.Op) {
 		r.fail("15.6", "the key %x with %d bytes of a value is no timer", op.Key, len(op.Value))
 	}
 	if r.time.timers == nil {
-		r.time.timers = map[string]bool{}
+		r.time.timers = map[storedTimer]bool{}
 	}
 	switch op.Op {
 	case holdfastv1.FlushOp_FLUSH_OP_PUT:
-		r.time.timers[op.Key] = true
+		r.time.timers[storedTimer{op.State, op.Key}] = true
 	case holdfastv1.FlushOp_FLUSH_OP_DELETE:
-		delete(r.time.timers, op.Key)
+		delete(r.time.timers, storedTimer{op.State, op.Key})
 	default:
 		r.fail("15.6", "%v is no operation on timers", op.Op)
 	}
 }
 
-// answerDue fills in which timers are due, for the sections that ask for that.
-func (r *rig) answerDue(g *holdfastv1.Get, v *holdfastv1.Values) {
-	var all []timer
-	keys := map[timer]string{}
-	for key := range r.time.timers {
-		t, _ := parseTimer(key)
-		all, keys[t] = append(all, t), key
+// timersOf returns the timers of a state in their order, and their keys.
+func (r *rig) timersOf(state uint32) (all []timer, keys map[timer]string) {
+	keys = map[timer]string{}
+	for stored := range r.time.timers {
+		if t, _ := parseTimer(stored.key); stored.state == state {
+			all, keys[t] = append(all, t), stored.key
+		}
 	}
 	slices.SortFunc(all, func(a, b timer) int {
 		return cmp.Or(cmp.Compare(a.at, b.at), bytes.Compare([]byte(a.key), []byte(b.key)), cmp.Compare(a.name, b.name))
 	})
+	return all, keys
+}
+
+// answerDue fills in which timers are due, for the sections that ask for that.
+func (r *rig) answerDue(g *holdfastv1.Get, v *holdfastv1.Values) {
 	for i, sec := range g.GetSections() {
 		due := sec.GetDue()
 		if due == nil {
@@ -103,6 +113,7 @@ func (r *rig) answerDue(g *holdfastv1.Get, v *holdfastv1.Values) {
 		if due.UntilMs != nil {
 			until = due.GetUntilMs()
 		}
+		all, keys := r.timersOf(sec.GetStateId())
 		rest := all
 		if after, ok := parseTimer(string(due.GetAfter())); ok {
 			rest = all[slices.Index(all, after)+1:]

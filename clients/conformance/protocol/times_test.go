@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"fmt"
+	"time"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -12,7 +13,7 @@ var withTimers = []string{"--state", "timers", "--checkpoint-interval", "1000"}
 // first is the line of a record before the first watermark.
 func first(record string) string { return fmt.Sprintf("%s=%d", record, int64(beginOfTime)) }
 
-// times are section 15.
+// times are sections 15 to 17.
 var times = []scenario{
 	{"15.1", "Hello says that the client knows time", func(r *rig) {
 		r.launch(withTimers...)
@@ -60,7 +61,7 @@ var times = []scenario{
 			r.want("15.3", "the timestamp of what a timer puts out", r.records[3+i].Timestamp.UnixMilli(), want)
 		}
 	}},
-	{"15.3", "functions see the watermark that is done", func(r *rig) {
+	{"15.3", "functions see the newest watermark", func(r *rig) {
 		r.run(withTimers...)
 		r.produce("3000", "1000")
 		r.prints(first("3000"), first("1000"))
@@ -102,4 +103,64 @@ var times = []scenario{
 		r.await("EndOfInput", func() bool { return len(r.ends) > 0 })
 		r.want("15.4", "the watermarks before EndOfInput", fmt.Sprint(r.time.marks), fmt.Sprint([]int64{endOfTime}))
 	}},
+	{"15.9", "a timestamp more than a day ahead moves no time", func(r *rig) {
+		r.partitions(1)
+		r.sendAt(time.Now().Add(48*time.Hour).UnixMilli(), "a")
+		r.sendAt(5000, "b")
+		r.start(withTimers...)
+		r.assign(withDataTime)
+		r.await("the time 5000, and the end of the split", func() bool { return r.time.newest[0] == 5000 && r.time.atEnd })
+	}},
+	{"15.9", "in strict time a timer for a past time waits for a higher watermark", func(r *rig) {
+		r.start(withTimers...)
+		r.assign(func(a *holdfastv1.Assign) { a.StrictTime = true })
+		r.watermark(1500)
+		r.passesTime(1500)
+		r.produce("1200")
+		r.prints("1200=1500")
+		r.printsNothing("the watermark has not moved")
+		r.watermark(1501)
+		r.prints("fired:1200=1200")
+	}},
+	{"16.4", "a window is revised until data time has passed it", func(r *rig) {
+		r.partitions(1)
+		r.start("--state", "window", "--checkpoint-interval", "1000")
+		r.assign(withDataTime)
+		r.sendAt(1100, "a")
+		r.await("the time 1100", func() bool { return r.time.newest[0] == 1100 })
+		r.send(&holdfastv1.HostMessage_Watermark{Watermark: &holdfastv1.Watermark{FencingToken: r.token, TimeMs: 5000, DataTimeMs: new(int64(1000))}})
+		r.prints("a@1000=1")
+		r.sendAt(1200, "a")
+		r.prints("a@1000=2")
+		r.watermark(6000)
+		r.passesTime(6000)
+		r.sendAt(1300, "a")
+		r.await("the time 1300", func() bool { return r.time.newest[0] == 1300 })
+		r.printsNothing("the window is given up")
+		r.barrier(1)
+		r.await("CheckpointReady", func() bool { return r.ready[1] != nil })
+		t := r.totalsOf(1, "counter")
+		r.want("17.1", "late and revised", fmt.Sprint(t.GetLate(), t.GetRevised()), "1 1")
+	}},
+	{"17.1", "CheckpointReady has the totals of the cut", func(r *rig) {
+		r.checkpointed()
+		r.produce("a", "b")
+		r.prints("a=1", "b=1")
+		r.barrier(1)
+		r.cuts(1, 2)
+		t := r.totalsOf(1, "counter")
+		r.want("17.1", "records in and out", fmt.Sprint(t.GetRecordsIn(), t.GetRecordsOut()), "2 2")
+	}},
+}
+
+func withDataTime(a *holdfastv1.Assign) { a.DataTime = true }
+
+// totalsOf returns what an operator had counted at a checkpoint.
+func (r *rig) totalsOf(checkpoint uint64, uid string) *holdfastv1.OperatorTotals {
+	for _, t := range r.ready[checkpoint].GetTotals() {
+		if t.GetOperatorUid() == uid {
+			return t
+		}
+	}
+	return nil
 }

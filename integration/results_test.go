@@ -1,0 +1,276 @@
+package integration
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	holdfast "github.com/holdfast-io/holdfast/clients/go"
+	"github.com/holdfast-io/holdfast/clients/go/kafka"
+	"github.com/holdfast-io/holdfast/integration/harness"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// No record is lost or changed in silence: pauses, restarts, failures and new versions of a Go program on a cluster.
+
+type (
+	keyedTimes = holdfast.KeyedStream[string, int64]
+	timesCount = holdfast.WindowResult[string, int64]
+	// version builds a program behind the times of the topic.
+	version func(env *holdfast.StreamExecutionEnvironment, times *keyedTimes)
+)
+
+// deploy runs a version of the job. stop ends its process, and returns why it had ended if it had.
+func (p *timed) deploy(parallelism int, build version) (stop func() error, ended <-chan struct{}) {
+	p.t.Helper()
+	env := holdfast.GetExecutionEnvironment(holdfast.WithAddresses(p.c.Addresses()...), holdfast.WithLogger(slog.New(slog.NewTextHandler(p.t.Output(), nil))))
+	env.EnableCheckpointing(100 * time.Millisecond)
+	env.SetParallelism(parallelism)
+	source := kafka.NewSource("times", kafka.Properties{"bootstrap.servers": p.servers}).WithStartingOffsets(kafka.Earliest())
+	times := holdfast.FromSource(env, "times", source, func(r holdfast.Record) (int64, error) { return strconv.ParseInt(string(r.Value), 10, 64) })
+	times = holdfast.AssignTimestampsAndWatermarks(times, p.strategy.WithTimestampAssigner(func(at, _ int64) int64 { return at }))
+	build(env, holdfast.KeyBy(times, func(int64) string { return "all" }))
+	if p.job == "" {
+		p.job = harness.RandomName("results")
+	}
+	ctx, cancel := context.WithCancel(p.t.Context())
+	done := make(chan struct{})
+	var err error
+	go func() { defer close(done); err = env.Execute(ctx, p.job) }()
+	stop = func() error { cancel(); <-done; return err }
+	p.t.Cleanup(func() { p.t.Log("stopped:", stop()) })
+	return stop, done
+}
+
+func (p *timed) print(counts *holdfast.DataStream[timesCount]) {
+	holdfast.Map(counts, "lines", holdfast.MapFunc[timesCount, string](func(r timesCount) (string, error) {
+		line := fmt.Sprintf("%d:%d", r.Window.Start, r.Value)
+		if r.Revision != nil {
+			line += "!"
+		}
+		return line, nil
+	})).PrintTo(p.out)
+}
+
+func (p *timed) counts(windows holdfast.WindowAssigner, lateness time.Duration) version {
+	return func(_ *holdfast.StreamExecutionEnvironment, times *keyedTimes) {
+		p.print(holdfast.AggregateWindow(holdfast.Window(times, windows).AllowedLateness(lateness), "counts", holdfast.Count[int64]()))
+	}
+}
+
+// totals waits until an operator has counted what is wanted, and a checkpoint has that. It returns the operator's notices by kind.
+func (p *timed) totals(uid, want string) map[string]string {
+	p.t.Helper()
+	notices := map[string]string{}
+	check := func(d *holdfastv1.JobDescription) error {
+		i := slices.IndexFunc(d.Totals, func(t *holdfastv1.OperatorTotals) bool { return t.OperatorUid == uid })
+		if i < 0 {
+			return errors.New("it has none")
+		}
+		t := d.Totals[i]
+		if got := fmt.Sprintf("in %d out %d late %d skipped %d revised %d", t.RecordsIn, t.RecordsOut, t.Late, t.Skipped, t.Revised); got != want {
+			return fmt.Errorf("they are %q", got)
+		}
+		for _, n := range t.Notices {
+			notices[n.Kind] = n.Text
+		}
+		return nil
+	}
+	what := fmt.Sprintf("the totals %q of %s", want, uid)
+	p.c.WaitJob(p.job, what, check)
+	p.c.WaitCheckpoint(p.job, p.c.Completed(p.job)+1)
+	p.c.WaitJob(p.job, what, check)
+	return notices
+}
+
+func (p *timed) generation(n uint32) {
+	p.t.Helper()
+	p.c.WaitJob(p.job, fmt.Sprintf("generation %d", n), func(d *holdfastv1.JobDescription) error {
+		if d.Summary.Generation != n || d.Summary.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING {
+			return fmt.Errorf("generation %d is %s", d.Summary.Generation, d.Summary.Status)
+		}
+		return nil
+	})
+}
+
+func (p *timed) topic(name string) {
+	p.t.Helper()
+	if _, err := kadm.NewClient(p.client).CreateTopic(p.t.Context(), 1, 1, nil, name); err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+var seconds = holdfast.TumblingEventTimeWindows(time.Second)
+
+// The clock closes a window in a pause. What then comes in order revises it, also after a restart and at another parallelism, and only
+// what data time has passed is late.
+func TestResults_APauseCostsNoRecord(t *testing.T) {
+	p := newTimed(t, 2, strategy().WithQuiet(300*time.Millisecond))
+	p.send(0, 100, 200)
+	p.send(1, 300)
+	stop, _ := p.deploy(1, p.counts(seconds, 0))
+	p.expect("0:3")
+	p.send(1, 400)
+	p.expect("0:3", "0:4!")
+	p.totals("counts", "in 4 out 2 late 0 skipped 0 revised 1")
+	t.Log(stop())
+	p.deploy(2, p.counts(seconds, 0))
+	p.c.WaitJob(p.job, "the new parallelism", func(d *holdfastv1.JobDescription) error {
+		if d.Summary.SubtasksRunning < 2 {
+			return errors.New("it has one subtask")
+		}
+		return nil
+	})
+	p.send(0, 500)
+	p.expect("0:3", "0:4!", "0:5!")
+	p.send(0, 600_000)
+	p.send(1, 600_000)
+	p.expect("0:3", "0:4!", "0:5!", "600000:2")
+	p.send(0, 700)
+	notices := p.totals("counts", "in 8 out 4 late 1 skipped 0 revised 2")
+	if !strings.Contains(notices["revised"], "strict") || notices["late"] == "" {
+		t.Errorf("the notices are %q", notices)
+	}
+	series := fmt.Sprintf("holdfast_stateserver_job_dropped_records_total{job_name=%q,reason=\"late\"}", p.job)
+	if late, metric := p.c.MustDescribe(p.job).Summary.Late, p.c.Metrics(0)[series]; late != 1 || metric != 1 {
+		t.Errorf("the summary has %d late records and the metrics %v", late, metric)
+	}
+}
+
+func TestResults_ARevisionIsLateBehindATopic(t *testing.T) {
+	p := newTimed(t, 1, strategy().WithQuiet(300*time.Millisecond))
+	p.topic("between")
+	p.send(0, 100, 200)
+	p.deploy(1, func(_ *holdfast.StreamExecutionEnvironment, times *keyedTimes) {
+		first := holdfast.AggregateWindow(holdfast.Window(times, seconds), "first", holdfast.Count[int64]())
+		again := holdfast.KeyBy(first, func(r timesCount) string { return r.Key }).Through(kafka.NewTopic("between", kafka.Properties{"bootstrap.servers": p.servers}))
+		hours := holdfast.Window(again, holdfast.TumblingEventTimeWindows(time.Hour))
+		p.print(holdfast.AggregateWindow(hours, "hours", holdfast.SumOf(func(r timesCount) int64 { return r.Value })))
+	})
+	p.totals("hours", "in 1 out 0 late 0 skipped 0 revised 0")
+	p.send(0, 300)
+	p.totals("hours", "in 2 out 0 late 1 skipped 0 revised 0")
+	p.send(0, 3_700_000)
+	p.expect("0:2")
+}
+
+func TestResults_StrictTimeWaitsForEverySplit(t *testing.T) {
+	p := newTimed(t, 2, holdfast.ForBoundedOutOfOrderness[int64](0))
+	p.send(0, 100, 5000)
+	p.deploy(1, func(env *holdfast.StreamExecutionEnvironment, times *keyedTimes) {
+		env.EnableStrictTime()
+		p.counts(seconds, 0)(env, times)
+	})
+	p.totals("counts", "in 2 out 0 late 0 skipped 0 revised 0")
+	p.heldBackBy("times-1", 0)
+	p.send(1, 200, 1000)
+	p.expect("0:2")
+}
+
+func TestResults_ATableIsReadAgainAfterARestart(t *testing.T) {
+	p := newTimed(t, 1, strategy())
+	p.topic("rates")
+	rate := func(values ...string) {
+		var records []*kgo.Record
+		for _, v := range values {
+			records = append(records, &kgo.Record{Topic: "rates", Value: []byte(v)})
+		}
+		if err := p.client.ProduceSync(t.Context(), records...).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	join := func(env *holdfast.StreamExecutionEnvironment, times *keyedTimes) {
+		rates := holdfast.FromSource(env, "rates", kafka.NewSource("rates", kafka.Properties{"bootstrap.servers": p.servers}),
+			func(r holdfast.Record) (holdfast.TableRow[string, string], error) {
+				time.Sleep(time.Millisecond) // user code that is busy
+				return holdfast.TableRow[string, string]{Key: "all", Value: new(string(r.Value))}, nil
+			})
+		holdfast.TableJoin(times, rates, "join", holdfast.InnerJoin(func(at int64, rate string) (string, error) { return fmt.Sprintf("%d:%s", at, rate), nil })).PrintTo(p.out)
+	}
+	rate("first")
+	p.send(0, 1)
+	stop, _ := p.deploy(1, join)
+	p.totals("join", "in 2 out 1 late 0 skipped 0 revised 0")
+	t.Log(stop())
+	rate(append(slices.Repeat([]string{"stale"}, 600), "newest")...)
+	p.send(0, 2)
+	p.deploy(1, join)
+	p.expect("1:first", "2:newest")
+}
+
+func TestResults_AVersionWithOtherWindowsIsRefused(t *testing.T) {
+	p := newTimed(t, 1, strategy())
+	p.send(0, 100, 1100)
+	p.deploy(1, p.counts(seconds, 0))
+	p.totals("counts", "in 2 out 1 late 0 skipped 0 revised 0")
+	for want, other := range map[string]version{
+		"had tumbling windows of 1s and now has tumbling windows of 5s":    p.counts(holdfast.TumblingEventTimeWindows(5*time.Second), 0),
+		"had tumbling windows of 1s and now has sessions with a gap of 1s": p.counts(holdfast.EventTimeSessionWindows(time.Second), 0),
+		`computed "count" and now computes "sum"`: func(_ *holdfast.StreamExecutionEnvironment, times *keyedTimes) {
+			p.print(holdfast.AggregateWindow(holdfast.Window(times, seconds), "counts", holdfast.SumOf(func(at int64) int64 { return at })))
+		},
+	} {
+		stop, ended := p.deploy(1, other)
+		select {
+		case <-ended:
+		case <-time.After(time.Minute):
+		}
+		if err := stop(); err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "--allow-drop 'counts/*'") {
+			t.Errorf("the version ended with %v, want %q and the flag", err, want)
+		}
+	}
+	// A longer lateness carries over, and does not open the window again whose content is gone.
+	p.deploy(1, p.counts(seconds, time.Hour))
+	p.generation(2)
+	p.send(0, 200, 1200, 2000)
+	p.expect("0:1", "1000:2")
+	p.totals("counts", "in 5 out 2 late 1 skipped 0 revised 0")
+}
+
+// The job skips bad records, but the operator that writes to a database waits for it.
+func TestResults_AnOutageIsRetriedAndBadRecordsAreSkipped(t *testing.T) {
+	p, away := newTimed(t, 1, strategy()), errors.New("connection refused")
+	var tries atomic.Int64
+	p.send(0, 1, 2, 3, 4)
+	p.deploy(1, func(env *holdfast.StreamExecutionEnvironment, times *keyedTimes) {
+		env.OnRecordError(holdfast.Skip())
+		holdfast.Map(times, "insert", holdfast.MapFunc[int64, int64](func(at int64) (int64, error) {
+			switch {
+			case at == 2 && tries.Add(1) < 200:
+				return 0, away
+			case at == 3:
+				return 0, errors.New("violates a constraint")
+			}
+			return at, nil
+		})).OnRecordError(holdfast.Retry().WithBackoff(time.Millisecond, time.Millisecond).If(func(err error) bool { return errors.Is(err, away) })).PrintTo(p.out)
+	})
+	p.expect("1", "2", "4")
+	if got := p.totals("insert", "in 3 out 3 late 0 skipped 1 revised 0")["failed"]; !strings.Contains(got, "offset 2") || !strings.Contains(got, "violates a constraint") {
+		t.Errorf("the notice is %q", got)
+	}
+	if n := p.c.MustDescribe(p.job).Summary.Restarts; n != 0 {
+		t.Errorf("%d restarts", n)
+	}
+}
+
+func TestResults_TimesInTheWrongUnitAreNamed(t *testing.T) {
+	p, now := newTimed(t, 1, strategy()), time.Now()
+	base := now.Add(-time.Hour).Unix() * 1000
+	p.send(0, now.Unix(), base, now.UnixMicro(), base+1, base+1000)
+	p.deploy(1, p.counts(seconds, 0))
+	p.expect(fmt.Sprintf("%d:1", now.Unix()/1000*1000), fmt.Sprintf("%d:2", base))
+	notices := p.totals("times", "in 5 out 5 late 0 skipped 0 revised 0")
+	if !strings.Contains(notices["timestamps-ahead"], "microseconds") || !strings.Contains(notices["timestamps-in-seconds"], "offset 0") {
+		t.Errorf("the notices are %q", notices)
+	}
+}

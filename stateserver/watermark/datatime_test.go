@@ -1,0 +1,161 @@
+package watermark
+
+import (
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+)
+
+// byDefault is the strategy of a job with windows that says nothing about time.
+var byDefault = Strategy{Delay: 5 * time.Second, Idle: 5 * time.Second, Quiet: 10 * time.Second, Settle: time.Minute, MaxIdleLag: 5 * time.Minute}
+
+func sourceWith(strategy Strategy, splits int) *Source {
+	s := NewSource(strategy, Start)
+	for range splits {
+		s.Add()
+	}
+	return s
+}
+
+// pass looks at the time every second, as a node does, and returns the last mark.
+func (s *Source) pass(from time.Time, d time.Duration) (m Mark) {
+	for at := time.Duration(0); at <= d; at += time.Second {
+		m = s.Mark(from.Add(at))
+	}
+	return m
+}
+
+func wantTimes(t *testing.T, what string, m Mark, watermark, data int64) {
+	t.Helper()
+	if m.Time != watermark || m.DataTime() != data {
+		t.Errorf("%s: the watermark is %d and data time %d, want %d and %d", what, m.Time, m.DataTime(), watermark, data)
+	}
+}
+
+func TestDataTime_StandsStillInAPauseOfAllSplits(t *testing.T) {
+	s := sourceWith(byDefault, 2)
+	s.told(0, ms(noon), true, noon)
+	s.told(1, ms(noon), true, noon)
+	wantTimes(t, "after an hour", s.pass(noon, time.Hour), ms(noon)+3_590_000-5001, ms(noon)-5001)
+	later := noon.Add(time.Hour)
+	s.told(0, ms(noon)+3_000_000, true, later)
+	if got := s.pass(later, 20*time.Second).DataTime(); got != ms(noon)-5001 {
+		t.Errorf("the split that came back first has moved data time to %d", got)
+	}
+}
+
+func TestDataTime_ASilentSplitHoldsItForMaxIdleLag(t *testing.T) {
+	s := sourceWith(byDefault, 3) // the third one never has a record
+	s.told(1, ms(noon), true, noon)
+	s.told(2, None, true, noon)
+	for second := range 600 {
+		now := noon.Add(time.Duration(second) * time.Second)
+		s.told(0, ms(now), true, now)
+		switch m := s.Mark(now); second {
+		case 299:
+			wantTimes(t, "within the lag", m, ms(now)-5001, ms(noon)-5001)
+		case 599:
+			wantTimes(t, "after it", m, ms(now)-5001, ms(now)-5001-300_000)
+		}
+	}
+}
+
+func TestDataTime_ARecordAheadOfTheClockCountsWhenItWasRead(t *testing.T) {
+	s := sourceWith(byDefault, 1)
+	s.Told(0, Progress{Newest: ms(noon.Add(2 * time.Hour)), Shown: ms(noon), AtEnd: true}, noon)
+	wantTimes(t, "ten minutes later", s.pass(noon, 10*time.Minute), ms(noon)+600_000-5000, ms(noon)-5001)
+}
+
+func TestDataTime_AStragglerAfterTheRestoreOfAnOldCheckpoint(t *testing.T) {
+	s, today := NewSource(byDefault, Mark{Time: ms(noon) + 60_000}.WithDataTime(ms(noon)-5001)), noon.AddDate(0, 0, 1)
+	s.Restore(ms(noon), today)
+	s.Restore(ms(noon), today)
+	s.told(0, ms(today), true, today)
+	s.told(1, None, true, today)
+	if got := s.pass(today, time.Minute).DataTime(); got != ms(noon)-5001 {
+		t.Errorf("data time is %d, although the second split has shown nothing newer", got)
+	}
+}
+
+func TestSource_SettlesAtItsNewestSplit(t *testing.T) {
+	s, yesterday := sourceWith(Strategy{Idle: 5 * time.Second, Settle: time.Minute, MaxIdleLag: time.Hour}, 2), ms(noon.AddDate(0, 0, -1))
+	s.told(0, yesterday, true, noon)
+	s.told(1, yesterday+3_600_000, true, noon)
+	wantTimes(t, "within a minute", s.pass(noon, 59*time.Second), yesterday-1, yesterday-1)
+	wantTimes(t, "after it", s.Mark(noon.Add(time.Minute)), yesterday+3_600_000-1, yesterday-1)
+}
+
+func TestSource_StrictTimeFollowsTheRecordsAlone(t *testing.T) {
+	s, tomorrow := sourceWith(Strategy{Idle: 1 << 62, Strict: true}, 2), ms(noon.AddDate(0, 0, 2))
+	s.told(0, tomorrow, true, noon)
+	s.told(1, None, true, noon)
+	if m := s.pass(noon, time.Hour); m.Time != None || s.HeldBackBy() != 1 {
+		t.Errorf("time is %d, held back by split %d, although split 1 is empty", m.Time, s.HeldBackBy())
+	}
+	s.told(1, tomorrow+5, true, noon.Add(time.Hour))
+	wantTimes(t, "ahead of the clock", s.pass(noon.Add(time.Hour), time.Hour), tomorrow-1, tomorrow-1)
+}
+
+func leastOf(inputs ...Input) *Least {
+	l := NewLeast(None, 0)
+	l.KeepDataTime(None, time.Minute)
+	for _, in := range inputs {
+		l.Add(in)
+	}
+	l.now.Time = None // without inputs it may have moved
+	return l
+}
+
+func TestLeast_APlainTableHoldsTimeOnlyWhileItLoads(t *testing.T) {
+	l := leastOf(Input{Source: "orders"}, Input{Source: "rates", Role: PlainTable, Loads: true})
+	l.Set(0, Mark{Time: 5000})
+	if m := l.Mark(); !m.Loading || m.Time != None || l.HeldBackBy() != 1 {
+		t.Errorf("while the table loads: %+v, held back by %d", m, l.HeldBackBy())
+	}
+	l.Set(1, Mark{Time: 10})
+	wantTimes(t, "an old table", l.Mark(), 5000, 5000)
+	l.Set(0, Mark{Time: 5000, Idle: true})
+	l.Set(1, Mark{Time: 90_000})
+	wantTimes(t, "a table that is ahead", l.Mark(), 5000, 5000)
+}
+
+func TestLeast_DoesNotJumpToTheTimeOfAnotherSource(t *testing.T) {
+	l := leastOf(Input{Source: "orders"}, Input{Source: "payments"}, Input{Source: "payments"})
+	for i, at := range []int64{900_000, 1000, 7000} {
+		l.Set(i, Mark{Time: at})
+	}
+	for i, at := range []int64{900_000, 1000, 7000} {
+		l.put(i, Mark{Time: at, Idle: true, Settled: true})
+	}
+	l.look()
+	if wantTimes(t, "while payments are backfilled", l.Mark(), 7000, 1000); l.HeldBackBy() != 2 {
+		t.Errorf("held back by input %d", l.HeldBackBy())
+	}
+}
+
+// Whatever the pace, data time never goes back, never passes the watermark, and passes no record that comes in order.
+func TestDataTime_PassesNoRecordInOrder(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		strategy := byDefault
+		strategy.MaxIdleLag = 1000 * time.Hour
+		s, now, data := sourceWith(strategy, 3), noon, None
+		newest := []int64{ms(noon) - 1e9, ms(noon) - 1e9, ms(noon) - 1e9}
+		for i, at := range newest {
+			s.told(i, at, true, now)
+		}
+		for range 60 {
+			now = now.Add(time.Duration(rapid.IntRange(0, 200).Draw(t, "pause")) * time.Second)
+			m := s.Mark(now)
+			if m.DataTime() < data || m.DataTime() > m.Time {
+				t.Fatalf("data time went from %d to %d, and the watermark is %d", data, m.DataTime(), m.Time)
+			}
+			data = m.DataTime()
+			i := rapid.IntRange(0, 2).Draw(t, "split")
+			if newest[i] += rapid.Int64Range(0, 100_000).Draw(t, "step"); newest[i]-strategy.Delay.Milliseconds() <= data {
+				t.Fatalf("data time %d has passed split %d at %d", data, i, newest[i])
+			}
+			s.told(i, newest[i], rapid.Bool().Draw(t, "at its end"), now)
+		}
+	})
+}
