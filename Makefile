@@ -26,6 +26,9 @@ FUZZ_TIME ?= 5m
 CHAOS_TIME ?= 3m
 SEED ?=
 
+# How long each of the three tests of `make generated` starts new cases.
+GENERATED_TIME ?= 20m
+
 # The same on every machine, whatever its number of cores: how many packages and how many parallel tests of
 # a package run at a time. Packages with clusters in them run one after the other.
 UNIT_FLAGS    ?= -p=2 -parallel=4
@@ -91,6 +94,7 @@ QUICK_E2E         := ^Test(Process_Kills|DeadLetters|Nightly|WalkThrough_Checkpo
 test: build-bench venv-python ## the tests that find most, with one real Kafka: eight minutes at most
 	scripts/together.sh '$(MAKE) test-python test-quick-librdkafka' '$(MAKE) test-short'
 	$(MAKE) test-compat
+	$(MAKE) test-generated
 	scripts/together.sh '$(MAKE) test-conformance test-quick-integration' '$(MAKE) test-quick-e2e'
 
 .PHONY: test-quick-integration
@@ -110,7 +114,7 @@ test-quick-librdkafka:
 	scripts/with-librdkafka.sh scripts/gotest.sh librdkafka $(UNIT_LIMIT) ./$(LIBRDKAFKA) -- $(UNIT_FLAGS)
 
 .PHONY: test-all
-test-all: test-unit test-python test-typescript test-java test-compat test-conformance test-integration test-e2e ## every test, each for its default length: about an hour
+test-all: test-unit test-python test-typescript test-java test-compat test-generated test-conformance test-integration test-e2e ## every test, each for its default length: about an hour
 
 .PHONY: sample
 sample: export QUICK_INTEGRATION := $(QUICK_INTEGRATION)
@@ -119,7 +123,7 @@ sample: build-bench build-next venv venv-python ## one part in SAMPLE_PARTS of w
 	scripts/sample.sh $(SAMPLE_PARTS)
 
 .PHONY: release-check
-release-check: build-released verify test-all test-upgrade race planted conformance conformance-planted model-full matrix savepoints restores large-state crashpoints releases languages chaos test-packages ## all of the above and the long runs: hours
+release-check: build-released verify test-all test-upgrade generated race planted conformance conformance-planted model-full matrix savepoints restores large-state crashpoints releases languages chaos test-packages ## all of the above and the long runs: hours
 
 .PHONY: test-unit
 test-unit: ## packages other than integration, no network (limit UNIT_LIMIT)
@@ -167,6 +171,14 @@ build/release-%/bin/compat-program: $(wildcard compat/programs/go/*.go)
 test-upgrade: build venv-python build/release-$(RELEASE)/bin/compat-program ## jobs of RELEASE with open windows, in four languages, through a rolling upgrade of their nodes
 	HOLDFAST_TEST_RELEASE=$(CURDIR)/build/release-$(RELEASE) scripts/gotest.sh 'rolling upgrade' $(INTEGRATION_LIMIT) ./compat/stores -- -run=RollingUpgrade -count=1 $(TEST_ARGS)
 
+.PHONY: test-generated
+test-generated: ## generated jobs against a reference in all four languages, with fixed seeds, and the cases that once failed: a minute
+	scripts/gotest.sh 'generated jobs' $(UNIT_LIMIT) ./integration/generated/... -- -count=1 $(TEST_ARGS)
+
+.PHONY: generated
+generated: ## the same from SEED on, for GENERATED_TIME in each of three tests
+	scripts/gotest.sh 'generated jobs' $(LONG_LIMIT) ./integration/generated -- -count=1 -v -run='^TestGenerated_' -for=$(GENERATED_TIME) -seed=$(or $(SEED),$$(date +%s)) $(TEST_ARGS)
+
 .PHONY: test-conformance
 test-conformance: ## the Go client as a process, held to the protocol rule by rule (limit UNIT_LIMIT)
 	HOLDFAST_CONFORMANCE=go scripts/gotest.sh conformance $(UNIT_LIMIT) ./clients/conformance/protocol -- -parallel=4 -count=1 $(TEST_ARGS)
@@ -188,7 +200,7 @@ instructions: ## count instructions and allocations of the record path, and writ
 
 .PHONY: test-integration
 test-integration: ## scenarios with nodes and Kafka in process (limit INTEGRATION_LIMIT)
-	scripts/gotest.sh integration $(INTEGRATION_LIMIT) ./integration/... '!./integration/e2e/...' -- $(CLUSTER_FLAGS) $(TEST_ARGS)
+	scripts/gotest.sh integration $(INTEGRATION_LIMIT) ./integration/... '!./integration/e2e/...' '!./integration/generated/...' -- $(CLUSTER_FLAGS) $(TEST_ARGS)
 	CGO_ENABLED=0 scripts/gotest.sh 'state larger than memory' $(INTEGRATION_LIMIT) ./stateserver/backend/rocksdb -- -tags=largestate -run=LargerThanMemory -count=1
 
 .PHONY: test-e2e

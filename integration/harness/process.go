@@ -266,6 +266,9 @@ const TimeOperator = "holdfast-time-operator"
 // PaymentsOperator has the two programs in Go of a job of three.
 const PaymentsOperator = "holdfast-payments-operator"
 
+// Interpreter runs the jobs of integration/generated with the Go client.
+const Interpreter = "holdfast-interpreter"
+
 // program is how a program that scenarios start is built. What is not shipped is
 // never in HOLDFAST_TEST_BIN.
 type program struct {
@@ -281,6 +284,7 @@ var programs = map[string]program{
 	ChaosOperator:                 {pkg: "./integration/chaos/operator", tags: "crashpoints", unshipped: true},
 	TimeOperator:                  {pkg: "./integration/eventtime/operator", unshipped: true},
 	PaymentsOperator:              {pkg: "./integration/e2e/payments", unshipped: true},
+	Interpreter:                   {pkg: "./integration/generated/interpreters/go", unshipped: true},
 	NextBuild:                     {pkg: "./cmd/holdfastd", patch: "next-release"},
 	CustomBuild:                   {pkg: "./stateserver/backend/example/holdfastd-bolt", unshipped: true},
 	"holdfast":                    {pkg: "./cmd/holdfast"},

@@ -1,0 +1,67 @@
+package generated
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/integration/generated/job"
+	"github.com/holdfast-io/holdfast/integration/generated/reference"
+)
+
+func TestGenerate_DependsOnTheSeedAlone(t *testing.T) {
+	for seed := range uint64(10) {
+		if a, b := Generate(seed, true).String(), Generate(seed, true).Clone().String(); a != b {
+			t.Fatalf("seed %d gives\n%s\nand\n%s", seed, a, b)
+		}
+	}
+}
+
+// A rule that is too strict would silently keep a whole kind of case from being generated.
+func TestGenerate_HasEveryTrait(t *testing.T) {
+	missing := strings.Fields(`asOfJoin by-count change dead-letter down fail filter hasty intervalJoin kill kill-node late-output lateness map
+		own-policy parallel pause rebalance refused rekey release rescale retry running sessions skip sliding split stragglers strict tableJoin
+		timers union window windowJoin`)
+	for seed := uint64(0); seed < 200 && len(missing) > 0; seed++ {
+		traits := Traits(Generate(seed, true))
+		missing = slices.DeleteFunc(missing, func(trait string) bool { return slices.Contains(traits, trait) })
+	}
+	if len(missing) > 0 {
+		t.Errorf("none of 200 cases has %v", missing)
+	}
+}
+
+func TestShrink_LeavesWhatTheFailureNeeds(t *testing.T) {
+	// As if a window failed whenever it drops an item.
+	drops := func(c job.Case) bool {
+		outcome, err := reference.Run(c)
+		return err == nil && slices.ContainsFunc(c.Job.Nodes, func(n job.Node) bool { return n.Kind == job.Window && outcome.Late[n.ID] > 0 })
+	}
+	c := Generate(1, true)
+	for seed := uint64(2); !drops(c); seed++ {
+		c = Generate(seed, true)
+	}
+	small := Shrink(c, drops, func() bool { return true })
+	records := 0
+	for _, round := range small.Rounds {
+		records += len(round.Records)
+	}
+	if !drops(small) || len(small.Job.Nodes) != 2 || len(small.Rounds) != 2 || records != 2 {
+		t.Errorf("want a source and a window, with one record that moves time and one that is late; got\n%s", small)
+	}
+}
+
+func TestCompareLines_OfHastyJobs(t *testing.T) {
+	j := job.Job{Hasty: true, Nodes: []job.Node{{ID: "w", Kind: job.Window, Gap: 50}}}
+	for got, right := range map[string]bool{
+		"w a 0..130 3": true,
+		"w a 0..50 1,w a 80..130 1,w a 0..130~0..50~80..130 3": true,
+		"w a 0..130 2,w a 0..130~0..130 3":                     true,
+		"w a 0..50 1,w a 80..130 1,w a 0..130~0..50 3":         false,
+		"w a 0..130 3,w a 0..130 2":                            false,
+	} {
+		if problems := compareLines(j, []string{"w a 0..130 3"}, strings.Split(got, ",")); (len(problems) == 0) != right {
+			t.Errorf("%s: got the problems %q, want none: %v", got, problems, right)
+		}
+	}
+}

@@ -1,0 +1,69 @@
+// Command go runs generated jobs with the Go client. It reads a request from each line of its standard input, and writes a
+// reply when that job has ended. It ends with its input.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"os"
+	"time"
+
+	holdfast "github.com/holdfast-io/holdfast/clients/go"
+	"github.com/holdfast-io/holdfast/clients/go/kafka"
+	"github.com/holdfast-io/holdfast/clients/go/sink"
+	"github.com/holdfast-io/holdfast/integration/generated/job"
+)
+
+func main() {
+	for requests := json.NewDecoder(os.Stdin); ; {
+		var request job.Request
+		if requests.Decode(&request) != nil {
+			return
+		}
+		go func() {
+			reply := job.Reply{Name: request.Name}
+			defer func() { _ = json.NewEncoder(os.Stdout).Encode(reply) }() // nobody is left to tell if that fails
+			if len(request.Steps) > 0 {
+				withHelper(request, &reply)
+			} else if err := onCluster(request); err != nil {
+				reply.Error = err.Error()
+			}
+		}()
+	}
+}
+
+func onCluster(r job.Request) error {
+	env := holdfast.GetExecutionEnvironment(holdfast.WithLogger(slog.With("job", r.Name)))
+	env.SetParallelism(r.Job.Parallelism)
+	env.SetStateBackend(map[string]holdfast.StateBackend{
+		"memory": holdfast.MemoryStateBackend{}, "filesystem": holdfast.FilesystemStateBackend{}, "rocksdb": holdfast.RocksDBStateBackend{},
+	}[r.Job.Backend])
+	properties := kafka.Properties{"bootstrap.servers": r.Brokers}
+	guarantee := map[string]sink.DeliveryGuarantee{"none": sink.None, "at-least-once": sink.AtLeastOnce, "exactly-once": sink.ExactlyOnce}[r.Job.Guarantee]
+	b := builder{job: r.Job, letters: kafka.NewSink(r.Name+"-letters", properties).WithDeliveryGuarantee(guarantee)}
+	b.source = func(n job.Node, decode func(string) (item, error)) *stream {
+		topic, ends := r.Name+"-"+n.ID, map[kafka.TopicPartition]int64{}
+		for partition, end := range r.Ends[n.ID] {
+			ends[kafka.TopicPartition{Topic: topic, Partition: uint32(partition)}] = end
+		}
+		source := kafka.NewSource(topic, properties).WithStartingOffsets(kafka.Earliest()).WithBounded(kafka.Offsets(ends))
+		items := holdfast.FromSource(env, n.ID, source, func(r holdfast.Record) (item, error) { return decode(string(r.Value)) })
+		strategy := holdfast.ForBoundedOutOfOrderness[item](ms(n.Disorder))
+		if r.Job.Hasty {
+			strategy = strategy.WithIdleness(ms(100)).WithQuiet(ms(100))
+		} else if !r.Job.Strict {
+			strategy = strategy.WithIdleness(time.Hour).WithQuiet(holdfast.Never)
+		}
+		return holdfast.AssignTimestampsAndWatermarks(items, strategy)
+	}
+	out := kafka.NewSink(r.Name+"-out", properties).WithDeliveryGuarantee(guarantee)
+	holdfast.SinkTo(b.build(env), "out", out, holdfast.SimpleStringSerializer)
+	if err := env.Execute(context.Background(), r.Name); err != nil {
+		return fmt.Errorf("execute: %w", err)
+	}
+	return nil
+}
+
+func ms(n int64) time.Duration { return time.Duration(n) * time.Millisecond }

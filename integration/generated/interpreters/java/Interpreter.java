@@ -1,0 +1,116 @@
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.holdfast.*;
+import io.holdfast.kafka.*;
+import io.holdfast.time.WatermarkStrategy;
+import java.io.*;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.*;
+
+/**
+ * Runs generated jobs with the Java client. It reads a request from each line of its standard input, and writes a reply when that
+ * job has ended. It ends with its input.
+ */
+public final class Interpreter {
+    /** The types of integration/generated/job. */
+    public record Job(List<Node> nodes, int parallelism, String backend, String guarantee, String policy, boolean strict, boolean hasty) {}
+
+    public record Step(@com.fasterxml.jackson.annotation.JsonProperty("do") String action, String source, String value, long time) {}
+
+    public record Request(String name, Job job, String brokers, Map<String, List<Long>> ends, List<Step> steps) {}
+
+    private static final ObjectMapper JSON = new ObjectMapper().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
+
+    private static KafkaSink<String> sink(Request request, String suffix) {
+        return KafkaSink.<String>builder().setBootstrapServers(request.brokers)
+                .setDeliveryGuarantee(DeliveryGuarantee.valueOf(request.job.guarantee.toUpperCase(Locale.ROOT).replace('-', '_')))
+                .setRecordSerializer(KafkaRecordSerializationSchema.<String>builder().setTopic(request.name + "-" + suffix)
+                        .setValueSerializationSchema(new SimpleStringSchema()).build())
+                .build();
+    }
+
+    private static RecordErrorAction action(Request request, String policy) {
+        return switch (policy) {
+            case "skip" -> RecordErrorAction.skip();
+            case "dead-letter" -> RecordErrorAction.deadLetter(sink(request, "letters"));
+            case "retry" -> RecordErrorAction.retry().withBackoff(Duration.ofMillis(5), Duration.ofSeconds(1));
+            default -> RecordErrorAction.fail();
+        };
+    }
+
+    private static SingleOutputStreamOperator<Item> source(StreamExecutionEnvironment env, Request request, Node node) {
+        String topic = request.name + "-" + node.id;
+        Map<TopicPartition, Long> ends = new HashMap<>();
+        request.ends.get(node.id).forEach(end -> ends.put(new TopicPartition(topic, ends.size()), end));
+        KafkaSource<Item> source = KafkaSource.<Item>builder().setBootstrapServers(request.brokers).setTopics(topic)
+                .setStartingOffsets(OffsetsInitializer.earliest()).setBounded(OffsetsInitializer.offsets(ends))
+                .setDeserializer((record, out) -> node.decode(new String(record.value(), StandardCharsets.UTF_8), out)).build();
+        WatermarkStrategy<Item> time = WatermarkStrategy.forBoundedOutOfOrderness(Duration.ofMillis(node.disorder));
+        if (request.job.hasty) {
+            time = time.withIdleness(Duration.ofMillis(100)).withQuietTime(Duration.ofMillis(100));
+        } else if (!request.job.strict) {
+            time = time.withIdleness(Duration.ofHours(1)).withQuietTime(null);
+        }
+        return env.fromSource(source, time, node.id).uid(node.id);
+    }
+
+    private static void onCluster(Request request) throws Exception {
+        StreamExecutionEnvironment env = StreamExecutionEnvironment.getExecutionEnvironment();
+        env.setParallelism(request.job.parallelism).setStateBackend(request.job.backend);
+        if (request.job.strict) {
+            env.enableStrictTime();
+        }
+        if (request.job.policy != null) {
+            env.onRecordError(action(request, request.job.policy));
+        }
+        new Builder(node -> source(env, request, node), (node, stream) -> stream.onRecordError(action(request, node.policy)))
+                .build(request.job.nodes).sinkTo(sink(request, "out")).uid("out");
+        env.execute(request.name);
+    }
+
+    private static List<String> withHelper(Request request) throws Exception {
+        try (StreamTest test = new StreamTest()) {
+            if (request.job.strict) {
+                test.env().enableStrictTime();
+            }
+            Map<String, StreamTest.Input<String>> inputs = new HashMap<>();
+            Builder builder = new Builder(node -> inputs.computeIfAbsent(node.id, id -> test.input()).stream().flatMap(node::decode), null);
+            List<String> lines = test.output(builder.build(request.job.nodes));
+            for (Step step : request.steps) {
+                switch (step.action) {
+                    case "send" -> inputs.get(step.source).send(step.value, step.time);
+                    case "watermark" -> test.watermark(step.time);
+                    case "restart" -> test.restart();
+                    default -> test.watermark(Long.MAX_VALUE);
+                }
+            }
+            return lines;
+        }
+    }
+
+    private static void serve(Request request) {
+        var reply = JSON.createObjectNode().put("name", request.name);
+        request.job.nodes.forEach(node -> node.job = request.name);
+        try {
+            if (request.steps == null) {
+                onCluster(request);
+            } else {
+                reply.set("lines", JSON.valueToTree(withHelper(request)));
+            }
+        } catch (Throwable e) {
+            e.printStackTrace();
+            reply.put("error", e.toString());
+        }
+        System.out.println(reply);
+    }
+
+    public static void main(String[] args) throws IOException {
+        BufferedReader requests = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
+        for (String line; (line = requests.readLine()) != null;) {
+            Request request = JSON.readValue(line, Request.class);
+            new Thread(() -> serve(request)).start();
+        }
+        Runtime.getRuntime().halt(0); // jobs may still run
+    }
+}

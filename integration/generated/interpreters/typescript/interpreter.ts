@@ -1,0 +1,275 @@
+// Runs generated jobs with the TypeScript client. It reads a request from each line of its standard input, and writes a reply when
+// that job has ended. It ends with its input.
+//
+// The functions change the items that they get and those that they have emitted, as programs often do.
+import { createInterface } from "node:readline"
+import { setTimeout } from "node:timers/promises"
+import * as hf from "holdfast"
+import { TestRun } from "holdfast/testing"
+
+const ORIGIN = 1_700_000_040_000
+const TOMBSTONE = -1
+
+type Item = { key: string; tag: string; n: number }
+type Policy = "fail" | "retry" | "skip" | "dead-letter"
+
+const defaults = {
+  ...{ id: "", kind: "", in: [] as string[], observed: false, disorder: 0, by: 0, delay: 0 },
+  ...{ size: 0, slide: 0, offset: 0, gap: 0, count: 0, aggregate: "", lateness: 0, lateOutput: false },
+  ...{ lower: 0, upper: 0, left: false, fails: 0, once: false, policy: undefined as Policy | undefined, failed: false },
+}
+/** A node of integration/generated/job. */
+type Node = typeof defaults
+
+interface Request {
+  name: string
+  job: {
+    nodes: Partial<Node>[]
+    parallelism: number
+    backend: string
+    guarantee: "none" | "at-least-once" | "exactly-once"
+    policy?: Policy
+    strict?: boolean
+    hasty?: boolean
+  }
+  brokers?: string
+  ends?: Record<string, number[]>
+  steps?: { do: string; source: string; value: string; time: number }[]
+}
+
+function check(node: Node, n: number): void {
+  if (!node.fails || n % node.fails !== 0 || (node.once && node.failed)) return
+  node.failed = true
+  throw new Error(`${node.id} fails for ${n}`)
+}
+
+function windowsOf({ size, slide, offset, gap, count }: Node): hf.Windows {
+  return count ? { count, slide: slide || undefined } : gap ? { gap } : { size, slide: slide || undefined, offset }
+}
+
+const byKey = (stream: hf.Stream<Item>) => stream.keyBy((item) => item.key)
+
+/** An aggregate of the program's own, which changes its accumulator in place. */
+function sums(result: (sums: [number, number, number]) => number): hf.Aggregate<Item, [number, number, number], number> {
+  return {
+    create: () => [0, 0, 0],
+    add: (sums, { n }) => {
+      sums[0] += 1
+      sums[1] += n
+      sums[2] += (n * n) % 1000
+      return sums
+    },
+    merge: (a, b) => [a[0] + b[0], a[1] + b[1], a[2] + b[2]],
+    result,
+  }
+}
+
+/** Makes the operators of a job with the public API. */
+class Builder {
+  readonly #lines: hf.Stream<string>[] = []
+
+  constructor(private readonly request: Request) {}
+
+  build(): hf.Job {
+    const { name, job } = this.request
+    const streams = new Map<string, hf.Stream<Item>>()
+    for (const node of job.nodes.map((given) => ({ ...defaults, ...given }))) {
+      const [first, second] = node.in.map((id) => streams.get(id)) as [hf.Stream<Item>, hf.Stream<Item>]
+      const stream = node.kind === "source" ? this.#source(node) : this.#operator(node, first, second)
+      streams.set(node.id, stream)
+      if (node.observed) this.#observe(node.id, stream)
+    }
+    const [first, ...others] = this.#lines as [hf.Stream<string>]
+    const sink = first.union(...others).toKafka({ ...this.#topic("out"), uid: "out" })
+    const settings = { "state.backend.type": job.backend }
+    return sink.job({ name, parallelism: job.parallelism, strictTime: job.strict, onRecordError: this.#action(job.policy), settings })
+  }
+
+  #topic(suffix: string): hf.KafkaSinkOptions {
+    const { name, brokers = "unused:9092", job } = this.request
+    return { bootstrapServers: brokers, topics: `${name}-${suffix}`, guarantee: job.guarantee }
+  }
+
+  #action(policy?: Policy): hf.RecordErrorAction | undefined {
+    return policy === "retry" ? hf.retry({ initialBackoff: 5 }) : policy === "dead-letter" ? this.#topic("letters") : policy
+  }
+
+  #observe(id: string, stream: hf.Stream<Item>): void {
+    this.#lines.push(stream.map(({ key, tag, n }) => `${id} ${key} ${tag} ${n}`))
+  }
+
+  #source(node: Node): hf.Stream<Item> {
+    const { job, ends = {}, name } = this.request
+    const [topic, { bootstrapServers }] = [`${name}-${node.id}`, this.#topic(node.id)]
+    const silence = job.hasty ? { idle: 100, quiet: 100 } : job.strict ? {} : ({ idle: 3_600_000, quiet: "never" } as const)
+    return hf.fromKafka<Item>({
+      ...{ uid: node.id, bootstrapServers, topics: topic, onRecordError: this.#action(node.policy) },
+      start: "earliest",
+      stop: ends[node.id]?.map((end, partition) => ({ topic, partition, offset: BigInt(end) })),
+      eventTime: { outOfOrderness: node.disorder, ...silence },
+      format: ({ value }) => {
+        const [key = "", n] = String(value).split(" ")
+        if (n === undefined) return undefined
+        check(node, Number(n))
+        return { key, tag: "-", n: Number(n) }
+      },
+    })
+  }
+
+  #operator(node: Node, first: hf.Stream<Item>, second: hf.Stream<Item>): hf.Stream<Item> {
+    const options = { uid: node.id, onRecordError: this.#action(node.policy) }
+    switch (node.kind) {
+      case "map":
+        return first.map(
+          async (item) => {
+            if (node.delay) await setTimeout(node.delay)
+            item.n += node.by
+            check(node, item.n - node.by)
+            return item
+          },
+          { onRecordError: options.onRecordError },
+        )
+      case "filter":
+        return first.filter((item) => item.n % node.by !== 0)
+      case "split":
+        return first.flatMap(function* (item) {
+          yield item
+          item.n++
+          yield item
+        })
+      case "rekey":
+        return first.map((item) => Object.assign(item, { key: `r${item.n % node.by}` }))
+      case "rebalance":
+        return first.rebalance().map((item) => item)
+      case "union":
+        return first.union(second)
+      case "running":
+        return running(node, byKey(first), options)
+      case "timers":
+        return timers(node, byKey(first), options)
+      case "window":
+        return this.#window(node, byKey(first))
+      default:
+        return this.#join(node, byKey(first), byKey(second))
+    }
+  }
+
+  #window(node: Node, keyed: hf.KeyedStream<string, Item>): hf.Stream<Item> {
+    const late = node.lateOutput ? hf.sideOutput<Item>() : undefined
+    const windowed = keyed.window({ ...windowsOf(node), uid: node.id, allowedLateness: node.lateness || undefined, late })
+    const results = <V>(stream: hf.Stream<hf.WindowResult<string, V>>, number: (value: V) => number = Number) => {
+      if (late) this.#observe(`${node.id}.late`, stream.side(late))
+      const result = (made: hf.WindowResult<string, V>): Item => {
+        check(node, number(made.value))
+        const windows = [made, ...(made.replaces ?? [])].map(({ start, end }) => `${start - ORIGIN}..${end - ORIGIN}`)
+        return { key: made.key, tag: node.count ? "#" : windows.join("~"), n: number(made.value) }
+      }
+      return stream.map(result, { onRecordError: this.#action(node.policy) })
+    }
+    switch (node.aggregate) {
+      case "count":
+        return results(windowed.count())
+      case "sum":
+      case "min":
+      case "max":
+        return results(windowed[node.aggregate]((item) => item.n))
+      case "own":
+        return results(windowed.aggregate(sums(([count, , squares]) => squares + count)))
+      case "named":
+        return results(windowed.aggregate(sums(([count, sum]) => sum * 7 + count)))
+      case "reduce":
+        return results(
+          windowed.reduce((a, b) => Object.assign(a, { n: a.n + b.n })),
+          (item) => item.n,
+        )
+      default:
+        return results(windowed.values(), (items) =>
+          items.reduce((all, { n }) => (node.aggregate === "ordered" ? (all * 31 + n) % 1000003 : all + n), 0),
+        )
+    }
+  }
+
+  #join(node: Node, first: hf.KeyedStream<string, Item>, second: hf.KeyedStream<string, Item>): hf.Stream<Item> {
+    const how: hf.JoinOptions<Item> =
+      node.kind === "windowJoin"
+        ? { uid: node.id, window: windowsOf(node) }
+        : node.kind === "intervalJoin"
+          ? { uid: node.id, between: [node.lower, node.upper] }
+          : { uid: node.id, table: node.kind === "asOfJoin" ? "as-of" : "newest", deletes: (row) => row.n === TOMBSTONE }
+    const pair = ({ key, left, right }: { key: string; left: Item; right?: Item }): Item => {
+      const n = (left.n * 31 + (right?.n ?? 0)) % 1000
+      check(node, n)
+      return { key, tag: `${left.n}+${right?.n ?? "none"}`, n }
+    }
+    const options = { onRecordError: this.#action(node.policy) }
+    return node.left ? first.leftJoin(second, how).map(pair, options) : first.join(second, how).map(pair, options)
+  }
+}
+
+/** Emits the sum of each key so far. It fails after it has changed its state. */
+function running(node: Node, keyed: hf.KeyedStream<string, Item>, options: hf.OperatorOptions): hf.Stream<Item> {
+  return keyed.process(
+    { last: hf.value(hf.json<Item>()) },
+    (item, { last }) => {
+      const { n } = item
+      item.n = (n + (last.get()?.n ?? 0)) % 1000
+      last.set(item)
+      check(node, n)
+      return item
+    },
+    options,
+  )
+}
+
+/** Holds each item back until the next multiple of a size. A second timer just after that is deleted by the first. */
+function timers(node: Node, keyed: hf.KeyedStream<string, Item>, options: hf.OperatorOptions): hf.Stream<Item> {
+  return keyed.process(
+    { waiting: hf.map(hf.integer, hf.json<number[]>()) },
+    (item, { waiting }, context) => {
+      const due = (Math.floor(context.timestamp / node.size) + 1) * node.size
+      waiting.set(due, [...(waiting.get(due) ?? []), item.n])
+      context.setTimer({ time: due })
+      context.setTimer({ time: due + 1 })
+    },
+    {
+      ...options,
+      *onTimer({ time }, { waiting }, context): Generator<Item> {
+        if (time % node.size !== 0) return yield { key: context.key, tag: "decoy", n: 1 }
+        if (context.watermark < time) return // as a function that sorts by time would
+        const numbers = waiting.get(time) ?? []
+        waiting.delete(time)
+        context.deleteTimer({ time: time + 1 })
+        for (const n of numbers) {
+          yield { key: context.key, tag: `@${time - ORIGIN}`, n }
+          check(node, n)
+        }
+      },
+    },
+  )
+}
+
+/** Returns the results if the request is for the test helper. */
+async function serve(request: Request): Promise<(string | undefined)[] | undefined> {
+  const job = new Builder(request).build()
+  if (!request.steps) {
+    const log = (text: string) => console.error(request.name, text)
+    return void (await hf.run(job, { logger: { info: log, warn: log, error: log } }))
+  }
+  const test = await TestRun.start(job)
+  for (const step of request.steps) {
+    if (step.do === "send") await test.send([{ value: step.value, timestamp: step.time }], step.source)
+    else if (step.do === "watermark") await test.advance({ watermark: step.time })
+    else if (step.do === "restart") await test.restart()
+    else await test.end()
+  }
+  return test.written("out").map(({ value }) => value)
+}
+
+for await (const line of createInterface({ input: process.stdin })) {
+  const request = JSON.parse(line) as Request
+  serve(request).then(
+    (lines) => console.log(JSON.stringify({ name: request.name, lines })),
+    (error) => console.log(JSON.stringify({ name: request.name, error: String(error.stack ?? error) })),
+  )
+}
+process.exit(0) // jobs may still run

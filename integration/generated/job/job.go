@@ -1,0 +1,260 @@
+// Package job describes generated jobs and their input as data. The interpreters of all four languages read it as JSON.
+package job
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+)
+
+// Origin is the time, in ms since 1970, from which the times of a case count. Every size of a window divides it.
+const Origin = 1_700_000_040_000
+
+// Kind is what a node does. Every stream has items of a key, a tag and a number n.
+type Kind string
+
+// The kinds of nodes. DESIGN.md says what each computes.
+const (
+	Source       Kind = "source"
+	Map          Kind = "map"
+	Filter       Kind = "filter"
+	Split        Kind = "split"
+	Rekey        Kind = "rekey"
+	Rebalance    Kind = "rebalance"
+	Union        Kind = "union"
+	Running      Kind = "running"
+	Timers       Kind = "timers"
+	Window       Kind = "window"
+	WindowJoin   Kind = "windowJoin"
+	IntervalJoin Kind = "intervalJoin"
+	TableJoin    Kind = "tableJoin"
+	AsOfJoin     Kind = "asOfJoin"
+)
+
+// Policy says what follows when user code fails.
+type Policy string
+
+// The policies. A node without one has that of its job, and a job without one fails.
+const (
+	Fail       Policy = "fail"
+	Retry      Policy = "retry"
+	Skip       Policy = "skip"
+	DeadLetter Policy = "dead-letter"
+)
+
+// Node is one operator. Times are in ms.
+type Node struct {
+	ID   string   `json:"id"`
+	Kind Kind     `json:"kind"`
+	In   []string `json:"in,omitempty"`
+	// Observed nodes write their items to the job's sink.
+	Observed bool `json:"observed,omitempty"`
+
+	// Partitions and Disorder are those of a source.
+	Partitions int   `json:"partitions,omitempty"`
+	Disorder   int64 `json:"disorder,omitempty"`
+	// By is what a map adds, and what a filter or a rekey divides by. Delay is how long a map takes for each item.
+	By    int64 `json:"by,omitempty"`
+	Delay int64 `json:"delay,omitempty"`
+
+	// Size, Slide and Offset describe windows of time, Gap sessions, and Count with Slide windows by count.
+	Size       int64  `json:"size,omitempty"`
+	Slide      int64  `json:"slide,omitempty"`
+	Offset     int64  `json:"offset,omitempty"`
+	Gap        int64  `json:"gap,omitempty"`
+	Count      int64  `json:"count,omitempty"`
+	Aggregate  string `json:"aggregate,omitempty"`
+	Lateness   int64  `json:"lateness,omitempty"`
+	LateOutput bool   `json:"lateOutput,omitempty"`
+	// Reversed names the aggregates of "named" in the other order.
+	Reversed bool `json:"reversed,omitempty"`
+
+	Lower int64 `json:"lower,omitempty"`
+	Upper int64 `json:"upper,omitempty"`
+	Left  bool  `json:"left,omitempty"`
+
+	// Fails makes the node's function fail for numbers that it divides: always, or with Once only the first time in a process.
+	Fails  int64  `json:"fails,omitempty"`
+	Once   bool   `json:"once,omitempty"`
+	Policy Policy `json:"policy,omitempty"`
+}
+
+// Timed reports whether the node's results depend on event time.
+func (n Node) Timed() bool {
+	return n.Kind == Timers || n.Kind == Window && n.Count == 0 || n.Kind == WindowJoin || n.Kind == IntervalJoin || n.Kind == AsOfJoin
+}
+
+// Job is a graph of nodes, each after its inputs, and the settings of its program.
+type Job struct {
+	Nodes       []Node `json:"nodes"`
+	Parallelism int    `json:"parallelism"`
+	Backend     string `json:"backend"`
+	Guarantee   string `json:"guarantee"`
+	Policy      Policy `json:"policy,omitempty"`
+	Strict      bool   `json:"strict,omitempty"`
+	// Hasty sources become idle, and follow the clock, after 100 ms. Others never do.
+	Hasty bool `json:"hasty,omitempty"`
+}
+
+// Node returns the node with an id, or nil.
+func (j *Job) Node(id string) *Node {
+	if i := slices.IndexFunc(j.Nodes, func(n Node) bool { return n.ID == id }); i >= 0 {
+		return &j.Nodes[i]
+	}
+	return nil
+}
+
+// PolicyOf returns the policy that applies to failures of a node.
+func (j *Job) PolicyOf(n Node) Policy {
+	switch {
+	case n.Policy != "":
+		return n.Policy
+	case j.Policy != "":
+		return j.Policy
+	}
+	return Fail
+}
+
+// With returns the job with a node in the place of the one that has its id.
+func (j Job) With(n Node) Job {
+	j.Nodes = slices.Clone(j.Nodes)
+	*j.Node(n.ID) = n
+	return j
+}
+
+// Tombstone is the number of a row that deletes its key.
+const Tombstone = -1
+
+// Record is a record of a source. One without a key is a tick: it moves time, and the source drops it.
+type Record struct {
+	Source    string
+	Partition int
+	Time      int64
+	Key       string
+	N         int64
+}
+
+// Value returns the record's value in Kafka.
+func (r Record) Value() string {
+	if r.Key == "" {
+		return "tick"
+	}
+	return fmt.Sprint(r.Key, " ", r.N)
+}
+
+// MarshalText writes a record in one line, such as "s1/0 @250 a 7".
+func (r Record) MarshalText() ([]byte, error) {
+	return fmt.Appendf(nil, "%s/%d @%d %s", r.Source, r.Partition, r.Time, r.Value()), nil
+}
+
+// UnmarshalText reads what MarshalText writes.
+func (r *Record) UnmarshalText(text []byte) error {
+	spaced := slices.Clone(text)
+	if i := slices.Index(spaced, '/'); i >= 0 {
+		spaced[i] = ' '
+	}
+	n, err := fmt.Sscanf(string(spaced), "%s %d @%d %s %d", &r.Source, &r.Partition, &r.Time, &r.Key, &r.N)
+	if n == 4 && r.Key == "tick" {
+		r.Key, err = "", nil
+	}
+	if err != nil {
+		return fmt.Errorf(`want a record such as "s1/0 @250 a 7", got %q: %w`, text, err)
+	}
+	return nil
+}
+
+// Event is what happens to a job during a round.
+type Event string
+
+// The events.
+const (
+	// Down kills the program before the round's records are written, and starts it afterwards.
+	Down Event = "down"
+	// Kill, KillNode, Rescale and Release come while the records are processed. Release is a new version with the same job.
+	Kill     Event = "kill"
+	KillNode Event = "kill-node"
+	Rescale  Event = "rescale"
+	Release  Event = "release"
+	// Change is a new version with the round's Node, which takes over before the records are written.
+	Change Event = "change"
+	// Refused is such a version that cannot take over the open windows.
+	Refused Event = "refused"
+	// Pause lets the producers be silent for a while before the records are written.
+	Pause Event = "pause"
+)
+
+// Round is a part of the input. A round begins when the job has processed the one before and a checkpoint has it.
+type Round struct {
+	Event Event `json:"event,omitempty"`
+	// Wait is the length of a Pause, and for other events the time after the records are written, in ms.
+	Wait        int      `json:"wait,omitempty"`
+	Parallelism int      `json:"parallelism,omitempty"`
+	Node        *Node    `json:"node,omitempty"`
+	Records     []Record `json:"records"`
+}
+
+// Case is a job with its input and its history.
+type Case struct {
+	// About says what a golden case shows.
+	About  string  `json:"about,omitempty"`
+	Job    Job     `json:"job"`
+	Rounds []Round `json:"rounds"`
+}
+
+// Clone returns a copy that shares nothing with the case.
+func (c Case) Clone() Case {
+	var other Case
+	if err := json.Unmarshal([]byte(c.String()), &other); err != nil {
+		panic(err) // it reads what String has written
+	}
+	return other
+}
+
+// String returns the case as the JSON of a golden file, with a line for each node and each round.
+func (c Case) String() string {
+	line := func(v any) string {
+		text, _ := json.Marshal(v) // these types have nothing that cannot be written
+		return string(text)
+	}
+	lines := func(count int, item func(int) any) (text string) {
+		for i := range count {
+			if i > 0 {
+				text += ","
+			}
+			text += "\n    " + line(item(i))
+		}
+		return text
+	}
+	settings := c.Job
+	settings.Nodes = nil
+	return fmt.Sprintf("{\n  \"about\": %s,\n  \"job\": {\"nodes\": [%s\n  ], %s,\n  \"rounds\": [%s\n  ]\n}\n", line(c.About),
+		lines(len(c.Job.Nodes), func(i int) any { return c.Job.Nodes[i] }), line(settings)[len(`{"nodes":null,`):],
+		lines(len(c.Rounds), func(i int) any { return c.Rounds[i] }))
+}
+
+// Request is a line of an interpreter's standard input. It runs the job under that name on the cluster, or, if there are
+// steps, with the client's test helper.
+type Request struct {
+	Name    string `json:"name"`
+	Job     Job    `json:"job"`
+	Brokers string `json:"brokers,omitempty"`
+	// Ends are the offsets at which the partitions of each source end.
+	Ends  map[string][]int64 `json:"ends,omitempty"`
+	Steps []Step             `json:"steps,omitempty"`
+}
+
+// Step is one call of a test helper: "send", "watermark", "restart" or "end". Times are in ms since 1970.
+type Step struct {
+	Do     string `json:"do"`
+	Source string `json:"source,omitempty"`
+	Value  string `json:"value,omitempty"`
+	Time   int64  `json:"time,omitempty"`
+}
+
+// Reply is a line of an interpreter's standard output, written when the job of a request has ended.
+type Reply struct {
+	Name  string `json:"name"`
+	Error string `json:"error,omitempty"`
+	// Lines are the results of a test helper.
+	Lines []string `json:"lines,omitempty"`
+}

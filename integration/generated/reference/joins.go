@@ -1,0 +1,113 @@
+package reference
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/integration/generated/job"
+)
+
+// pair emits what a join makes of two items. Without a right one, only a left join emits something.
+func (o *operator) pair(left item, right *kept, time int64) {
+	tag, n := fmt.Sprint(left.n, "+none"), left.n*31%1000
+	if right != nil {
+		tag, n = fmt.Sprint(left.n, "+", right.n), (left.n*31+right.n)%1000
+	}
+	if (right != nil || o.Left) && !o.fails(n) {
+		o.emit(item{left.key, tag, n, time})
+	}
+}
+
+func (o *operator) joinWindow(w *window) {
+	for _, left := range w.values {
+		if left.side != 0 {
+			continue
+		}
+		alone := true
+		for _, right := range w.values {
+			if right.side == 1 {
+				o.pair(left.item, right, w.end-1)
+				alone = false
+			}
+		}
+		if alone {
+			o.pair(left.item, nil, w.end-1)
+		}
+	}
+}
+
+// takeIntoInterval has Flink's rule for late items, which is that of strict time. Cases in default time have none.
+func (o *operator) takeIntoInterval(s *state, it item, side int) {
+	if it.time < o.watermark {
+		o.late(it)
+		return
+	}
+	value := &kept{item: it}
+	lefts, rights := s.lefts, []*kept{value}
+	if side == 0 {
+		lefts, rights = []*kept{value}, s.rights
+		s.lefts = append(s.lefts, value)
+	} else {
+		s.rights = append(s.rights, value)
+	}
+	for _, left := range lefts {
+		for _, right := range rights {
+			if apart := right.time - left.time; o.Lower <= apart && apart <= o.Upper {
+				left.matched = true
+				o.pair(left.item, right, max(left.time, right.time))
+			}
+		}
+	}
+}
+
+func (o *operator) closeIntervals(s *state) {
+	s.lefts = slices.DeleteFunc(s.lefts, func(left *kept) bool {
+		last := left.time + max(o.Upper, 0)
+		if last <= o.watermark && !left.matched {
+			o.pair(left.item, nil, last)
+		}
+		return last <= o.watermark
+	})
+	s.rights = slices.DeleteFunc(s.rights, func(right *kept) bool { return right.time-min(o.Lower, 0) <= o.watermark })
+}
+
+func (o *operator) takeIntoTable(s *state, it item, side int) {
+	switch {
+	case side == 1:
+		s.rights = append(s.rights, &kept{item: it})
+	case o.Kind == job.TableJoin:
+		var row *kept
+		if len(s.rights) > 0 {
+			row = s.rights[len(s.rights)-1]
+		}
+		o.pair(it, unlessDeleted(row), it.time)
+	case it.time <= o.watermark:
+		o.late(it)
+	default:
+		s.lefts = append(s.lefts, &kept{item: it})
+	}
+}
+
+// joinAsOf joins each item that the watermark has reached with the row of its time. Of two rows of one time the later one counts.
+func (o *operator) joinAsOf(s *state) {
+	s.lefts = slices.DeleteFunc(s.lefts, func(left *kept) bool {
+		if left.time > o.watermark {
+			return false
+		}
+		var row *kept
+		for _, other := range s.rights {
+			if other.time <= left.time && (row == nil || other.time >= row.time) {
+				row = other
+			}
+		}
+		o.pair(left.item, unlessDeleted(row), left.time)
+		return true
+	})
+}
+
+func unlessDeleted(row *kept) *kept {
+	if row == nil || row.n == job.Tombstone {
+		return nil
+	}
+	return row
+}

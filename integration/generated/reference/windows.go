@@ -1,0 +1,134 @@
+package reference
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/integration/generated/job"
+)
+
+// window has the items from start on and before end. It is complete when the watermark has reached end-1.
+type window struct {
+	start, end int64
+	values     []*kept
+}
+
+// kept is an item that a window or a join keeps.
+type kept struct {
+	item
+	side int
+	// arrival counts the items of the key.
+	arrival int64
+	matched bool
+}
+
+func (o *operator) givenUp(w *window) bool { return w.end-1+o.Lateness <= o.watermark }
+
+func (o *operator) takeIntoWindows(s *state, it item, side int) {
+	s.sum++
+	value := &kept{item: it, side: side, arrival: s.sum}
+	if o.Count > 0 {
+		s.lefts = append(s.lefts, value)
+		if s.sum%cmp.Or(o.Slide, o.Count) == 0 {
+			o.result(it.key, "#", s.lefts[max(0, s.sum-o.Count):], it.time)
+		}
+		return
+	}
+	var windows []*window
+	if o.Gap > 0 {
+		windows = append(windows, o.session(s, it.time))
+	} else {
+		windows = o.windowsAt(s, it.time)
+	}
+	// An item between two sliding windows belongs to none. Only strict time calls it late.
+	isLate := len(windows) > 0 || o.run.job.Strict && it.time+o.Lateness <= o.watermark
+	for _, w := range windows {
+		if o.givenUp(w) {
+			continue
+		}
+		isLate = false
+		w.values = append(w.values, value)
+		if !slices.Contains(s.windows, w) {
+			s.windows = append(s.windows, w)
+		}
+		if w.end-1 <= o.watermark {
+			o.complete(it.key, w)
+		}
+	}
+	if isLate {
+		o.late(it)
+	}
+}
+
+// windowsAt returns the tumbling or sliding windows that have a time.
+func (o *operator) windowsAt(s *state, time int64) (windows []*window) {
+	slide := cmp.Or(o.Slide, o.Size)
+	for start := floorDiv(time-o.Offset, slide)*slide + o.Offset; start+o.Size > time; start -= slide {
+		if i := slices.IndexFunc(s.windows, func(w *window) bool { return w.start == start }); i >= 0 {
+			windows = append(windows, s.windows[i])
+		} else {
+			windows = append(windows, &window{start: start, end: start + o.Size})
+		}
+	}
+	return windows
+}
+
+// session returns the session of a time, into which it has merged all sessions that touch it.
+func (o *operator) session(s *state, time int64) *window {
+	merged := &window{start: time, end: time + o.Gap}
+	s.windows = slices.DeleteFunc(s.windows, func(w *window) bool {
+		if w.start > time+o.Gap || w.end < time {
+			return false
+		}
+		// An item at the very end of a session joins it, unless the watermark has stopped just before that item.
+		for _, v := range w.values {
+			if later := max(v.time, time); later-min(v.time, time) == o.Gap && o.run.possible[later-1] {
+				o.run.unsuitable = fmt.Sprintf("a session of %s may or may not be closed at %d", o.ID, later)
+			}
+		}
+		merged.start, merged.end = min(merged.start, w.start), max(merged.end, w.end)
+		merged.values = append(merged.values, w.values...)
+		return true
+	})
+	return merged
+}
+
+func (o *operator) closeWindows(key string, s *state, before int64) {
+	for _, w := range s.windows {
+		if before < w.end-1 && w.end-1 <= o.watermark {
+			o.complete(key, w)
+		}
+	}
+	s.windows = slices.DeleteFunc(s.windows, o.givenUp)
+}
+
+func (o *operator) complete(key string, w *window) {
+	if o.Kind == job.WindowJoin {
+		o.joinWindow(w)
+		return
+	}
+	values := slices.SortedFunc(slices.Values(w.values), func(a, b *kept) int {
+		if o.run.job.Strict {
+			return cmp.Compare(a.arrival, b.arrival)
+		}
+		return cmp.Or(cmp.Compare(a.time, b.time), cmp.Compare(a.arrival, b.arrival))
+	})
+	o.result(key, fmt.Sprint(w.start, "..", w.end), values, w.end-1)
+}
+
+func (o *operator) result(key, tag string, values []*kept, time int64) {
+	var numbers []int64
+	var sum, squares, hash int64
+	for _, v := range values {
+		numbers, sum, squares, hash = append(numbers, v.n), sum+v.n, squares+v.n*v.n%1000, (hash*31+v.n)%1000003
+	}
+	count := int64(len(values))
+	n := map[string]int64{
+		"count": count, "sum": sum, "min": slices.Min(numbers), "max": slices.Max(numbers), "reduce": sum, "kept": sum,
+		"own": squares + count, "named": sum*7 + count, "ordered": hash,
+	}[o.Aggregate]
+	if !o.fails(n) {
+		o.emit(item{key, tag, n, time})
+	}
+}

@@ -1,0 +1,390 @@
+package generated
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"google.golang.org/grpc"
+
+	"github.com/holdfast-io/holdfast/integration/generated/job"
+	"github.com/holdfast-io/holdfast/integration/generated/reference"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// run is one case on its way.
+type run struct {
+	*Rig
+	job.Case
+	language string
+	want     reference.Outcome
+	request  job.Request
+	// written counts the records of each partition, by topic.
+	written map[string][]int64
+
+	// own is the process of a case with a history, release the version that it runs, and ended gets the end of its job.
+	own     *interpreter
+	release int
+	ended   <-chan job.Reply
+}
+
+// Run runs a case on the cluster, and returns how the job differs from the reference.
+func (r *Rig) Run(c job.Case, language string) (problems []string) {
+	want, err := reference.Run(c)
+	if err != nil {
+		return []string{err.Error()}
+	}
+	x := &run{Rig: r, Case: c, language: language, want: want, written: map[string][]int64{}, release: 1}
+	x.request = job.Request{Name: r.name(language), Job: c.Job, Brokers: r.brokers(), Ends: map[string][]int64{}}
+	defer x.cleanUp()
+	if err := x.play(); err != nil {
+		return []string{fmt.Sprint(err, x.condition())}
+	}
+	return x.judge()
+}
+
+func (x *run) topic(suffix string) string { return x.request.Name + "-" + suffix }
+
+// endTicks returns the records that come after the last round. No partition ends before them, since the watermark of a source
+// with ended partitions depends on which subtask has them.
+func (x *run) endTicks() (ticks []job.Record) {
+	for _, n := range x.Job.Nodes {
+		for p := 0; p < n.Partitions && len(x.Rounds) > 1; p++ {
+			ticks = append(ticks, job.Record{Source: n.ID, Partition: p})
+		}
+	}
+	return ticks
+}
+
+func (x *run) createTopics() error {
+	errs := []error{x.kafka.CreateTopic(x.topic("out"), 1, nil), x.kafka.CreateTopic(x.topic("letters"), 1, nil)}
+	for _, n := range x.Job.Nodes {
+		if n.Kind == job.Source {
+			errs = append(errs, x.kafka.CreateTopic(x.topic(n.ID), int32(n.Partitions), nil))
+			x.request.Ends[n.ID], x.written[x.topic(n.ID)] = make([]int64, n.Partitions), make([]int64, n.Partitions)
+		}
+	}
+	for _, round := range append(slices.Clone(x.Rounds), job.Round{Records: x.endTicks()}) {
+		for _, r := range round.Records {
+			x.request.Ends[r.Source][r.Partition]++
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func (x *run) play() error {
+	if err := x.createTopics(); err != nil {
+		return err
+	}
+	if err := errors.Join(x.write(x.Rounds[0].Records), x.startProgram()); err != nil {
+		return err
+	}
+	for i, round := range x.Rounds {
+		if i > 0 {
+			if err := x.playRound(round); err != nil {
+				return fmt.Errorf("round %d: %w", i, err)
+			}
+		}
+		if len(x.Rounds) > 1 {
+			if err := x.settle(i); err != nil {
+				return fmt.Errorf("round %d: %w", i, err)
+			}
+		}
+	}
+	if err := x.write(x.endTicks()); err != nil {
+		return err
+	}
+	select {
+	case reply := <-x.ended:
+		if x.ended = nil; reply.Error != "" {
+			return fmt.Errorf("the program failed: %s", reply.Error)
+		}
+	case <-time.After(x.Patience):
+		return errors.New("the job does not finish")
+	}
+	return x.await("the output is not published", func(d *holdfastv1.JobDescription) bool {
+		return !slices.ContainsFunc(d.GetSinks(), func(s *holdfastv1.SinkDescription) bool { return s.GetUnits() > 0 })
+	})
+}
+
+func (x *run) playRound(round job.Round) error {
+	wait := time.Duration(round.Wait) * time.Millisecond
+	var err error
+	switch round.Event {
+	case job.Pause:
+		time.Sleep(wait)
+	case job.Down:
+		x.own.kill()
+	case job.Change:
+		x.request.Job = x.Job.With(*round.Node)
+		err = x.takeOver()
+	case job.Refused:
+		err = x.offer(x.Job.With(*round.Node))
+	}
+	if err := errors.Join(err, x.write(round.Records)); err != nil {
+		return err
+	}
+	if wait > 0 && round.Event != job.Pause {
+		x.trigger(0) // the event may come before, during or after a checkpoint that cuts through the round
+		time.Sleep(wait)
+	}
+	switch round.Event {
+	case job.Kill, job.Down:
+		x.own.kill()
+		return x.startProgram()
+	case job.KillNode:
+		x.killNode(len(round.Records))
+	case job.Release:
+		return x.takeOver()
+	case job.Rescale:
+		return x.call(func(ctx context.Context, jobs holdfastv1.JobServiceClient) error {
+			_, err := jobs.Rescale(ctx, &holdfastv1.RescaleRequest{Job: x.request.Name, Parallelism: uint32(round.Parallelism)})
+			return err
+		})
+	}
+	return nil
+}
+
+func (x *run) write(records []job.Record) error {
+	var all []*kgo.Record
+	for _, r := range records {
+		topic := x.topic(r.Source)
+		all = append(all, &kgo.Record{Topic: topic, Partition: int32(r.Partition), Timestamp: time.UnixMilli(job.Origin + r.Time), Value: []byte(r.Value())})
+		x.written[topic][r.Partition]++
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), x.Patience)
+	defer cancel()
+	return x.producer.ProduceSync(ctx, all...).FirstErr()
+}
+
+// startProgram gives the job to the shared interpreter, or to a new process if the case kills or replaces its program.
+func (x *run) startProgram() (err error) {
+	var p *interpreter
+	if slices.ContainsFunc(x.Rounds, func(r job.Round) bool {
+		return slices.Contains([]job.Event{job.Kill, job.Down, job.Release, job.Change}, r.Event)
+	}) {
+		p, err = x.start(x.language, x.request.Name, x.release)
+		x.own = p
+	} else {
+		p, err = x.sharedInterpreter(x.language)
+	}
+	if err == nil {
+		x.ended = p.send(x.request)
+	}
+	return err
+}
+
+// takeOver starts a new version beside the old one, which is killed once the new one has the job.
+func (x *run) takeOver() error {
+	defer x.own.kill()
+	x.release++
+	if err := x.startProgram(); err != nil {
+		return err
+	}
+	return x.await("the new version does not take over", func(d *holdfastv1.JobDescription) bool {
+		return slices.ContainsFunc(d.GetGenerations(), func(g *holdfastv1.Generation) bool {
+			return g.GetRelease() == fmt.Sprint("v", x.release) && g.GetJobId() == d.GetSummary().GetJobId() && g.GetBeganMs() > 0
+		})
+	})
+}
+
+// offer starts a version that must be refused.
+func (x *run) offer(changed job.Job) error {
+	const release = 99
+	p, err := x.start(x.language, x.request.Name, release)
+	if err != nil {
+		return err
+	}
+	defer p.kill()
+	request := x.request
+	request.Job = changed
+	refusal := p.send(request)
+	var reply job.Reply
+	var tookOver bool
+	err = x.await("a version with other windows is neither refused nor taken", func(d *holdfastv1.JobDescription) bool {
+		select {
+		case reply = <-refusal:
+			return true
+		default:
+			tookOver = slices.ContainsFunc(d.GetGenerations(), func(g *holdfastv1.Generation) bool {
+				return g.GetRelease() == fmt.Sprint("v", release) && g.GetBeganMs() > 0
+			})
+			return tookOver
+		}
+	})
+	switch {
+	case err != nil:
+		return err
+	case tookOver:
+		return errors.New("a version with other windows has taken over the open windows of the old one")
+	case !strings.Contains(reply.Error, "--allow-drop"):
+		return fmt.Errorf("a version with other windows must be refused with the flag that drops them, and ended with %q", reply.Error)
+	}
+	return nil
+}
+
+// call tries one node after the other until one answers without an error.
+func (x *run) call(f func(context.Context, holdfastv1.JobServiceClient) error) (err error) {
+	for node, end := 0, time.Now().Add(x.Patience); time.Now().Before(end); node++ {
+		if err = x.once(node, f); err == nil {
+			break
+		}
+		time.Sleep(pollEvery)
+	}
+	return err
+}
+
+func (x *run) once(node int, f func(context.Context, holdfastv1.JobServiceClient) error) error {
+	return x.cluster.On(node%x.cluster.Size(), func(ctx context.Context, conn *grpc.ClientConn) error {
+		return f(ctx, holdfastv1.NewJobServiceClient(conn))
+	})
+}
+
+const pollEvery = 20 * time.Millisecond
+
+func (x *run) describe(node int) (d *holdfastv1.JobDescription, err error) {
+	err = x.once(node, func(ctx context.Context, jobs holdfastv1.JobServiceClient) error {
+		answer, err := jobs.Describe(ctx, &holdfastv1.DescribeRequest{Job: x.request.Name})
+		d = answer.GetJob()
+		return err
+	})
+	return d, err
+}
+
+// poll waits until something is so, and looks less often the longer that takes. It gives up early if the program ends.
+func (x *run) poll(otherwise string, ok func() bool) error {
+	for begin := time.Now(); time.Since(begin) < x.Patience; time.Sleep(pollEvery + min(time.Since(begin)/8, time.Second)) {
+		select {
+		case reply := <-x.ended:
+			x.ended = nil
+			return fmt.Errorf("the program ended early: %s", reply.Error)
+		default:
+		}
+		if ok() {
+			return nil
+		}
+	}
+	return errors.New(otherwise)
+}
+
+// await waits until the job's description is as wanted.
+func (x *run) await(otherwise string, ok func(*holdfastv1.JobDescription) bool) error {
+	node := 0
+	return x.poll(otherwise, func() bool {
+		d, err := x.describe(node)
+		if err != nil {
+			node++
+		}
+		return err == nil && ok(d)
+	})
+}
+
+// trigger begins a checkpoint, and returns its id, or 0 if none can begin now. Jobs have no periodic checkpoints, since those would
+// take more of a machine the busier it is.
+func (x *run) trigger(node int) (id uint64) {
+	_ = x.once(node, func(ctx context.Context, jobs holdfastv1.JobServiceClient) error {
+		answer, err := jobs.TriggerCheckpoint(ctx, &holdfastv1.TriggerCheckpointRequest{Job: x.request.Name})
+		id = answer.GetCheckpointId()
+		return err
+	})
+	return id
+}
+
+// settle waits for a checkpoint that has all records so far, and the watermarks that follow from them. It must be the second such
+// checkpoint, since the first may have overtaken a watermark on its way to an operator whose uid this test does not know.
+func (x *run) settle(round int) error {
+	var id uint64
+	found, node, lacks := 0, 0, "no checkpoint is completed"
+	err := x.poll("the job does not get through its input", func() bool {
+		if id == 0 {
+			node++
+			id = x.trigger(node)
+			return false
+		}
+		var checkpoint *holdfastv1.Checkpoint
+		_ = x.once(node, func(ctx context.Context, jobs holdfastv1.JobServiceClient) error {
+			answer, err := jobs.DescribeCheckpoint(ctx, &holdfastv1.DescribeCheckpointRequest{Job: x.request.Name, CheckpointId: id})
+			checkpoint = answer.GetCheckpoint()
+			return err
+		}) // without an answer, another one is taken
+		switch checkpoint.GetStatus() {
+		case holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_PENDING:
+			return false
+		case holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED:
+			if lacks = x.lacks(checkpoint, round); lacks == "" {
+				found++
+			}
+		}
+		if id = 0; found == 1 {
+			id = x.trigger(node)
+		}
+		return found == 2
+	})
+	if err != nil {
+		return fmt.Errorf("%w: %s", err, lacks)
+	}
+	return nil
+}
+
+// lacks returns what a checkpoint does not have of a round, or "".
+func (x *run) lacks(checkpoint *holdfastv1.Checkpoint, round int) string {
+	for _, ack := range checkpoint.GetAcks() {
+		if ack.GetInFlightBytes() > 0 {
+			return "records are in flight to " + ack.GetOperatorUid()
+		}
+		for _, p := range ack.GetPositions() {
+			if want := x.written[p.GetTopic()][p.GetPartition()]; p.GetNextOffset() != want {
+				return fmt.Sprintf("%s[%d] is at offset %d of %d", p.GetTopic(), p.GetPartition(), p.GetNextOffset(), want)
+			}
+		}
+		n, want := x.Job.Node(ack.GetOperatorUid()), x.want.Watermarks[round][ack.GetOperatorUid()]
+		if n == nil || x.Job.Hasty || want == reference.NoTime || !x.needsTime(*n) || n.Kind == job.Source && len(ack.GetPositions()) == 0 {
+			continue
+		}
+		got := ack.GetTimes().GetWatermarkMs() - job.Origin
+		if got < want || got > want && n.Timed() {
+			return fmt.Sprintf("the watermark of %s is %d, want %d", n.ID, got, want)
+		}
+	}
+	return ""
+}
+
+// needsTime reports whether a node, or one after it, has results that depend on the node's watermark.
+func (x *run) needsTime(n job.Node) bool {
+	return n.Timed() || slices.ContainsFunc(x.Job.Nodes, func(next job.Node) bool {
+		return slices.Contains(next.In, n.ID) && (next.Kind != job.TableJoin || next.In[0] == n.ID) && x.needsTime(next)
+	})
+}
+
+// condition describes the job after something went wrong.
+func (x *run) condition() string {
+	d, err := x.describe(0)
+	if err != nil {
+		return ""
+	}
+	text := fmt.Sprintf("\n\tthe job %s is %s %s %s", x.request.Name, d.GetSummary().GetStatus(), d.GetReason().GetMessage(), d.GetWaitsFor())
+	for _, e := range d.GetExceptions()[max(0, len(d.GetExceptions())-2):] {
+		text += fmt.Sprintf("\n\t%s: %.400s", e.GetOperatorUid(), e.GetError().GetMessage())
+	}
+	return text
+}
+
+func (x *run) cleanUp() {
+	if x.ended != nil {
+		_ = x.once(0, func(ctx context.Context, jobs holdfastv1.JobServiceClient) error {
+			_, err := jobs.Cancel(ctx, &holdfastv1.CancelRequest{Job: x.request.Name})
+			return err
+		}) // the case has failed already
+	}
+	if x.own != nil {
+		x.own.kill()
+	}
+	for topic := range x.written {
+		x.producer.PurgeTopicsFromClient(topic)
+		_ = x.kafka.DeleteTopic(topic) // only to keep the broker small
+	}
+}
