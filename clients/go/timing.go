@@ -173,7 +173,7 @@ func (t *timing) fireGuarded(f firing) error {
 		t.task.outputAt = outputTime{}
 		failed, err := g.call(-1, func() error { return t.run(f) })
 		if failed != nil {
-			f.name(t.op, failed)
+			_ = f.name(t.op, failed) // it returns its argument
 		}
 		return failed, err
 	}, nil)

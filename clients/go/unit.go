@@ -38,7 +38,7 @@ func (op *operatorContext) unit(code func() error, describe func() (unit, where 
 		failed, err := once()
 		if failed != nil {
 			unit, where, l := describe()
-			op.nameUnit(failed, unit, where, key, timestamp, l)
+			_ = op.nameUnit(failed, unit, where, key, timestamp, l) // it returns its argument
 		}
 		return failed, err
 	}, nil)

@@ -98,7 +98,8 @@ func (m metric) view() view {
 // series says which series of a metric are shown, by which labels, and how those of several nodes become one.
 func (m metric) series() (selector string, by []string, combine string) {
 	// Every node reports the same of the replicated state; a sum would count it once for each.
-	replicated := strings.HasPrefix(m.name, "holdfast_coordinator_") || strings.HasPrefix(m.name, "holdfast_keyed_")
+	replicated := strings.HasPrefix(m.name, "holdfast_coordinator_") || strings.HasPrefix(m.name, "holdfast_keyed_") ||
+		m.name == "holdfast_stateserver_job_dropped_records_total" || m.name == "holdfast_stateserver_operator_records_total"
 	ofAJob := slices.Contains(m.labels, "job_name")
 	combine = "sum"
 	if replicated || strings.HasSuffix(m.name, "_ratio") || strings.HasSuffix(m.name, "_timestamp_seconds") {
