@@ -241,8 +241,10 @@ export class TestRun {
 
   async #call(step: number, item: Item, keyed: boolean, call: DeepPartial<Call>): Promise<void> {
     const id = `${step} ${item.key?.toString("hex")}`
-    const states = this.job.plan.steps[step]?.function?.states.map(({ kind, ttlMs }, state) => {
-      const live = this.#entries(id, state).filter(({ written }) => !ttlMs || written + Number(ttlMs) > this.#clock)
+    const states = this.job.plan.steps[step]?.function?.states.map(({ kind, ttlMs, ttlReturnExpired }, state) => {
+      const live = this.#entries(id, state).filter(
+        ({ written }) => !ttlMs || ttlReturnExpired || written + Number(ttlMs) > this.#clock,
+      )
       const many = kind === StateKind.LIST || kind === StateKind.MAP
       return column([many ? pack(live.flatMap(({ mapKey, value }) => (mapKey ? [mapKey, value] : [value]))) : live[0]?.value])
     })

@@ -206,4 +206,25 @@ class LocalJobsTest extends FlinkJobs {
         assertThrows(ArithmeticException.class, () -> send("a", 0, 0));
         assertEquals(List.of(), test.failures());
     }
+
+    @Test
+    void differsAnExpiredValueIsSeenForLonger() throws Exception {
+        ValueStateDescriptor<Integer> first = new ValueStateDescriptor<>("first", Types.INT);
+        first.enableTimeToLive(StateTtlConfig.newBuilder(TEN).returnExpiredIfNotCleanedUp().build());
+        List<?> seen = test.output(input.stream().keyBy(Event::key).map(new RichMapFunction<Event, Integer>() {
+            @Override
+            public Integer map(Event event) throws IOException {
+                ValueState<Integer> state = getRuntimeContext().getState(first);
+                if (state.value() == null) {
+                    state.update(event.number());
+                }
+                return state.value();
+            }
+        }));
+        for (int number = 1; number <= 3; number++) {
+            send("a", 0, number);
+            test.advance(TEN);
+        }
+        has(seen, "1", "1", "1");
+    }
 }

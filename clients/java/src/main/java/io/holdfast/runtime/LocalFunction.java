@@ -172,7 +172,8 @@ final class LocalFunction implements LocalRunner.LocalStep {
     }
 
     private List<Part> parts(int state, ByteString key) {
-        long ttl = task.declared.getStates(state).getTtlMs();
+        // Where expired values are seen until they are removed, the helper never removes them.
+        long ttl = task.declared.getStates(state).getTtlReturnExpired() ? 0 : task.declared.getStates(state).getTtlMs();
         List<Part> parts = states.computeIfAbsent(List.of(state, key), any -> new ArrayList<>());
         parts.removeIf(part -> ttl > 0 && part.written + ttl <= runner.clock());
         return parts;
