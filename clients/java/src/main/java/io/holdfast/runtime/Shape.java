@@ -8,6 +8,8 @@ import java.util.stream.Stream;
 public final class Shape {
     private static final Set<Class<?>> SCALARS = Set.of(String.class, Long.class, Integer.class, Short.class, Byte.class, Double.class,
             Float.class, Boolean.class, Character.class, java.math.BigDecimal.class, java.math.BigInteger.class, UUID.class);
+    /** The fields of these classes of the JDK are no part of the content. */
+    private static final Set<Class<?>> CACHES_ONLY = Set.of(AbstractList.class, AbstractMap.class);
     private static final ClassValue<Shape> OF_CLASSES = new ClassValue<>() {
         @Override
         protected Shape computeValue(Class<?> type) {
@@ -38,7 +40,8 @@ public final class Shape {
         allFields = !type.isRecord() ? usable : Arrays.stream(type.getRecordComponents())
                 .flatMap(part -> usable.stream().filter(field -> field.getName().equals(part.getName()))).toList();
         fields = allFields.stream().filter(field -> !Modifier.isTransient(field.getModifiers()) && !field.isSynthetic()).toList();
-        open = !ofJdk && !type.isHidden() && !type.isArray() && usable.size() == declared.size();
+        open = !ofJdk && !type.isHidden() && !type.isArray() && declared.stream()
+                .allMatch(field -> usable.contains(field) || CACHES_ONLY.contains(field.getDeclaringClass()));
         constructor = findConstructor();
     }
 
@@ -88,10 +91,10 @@ public final class Shape {
 
     /**
      * Returns the class in which a collection or a map arrives. That is its own, except for those that no program can construct,
-     * such as {@code List.of()} and views: they arrive as the usual list, set or map.
+     * such as {@code List.of()}, views, anonymous classes and the lists of protobuf: they arrive as the usual list, set or map.
      */
     public Class<?> arrivesAs() {
-        if (constructor != null) {
+        if (constructor != null && !type.isAnonymousClass() && !type.getName().startsWith("com.google.protobuf.")) {
             return type;
         } else if (Map.class.isAssignableFrom(type)) {
             return SortedMap.class.isAssignableFrom(type) ? TreeMap.class : LinkedHashMap.class;
@@ -106,6 +109,6 @@ public final class Shape {
         if (EnumSet.class.isAssignableFrom(type) || type == EnumMap.class) {
             return false; // they can be made again from their elements
         }
-        return arrivesAs().isAssignableFrom(other) || constructor == null && other == HashSet.class && arrivesAs() == LinkedHashSet.class;
+        return arrivesAs().isAssignableFrom(other) || arrivesAs() != type && other == HashSet.class && arrivesAs() == LinkedHashSet.class;
     }
 }

@@ -260,8 +260,10 @@ final class Exact {
             return EnumSet.copyOf((List) parts);
         }
         Object value = type == EnumMap.class ? new EnumMap(((Enum) parts.get(0)).getDeclaringClass()) : ofFields(type, fields);
-        if (value instanceof Map map) {
-            map.clear(); // the constructor or a field may have brought entries
+        if (Loss.between(new ArrayList<>(parts), new ArrayList<>(partsOf(value))) == null) {
+            return value; // its fields have brought the content, and it may be immutable
+        } else if (value instanceof Map map) {
+            map.clear(); // the constructor may have added entries
             for (int i = 0; i < parts.size(); i += 2) {
                 map.put(parts.get(i), parts.get(i + 1));
             }

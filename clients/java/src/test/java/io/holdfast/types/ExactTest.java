@@ -48,6 +48,21 @@ class ExactTest {
         String tag;
     }
 
+    /** An immutable list, as libraries have them. */
+    static class Repeated extends AbstractList<String> {
+        int times;
+
+        @Override
+        public String get(int index) {
+            return "a";
+        }
+
+        @Override
+        public int size() {
+            return times;
+        }
+    }
+
     static class Renamed {
         @JsonProperty("user_id")
         String user = "a";
@@ -138,6 +153,17 @@ class ExactTest {
         unnamed.name = null;
         assertNull(again(TypeInformation.of(Defaulted.class), unnamed).name);
         assertEquals("7", again(TypeInformation.of(Holder.class), new Holder(new AtomicLong(7))).content.toString());
+    }
+
+    @Test
+    void collectionsOfLibrariesComeBack() throws IOException {
+        Repeated repeated = new Repeated();
+        repeated.times = 2;
+        assertEquals(2, ((Repeated) again(Types.ANY, repeated)).times);
+        List<String> paths = com.google.protobuf.FieldMask.newBuilder().addPaths("a").build().getPathsList();
+        assertArrayEquals(Types.ANY.encode(List.of("a")), Types.ANY.encode(paths));
+        com.fasterxml.jackson.databind.JsonNode tree = Json.MAPPER.createObjectNode().put("n", 5L).put("yes", true).putNull("none");
+        assertEquals(tree, again(Types.ANY, tree));
     }
 
     @Test
