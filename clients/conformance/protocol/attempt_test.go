@@ -127,11 +127,11 @@ func (r *rig) note(a *holdfastv1.Assign) {
 	}
 }
 
-// descriptor is that of the keyed state, nil if there is none.
+// descriptor is that of the keyed state of a function, nil if there is none. The states of windows and joins do not count.
 func (r *rig) descriptor() *holdfastv1.StateDescriptor {
 	for _, op := range r.spec.GetOperators() {
 		for _, d := range op.GetStates() {
-			if d.GetKind() != holdfastv1.StateKind_STATE_KIND_TIMERS {
+			if d.GetKind() != holdfastv1.StateKind_STATE_KIND_TIMERS && op.GetDefinition() == nil {
 				return d
 			}
 		}

@@ -270,6 +270,9 @@ func (r *rig) apply(op faketest.Op) {
 		r.setTimer(op)
 		return
 	}
+	if r.descriptor() == nil {
+		return // the states of a window are judged by its results
+	}
 	rules, at := faketest.Rules(r.descriptor()), cell(op.Group, op.Key)
 	if _, err := rules.CheckOperand(statevalue.Op(op.Op), []byte(op.Value)); err != nil {
 		r.fail("5.6", "%v of %q: %v", op.Op, op.Key, err)
