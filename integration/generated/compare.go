@@ -49,6 +49,7 @@ func final(j job.Job, lines []string) []string {
 		switch n := j.Node(id); {
 		case n == nil || n.Kind != job.Window || n.Count > 0:
 			others = append(others, line)
+		case countsResults(j, *n): // judgeRevisions compares these with the totals
 		case isLate:
 			items[of]++
 		case n.LateOutput:
@@ -81,7 +82,7 @@ func Traits(c job.Case) []string {
 		has[string(n.Kind)] = true
 		for trait, applies := range map[string]bool{
 			"sessions": n.Gap > 0, "sliding": n.Size > 0 && n.Slide > 0, "by-count": n.Count > 0, "lateness": n.Lateness > 0,
-			"late-output": n.LateOutput, "failures": n.Fails > 0, "own-policy": n.Policy != "", string(c.Job.PolicyOf(n)): n.Fails > 0,
+			"late-output": n.LateOutput, "second-window": countsResults(c.Job, n), "failures": n.Fails > 0, "own-policy": n.Policy != "", string(c.Job.PolicyOf(n)): n.Fails > 0,
 		} {
 			has[trait] = has[trait] || applies
 		}

@@ -48,6 +48,13 @@ func (g *generator) attempt() bool {
 	for want, tries := len(g.Job.Nodes)+1+g.IntN(5), 0; len(g.Job.Nodes) < want && tries < 50; tries++ {
 		g.try(g.node)
 	}
+	for _, n := range g.Job.Nodes {
+		if g.Job.Hasty && n.Kind == job.Window && g.oneIn(2) {
+			g.try(func() {
+				g.add(job.Node{Kind: job.Window, In: []string{n.ID}, Observed: true, Size: 1200, Aggregate: "count"})
+			})
+		}
+	}
 	// Fewer observers leave longer paths on which functions may fail.
 	for i := range g.Job.Nodes {
 		if !g.oneIn(5) {

@@ -20,7 +20,7 @@ func TestGenerate_DependsOnTheSeedAlone(t *testing.T) {
 // A rule that is too strict would silently keep a whole kind of case from being generated.
 func TestGenerate_HasEveryTrait(t *testing.T) {
 	missing := strings.Fields(`asOfJoin by-count change dead-letter down fail filter hasty intervalJoin kill kill-node late-output lateness map
-		own-policy parallel pause rebalance refused rekey release rescale retry running sessions skip sliding split stragglers strict tableJoin
+		own-policy parallel pause rebalance refused rekey release rescale retry running second-window sessions skip sliding split stragglers strict tableJoin
 		timers union window windowJoin`)
 	for seed := uint64(0); seed < 200 && len(missing) > 0; seed++ {
 		traits := Traits(Generate(seed, true))

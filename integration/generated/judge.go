@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -26,7 +28,7 @@ func (x *run) judge() []string {
 	for _, r := range results {
 		lines = append(lines, string(r.Value))
 	}
-	problems := slices.Concat(compareLines(x.Job, x.want.Lines, lines), x.judgeLetters(letters), x.judgeTotals(d.GetTotals()))
+	problems := slices.Concat(compareLines(x.Job, x.want.Lines, lines), x.judgeLetters(letters), x.judgeTotals(d.GetTotals(), lines))
 	if len(problems) > 0 {
 		problems = append(problems, x.condition()[min(2, len(x.condition())):])
 	}
@@ -94,7 +96,7 @@ func (x *run) isInput(value string) bool {
 }
 
 // judgeTotals compares failures as sums, because clients of the simple mode make one operator of several functions.
-func (x *run) judgeTotals(totals []*holdfastv1.OperatorTotals) (problems []string) {
+func (x *run) judgeTotals(totals []*holdfastv1.OperatorTotals, lines []string) (problems []string) {
 	expect := func(what string, got uint64, want int64) {
 		if int64(got) != want {
 			problems = append(problems, fmt.Sprintf("the totals have %d %s, want %d", got, what, want))
@@ -113,6 +115,10 @@ func (x *run) judgeTotals(totals []*holdfastv1.OperatorTotals) (problems []strin
 		expect("records written", of["out"].GetRecordsOut(), int64(len(x.want.Lines)))
 	}
 	for _, n := range x.Job.Nodes {
+		if countsResults(x.Job, n) {
+			problems = append(problems, judgeRevisions(n, lines, of)...)
+			continue
+		}
 		expect("late records at "+n.ID, of[n.ID].GetLate(), x.want.Late[n.ID])
 		if !x.Job.Hasty {
 			expect("records in the late output of "+n.ID, of[n.ID].GetLateEmitted(), x.want.LateEmitted[n.ID])
@@ -123,4 +129,24 @@ func (x *run) judgeTotals(totals []*holdfastv1.OperatorTotals) (problems []strin
 		}
 	}
 	return problems
+}
+
+// judgeRevisions checks that a window has counted each first result of the window before it, and has dropped each revision as late.
+func judgeRevisions(n job.Node, lines []string, totals map[string]*holdfastv1.OperatorTotals) []string {
+	var results, counted uint64
+	last := map[string]uint64{}
+	for _, line := range lines {
+		if words := strings.Fields(line); len(words) == 4 && words[0] == n.In[0] {
+			results++
+		} else if len(words) == 4 && words[0] == n.ID {
+			last[words[1]+" "+words[2]], _ = strconv.ParseUint(words[3], 10, 64) // anything else shows as a difference
+		}
+	}
+	for _, count := range last {
+		counted += count
+	}
+	if revised, late := totals[n.In[0]].GetRevised(), totals[n.ID].GetLate(); counted+late != results || late != revised {
+		return []string{fmt.Sprintf("%s gave %d results, %d of them revisions, and %s counted %d and dropped %d", n.In[0], results, revised, n.ID, counted, late)}
+	}
+	return nil
 }

@@ -194,16 +194,35 @@ func (in *inspection) checkFailures(n job.Node, from stream) error {
 	return nil
 }
 
-// checkHaste allows only what results can be revised in: one window or inner join, with nothing that has time or state after it.
+// checkHaste allows only what results can be revised in: one window or inner join, and after it only windows that count its results.
 func (in *inspection) checkHaste(n job.Node) error {
 	if !in.Job.Hasty {
 		return nil
 	}
 	revisable := n.Kind == job.Window && n.Lateness == 0 || n.Kind == job.IntervalJoin && !n.Left
-	if in.Job.Strict || n.Timed() && (!revisable || in.readers[n.ID] > 0 || n.Fails > 0 || n.LateOutput && (n.Aggregate != "count" || n.Slide+n.Gap > 0)) {
+	readers := in.readers[n.ID]
+	for _, next := range in.Job.Nodes {
+		if countsResults(in.Job, next) && next.In[0] == n.ID {
+			readers--
+		}
+	}
+	if countsResults(in.Job, n) && in.readers[n.ID] > 0 {
+		return errors.New("only its sum is certain")
+	}
+	if in.Job.Strict || n.Timed() && (!revisable || readers > 0 || n.Fails > 0 || n.LateOutput && (n.Aggregate != "count" || n.Slide+n.Gap > 0)) {
 		return errors.New("its results depend on pace")
 	}
 	return nil
+}
+
+// countsResults reports whether a node is a tumbling window that counts the results of another window in a hasty job. Which results
+// come first and which are revisions depends on pace, but it must count each first result and drop each revision.
+func countsResults(j job.Job, n job.Node) bool {
+	if !j.Hasty || n.Aggregate != "count" || n.Size == 0 || n.Slide > 0 || n.LateOutput {
+		return false
+	}
+	from := j.Node(n.In[0])
+	return from != nil && from.Kind == job.Window && from.Timed() && from.Observed && !from.LateOutput
 }
 
 func (in *inspection) checkRound(i int, round job.Round) error {

@@ -117,7 +117,7 @@ def joins(orders: hf.KeyedStream, topics: dict[str, hf.DataStream]) -> None:
 
 
 class Reminders(hf.KeyedProcessFunction):
-    """Keeps the amounts of each key in a list and a map. A timer prints those of 40 seconds ago, and removes them from the map."""
+    """Keeps the records of each key in a list and a map. A timer prints the one of 40 seconds ago, and removes it."""
 
     def open(self, ctx: hf.RuntimeContext) -> None:
         self.times = ctx.get_list_state(hf.ListStateDescriptor("times", int))
@@ -143,7 +143,8 @@ def slow(event: Event) -> Event:
 
 def main(brokers: str, *ends: str) -> None:
     env = hf.StreamExecutionEnvironment.get_execution_environment()
-    strategy = hf.WatermarkStrategy.for_bounded_out_of_orderness(seconds(5)).with_idleness(timedelta(hours=1)).with_quiet(timedelta.max)
+    strategy = hf.WatermarkStrategy.for_bounded_out_of_orderness(seconds(5))
+    strategy = strategy.with_idleness(timedelta(hours=1)).with_quiet(timedelta.max)
     topics = {}
     for topic, end in (text.split("=") for text in ends):
         source = hf.KafkaSource(

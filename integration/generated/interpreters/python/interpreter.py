@@ -160,7 +160,7 @@ class Timers(hf.KeyedProcessFunction):
         if timestamp % self.size:
             yield Item(ctx.get_current_key(), "decoy", 1)
         elif ctx.timer_service().current_watermark() >= timestamp:  # as a function that sorts by time would ask
-            numbers = self.waiting.get(timestamp)
+            numbers = self.waiting.get(timestamp) or []
             self.waiting.remove(timestamp)
             ctx.timer_service().delete_event_time_timer(timestamp + 1)
             for n in numbers:
@@ -190,7 +190,7 @@ class Builder:
     """Makes the operators of a job with the public API."""
 
     def __init__(self, job: dict[str, Any], letters: hf.KafkaSink | None = None) -> None:
-        self.nodes = [Node(**{"inputs" if name == "in" else name: value for name, value in node.items()}) for node in job["nodes"]]
+        self.nodes = [Node(inputs=node.pop("in", []), **node) for node in job["nodes"]]
         self.letters = letters
         self.lines: list[hf.DataStream] = []
 
@@ -246,15 +246,17 @@ class Builder:
             case "windowJoin":
                 return by_key(first).join(by_key(second), how).window(node.assigner()).apply(node.pair, uid=node.id)
             case "intervalJoin":
-                return by_key(first).interval_join(by_key(second), how).between(ms(node.lower), ms(node.upper)).process(node.pair, uid=node.id)
+                joined = by_key(first).interval_join(by_key(second), how)
+                return joined.between(ms(node.lower), ms(node.upper)).process(node.pair, uid=node.id)
         rows = second.map(lambda item: (item.key, None if item.n == TOMBSTONE else item), uid=f"{node.id}-rows")
         return by_key(first).join_table(rows, node.pair, how, as_of=node.kind == "asOfJoin", row_type=Item, uid=node.id)
 
     def window(self, node: Node, keyed: hf.KeyedStream, late: hf.OutputTag | None) -> hf.DataStream:
         if node.aggregate == "named" and not node.count:
-            named = [("total", hf.Sum(number)), ("count", hf.Count())][:: -1 if node.reversed else 1]
+            named: list[tuple[str, Any]] = [("total", hf.Sum(number)), ("count", hf.Count())][:: -1 if node.reversed else 1]
             decorate = hf.windowed(node.assigner(), allowed_lateness=ms(node.lateness), late_output=late, **dict(named))
-            return keyed.process(decorate(lambda key, window, total, count: node.result(key, window, total * 7 + count)), uid=node.id)
+            function = decorate(lambda key, window, total, count: node.result(key, window, total * 7 + count))
+            return keyed.process(function, uid=node.id)
         windowed = keyed.count_window(node.count, node.slide) if node.count else keyed.window(node.assigner())
         if node.lateness:
             windowed = windowed.allowed_lateness(ms(node.lateness))
@@ -293,7 +295,7 @@ def on_cluster(request: dict[str, Any]) -> None:
 
     def source(node: Node) -> hf.DataStream:
         topic = f"{name}-{node.id}"
-        ends = hf.KafkaOffsetsInitializer.offsets({(topic, partition): end for partition, end in enumerate(request["ends"][node.id])})
+        ends = hf.KafkaOffsetsInitializer.offsets({(topic, i): end for i, end in enumerate(request["ends"][node.id])})
         records = hf.KafkaSource(topic, properties, starting_offsets=hf.KafkaOffsetsInitializer.earliest(), bounded=ends)
         strategy = hf.WatermarkStrategy.for_bounded_out_of_orderness(ms(node.disorder))
         if job.get("hasty"):
@@ -312,7 +314,8 @@ def with_helper(request: dict[str, Any]) -> list[str]:
     names = [node.id for node in builder.nodes if node.kind == "source"]
 
     def build(*streams: hf.DataStream) -> hf.DataStream:
-        return builder.build(lambda node: streams[names.index(node.id)].map(lambda value: node.decode(value), uid=f"{node.id}-items"))
+        texts = dict(zip(names, streams))
+        return builder.build(lambda node: texts[node.id].map(lambda value: node.decode(value), uid=f"{node.id}-items"))
 
     # StreamTest names its sources after the parameters of the function.
     parameters = [inspect.Parameter(name, inspect.Parameter.POSITIONAL_ONLY) for name in names]
