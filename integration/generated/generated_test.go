@@ -147,8 +147,8 @@ func explore(t *testing.T, s search, generate func(seed uint64) job.Case, run fu
 	for passedOver := 0; more(); seed++ {
 		f := failure{Case: generate(seed), seed: seed, language: s.languages[count%len(s.languages)]}
 		if !s.wants(f.Case) {
-			if passedOver++; passedOver > 10_000 {
-				t.Errorf("none of 10,000 cases in a row has the traits %q and none of %q", s.with, s.without)
+			if passedOver++; passedOver > 2000 {
+				t.Errorf("none of 2,000 cases in a row has the traits %q and none of %q", s.with, s.without)
 				break
 			}
 			continue

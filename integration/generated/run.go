@@ -367,6 +367,10 @@ func (x *run) condition() string {
 		return ""
 	}
 	text := fmt.Sprintf("\n\tthe job %s is %s %s %s", x.request.Name, d.GetSummary().GetStatus(), d.GetReason().GetMessage(), d.GetWaitsFor())
+	text += "\n\trecords in and out:"
+	for _, t := range d.GetTotals() {
+		text += fmt.Sprintf(" %s %d/%d", t.GetOperatorUid(), t.GetRecordsIn(), t.GetRecordsOut())
+	}
 	for _, e := range d.GetExceptions()[max(0, len(d.GetExceptions())-2):] {
 		text += fmt.Sprintf("\n\t%s: %.400s", e.GetOperatorUid(), e.GetError().GetMessage())
 	}
