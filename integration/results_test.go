@@ -164,6 +164,38 @@ func TestResults_ARevisionIsLateBehindATopic(t *testing.T) {
 	p.expect("0:2")
 }
 
+// A silent partition holds data time while the other one fills closed windows: with many keys the state, and with one key its value.
+func TestResults_WhatIsKeptForRevisionsSuspendsNoJob(t *testing.T) {
+	for name, keys := range map[string]int64{"many keys": 1 << 40, "one key": 1} {
+		t.Run(name, func(t *testing.T) {
+			p := newTimed(t, 2, strategy())
+			p.send(1, 0)
+			p.deploy(1, func(env *holdfast.StreamExecutionEnvironment, times *keyedTimes) {
+				env.SetStateBackend(holdfast.MemoryStateBackend{MaxSize: 20_000})
+				same := holdfast.Map(times, "same", holdfast.MapFunc[int64, int64](func(at int64) (int64, error) { return at, nil }))
+				keyed := holdfast.KeyBy(same, func(at int64) string { return fmt.Sprint(at / 1000 % keys) })
+				p.print(holdfast.AggregateWindow(holdfast.Window(keyed, seconds), "counts", holdfast.Count[int64]()))
+			})
+			const rounds, each = 30, 50
+			for round := range int64(rounds) {
+				for i := range int64(each) {
+					p.send(0, (round*each+i+1)*1000)
+				}
+				p.c.Until("the windows of the round", func() error {
+					if n := len(p.out.all()); n < int(round+1)*each {
+						return fmt.Errorf("%d are closed", n)
+					}
+					return nil
+				})
+				p.c.WaitCheckpoint(p.job, p.c.Completed(p.job))
+			}
+			if notices := p.totals("counts", "in 1501 out 1500 late 0 skipped 0 revised 0"); notices["no-room-for-revisions"] == "" {
+				t.Errorf("the notices are %q", notices)
+			}
+		})
+	}
+}
+
 func TestResults_StrictTimeWaitsForEverySplit(t *testing.T) {
 	p := newTimed(t, 2, holdfast.ForBoundedOutOfOrderness[int64](0))
 	p.send(0, 100, 5000)

@@ -39,6 +39,14 @@ func NewRun(t testing.TB, c *harness.Cluster, k *kafka.Cluster, f *Feed, shape p
 	}
 	r.Job.Group = r.Job.Name
 	r.Compare = func() {} // windows are compared in the end
+	r.SetLanguage(language)
+	return r
+}
+
+// SetLanguage chooses the program of the processes that start from now on.
+func (r *Run) SetLanguage(language string) {
+	t := r.T
+	t.Helper()
 	r.Run.Program = chaos.Program{Path: harness.Binary(t, harness.TimeOperator), Args: func(j job.Job) []string { return append(j.Args(), r.Program.Args()...) }}
 	if language == "python" {
 		root := harness.ModuleRoot(t)
@@ -48,7 +56,6 @@ func NewRun(t testing.TB, c *harness.Cluster, k *kafka.Cluster, f *Feed, shape p
 		}}
 		r.Env = []string{"PYTHONPATH=" + filepath.Join(root, "clients", "python")}
 	}
-	return r
 }
 
 // Begin starts three processes at a parallelism. Two have the slots that the program needs.

@@ -78,6 +78,14 @@ func TestDataTime_AStragglerAfterTheRestoreOfAnOldCheckpoint(t *testing.T) {
 	}
 }
 
+func TestDataTime_WaitsForASplitWhoseFirstFetchIsSlow(t *testing.T) {
+	s, yesterday := sourceWith(byDefault, 2), ms(noon.AddDate(0, 0, -1))
+	s.told(0, ms(noon), true, noon)
+	wantTimes(t, "before the fetch", s.pass(noon, 2*time.Second), None, None)
+	s.told(1, yesterday, false, noon.Add(2*time.Second))
+	wantTimes(t, "after it", s.Mark(noon.Add(2*time.Second)), yesterday-5001, yesterday-5001)
+}
+
 func TestSource_SettlesAtItsNewestSplit(t *testing.T) {
 	s, yesterday := sourceWith(Strategy{Idle: 5 * time.Second, Settle: time.Minute, MaxIdleLag: time.Hour}, 2), ms(noon.AddDate(0, 0, -1))
 	s.told(0, yesterday, true, noon)

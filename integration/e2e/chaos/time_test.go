@@ -62,6 +62,49 @@ func TestTime_EachRoleKilled(t *testing.T) {
 	})
 }
 
+// TestTime_ContinuesInAnotherLanguage moves open windows from Go to Python and back, by savepoints.
+func TestTime_ContinuesInAnotherLanguage(t *testing.T) {
+	harness.RequireEnv(t, harness.EnvBin)
+	c, k := harness.Processes(t, harness.Options{SessionTimeout: chaos.Session}), kafka.Shared(t)
+	feed := eventtime.NewFeed(t, k, harness.Seed(), 4)
+	var runs []*eventtime.Run
+	for _, shape := range []program.Shape{program.Sliding, program.Sessions} {
+		r := eventtime.NewRun(t, c, k, feed, shape, "go")
+		r.Program.Idle, r.Program.Quiet = time.Minute, time.Hour
+		runs = append(runs, r)
+	}
+	const each = 70
+	for i, language := range []string{"go", "python", "go"} {
+		for _, r := range runs {
+			if i > 0 {
+				r.Job.Restore = r.StopWithSavepoint()
+				r.Job.Name = harness.RandomName(language)
+			}
+		}
+		feed.Produce(each)
+		feed.Flush()
+		for _, r := range runs {
+			r.SetLanguage(language)
+			r.Begin(1 + i%2)
+		}
+		for _, r := range runs {
+			c.Until("a checkpoint with all records", func() error {
+				var read int64
+				for _, next := range chaos.Positions(c.WaitCheckpoint(r.Job.Name, 0)) {
+					read += next
+				}
+				if read < int64((i+1)*each*feed.Partitions) {
+					return fmt.Errorf("it has %d", read)
+				}
+				return nil
+			})
+		}
+	}
+	through := feed.Close()
+	feed.Flush()
+	judge(t, through, runs)
+}
+
 // eachKind calls a test for each language, in one chain and behind an exchange; begin starts a program of each shape.
 func eachKind(t *testing.T, test func(t *testing.T, feed *eventtime.Feed, begin func(change func(*eventtime.Run)) []*eventtime.Run)) {
 	for _, language := range eventtime.Languages() {

@@ -78,7 +78,7 @@ def results(shape, orders, payments):
         counts = windowed.count(uid="counts")
         totals = counts.key_by(lambda count: "all").window(windows).sum(None, shown(shape), uid="totals")
         return [totals, counts.get_side_output(LATE).map(late, uid="late")]
-    counts = windowed.count(shown(shape), uid=shape)
+    counts = windowed.count(shown(shape), uid="counts")
     return [counts, counts.get_side_output(LATE).map(late, uid="late")]
 
 
