@@ -72,3 +72,21 @@ func TestX5_ACostForEachInputShrinksNothing(t *testing.T) {
 		}
 	})
 }
+
+// Room comes free just before the sender's next frame, which is no message of its client and takes the answer along.
+func TestX5_AnAnswerThatComesWithAWatermarkReachesTheClient(t *testing.T) {
+	testTimed(t, func(s, target *subtask) {
+		setWindow := func(bytes int) {
+			target.in.mu.Lock()
+			defer target.in.mu.Unlock()
+			target.in.window = bytes
+		}
+		setWindow(1)
+		s.emitAt("k=a", 1)
+		s.emitAt("k=b", 2)
+		s.wants("answers while the queue is full", s.answered, 1)
+		setWindow(defaultLimits.firstBytes)
+		s.tell(2)
+		s.wants("answers", s.answered, 2)
+	})
+}

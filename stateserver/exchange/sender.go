@@ -150,6 +150,7 @@ func (s *sender) sendAll(f frame) {
 		own := f
 		s.send(c, &own)
 	}
+	s.settle() // a target on this node may have answered earlier frames with this one, and does not say so again
 }
 
 // barrier sends the barrier of a checkpoint, after everything that was put out before (rule X4).

@@ -256,8 +256,8 @@ func (x *session) cutTime(f *holdfastv1.BarrierPassed) *watermark.Mark {
 			t.cut.newest[id] = newest
 		}
 	}
-	if t.cutAt.Time == watermark.None {
-		return nil
+	if t.cutAt.Time == watermark.None && t.told.Idle {
+		return nil // it holds back nobody, also at another parallelism
 	}
 	return new(t.cutAt)
 }
