@@ -176,6 +176,8 @@ func TestResults_WhatIsKeptForRevisionsSuspendsNoJob(t *testing.T) {
 				keyed := holdfast.KeyBy(same, func(at int64) string { return fmt.Sprint(at / 1000 % keys) })
 				p.print(holdfast.AggregateWindow(holdfast.Window(keyed, seconds), "counts", holdfast.Count[int64]()))
 			})
+			p.totals("counts", "in 1 out 0 late 0 skipped 0 revised 0")
+			p.heldBackBy("", -1) // both partitions are idle
 			const rounds, each = 30, 50
 			for round := range int64(rounds) {
 				for i := range int64(each) {
