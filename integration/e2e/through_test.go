@@ -198,7 +198,7 @@ func TestThrough_Snapshots(t *testing.T) {
 			stop = b.flow(topics.in, 40, 200)
 			next := startThrough(t, c, throughJob, topics, program, "HOLDFAST_RELEASE=next")
 			c.WaitJob(throughJob, "the next version to work", func(d *holdfastv1.JobDescription) error {
-				if n := len(d.Generations); n < 2 || d.Summary.LatestCompletedCheckpoint < 3 {
+				if n := d.Summary.Generation; n < 2 || d.Summary.LatestCompletedCheckpoint < 3 {
 					return fmt.Errorf("version %d works, with checkpoint %d", n, d.Summary.LatestCompletedCheckpoint)
 				}
 				return nil

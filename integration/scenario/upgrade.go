@@ -17,9 +17,9 @@ import (
 // which the latter tells how many leaderships its new command has recorded
 // (planted/next-release.patch).
 const (
-	thisVersion, nextVersion  = 7, 8
+	thisVersion, nextVersion  = 8, 9
 	leadershipsRecorded       = 1000
-	refusedOldBuild           = "the cluster is at version 8, this build supports versions 1 to 7: start the node with a newer build"
+	refusedOldBuild           = "the cluster is at version 9, this build supports versions 1 to 8: start the node with a newer build"
 	statusRefused, statusHalt = 1, 70
 )
 
