@@ -77,6 +77,13 @@ func (c *cluster) running(t *testing.T, release, backend string) {
 	if backend == "memory" {
 		storage = "jobmanager"
 	}
+	await.Until(t, time.Minute, "a job that says what it waits for", func() bool { // that is in the JSON of the release too
+		var out struct {
+			WaitsFor string `json:"waits_for"`
+		}
+		c.json(t, &out, "describe", "running-"+backend)
+		return out.WaitsFor != ""
+	})
 	c.ends(t, release, "240", c.program(t, "-name", "running-"+backend, "-backend", backend, "-storage", storage, "-records", "240", "-rate", "40"))
 }
 
