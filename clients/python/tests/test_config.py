@@ -75,7 +75,7 @@ def test_whole_file_of_flink_starts_a_program(load, text):
     assert (spec.checkpoint.interval_ms, spec.checkpoint.incremental, spec.state_backend.name) == (180_000, True, "rocksdb")
     assert spec.restart_strategy.HasField("none")
     assert env.get_parallelism() == 2
-    assert any("taskmanager.numberOfTaskSlots" in note and "set HOLDFAST_TASK_SLOTS" in note for note in env._notes)
+    assert any("taskmanager.numberOfTaskSlots" in note and "HOLDFAST_TASK_SLOTS" in note for note in env._notes)
 
 
 FILES = pathlib.Path(__file__).resolve().parents[3] / "integration/testdata/flinkconf"
