@@ -91,7 +91,7 @@ QUICK_INTEGRATION := ^Test(Imports|Results_|LeaderKill|HostKill_Resumes|Operator
 QUICK_E2E         := ^Test(Process_Kills|DeadLetters|Nightly|WalkThrough_CheckpointsEnabled|Sink_ExactlyOnce$$|Pages|OurCommands)
 
 .PHONY: test
-test: build-bench venv-python ## the tests that find most, with one real Kafka: eight minutes at most
+test: build-bench venv-python ## the tests that find most, with one real Kafka: about twelve minutes
 	scripts/together.sh '$(MAKE) test-python test-quick-librdkafka' '$(MAKE) test-short'
 	$(MAKE) test-compat
 	$(MAKE) test-generated

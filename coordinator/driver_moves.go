@@ -140,7 +140,7 @@ func (d *Driver) moving(now time.Time, st subtaskState) bool {
 		!slices.ContainsFunc(d.reports[a.to].streams, func(s *internalv1.OperatorStream) bool { return s.InstanceId == st.InstanceId })
 }
 
-// moved tells whether the stream that had a subtask was asked to go, and has come to the other node.
+// moved reports whether a subtask's stream was asked to move to another node and has reconnected.
 func (d *Driver) moved(now time.Time, j jobState, st subtaskState) bool {
 	a, ok := d.spread.asked[st.InstanceId]
 	return ok && a.to != st.NodeId && now.Sub(a.at) < moveTime+d.cfg.ReconnectGrace && d.isBack(now, j, st)

@@ -108,7 +108,7 @@ func (t *task) isRevision() bool {
 	return t.run.IsRevision(t.record)
 }
 
-// failed returns the records of the run in hand that have failed.
+// failed returns the failed records of the current run.
 func (t *task) failed() map[int]*slot.RecordError {
 	if t.guard == nil {
 		return nil

@@ -119,7 +119,7 @@ func (c *counts) endRun(failed map[int]*slot.RecordError) {
 	c.read, c.ended = c.read+uint64(c.ended), 0
 }
 
-// totals returns those of all operators, the head of the chain first. failed are the records of the run in hand that have failed.
+// totals returns those of all operators, the head of the chain first. failed has the failed records of the current run.
 func (c *counts) totals(failed map[int]*slot.RecordError) []*holdfastv1.OperatorTotals {
 	all, of := make([]*holdfastv1.OperatorTotals, len(c.operators)), map[*node]*holdfastv1.OperatorTotals{}
 	for i, o := range c.operators {

@@ -57,7 +57,7 @@ func (m *States) tryInFlight(ctx context.Context, log *slog.Logger, sub *subject
 }
 
 // reroute addresses records to the input that takes them in this version: one of their operator or, if that is gone, that of the only
-// new operator behind their sender. It returns false if there is none.
+// new operator that reads from their sender. It returns false if there is none.
 func reroute(spec *holdfastv1.JobSpec, r *holdfastv1.InFlightRecords, isNew func(uid string) bool) bool {
 	if input, from, ok := coordinator.InputFor(spec, r.OperatorUid, r.Input, r.FromUid); ok {
 		r.Input, r.FromUid = input, from

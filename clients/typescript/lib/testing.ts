@@ -46,7 +46,7 @@ export class TestRun {
   #clock = 0
   /** The record in hand comes from a revision. */
   #marked = false
-  /** The record in hand has changed state or has gone several ways, which only a node can undo. */
+  /** The current record has changed state or taken several paths, which only a node can undo. */
   #hasEffects = false
   /** The errors of the records that were skipped or became dead letters so far. */
   readonly failures: unknown[] = []

@@ -37,7 +37,7 @@ const tableSilence = time.Second
 // LoadsTable is called while the task is made, where the source is a table.
 func (rt *Runtime) LoadsTable() { rt.a.time.source.loads = true }
 
-// splitTime is how far a split has come, and what the host was told.
+// splitTime holds the event-time progress of a split, and the values last sent to the host.
 type splitTime struct {
 	splitProgress
 	sent splitProgress

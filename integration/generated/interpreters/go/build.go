@@ -117,7 +117,7 @@ func (b *builder) node(n job.Node, in []*stream) *stream {
 		return keep(b.guarded(n, items), n.ID+"-ticks", func(it item) bool { return it.Key != "" })
 	case job.Map:
 		return b.guarded(n, apply(in[0], n.ID, func(it item) (item, error) {
-			time.Sleep(ms(n.Delay))
+			time.Sleep(ms(n.Delay)) // the case asks for a slow function
 			return item{it.Key, it.Tag, it.N + n.By}, check(it.N)
 		}))
 	case job.Filter:

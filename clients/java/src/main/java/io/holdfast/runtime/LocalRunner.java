@@ -40,7 +40,7 @@ public final class LocalRunner {
     boolean risen;
     /** The record in hand comes from a revision. */
     boolean revising;
-    /** The record in hand has changed state or has gone several ways, which only a node can undo. */
+    /** The current record has changed state or taken several paths, which only a node can undo. */
     boolean hasEffects;
     private final Map<Integer, LocalStep> running = new TreeMap<>();
     private final List<LocalFunction> functions = new ArrayList<>();
