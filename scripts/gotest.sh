@@ -52,7 +52,7 @@ echo "== $name: ${#packages[@]} packages, limit $limit"
 # tier and includes compiling, for which it leaves the same time again. It ends the whole process group;
 # in the background, so that an interrupt of this script reaches it.
 seconds=$(( $(sed -E 's/^([0-9]+)m$/\1*60/; s/^([0-9]+)s$/\1/' <<<"$limit") ))
-timeout --kill-after=20 "$((seconds * 2 + 120))" go test -timeout="$limit" "$@" "${packages[@]}" </dev/null &
+timeout --kill-after=20 "$((seconds * 2 + 120))" go test -timeout="$limit" "${packages[@]}" "$@" </dev/null &
 pid=$!
 trap 'kill -TERM "$pid" 2>/dev/null; wait "$pid"; exit 130' INT TERM
 status=0
