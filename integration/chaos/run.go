@@ -136,8 +136,10 @@ func (r *Run) waitPublishes() {
 			}
 			if !known || s.Published <= before && s.Units > 0 {
 				late = s
-				return fmt.Errorf("sink %d, on %s, has published %d and waits with %d units; problem %v", s.SubtaskIndex, s.NodeName, s.Published, s.Units, s.Problem)
 			}
+		}
+		if late != nil {
+			return fmt.Errorf("sink %d, on %s, has published %d and waits with %d units; problem %v", late.SubtaskIndex, late.NodeName, late.Published, late.Units, late.Problem)
 		}
 		if n != r.Job.Parallelism {
 			return fmt.Errorf("%d sinks of %d subtasks", n, r.Job.Parallelism)
