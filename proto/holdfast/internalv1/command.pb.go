@@ -2542,8 +2542,11 @@ type BeginCheckpoint struct {
 	// From cluster version 7 on: attempts on these nodes that end with their streams stand still at the cut, with their regions, and
 	// end when the checkpoint completes.
 	StoppingNodeIds []string `protobuf:"bytes,9,rep,name=stopping_node_ids,json=stoppingNodeIds,proto3" json:"stopping_node_ids,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// From cluster version 8 on: these subtasks and their regions stand still at the cut, too. When the checkpoint completes they
+	// continue on another node or in another process.
+	MovingSubtaskIds []uint64 `protobuf:"varint,10,rep,packed,name=moving_subtask_ids,json=movingSubtaskIds,proto3" json:"moving_subtask_ids,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *BeginCheckpoint) Reset() {
@@ -2635,6 +2638,13 @@ func (x *BeginCheckpoint) GetCancel() bool {
 func (x *BeginCheckpoint) GetStoppingNodeIds() []string {
 	if x != nil {
 		return x.StoppingNodeIds
+	}
+	return nil
+}
+
+func (x *BeginCheckpoint) GetMovingSubtaskIds() []uint64 {
+	if x != nil {
+		return x.MovingSubtaskIds
 	}
 	return nil
 }
@@ -3764,7 +3774,9 @@ type CancelJob struct {
 	RequestId string                 `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	TimeMs    int64                  `protobuf:"varint,3,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	// Delete the state at once. From cluster version 4 on.
-	Purge         bool `protobuf:"varint,4,opt,name=purge,proto3" json:"purge,omitempty"`
+	Purge bool `protobuf:"varint,4,opt,name=purge,proto3" json:"purge,omitempty"`
+	// From cluster version 8 on: the caller named the job and not its id, so a generation that has taken over since is meant.
+	ByName        bool `protobuf:"varint,5,opt,name=by_name,json=byName,proto3" json:"by_name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3823,6 +3835,13 @@ func (x *CancelJob) GetTimeMs() int64 {
 func (x *CancelJob) GetPurge() bool {
 	if x != nil {
 		return x.Purge
+	}
+	return false
+}
+
+func (x *CancelJob) GetByName() bool {
+	if x != nil {
+		return x.ByName
 	}
 	return false
 }
@@ -3904,7 +3923,9 @@ type RecordSplits struct {
 	Error       *v1.Error              `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`
 	TimeMs      int64                  `protobuf:"varint,5,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	// Splits that were found beside those that are recorded.
-	Added         bool `protobuf:"varint,6,opt,name=added,proto3" json:"added,omitempty"`
+	Added bool `protobuf:"varint,6,opt,name=added,proto3" json:"added,omitempty"`
+	// Recorded even if another answer was first. From cluster version 8 on.
+	CreatedTopics []*v1.CreatedTopic `protobuf:"bytes,7,rep,name=created_topics,json=createdTopics,proto3" json:"created_topics,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3979,6 +4000,13 @@ func (x *RecordSplits) GetAdded() bool {
 		return x.Added
 	}
 	return false
+}
+
+func (x *RecordSplits) GetCreatedTopics() []*v1.CreatedTopic {
+	if x != nil {
+		return x.CreatedTopics
+	}
+	return nil
 }
 
 // FailSubtask reports a failure of an attempt; it counts once for a token.
@@ -4905,7 +4933,7 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"instanceId\x12\x17\n" +
 	"\anode_id\x18\x05 \x01(\tR\x06nodeId\x12\x1d\n" +
 	"\n" +
-	"session_id\x18\x06 \x01(\tR\tsessionId\"\xee\x02\n" +
+	"session_id\x18\x06 \x01(\tR\tsessionId\"\x9c\x03\n" +
 	"\x0fBeginCheckpoint\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x128\n" +
 	"\atrigger\x18\x02 \x01(\x0e2\x1e.holdfast.v1.CheckpointTriggerR\atrigger\x12\x17\n" +
@@ -4916,7 +4944,9 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\x04then\x18\x06 \x01(\x0e2\x18.holdfast.v1.BarrierThenR\x04then\x12/\n" +
 	"\x13savepoint_directory\x18\a \x01(\tR\x12savepointDirectory\x12\x16\n" +
 	"\x06cancel\x18\b \x01(\bR\x06cancel\x12*\n" +
-	"\x11stopping_node_ids\x18\t \x03(\tR\x0fstoppingNodeIds\"\xaa\x01\n" +
+	"\x11stopping_node_ids\x18\t \x03(\tR\x0fstoppingNodeIds\x12,\n" +
+	"\x12moving_subtask_ids\x18\n" +
+	" \x03(\x04R\x10movingSubtaskIds\"\xaa\x01\n" +
 	"\x0fAbortCheckpoint\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12#\n" +
 	"\rcheckpoint_id\x18\x02 \x01(\x04R\fcheckpointId\x12*\n" +
@@ -5028,27 +5058,29 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x123\n" +
 	"\tpositions\x18\x02 \x03(\v2\x15.holdfast.v1.PositionR\tpositions\x12\x1d\n" +
 	"\n" +
-	"key_groups\x18\x03 \x01(\rR\tkeyGroups\"p\n" +
+	"key_groups\x18\x03 \x01(\rR\tkeyGroups\"\x89\x01\n" +
 	"\tCancelJob\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x02 \x01(\tR\trequestId\x12\x17\n" +
 	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\x12\x14\n" +
-	"\x05purge\x18\x04 \x01(\bR\x05purge\"y\n" +
+	"\x05purge\x18\x04 \x01(\bR\x05purge\x12\x17\n" +
+	"\aby_name\x18\x05 \x01(\bR\x06byName\"y\n" +
 	"\tResumeJob\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x02 \x01(\tR\trequestId\x12\x1d\n" +
 	"\n" +
 	"accept_gap\x18\x03 \x01(\bR\tacceptGap\x12\x17\n" +
-	"\atime_ms\x18\x04 \x01(\x03R\x06timeMs\"\xcd\x01\n" +
+	"\atime_ms\x18\x04 \x01(\x03R\x06timeMs\"\x8f\x02\n" +
 	"\fRecordSplits\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12!\n" +
 	"\foperator_uid\x18\x02 \x01(\tR\voperatorUid\x12*\n" +
 	"\x06splits\x18\x03 \x03(\v2\x12.holdfast.v1.SplitR\x06splits\x12(\n" +
 	"\x05error\x18\x04 \x01(\v2\x12.holdfast.v1.ErrorR\x05error\x12\x17\n" +
 	"\atime_ms\x18\x05 \x01(\x03R\x06timeMs\x12\x14\n" +
-	"\x05added\x18\x06 \x01(\bR\x05added\"\x9f\x02\n" +
+	"\x05added\x18\x06 \x01(\bR\x05added\x12@\n" +
+	"\x0ecreated_topics\x18\a \x03(\v2\x19.holdfast.v1.CreatedTopicR\rcreatedTopics\"\x9f\x02\n" +
 	"\vFailSubtask\x12\x1d\n" +
 	"\n" +
 	"subtask_id\x18\x01 \x01(\x04R\tsubtaskId\x12#\n" +
@@ -5188,10 +5220,11 @@ var file_holdfast_internal_v1_command_proto_goTypes = []any{
 	(*v1.SinkSnapshot)(nil),           // 61: holdfast.v1.SinkSnapshot
 	(*v1.ClosedWindows)(nil),          // 62: holdfast.v1.ClosedWindows
 	(*v1.Split)(nil),                  // 63: holdfast.v1.Split
-	(v1.FailureClass)(0),              // 64: holdfast.v1.FailureClass
-	(*v1.RecordPlace)(nil),            // 65: holdfast.v1.RecordPlace
-	(v1.JobStatus)(0),                 // 66: holdfast.v1.JobStatus
-	(*v1.Rules)(nil),                  // 67: holdfast.v1.Rules
+	(*v1.CreatedTopic)(nil),           // 64: holdfast.v1.CreatedTopic
+	(v1.FailureClass)(0),              // 65: holdfast.v1.FailureClass
+	(*v1.RecordPlace)(nil),            // 66: holdfast.v1.RecordPlace
+	(v1.JobStatus)(0),                 // 67: holdfast.v1.JobStatus
+	(*v1.Rules)(nil),                  // 68: holdfast.v1.Rules
 }
 var file_holdfast_internal_v1_command_proto_depIdxs = []int32{
 	1,  // 0: holdfast.internal.v1.Command.flush:type_name -> holdfast.internal.v1.Flush
@@ -5279,21 +5312,22 @@ var file_holdfast_internal_v1_command_proto_depIdxs = []int32{
 	48, // 82: holdfast.internal.v1.RestorePositions.positions:type_name -> holdfast.v1.Position
 	63, // 83: holdfast.internal.v1.RecordSplits.splits:type_name -> holdfast.v1.Split
 	51, // 84: holdfast.internal.v1.RecordSplits.error:type_name -> holdfast.v1.Error
-	64, // 85: holdfast.internal.v1.FailSubtask.failure_class:type_name -> holdfast.v1.FailureClass
-	51, // 86: holdfast.internal.v1.FailSubtask.error:type_name -> holdfast.v1.Error
-	65, // 87: holdfast.internal.v1.FailSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
-	51, // 88: holdfast.internal.v1.LoseSubtask.error:type_name -> holdfast.v1.Error
-	65, // 89: holdfast.internal.v1.LoseSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
-	40, // 90: holdfast.internal.v1.LoseSubtask.others:type_name -> holdfast.internal.v1.LostSubtask
-	65, // 91: holdfast.internal.v1.LostSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
-	51, // 92: holdfast.internal.v1.CommandResult.error:type_name -> holdfast.v1.Error
-	66, // 93: holdfast.internal.v1.CommandResult.job_status:type_name -> holdfast.v1.JobStatus
-	67, // 94: holdfast.internal.v1.SetRules.rules:type_name -> holdfast.v1.Rules
-	95, // [95:95] is the sub-list for method output_type
-	95, // [95:95] is the sub-list for method input_type
-	95, // [95:95] is the sub-list for extension type_name
-	95, // [95:95] is the sub-list for extension extendee
-	0,  // [0:95] is the sub-list for field type_name
+	64, // 85: holdfast.internal.v1.RecordSplits.created_topics:type_name -> holdfast.v1.CreatedTopic
+	65, // 86: holdfast.internal.v1.FailSubtask.failure_class:type_name -> holdfast.v1.FailureClass
+	51, // 87: holdfast.internal.v1.FailSubtask.error:type_name -> holdfast.v1.Error
+	66, // 88: holdfast.internal.v1.FailSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
+	51, // 89: holdfast.internal.v1.LoseSubtask.error:type_name -> holdfast.v1.Error
+	66, // 90: holdfast.internal.v1.LoseSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
+	40, // 91: holdfast.internal.v1.LoseSubtask.others:type_name -> holdfast.internal.v1.LostSubtask
+	66, // 92: holdfast.internal.v1.LostSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
+	51, // 93: holdfast.internal.v1.CommandResult.error:type_name -> holdfast.v1.Error
+	67, // 94: holdfast.internal.v1.CommandResult.job_status:type_name -> holdfast.v1.JobStatus
+	68, // 95: holdfast.internal.v1.SetRules.rules:type_name -> holdfast.v1.Rules
+	96, // [96:96] is the sub-list for method output_type
+	96, // [96:96] is the sub-list for method input_type
+	96, // [96:96] is the sub-list for extension type_name
+	96, // [96:96] is the sub-list for extension extendee
+	0,  // [0:96] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_internal_v1_command_proto_init() }

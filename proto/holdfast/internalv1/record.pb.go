@@ -415,6 +415,8 @@ type Job struct {
 	// The managed topics of the job are to be deleted, or that was decided once.
 	DeleteTopics  bool `protobuf:"varint,101,opt,name=delete_topics,json=deleteTopics,proto3" json:"delete_topics,omitempty"`
 	TopicsSettled bool `protobuf:"varint,102,opt,name=topics_settled,json=topicsSettled,proto3" json:"topics_settled,omitempty"`
+	// From cluster version 8 on: the managed topics that this job, or one that it continues, created. Oldest first.
+	CreatedTopics []*v1.CreatedTopic `protobuf:"bytes,103,rep,name=created_topics,json=createdTopics,proto3" json:"created_topics,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -902,6 +904,13 @@ func (x *Job) GetTopicsSettled() bool {
 		return x.TopicsSettled
 	}
 	return false
+}
+
+func (x *Job) GetCreatedTopics() []*v1.CreatedTopic {
+	if x != nil {
+		return x.CreatedTopics
+	}
+	return nil
 }
 
 // Sink is one subtask of a sink whose output the hosts publish.
@@ -1702,6 +1711,8 @@ type Subtask struct {
 	StandsAt uint64 `protobuf:"varint,31,opt,name=stands_at,json=standsAt,proto3" json:"stands_at,omitempty"`
 	// From cluster version 7 on: the attempt ends when this checkpoint completes. See BeginCheckpoint.stopping_node_ids.
 	LeavesAt uint64 `protobuf:"varint,32,opt,name=leaves_at,json=leavesAt,proto3" json:"leaves_at,omitempty"`
+	// From cluster version 8 on: the attempt ended as planned, to move the subtask. The next one is no restart.
+	Moved bool `protobuf:"varint,33,opt,name=moved,proto3" json:"moved,omitempty"`
 	// The totals of its chain in the restore point of the attempt, or at its end once it has finished. From cluster version 8 on.
 	Totals        []*v1.OperatorTotals `protobuf:"bytes,70,rep,name=totals,proto3" json:"totals,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1960,6 +1971,13 @@ func (x *Subtask) GetLeavesAt() uint64 {
 		return x.LeavesAt
 	}
 	return 0
+}
+
+func (x *Subtask) GetMoved() bool {
+	if x != nil {
+		return x.Moved
+	}
+	return false
 }
 
 func (x *Subtask) GetTotals() []*v1.OperatorTotals {
@@ -2224,7 +2242,7 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\x04Meta\x12&\n" +
 	"\x0fnext_subtask_id\x18\x01 \x01(\x04R\rnextSubtaskId\x12'\n" +
 	"\x0fcluster_version\x18\x02 \x01(\rR\x0eclusterVersion\x12(\n" +
-	"\x05rules\x18\x03 \x01(\v2\x12.holdfast.v1.RulesR\x05rules\"\xe4\x14\n" +
+	"\x05rules\x18\x03 \x01(\v2\x12.holdfast.v1.RulesR\x05rules\"\xa6\x15\n" +
 	"\x03Job\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12(\n" +
 	"\x04spec\x18\x02 \x01(\v2\x14.holdfast.v1.JobSpecR\x04spec\x12#\n" +
@@ -2308,7 +2326,8 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\ttook_over\x18T \x01(\v2\x1d.holdfast.internal.v1.RestoreR\btookOver\x12%\n" +
 	"\x0esavepoint_made\x18d \x01(\bR\rsavepointMade\x12#\n" +
 	"\rdelete_topics\x18e \x01(\bR\fdeleteTopics\x12%\n" +
-	"\x0etopics_settled\x18f \x01(\bR\rtopicsSettled\"\xd9\x05\n" +
+	"\x0etopics_settled\x18f \x01(\bR\rtopicsSettled\x12@\n" +
+	"\x0ecreated_topics\x18g \x03(\v2\x19.holdfast.v1.CreatedTopicR\rcreatedTopics\"\xd9\x05\n" +
 	"\x04Sink\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12!\n" +
 	"\foperator_uid\x18\x02 \x01(\tR\voperatorUid\x12#\n" +
@@ -2382,7 +2401,7 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\bfrom_uid\x18\x03 \x01(\tR\afromUid\x12!\n" +
 	"\foperator_uid\x18\x04 \x01(\tR\voperatorUid\x12\x14\n" +
 	"\x05input\x18\x05 \x01(\rR\x05input\x12=\n" +
-	"\fpartitioning\x18\x06 \x01(\x0e2\x19.holdfast.v1.PartitioningR\fpartitioning\"\x97\n" +
+	"\fpartitioning\x18\x06 \x01(\x0e2\x19.holdfast.v1.PartitioningR\fpartitioning\"\xad\n" +
 	"\n" +
 	"\aSubtask\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
@@ -2422,7 +2441,8 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\tsuspected\x18\x1d \x03(\v2%.holdfast.internal.v1.SuspectedRecordR\tsuspected\x12?\n" +
 	"\x0efailed_records\x18\x1e \x03(\v2\x18.holdfast.v1.RecordPlaceR\rfailedRecords\x12\x1b\n" +
 	"\tstands_at\x18\x1f \x01(\x04R\bstandsAt\x12\x1b\n" +
-	"\tleaves_at\x18  \x01(\x04R\bleavesAt\x123\n" +
+	"\tleaves_at\x18  \x01(\x04R\bleavesAt\x12\x14\n" +
+	"\x05moved\x18! \x01(\bR\x05moved\x123\n" +
 	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\"r\n" +
 	"\x0fSuspectedRecord\x120\n" +
 	"\x06record\x18\x01 \x01(\v2\x18.holdfast.v1.RecordPlaceR\x06record\x12\x12\n" +
@@ -2483,17 +2503,18 @@ var file_holdfast_internal_v1_record_proto_goTypes = []any{
 	(*v1.CheckpointSummary)(nil),   // 23: holdfast.v1.CheckpointSummary
 	(*Restore)(nil),                // 24: holdfast.internal.v1.Restore
 	(*v1.ParallelismOverride)(nil), // 25: holdfast.v1.ParallelismOverride
-	(*v1.SinkSpec)(nil),            // 26: holdfast.v1.SinkSpec
-	(*v1.OutputUnit)(nil),          // 27: holdfast.v1.OutputUnit
-	(*SinkOutputHandle)(nil),       // 28: holdfast.internal.v1.SinkOutputHandle
-	(*v1.StateHandle)(nil),         // 29: holdfast.v1.StateHandle
-	(*v1.Split)(nil),               // 30: holdfast.v1.Split
-	(*v1.StateId)(nil),             // 31: holdfast.v1.StateId
-	(v1.Partitioning)(0),           // 32: holdfast.v1.Partitioning
-	(v1.SubtaskStatus)(0),          // 33: holdfast.v1.SubtaskStatus
-	(*v1.RecordPlace)(nil),         // 34: holdfast.v1.RecordPlace
-	(*v1.OperatorTotals)(nil),      // 35: holdfast.v1.OperatorTotals
-	(*CommandResult)(nil),          // 36: holdfast.internal.v1.CommandResult
+	(*v1.CreatedTopic)(nil),        // 26: holdfast.v1.CreatedTopic
+	(*v1.SinkSpec)(nil),            // 27: holdfast.v1.SinkSpec
+	(*v1.OutputUnit)(nil),          // 28: holdfast.v1.OutputUnit
+	(*SinkOutputHandle)(nil),       // 29: holdfast.internal.v1.SinkOutputHandle
+	(*v1.StateHandle)(nil),         // 30: holdfast.v1.StateHandle
+	(*v1.Split)(nil),               // 31: holdfast.v1.Split
+	(*v1.StateId)(nil),             // 32: holdfast.v1.StateId
+	(v1.Partitioning)(0),           // 33: holdfast.v1.Partitioning
+	(v1.SubtaskStatus)(0),          // 34: holdfast.v1.SubtaskStatus
+	(*v1.RecordPlace)(nil),         // 35: holdfast.v1.RecordPlace
+	(*v1.OperatorTotals)(nil),      // 36: holdfast.v1.OperatorTotals
+	(*CommandResult)(nil),          // 37: holdfast.internal.v1.CommandResult
 }
 var file_holdfast_internal_v1_record_proto_depIdxs = []int32{
 	2,  // 0: holdfast.internal.v1.Record.meta:type_name -> holdfast.internal.v1.Meta
@@ -2521,32 +2542,33 @@ var file_holdfast_internal_v1_record_proto_depIdxs = []int32{
 	22, // 22: holdfast.internal.v1.Job.sought:type_name -> holdfast.v1.Position
 	25, // 23: holdfast.internal.v1.Job.overrides:type_name -> holdfast.v1.ParallelismOverride
 	24, // 24: holdfast.internal.v1.Job.took_over:type_name -> holdfast.internal.v1.Restore
-	26, // 25: holdfast.internal.v1.Sink.spec:type_name -> holdfast.v1.SinkSpec
-	27, // 26: holdfast.internal.v1.Sink.units:type_name -> holdfast.v1.OutputUnit
-	5,  // 27: holdfast.internal.v1.Sink.kept:type_name -> holdfast.internal.v1.KeptOutput
-	18, // 28: holdfast.internal.v1.Sink.problem:type_name -> holdfast.v1.Error
-	26, // 29: holdfast.internal.v1.Sink.redirected:type_name -> holdfast.v1.SinkSpec
-	28, // 30: holdfast.internal.v1.AckedOutput.outputs:type_name -> holdfast.internal.v1.SinkOutputHandle
-	29, // 31: holdfast.internal.v1.AckParts.handles:type_name -> holdfast.v1.StateHandle
-	30, // 32: holdfast.internal.v1.Vertex.splits:type_name -> holdfast.v1.Split
-	11, // 33: holdfast.internal.v1.Vertex.subtasks:type_name -> holdfast.internal.v1.Subtask
-	31, // 34: holdfast.internal.v1.Vertex.state_ids:type_name -> holdfast.v1.StateId
-	10, // 35: holdfast.internal.v1.Vertex.inputs:type_name -> holdfast.internal.v1.Edge
-	32, // 36: holdfast.internal.v1.Edge.partitioning:type_name -> holdfast.v1.Partitioning
-	33, // 37: holdfast.internal.v1.Subtask.status:type_name -> holdfast.v1.SubtaskStatus
-	18, // 38: holdfast.internal.v1.Subtask.refusal:type_name -> holdfast.v1.Error
-	22, // 39: holdfast.internal.v1.Subtask.finished_positions:type_name -> holdfast.v1.Position
-	29, // 40: holdfast.internal.v1.Subtask.finished_handles:type_name -> holdfast.v1.StateHandle
-	12, // 41: holdfast.internal.v1.Subtask.suspected:type_name -> holdfast.internal.v1.SuspectedRecord
-	34, // 42: holdfast.internal.v1.Subtask.failed_records:type_name -> holdfast.v1.RecordPlace
-	35, // 43: holdfast.internal.v1.Subtask.totals:type_name -> holdfast.v1.OperatorTotals
-	34, // 44: holdfast.internal.v1.SuspectedRecord.record:type_name -> holdfast.v1.RecordPlace
-	36, // 45: holdfast.internal.v1.Request.result:type_name -> holdfast.internal.v1.CommandResult
-	46, // [46:46] is the sub-list for method output_type
-	46, // [46:46] is the sub-list for method input_type
-	46, // [46:46] is the sub-list for extension type_name
-	46, // [46:46] is the sub-list for extension extendee
-	0,  // [0:46] is the sub-list for field type_name
+	26, // 25: holdfast.internal.v1.Job.created_topics:type_name -> holdfast.v1.CreatedTopic
+	27, // 26: holdfast.internal.v1.Sink.spec:type_name -> holdfast.v1.SinkSpec
+	28, // 27: holdfast.internal.v1.Sink.units:type_name -> holdfast.v1.OutputUnit
+	5,  // 28: holdfast.internal.v1.Sink.kept:type_name -> holdfast.internal.v1.KeptOutput
+	18, // 29: holdfast.internal.v1.Sink.problem:type_name -> holdfast.v1.Error
+	27, // 30: holdfast.internal.v1.Sink.redirected:type_name -> holdfast.v1.SinkSpec
+	29, // 31: holdfast.internal.v1.AckedOutput.outputs:type_name -> holdfast.internal.v1.SinkOutputHandle
+	30, // 32: holdfast.internal.v1.AckParts.handles:type_name -> holdfast.v1.StateHandle
+	31, // 33: holdfast.internal.v1.Vertex.splits:type_name -> holdfast.v1.Split
+	11, // 34: holdfast.internal.v1.Vertex.subtasks:type_name -> holdfast.internal.v1.Subtask
+	32, // 35: holdfast.internal.v1.Vertex.state_ids:type_name -> holdfast.v1.StateId
+	10, // 36: holdfast.internal.v1.Vertex.inputs:type_name -> holdfast.internal.v1.Edge
+	33, // 37: holdfast.internal.v1.Edge.partitioning:type_name -> holdfast.v1.Partitioning
+	34, // 38: holdfast.internal.v1.Subtask.status:type_name -> holdfast.v1.SubtaskStatus
+	18, // 39: holdfast.internal.v1.Subtask.refusal:type_name -> holdfast.v1.Error
+	22, // 40: holdfast.internal.v1.Subtask.finished_positions:type_name -> holdfast.v1.Position
+	30, // 41: holdfast.internal.v1.Subtask.finished_handles:type_name -> holdfast.v1.StateHandle
+	12, // 42: holdfast.internal.v1.Subtask.suspected:type_name -> holdfast.internal.v1.SuspectedRecord
+	35, // 43: holdfast.internal.v1.Subtask.failed_records:type_name -> holdfast.v1.RecordPlace
+	36, // 44: holdfast.internal.v1.Subtask.totals:type_name -> holdfast.v1.OperatorTotals
+	35, // 45: holdfast.internal.v1.SuspectedRecord.record:type_name -> holdfast.v1.RecordPlace
+	37, // 46: holdfast.internal.v1.Request.result:type_name -> holdfast.internal.v1.CommandResult
+	47, // [47:47] is the sub-list for method output_type
+	47, // [47:47] is the sub-list for method input_type
+	47, // [47:47] is the sub-list for extension type_name
+	47, // [47:47] is the sub-list for extension extendee
+	0,  // [0:47] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_internal_v1_record_proto_init() }

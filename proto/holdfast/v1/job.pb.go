@@ -2692,7 +2692,7 @@ type SinkSpec struct {
 	// properties of the producer on the host, by Kafka's names; a value ${env:NAME} or
 	// ${file:PATH} is read there (docs/exactly-once.md).
 	Properties map[string]string `protobuf:"bytes,4,rep,name=properties,proto3" json:"properties,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// The program has made the topics for itself alone: of EXACTLY_ONCE they are deleted with the state of the job. From cluster
+	// The topics are for this job alone. With EXACTLY_ONCE, those that the job created are deleted with its state. From cluster
 	// version 6 on.
 	Managed       bool `protobuf:"varint,60,opt,name=managed,proto3" json:"managed,omitempty"`
 	unknownFields protoimpl.UnknownFields

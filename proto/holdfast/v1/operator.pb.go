@@ -1229,7 +1229,9 @@ type SplitsFound struct {
 	// DiscoverSplits.request_id.
 	RequestId uint64 `protobuf:"varint,4,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// The client knows DiscoverSplits.sought, and start_offset is what that asked for.
-	Sought        bool `protobuf:"varint,5,opt,name=sought,proto3" json:"sought,omitempty"`
+	Sought bool `protobuf:"varint,5,opt,name=sought,proto3" json:"sought,omitempty"`
+	// The managed topics that the client created while it looked for the splits (docs/protocol.md, 4.12).
+	CreatedTopics []*CreatedTopic `protobuf:"bytes,6,rep,name=created_topics,json=createdTopics,proto3" json:"created_topics,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1299,6 +1301,67 @@ func (x *SplitsFound) GetSought() bool {
 	return false
 }
 
+func (x *SplitsFound) GetCreatedTopics() []*CreatedTopic {
+	if x != nil {
+		return x.CreatedTopics
+	}
+	return nil
+}
+
+// CreatedTopic is a Kafka topic that a program created for its job.
+type CreatedTopic struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Topic string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	// The 16 bytes by which Kafka tells this topic from any other one of the same name.
+	TopicId       []byte `protobuf:"bytes,2,opt,name=topic_id,json=topicId,proto3" json:"topic_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CreatedTopic) Reset() {
+	*x = CreatedTopic{}
+	mi := &file_holdfast_v1_operator_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CreatedTopic) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CreatedTopic) ProtoMessage() {}
+
+func (x *CreatedTopic) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_operator_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CreatedTopic.ProtoReflect.Descriptor instead.
+func (*CreatedTopic) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *CreatedTopic) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *CreatedTopic) GetTopicId() []byte {
+	if x != nil {
+		return x.TopicId
+	}
+	return nil
+}
+
 // Split is one independently readable part of a source, a Kafka partition.
 type Split struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
@@ -1321,7 +1384,7 @@ type Split struct {
 
 func (x *Split) Reset() {
 	*x = Split{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[7]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1333,7 +1396,7 @@ func (x *Split) String() string {
 func (*Split) ProtoMessage() {}
 
 func (x *Split) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[7]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1346,7 +1409,7 @@ func (x *Split) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Split.ProtoReflect.Descriptor instead.
 func (*Split) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{7}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Split) GetTopic() string {
@@ -1411,7 +1474,7 @@ type AddSplits struct {
 
 func (x *AddSplits) Reset() {
 	*x = AddSplits{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[8]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1423,7 +1486,7 @@ func (x *AddSplits) String() string {
 func (*AddSplits) ProtoMessage() {}
 
 func (x *AddSplits) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[8]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1436,7 +1499,7 @@ func (x *AddSplits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddSplits.ProtoReflect.Descriptor instead.
 func (*AddSplits) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{8}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *AddSplits) GetFencingToken() uint64 {
@@ -1467,7 +1530,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[9]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1479,7 +1542,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[9]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1492,7 +1555,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{9}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Heartbeat) GetSequence() uint64 {
@@ -1530,7 +1593,7 @@ type RecordPlace struct {
 
 func (x *RecordPlace) Reset() {
 	*x = RecordPlace{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[10]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1542,7 +1605,7 @@ func (x *RecordPlace) String() string {
 func (*RecordPlace) ProtoMessage() {}
 
 func (x *RecordPlace) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[10]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1555,7 +1618,7 @@ func (x *RecordPlace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordPlace.ProtoReflect.Descriptor instead.
 func (*RecordPlace) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{10}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RecordPlace) GetTopic() string {
@@ -1609,7 +1672,7 @@ type SourceProgress struct {
 
 func (x *SourceProgress) Reset() {
 	*x = SourceProgress{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[11]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1621,7 +1684,7 @@ func (x *SourceProgress) String() string {
 func (*SourceProgress) ProtoMessage() {}
 
 func (x *SourceProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[11]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1634,7 +1697,7 @@ func (x *SourceProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceProgress.ProtoReflect.Descriptor instead.
 func (*SourceProgress) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{11}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *SourceProgress) GetAttempt() uint64 {
@@ -1701,7 +1764,7 @@ type TaskTimes struct {
 
 func (x *TaskTimes) Reset() {
 	*x = TaskTimes{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[12]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1713,7 +1776,7 @@ func (x *TaskTimes) String() string {
 func (*TaskTimes) ProtoMessage() {}
 
 func (x *TaskTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[12]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1726,7 +1789,7 @@ func (x *TaskTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskTimes.ProtoReflect.Descriptor instead.
 func (*TaskTimes) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{12}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *TaskTimes) GetBusyMs() uint64 {
@@ -1759,7 +1822,7 @@ type HeartbeatEcho struct {
 
 func (x *HeartbeatEcho) Reset() {
 	*x = HeartbeatEcho{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[13]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1771,7 +1834,7 @@ func (x *HeartbeatEcho) String() string {
 func (*HeartbeatEcho) ProtoMessage() {}
 
 func (x *HeartbeatEcho) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[13]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1784,7 +1847,7 @@ func (x *HeartbeatEcho) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatEcho.ProtoReflect.Descriptor instead.
 func (*HeartbeatEcho) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *HeartbeatEcho) GetSequence() uint64 {
@@ -1860,7 +1923,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[14]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1872,7 +1935,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[14]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1885,7 +1948,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Assign) GetFencingToken() uint64 {
@@ -2110,7 +2173,7 @@ type ClosedWindows struct {
 
 func (x *ClosedWindows) Reset() {
 	*x = ClosedWindows{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[15]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2122,7 +2185,7 @@ func (x *ClosedWindows) String() string {
 func (*ClosedWindows) ProtoMessage() {}
 
 func (x *ClosedWindows) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[15]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2135,7 +2198,7 @@ func (x *ClosedWindows) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClosedWindows.ProtoReflect.Descriptor instead.
 func (*ClosedWindows) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ClosedWindows) GetOperatorUid() string {
@@ -2170,7 +2233,7 @@ type EdgeId struct {
 
 func (x *EdgeId) Reset() {
 	*x = EdgeId{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[16]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2182,7 +2245,7 @@ func (x *EdgeId) String() string {
 func (*EdgeId) ProtoMessage() {}
 
 func (x *EdgeId) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[16]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2195,7 +2258,7 @@ func (x *EdgeId) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EdgeId.ProtoReflect.Descriptor instead.
 func (*EdgeId) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *EdgeId) GetId() uint32 {
@@ -2253,7 +2316,7 @@ type RestoredOperatorState struct {
 
 func (x *RestoredOperatorState) Reset() {
 	*x = RestoredOperatorState{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[17]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2265,7 +2328,7 @@ func (x *RestoredOperatorState) String() string {
 func (*RestoredOperatorState) ProtoMessage() {}
 
 func (x *RestoredOperatorState) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[17]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2278,7 +2341,7 @@ func (x *RestoredOperatorState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoredOperatorState.ProtoReflect.Descriptor instead.
 func (*RestoredOperatorState) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RestoredOperatorState) GetFencingToken() uint64 {
@@ -2308,7 +2371,7 @@ type OperatorState struct {
 
 func (x *OperatorState) Reset() {
 	*x = OperatorState{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[18]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2320,7 +2383,7 @@ func (x *OperatorState) String() string {
 func (*OperatorState) ProtoMessage() {}
 
 func (x *OperatorState) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[18]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2333,7 +2396,7 @@ func (x *OperatorState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorState.ProtoReflect.Descriptor instead.
 func (*OperatorState) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *OperatorState) GetOperatorUid() string {
@@ -2368,7 +2431,7 @@ type SinkId struct {
 
 func (x *SinkId) Reset() {
 	*x = SinkId{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[19]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2380,7 +2443,7 @@ func (x *SinkId) String() string {
 func (*SinkId) ProtoMessage() {}
 
 func (x *SinkId) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[19]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2393,7 +2456,7 @@ func (x *SinkId) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkId.ProtoReflect.Descriptor instead.
 func (*SinkId) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SinkId) GetOperatorUid() string {
@@ -2422,7 +2485,7 @@ type StateId struct {
 
 func (x *StateId) Reset() {
 	*x = StateId{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[20]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2434,7 +2497,7 @@ func (x *StateId) String() string {
 func (*StateId) ProtoMessage() {}
 
 func (x *StateId) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[20]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2447,7 +2510,7 @@ func (x *StateId) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateId.ProtoReflect.Descriptor instead.
 func (*StateId) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *StateId) GetOperatorUid() string {
@@ -2485,7 +2548,7 @@ type Resume struct {
 
 func (x *Resume) Reset() {
 	*x = Resume{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[21]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2497,7 +2560,7 @@ func (x *Resume) String() string {
 func (*Resume) ProtoMessage() {}
 
 func (x *Resume) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[21]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2510,7 +2573,7 @@ func (x *Resume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resume.ProtoReflect.Descriptor instead.
 func (*Resume) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Resume) GetFencingToken() uint64 {
@@ -2553,7 +2616,7 @@ type Get struct {
 
 func (x *Get) Reset() {
 	*x = Get{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[22]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2565,7 +2628,7 @@ func (x *Get) String() string {
 func (*Get) ProtoMessage() {}
 
 func (x *Get) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[22]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2578,7 +2641,7 @@ func (x *Get) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Get.ProtoReflect.Descriptor instead.
 func (*Get) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Get) GetFencingToken() uint64 {
@@ -2625,7 +2688,7 @@ type KeySection struct {
 
 func (x *KeySection) Reset() {
 	*x = KeySection{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[23]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2637,7 +2700,7 @@ func (x *KeySection) String() string {
 func (*KeySection) ProtoMessage() {}
 
 func (x *KeySection) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[23]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2650,7 +2713,7 @@ func (x *KeySection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeySection.ProtoReflect.Descriptor instead.
 func (*KeySection) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{23}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *KeySection) GetStateId() uint32 {
@@ -2724,7 +2787,7 @@ type DueTimers struct {
 
 func (x *DueTimers) Reset() {
 	*x = DueTimers{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[24]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2736,7 +2799,7 @@ func (x *DueTimers) String() string {
 func (*DueTimers) ProtoMessage() {}
 
 func (x *DueTimers) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[24]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2749,7 +2812,7 @@ func (x *DueTimers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DueTimers.ProtoReflect.Descriptor instead.
 func (*DueTimers) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{24}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *DueTimers) GetUntilMs() int64 {
@@ -2789,7 +2852,7 @@ type Values struct {
 
 func (x *Values) Reset() {
 	*x = Values{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[25]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2801,7 +2864,7 @@ func (x *Values) String() string {
 func (*Values) ProtoMessage() {}
 
 func (x *Values) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[25]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2814,7 +2877,7 @@ func (x *Values) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Values.ProtoReflect.Descriptor instead.
 func (*Values) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{25}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Values) GetFencingToken() uint64 {
@@ -2872,7 +2935,7 @@ type ValueSection struct {
 
 func (x *ValueSection) Reset() {
 	*x = ValueSection{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[26]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2884,7 +2947,7 @@ func (x *ValueSection) String() string {
 func (*ValueSection) ProtoMessage() {}
 
 func (x *ValueSection) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[26]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2897,7 +2960,7 @@ func (x *ValueSection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ValueSection.ProtoReflect.Descriptor instead.
 func (*ValueSection) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{26}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ValueSection) GetStateId() uint32 {
@@ -2958,7 +3021,7 @@ type Timers struct {
 
 func (x *Timers) Reset() {
 	*x = Timers{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[27]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2970,7 +3033,7 @@ func (x *Timers) String() string {
 func (*Timers) ProtoMessage() {}
 
 func (x *Timers) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[27]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2983,7 +3046,7 @@ func (x *Timers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timers.ProtoReflect.Descriptor instead.
 func (*Timers) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{27}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Timers) GetLengths() []uint32 {
@@ -3027,7 +3090,7 @@ type Flush struct {
 
 func (x *Flush) Reset() {
 	*x = Flush{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[28]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3039,7 +3102,7 @@ func (x *Flush) String() string {
 func (*Flush) ProtoMessage() {}
 
 func (x *Flush) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[28]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3052,7 +3115,7 @@ func (x *Flush) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Flush.ProtoReflect.Descriptor instead.
 func (*Flush) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{28}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Flush) GetFencingToken() uint64 {
@@ -3096,7 +3159,7 @@ type FlushSection struct {
 
 func (x *FlushSection) Reset() {
 	*x = FlushSection{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[29]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3108,7 +3171,7 @@ func (x *FlushSection) String() string {
 func (*FlushSection) ProtoMessage() {}
 
 func (x *FlushSection) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[29]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3121,7 +3184,7 @@ func (x *FlushSection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushSection.ProtoReflect.Descriptor instead.
 func (*FlushSection) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{29}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *FlushSection) GetStateId() uint32 {
@@ -3191,7 +3254,7 @@ type SinkOutput struct {
 
 func (x *SinkOutput) Reset() {
 	*x = SinkOutput{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[30]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3203,7 +3266,7 @@ func (x *SinkOutput) String() string {
 func (*SinkOutput) ProtoMessage() {}
 
 func (x *SinkOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[30]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3216,7 +3279,7 @@ func (x *SinkOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkOutput.ProtoReflect.Descriptor instead.
 func (*SinkOutput) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SinkOutput) GetFencingToken() uint64 {
@@ -3271,7 +3334,7 @@ type Input struct {
 
 func (x *Input) Reset() {
 	*x = Input{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[31]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3283,7 +3346,7 @@ func (x *Input) String() string {
 func (*Input) ProtoMessage() {}
 
 func (x *Input) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[31]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3296,7 +3359,7 @@ func (x *Input) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Input.ProtoReflect.Descriptor instead.
 func (*Input) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{31}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Input) GetFencingToken() uint64 {
@@ -3345,7 +3408,7 @@ type InputProcessed struct {
 
 func (x *InputProcessed) Reset() {
 	*x = InputProcessed{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[32]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3357,7 +3420,7 @@ func (x *InputProcessed) String() string {
 func (*InputProcessed) ProtoMessage() {}
 
 func (x *InputProcessed) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[32]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3370,7 +3433,7 @@ func (x *InputProcessed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InputProcessed.ProtoReflect.Descriptor instead.
 func (*InputProcessed) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{32}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *InputProcessed) GetFencingToken() uint64 {
@@ -3419,7 +3482,7 @@ type OutputBatch struct {
 
 func (x *OutputBatch) Reset() {
 	*x = OutputBatch{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[33]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3431,7 +3494,7 @@ func (x *OutputBatch) String() string {
 func (*OutputBatch) ProtoMessage() {}
 
 func (x *OutputBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[33]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3444,7 +3507,7 @@ func (x *OutputBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputBatch.ProtoReflect.Descriptor instead.
 func (*OutputBatch) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{33}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *OutputBatch) GetKeyLengths() []uint32 {
@@ -3540,7 +3603,7 @@ type Origin struct {
 
 func (x *Origin) Reset() {
 	*x = Origin{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[34]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3552,7 +3615,7 @@ func (x *Origin) String() string {
 func (*Origin) ProtoMessage() {}
 
 func (x *Origin) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[34]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3565,7 +3628,7 @@ func (x *Origin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Origin.ProtoReflect.Descriptor instead.
 func (*Origin) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{34}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Origin) GetOperatorUid() string {
@@ -3614,7 +3677,7 @@ type OutputHeaders struct {
 
 func (x *OutputHeaders) Reset() {
 	*x = OutputHeaders{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[35]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3626,7 +3689,7 @@ func (x *OutputHeaders) String() string {
 func (*OutputHeaders) ProtoMessage() {}
 
 func (x *OutputHeaders) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[35]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3639,7 +3702,7 @@ func (x *OutputHeaders) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputHeaders.ProtoReflect.Descriptor instead.
 func (*OutputHeaders) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{35}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *OutputHeaders) GetRecord() uint32 {
@@ -3667,7 +3730,7 @@ type OutputHeader struct {
 
 func (x *OutputHeader) Reset() {
 	*x = OutputHeader{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[36]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3679,7 +3742,7 @@ func (x *OutputHeader) String() string {
 func (*OutputHeader) ProtoMessage() {}
 
 func (x *OutputHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[36]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3692,7 +3755,7 @@ func (x *OutputHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputHeader.ProtoReflect.Descriptor instead.
 func (*OutputHeader) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{36}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *OutputHeader) GetKey() string {
@@ -3720,7 +3783,7 @@ type SinkAck struct {
 
 func (x *SinkAck) Reset() {
 	*x = SinkAck{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[37]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3732,7 +3795,7 @@ func (x *SinkAck) String() string {
 func (*SinkAck) ProtoMessage() {}
 
 func (x *SinkAck) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[37]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3745,7 +3808,7 @@ func (x *SinkAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkAck.ProtoReflect.Descriptor instead.
 func (*SinkAck) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{37}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SinkAck) GetFencingToken() uint64 {
@@ -3775,7 +3838,7 @@ type FlushAck struct {
 
 func (x *FlushAck) Reset() {
 	*x = FlushAck{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[38]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3787,7 +3850,7 @@ func (x *FlushAck) String() string {
 func (*FlushAck) ProtoMessage() {}
 
 func (x *FlushAck) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[38]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3800,7 +3863,7 @@ func (x *FlushAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushAck.ProtoReflect.Descriptor instead.
 func (*FlushAck) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{38}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *FlushAck) GetFencingToken() uint64 {
@@ -3840,7 +3903,7 @@ type Barrier struct {
 
 func (x *Barrier) Reset() {
 	*x = Barrier{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[39]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3852,7 +3915,7 @@ func (x *Barrier) String() string {
 func (*Barrier) ProtoMessage() {}
 
 func (x *Barrier) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[39]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3865,7 +3928,7 @@ func (x *Barrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Barrier.ProtoReflect.Descriptor instead.
 func (*Barrier) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{39}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Barrier) GetFencingToken() uint64 {
@@ -3925,7 +3988,7 @@ type BarrierPassed struct {
 
 func (x *BarrierPassed) Reset() {
 	*x = BarrierPassed{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[40]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3937,7 +4000,7 @@ func (x *BarrierPassed) String() string {
 func (*BarrierPassed) ProtoMessage() {}
 
 func (x *BarrierPassed) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[40]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3950,7 +4013,7 @@ func (x *BarrierPassed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BarrierPassed.ProtoReflect.Descriptor instead.
 func (*BarrierPassed) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{40}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *BarrierPassed) GetFencingToken() uint64 {
@@ -4003,7 +4066,7 @@ type CheckpointReady struct {
 
 func (x *CheckpointReady) Reset() {
 	*x = CheckpointReady{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[41]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4015,7 +4078,7 @@ func (x *CheckpointReady) String() string {
 func (*CheckpointReady) ProtoMessage() {}
 
 func (x *CheckpointReady) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[41]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4028,7 +4091,7 @@ func (x *CheckpointReady) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointReady.ProtoReflect.Descriptor instead.
 func (*CheckpointReady) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{41}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *CheckpointReady) GetFencingToken() uint64 {
@@ -4089,16 +4152,18 @@ func (x *CheckpointReady) GetTotals() []*OperatorTotals {
 
 // CheckpointComplete: checkpoint n and all older ones are decided.
 type CheckpointComplete struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	FencingToken  uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
-	CheckpointId  uint64                 `protobuf:"varint,2,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
+	CheckpointId uint64                 `protobuf:"varint,2,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
+	// The ids of the topics that the job created. A client deletes records of no other topic (docs/protocol.md, 4.12).
+	CreatedTopicIds [][]byte `protobuf:"bytes,3,rep,name=created_topic_ids,json=createdTopicIds,proto3" json:"created_topic_ids,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *CheckpointComplete) Reset() {
 	*x = CheckpointComplete{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[42]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4110,7 +4175,7 @@ func (x *CheckpointComplete) String() string {
 func (*CheckpointComplete) ProtoMessage() {}
 
 func (x *CheckpointComplete) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[42]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4123,7 +4188,7 @@ func (x *CheckpointComplete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointComplete.ProtoReflect.Descriptor instead.
 func (*CheckpointComplete) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{42}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *CheckpointComplete) GetFencingToken() uint64 {
@@ -4140,6 +4205,13 @@ func (x *CheckpointComplete) GetCheckpointId() uint64 {
 	return 0
 }
 
+func (x *CheckpointComplete) GetCreatedTopicIds() [][]byte {
+	if x != nil {
+		return x.CreatedTopicIds
+	}
+	return nil
+}
+
 type CheckpointAborted struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	FencingToken  uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
@@ -4151,7 +4223,7 @@ type CheckpointAborted struct {
 
 func (x *CheckpointAborted) Reset() {
 	*x = CheckpointAborted{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[43]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4163,7 +4235,7 @@ func (x *CheckpointAborted) String() string {
 func (*CheckpointAborted) ProtoMessage() {}
 
 func (x *CheckpointAborted) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[43]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4176,7 +4248,7 @@ func (x *CheckpointAborted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointAborted.ProtoReflect.Descriptor instead.
 func (*CheckpointAborted) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{43}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *CheckpointAborted) GetFencingToken() uint64 {
@@ -4212,7 +4284,7 @@ type Revoke struct {
 
 func (x *Revoke) Reset() {
 	*x = Revoke{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[44]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4224,7 +4296,7 @@ func (x *Revoke) String() string {
 func (*Revoke) ProtoMessage() {}
 
 func (x *Revoke) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[44]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4237,7 +4309,7 @@ func (x *Revoke) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Revoke.ProtoReflect.Descriptor instead.
 func (*Revoke) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{44}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Revoke) GetFencingToken() uint64 {
@@ -4266,7 +4338,7 @@ type Fenced struct {
 
 func (x *Fenced) Reset() {
 	*x = Fenced{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[45]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4278,7 +4350,7 @@ func (x *Fenced) String() string {
 func (*Fenced) ProtoMessage() {}
 
 func (x *Fenced) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[45]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4291,7 +4363,7 @@ func (x *Fenced) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fenced.ProtoReflect.Descriptor instead.
 func (*Fenced) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{45}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Fenced) GetFencingToken() uint64 {
@@ -4321,7 +4393,7 @@ type Refused struct {
 
 func (x *Refused) Reset() {
 	*x = Refused{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[46]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4333,7 +4405,7 @@ func (x *Refused) String() string {
 func (*Refused) ProtoMessage() {}
 
 func (x *Refused) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[46]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4346,7 +4418,7 @@ func (x *Refused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refused.ProtoReflect.Descriptor instead.
 func (*Refused) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{46}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Refused) GetFencingToken() uint64 {
@@ -4381,7 +4453,7 @@ type JobEnded struct {
 
 func (x *JobEnded) Reset() {
 	*x = JobEnded{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[47]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4393,7 +4465,7 @@ func (x *JobEnded) String() string {
 func (*JobEnded) ProtoMessage() {}
 
 func (x *JobEnded) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[47]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4406,7 +4478,7 @@ func (x *JobEnded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobEnded.ProtoReflect.Descriptor instead.
 func (*JobEnded) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{47}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *JobEnded) GetStatus() JobStatus {
@@ -4439,7 +4511,7 @@ type GoAway struct {
 
 func (x *GoAway) Reset() {
 	*x = GoAway{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[48]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4451,7 +4523,7 @@ func (x *GoAway) String() string {
 func (*GoAway) ProtoMessage() {}
 
 func (x *GoAway) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[48]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4464,7 +4536,7 @@ func (x *GoAway) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GoAway.ProtoReflect.Descriptor instead.
 func (*GoAway) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{48}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *GoAway) GetReason() *Error {
@@ -4501,7 +4573,7 @@ type Failed struct {
 
 func (x *Failed) Reset() {
 	*x = Failed{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[49]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4513,7 +4585,7 @@ func (x *Failed) String() string {
 func (*Failed) ProtoMessage() {}
 
 func (x *Failed) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[49]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4526,7 +4598,7 @@ func (x *Failed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failed.ProtoReflect.Descriptor instead.
 func (*Failed) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{49}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Failed) GetFencingToken() uint64 {
@@ -4564,7 +4636,7 @@ type EndOfInput struct {
 
 func (x *EndOfInput) Reset() {
 	*x = EndOfInput{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[50]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4576,7 +4648,7 @@ func (x *EndOfInput) String() string {
 func (*EndOfInput) ProtoMessage() {}
 
 func (x *EndOfInput) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[50]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4589,7 +4661,7 @@ func (x *EndOfInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndOfInput.ProtoReflect.Descriptor instead.
 func (*EndOfInput) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{50}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *EndOfInput) GetFencingToken() uint64 {
@@ -4624,7 +4696,7 @@ type Finished struct {
 
 func (x *Finished) Reset() {
 	*x = Finished{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[51]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4636,7 +4708,7 @@ func (x *Finished) String() string {
 func (*Finished) ProtoMessage() {}
 
 func (x *Finished) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[51]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4649,7 +4721,7 @@ func (x *Finished) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finished.ProtoReflect.Descriptor instead.
 func (*Finished) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{51}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Finished) GetFencingToken() uint64 {
@@ -4703,7 +4775,7 @@ type SourceTimes struct {
 
 func (x *SourceTimes) Reset() {
 	*x = SourceTimes{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[52]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4715,7 +4787,7 @@ func (x *SourceTimes) String() string {
 func (*SourceTimes) ProtoMessage() {}
 
 func (x *SourceTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[52]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4728,7 +4800,7 @@ func (x *SourceTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceTimes.ProtoReflect.Descriptor instead.
 func (*SourceTimes) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{52}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SourceTimes) GetFencingToken() uint64 {
@@ -4775,7 +4847,7 @@ type SplitTime struct {
 
 func (x *SplitTime) Reset() {
 	*x = SplitTime{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[53]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4787,7 +4859,7 @@ func (x *SplitTime) String() string {
 func (*SplitTime) ProtoMessage() {}
 
 func (x *SplitTime) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[53]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4800,7 +4872,7 @@ func (x *SplitTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitTime.ProtoReflect.Descriptor instead.
 func (*SplitTime) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{53}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *SplitTime) GetSplit() uint32 {
@@ -4853,7 +4925,7 @@ type Watermark struct {
 
 func (x *Watermark) Reset() {
 	*x = Watermark{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[54]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4865,7 +4937,7 @@ func (x *Watermark) String() string {
 func (*Watermark) ProtoMessage() {}
 
 func (x *Watermark) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[54]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4878,7 +4950,7 @@ func (x *Watermark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watermark.ProtoReflect.Descriptor instead.
 func (*Watermark) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{54}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Watermark) GetFencingToken() uint64 {
@@ -4947,7 +5019,7 @@ type WatermarkPassed struct {
 
 func (x *WatermarkPassed) Reset() {
 	*x = WatermarkPassed{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[55]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4959,7 +5031,7 @@ func (x *WatermarkPassed) String() string {
 func (*WatermarkPassed) ProtoMessage() {}
 
 func (x *WatermarkPassed) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[55]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4972,7 +5044,7 @@ func (x *WatermarkPassed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatermarkPassed.ProtoReflect.Descriptor instead.
 func (*WatermarkPassed) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{55}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *WatermarkPassed) GetFencingToken() uint64 {
@@ -5103,14 +5175,18 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"request_id\x18\x04 \x01(\x04R\trequestId\x12-\n" +
 	"\x13new_at_first_offset\x18\x05 \x01(\bR\x10newAtFirstOffset\x12/\n" +
 	"\x06sought\x18\x06 \x01(\v2\x17.holdfast.v1.SeekTargetR\x06sought\x12#\n" +
-	"\rwithout_group\x18\a \x01(\bR\fwithoutGroup\"\xbd\x01\n" +
+	"\rwithout_group\x18\a \x01(\bR\fwithoutGroup\"\xff\x01\n" +
 	"\vSplitsFound\x12!\n" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12*\n" +
 	"\x06splits\x18\x02 \x03(\v2\x12.holdfast.v1.SplitR\x06splits\x12(\n" +
 	"\x05error\x18\x03 \x01(\v2\x12.holdfast.v1.ErrorR\x05error\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x04 \x01(\x04R\trequestId\x12\x16\n" +
-	"\x06sought\x18\x05 \x01(\bR\x06sought\"\x9d\x02\n" +
+	"\x06sought\x18\x05 \x01(\bR\x06sought\x12@\n" +
+	"\x0ecreated_topics\x18\x06 \x03(\v2\x19.holdfast.v1.CreatedTopicR\rcreatedTopics\"?\n" +
+	"\fCreatedTopic\x12\x14\n" +
+	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x19\n" +
+	"\btopic_id\x18\x02 \x01(\fR\atopicId\"\x9d\x02\n" +
 	"\x05Split\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\rR\tpartition\x12&\n" +
@@ -5354,10 +5430,11 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\x0foperator_states\x18\x05 \x03(\v2\x1a.holdfast.v1.OperatorStateR\x0eoperatorStates\x12.\n" +
 	"\bdeclined\x18\x06 \x01(\v2\x12.holdfast.v1.ErrorR\bdeclined\x121\n" +
 	"\tkey_types\x18< \x03(\v2\x14.holdfast.v1.KeyTypeR\bkeyTypes\x123\n" +
-	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\"^\n" +
+	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\"\x8a\x01\n" +
 	"\x12CheckpointComplete\x12#\n" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12#\n" +
-	"\rcheckpoint_id\x18\x02 \x01(\x04R\fcheckpointId\"\x89\x01\n" +
+	"\rcheckpoint_id\x18\x02 \x01(\x04R\fcheckpointId\x12*\n" +
+	"\x11created_topic_ids\x18\x03 \x03(\fR\x0fcreatedTopicIds\"\x89\x01\n" +
 	"\x11CheckpointAborted\x12#\n" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12#\n" +
 	"\rcheckpoint_id\x18\x02 \x01(\x04R\fcheckpointId\x12*\n" +
@@ -5456,7 +5533,7 @@ func file_holdfast_v1_operator_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_operator_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_holdfast_v1_operator_proto_msgTypes = make([]protoimpl.MessageInfo, 56)
+var file_holdfast_v1_operator_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
 var file_holdfast_v1_operator_proto_goTypes = []any{
 	(FlushOp)(0),                  // 0: holdfast.v1.FlushOp
 	(FailureClass)(0),             // 1: holdfast.v1.FailureClass
@@ -5467,158 +5544,160 @@ var file_holdfast_v1_operator_proto_goTypes = []any{
 	(*Welcome)(nil),               // 6: holdfast.v1.Welcome
 	(*DiscoverSplits)(nil),        // 7: holdfast.v1.DiscoverSplits
 	(*SplitsFound)(nil),           // 8: holdfast.v1.SplitsFound
-	(*Split)(nil),                 // 9: holdfast.v1.Split
-	(*AddSplits)(nil),             // 10: holdfast.v1.AddSplits
-	(*Heartbeat)(nil),             // 11: holdfast.v1.Heartbeat
-	(*RecordPlace)(nil),           // 12: holdfast.v1.RecordPlace
-	(*SourceProgress)(nil),        // 13: holdfast.v1.SourceProgress
-	(*TaskTimes)(nil),             // 14: holdfast.v1.TaskTimes
-	(*HeartbeatEcho)(nil),         // 15: holdfast.v1.HeartbeatEcho
-	(*Assign)(nil),                // 16: holdfast.v1.Assign
-	(*ClosedWindows)(nil),         // 17: holdfast.v1.ClosedWindows
-	(*EdgeId)(nil),                // 18: holdfast.v1.EdgeId
-	(*RestoredOperatorState)(nil), // 19: holdfast.v1.RestoredOperatorState
-	(*OperatorState)(nil),         // 20: holdfast.v1.OperatorState
-	(*SinkId)(nil),                // 21: holdfast.v1.SinkId
-	(*StateId)(nil),               // 22: holdfast.v1.StateId
-	(*Resume)(nil),                // 23: holdfast.v1.Resume
-	(*Get)(nil),                   // 24: holdfast.v1.Get
-	(*KeySection)(nil),            // 25: holdfast.v1.KeySection
-	(*DueTimers)(nil),             // 26: holdfast.v1.DueTimers
-	(*Values)(nil),                // 27: holdfast.v1.Values
-	(*ValueSection)(nil),          // 28: holdfast.v1.ValueSection
-	(*Timers)(nil),                // 29: holdfast.v1.Timers
-	(*Flush)(nil),                 // 30: holdfast.v1.Flush
-	(*FlushSection)(nil),          // 31: holdfast.v1.FlushSection
-	(*SinkOutput)(nil),            // 32: holdfast.v1.SinkOutput
-	(*Input)(nil),                 // 33: holdfast.v1.Input
-	(*InputProcessed)(nil),        // 34: holdfast.v1.InputProcessed
-	(*OutputBatch)(nil),           // 35: holdfast.v1.OutputBatch
-	(*Origin)(nil),                // 36: holdfast.v1.Origin
-	(*OutputHeaders)(nil),         // 37: holdfast.v1.OutputHeaders
-	(*OutputHeader)(nil),          // 38: holdfast.v1.OutputHeader
-	(*SinkAck)(nil),               // 39: holdfast.v1.SinkAck
-	(*FlushAck)(nil),              // 40: holdfast.v1.FlushAck
-	(*Barrier)(nil),               // 41: holdfast.v1.Barrier
-	(*BarrierPassed)(nil),         // 42: holdfast.v1.BarrierPassed
-	(*CheckpointReady)(nil),       // 43: holdfast.v1.CheckpointReady
-	(*CheckpointComplete)(nil),    // 44: holdfast.v1.CheckpointComplete
-	(*CheckpointAborted)(nil),     // 45: holdfast.v1.CheckpointAborted
-	(*Revoke)(nil),                // 46: holdfast.v1.Revoke
-	(*Fenced)(nil),                // 47: holdfast.v1.Fenced
-	(*Refused)(nil),               // 48: holdfast.v1.Refused
-	(*JobEnded)(nil),              // 49: holdfast.v1.JobEnded
-	(*GoAway)(nil),                // 50: holdfast.v1.GoAway
-	(*Failed)(nil),                // 51: holdfast.v1.Failed
-	(*EndOfInput)(nil),            // 52: holdfast.v1.EndOfInput
-	(*Finished)(nil),              // 53: holdfast.v1.Finished
-	(*SourceTimes)(nil),           // 54: holdfast.v1.SourceTimes
-	(*SplitTime)(nil),             // 55: holdfast.v1.SplitTime
-	(*Watermark)(nil),             // 56: holdfast.v1.Watermark
-	(*WatermarkPassed)(nil),       // 57: holdfast.v1.WatermarkPassed
-	(*Limits)(nil),                // 58: holdfast.v1.Limits
-	(*SeekTarget)(nil),            // 59: holdfast.v1.SeekTarget
-	(*Error)(nil),                 // 60: holdfast.v1.Error
-	(*OperatorTotals)(nil),        // 61: holdfast.v1.OperatorTotals
-	(*KeyType)(nil),               // 62: holdfast.v1.KeyType
-	(Partitioning)(0),             // 63: holdfast.v1.Partitioning
-	(CheckpointKind)(0),           // 64: holdfast.v1.CheckpointKind
-	(BarrierThen)(0),              // 65: holdfast.v1.BarrierThen
-	(*Position)(nil),              // 66: holdfast.v1.Position
-	(JobStatus)(0),                // 67: holdfast.v1.JobStatus
+	(*CreatedTopic)(nil),          // 9: holdfast.v1.CreatedTopic
+	(*Split)(nil),                 // 10: holdfast.v1.Split
+	(*AddSplits)(nil),             // 11: holdfast.v1.AddSplits
+	(*Heartbeat)(nil),             // 12: holdfast.v1.Heartbeat
+	(*RecordPlace)(nil),           // 13: holdfast.v1.RecordPlace
+	(*SourceProgress)(nil),        // 14: holdfast.v1.SourceProgress
+	(*TaskTimes)(nil),             // 15: holdfast.v1.TaskTimes
+	(*HeartbeatEcho)(nil),         // 16: holdfast.v1.HeartbeatEcho
+	(*Assign)(nil),                // 17: holdfast.v1.Assign
+	(*ClosedWindows)(nil),         // 18: holdfast.v1.ClosedWindows
+	(*EdgeId)(nil),                // 19: holdfast.v1.EdgeId
+	(*RestoredOperatorState)(nil), // 20: holdfast.v1.RestoredOperatorState
+	(*OperatorState)(nil),         // 21: holdfast.v1.OperatorState
+	(*SinkId)(nil),                // 22: holdfast.v1.SinkId
+	(*StateId)(nil),               // 23: holdfast.v1.StateId
+	(*Resume)(nil),                // 24: holdfast.v1.Resume
+	(*Get)(nil),                   // 25: holdfast.v1.Get
+	(*KeySection)(nil),            // 26: holdfast.v1.KeySection
+	(*DueTimers)(nil),             // 27: holdfast.v1.DueTimers
+	(*Values)(nil),                // 28: holdfast.v1.Values
+	(*ValueSection)(nil),          // 29: holdfast.v1.ValueSection
+	(*Timers)(nil),                // 30: holdfast.v1.Timers
+	(*Flush)(nil),                 // 31: holdfast.v1.Flush
+	(*FlushSection)(nil),          // 32: holdfast.v1.FlushSection
+	(*SinkOutput)(nil),            // 33: holdfast.v1.SinkOutput
+	(*Input)(nil),                 // 34: holdfast.v1.Input
+	(*InputProcessed)(nil),        // 35: holdfast.v1.InputProcessed
+	(*OutputBatch)(nil),           // 36: holdfast.v1.OutputBatch
+	(*Origin)(nil),                // 37: holdfast.v1.Origin
+	(*OutputHeaders)(nil),         // 38: holdfast.v1.OutputHeaders
+	(*OutputHeader)(nil),          // 39: holdfast.v1.OutputHeader
+	(*SinkAck)(nil),               // 40: holdfast.v1.SinkAck
+	(*FlushAck)(nil),              // 41: holdfast.v1.FlushAck
+	(*Barrier)(nil),               // 42: holdfast.v1.Barrier
+	(*BarrierPassed)(nil),         // 43: holdfast.v1.BarrierPassed
+	(*CheckpointReady)(nil),       // 44: holdfast.v1.CheckpointReady
+	(*CheckpointComplete)(nil),    // 45: holdfast.v1.CheckpointComplete
+	(*CheckpointAborted)(nil),     // 46: holdfast.v1.CheckpointAborted
+	(*Revoke)(nil),                // 47: holdfast.v1.Revoke
+	(*Fenced)(nil),                // 48: holdfast.v1.Fenced
+	(*Refused)(nil),               // 49: holdfast.v1.Refused
+	(*JobEnded)(nil),              // 50: holdfast.v1.JobEnded
+	(*GoAway)(nil),                // 51: holdfast.v1.GoAway
+	(*Failed)(nil),                // 52: holdfast.v1.Failed
+	(*EndOfInput)(nil),            // 53: holdfast.v1.EndOfInput
+	(*Finished)(nil),              // 54: holdfast.v1.Finished
+	(*SourceTimes)(nil),           // 55: holdfast.v1.SourceTimes
+	(*SplitTime)(nil),             // 56: holdfast.v1.SplitTime
+	(*Watermark)(nil),             // 57: holdfast.v1.Watermark
+	(*WatermarkPassed)(nil),       // 58: holdfast.v1.WatermarkPassed
+	(*Limits)(nil),                // 59: holdfast.v1.Limits
+	(*SeekTarget)(nil),            // 60: holdfast.v1.SeekTarget
+	(*Error)(nil),                 // 61: holdfast.v1.Error
+	(*OperatorTotals)(nil),        // 62: holdfast.v1.OperatorTotals
+	(*KeyType)(nil),               // 63: holdfast.v1.KeyType
+	(Partitioning)(0),             // 64: holdfast.v1.Partitioning
+	(CheckpointKind)(0),           // 65: holdfast.v1.CheckpointKind
+	(BarrierThen)(0),              // 66: holdfast.v1.BarrierThen
+	(*Position)(nil),              // 67: holdfast.v1.Position
+	(JobStatus)(0),                // 68: holdfast.v1.JobStatus
 }
 var file_holdfast_v1_operator_proto_depIdxs = []int32{
 	4,  // 0: holdfast.v1.OperatorMessage.hello:type_name -> holdfast.v1.Hello
 	8,  // 1: holdfast.v1.OperatorMessage.splits_found:type_name -> holdfast.v1.SplitsFound
-	11, // 2: holdfast.v1.OperatorMessage.heartbeat:type_name -> holdfast.v1.Heartbeat
-	24, // 3: holdfast.v1.OperatorMessage.get:type_name -> holdfast.v1.Get
-	30, // 4: holdfast.v1.OperatorMessage.flush:type_name -> holdfast.v1.Flush
-	32, // 5: holdfast.v1.OperatorMessage.sink_output:type_name -> holdfast.v1.SinkOutput
-	42, // 6: holdfast.v1.OperatorMessage.barrier_passed:type_name -> holdfast.v1.BarrierPassed
-	43, // 7: holdfast.v1.OperatorMessage.checkpoint_ready:type_name -> holdfast.v1.CheckpointReady
-	51, // 8: holdfast.v1.OperatorMessage.failed:type_name -> holdfast.v1.Failed
-	53, // 9: holdfast.v1.OperatorMessage.finished:type_name -> holdfast.v1.Finished
-	52, // 10: holdfast.v1.OperatorMessage.end_of_input:type_name -> holdfast.v1.EndOfInput
-	34, // 11: holdfast.v1.OperatorMessage.input_processed:type_name -> holdfast.v1.InputProcessed
-	54, // 12: holdfast.v1.OperatorMessage.source_times:type_name -> holdfast.v1.SourceTimes
-	57, // 13: holdfast.v1.OperatorMessage.watermark_passed:type_name -> holdfast.v1.WatermarkPassed
+	12, // 2: holdfast.v1.OperatorMessage.heartbeat:type_name -> holdfast.v1.Heartbeat
+	25, // 3: holdfast.v1.OperatorMessage.get:type_name -> holdfast.v1.Get
+	31, // 4: holdfast.v1.OperatorMessage.flush:type_name -> holdfast.v1.Flush
+	33, // 5: holdfast.v1.OperatorMessage.sink_output:type_name -> holdfast.v1.SinkOutput
+	43, // 6: holdfast.v1.OperatorMessage.barrier_passed:type_name -> holdfast.v1.BarrierPassed
+	44, // 7: holdfast.v1.OperatorMessage.checkpoint_ready:type_name -> holdfast.v1.CheckpointReady
+	52, // 8: holdfast.v1.OperatorMessage.failed:type_name -> holdfast.v1.Failed
+	54, // 9: holdfast.v1.OperatorMessage.finished:type_name -> holdfast.v1.Finished
+	53, // 10: holdfast.v1.OperatorMessage.end_of_input:type_name -> holdfast.v1.EndOfInput
+	35, // 11: holdfast.v1.OperatorMessage.input_processed:type_name -> holdfast.v1.InputProcessed
+	55, // 12: holdfast.v1.OperatorMessage.source_times:type_name -> holdfast.v1.SourceTimes
+	58, // 13: holdfast.v1.OperatorMessage.watermark_passed:type_name -> holdfast.v1.WatermarkPassed
 	6,  // 14: holdfast.v1.HostMessage.welcome:type_name -> holdfast.v1.Welcome
 	7,  // 15: holdfast.v1.HostMessage.discover_splits:type_name -> holdfast.v1.DiscoverSplits
-	16, // 16: holdfast.v1.HostMessage.assign:type_name -> holdfast.v1.Assign
-	23, // 17: holdfast.v1.HostMessage.resume:type_name -> holdfast.v1.Resume
-	10, // 18: holdfast.v1.HostMessage.add_splits:type_name -> holdfast.v1.AddSplits
-	15, // 19: holdfast.v1.HostMessage.heartbeat_echo:type_name -> holdfast.v1.HeartbeatEcho
-	27, // 20: holdfast.v1.HostMessage.values:type_name -> holdfast.v1.Values
-	40, // 21: holdfast.v1.HostMessage.flush_ack:type_name -> holdfast.v1.FlushAck
-	41, // 22: holdfast.v1.HostMessage.barrier:type_name -> holdfast.v1.Barrier
-	44, // 23: holdfast.v1.HostMessage.checkpoint_complete:type_name -> holdfast.v1.CheckpointComplete
-	45, // 24: holdfast.v1.HostMessage.checkpoint_aborted:type_name -> holdfast.v1.CheckpointAborted
-	46, // 25: holdfast.v1.HostMessage.revoke:type_name -> holdfast.v1.Revoke
-	47, // 26: holdfast.v1.HostMessage.fenced:type_name -> holdfast.v1.Fenced
-	48, // 27: holdfast.v1.HostMessage.refused:type_name -> holdfast.v1.Refused
-	49, // 28: holdfast.v1.HostMessage.job_ended:type_name -> holdfast.v1.JobEnded
-	50, // 29: holdfast.v1.HostMessage.go_away:type_name -> holdfast.v1.GoAway
-	19, // 30: holdfast.v1.HostMessage.restored_operator_state:type_name -> holdfast.v1.RestoredOperatorState
-	39, // 31: holdfast.v1.HostMessage.sink_ack:type_name -> holdfast.v1.SinkAck
-	33, // 32: holdfast.v1.HostMessage.input:type_name -> holdfast.v1.Input
-	56, // 33: holdfast.v1.HostMessage.watermark:type_name -> holdfast.v1.Watermark
+	17, // 16: holdfast.v1.HostMessage.assign:type_name -> holdfast.v1.Assign
+	24, // 17: holdfast.v1.HostMessage.resume:type_name -> holdfast.v1.Resume
+	11, // 18: holdfast.v1.HostMessage.add_splits:type_name -> holdfast.v1.AddSplits
+	16, // 19: holdfast.v1.HostMessage.heartbeat_echo:type_name -> holdfast.v1.HeartbeatEcho
+	28, // 20: holdfast.v1.HostMessage.values:type_name -> holdfast.v1.Values
+	41, // 21: holdfast.v1.HostMessage.flush_ack:type_name -> holdfast.v1.FlushAck
+	42, // 22: holdfast.v1.HostMessage.barrier:type_name -> holdfast.v1.Barrier
+	45, // 23: holdfast.v1.HostMessage.checkpoint_complete:type_name -> holdfast.v1.CheckpointComplete
+	46, // 24: holdfast.v1.HostMessage.checkpoint_aborted:type_name -> holdfast.v1.CheckpointAborted
+	47, // 25: holdfast.v1.HostMessage.revoke:type_name -> holdfast.v1.Revoke
+	48, // 26: holdfast.v1.HostMessage.fenced:type_name -> holdfast.v1.Fenced
+	49, // 27: holdfast.v1.HostMessage.refused:type_name -> holdfast.v1.Refused
+	50, // 28: holdfast.v1.HostMessage.job_ended:type_name -> holdfast.v1.JobEnded
+	51, // 29: holdfast.v1.HostMessage.go_away:type_name -> holdfast.v1.GoAway
+	20, // 30: holdfast.v1.HostMessage.restored_operator_state:type_name -> holdfast.v1.RestoredOperatorState
+	40, // 31: holdfast.v1.HostMessage.sink_ack:type_name -> holdfast.v1.SinkAck
+	34, // 32: holdfast.v1.HostMessage.input:type_name -> holdfast.v1.Input
+	57, // 33: holdfast.v1.HostMessage.watermark:type_name -> holdfast.v1.Watermark
 	5,  // 34: holdfast.v1.Hello.resume:type_name -> holdfast.v1.ResumeAttempt
-	58, // 35: holdfast.v1.Welcome.limits:type_name -> holdfast.v1.Limits
-	9,  // 36: holdfast.v1.DiscoverSplits.known:type_name -> holdfast.v1.Split
-	59, // 37: holdfast.v1.DiscoverSplits.sought:type_name -> holdfast.v1.SeekTarget
-	9,  // 38: holdfast.v1.SplitsFound.splits:type_name -> holdfast.v1.Split
-	60, // 39: holdfast.v1.SplitsFound.error:type_name -> holdfast.v1.Error
-	9,  // 40: holdfast.v1.AddSplits.splits:type_name -> holdfast.v1.Split
-	13, // 41: holdfast.v1.Heartbeat.source:type_name -> holdfast.v1.SourceProgress
-	12, // 42: holdfast.v1.Heartbeat.in_hand:type_name -> holdfast.v1.RecordPlace
-	14, // 43: holdfast.v1.SourceProgress.times:type_name -> holdfast.v1.TaskTimes
-	61, // 44: holdfast.v1.SourceProgress.totals:type_name -> holdfast.v1.OperatorTotals
-	9,  // 45: holdfast.v1.Assign.splits:type_name -> holdfast.v1.Split
-	22, // 46: holdfast.v1.Assign.state_ids:type_name -> holdfast.v1.StateId
-	21, // 47: holdfast.v1.Assign.sinks:type_name -> holdfast.v1.SinkId
-	12, // 48: holdfast.v1.Assign.failed_records:type_name -> holdfast.v1.RecordPlace
-	18, // 49: holdfast.v1.Assign.inputs:type_name -> holdfast.v1.EdgeId
-	18, // 50: holdfast.v1.Assign.outputs:type_name -> holdfast.v1.EdgeId
-	62, // 51: holdfast.v1.Assign.key_types:type_name -> holdfast.v1.KeyType
-	17, // 52: holdfast.v1.Assign.closed_windows:type_name -> holdfast.v1.ClosedWindows
-	63, // 53: holdfast.v1.EdgeId.partitioning:type_name -> holdfast.v1.Partitioning
-	20, // 54: holdfast.v1.RestoredOperatorState.states:type_name -> holdfast.v1.OperatorState
-	25, // 55: holdfast.v1.Get.sections:type_name -> holdfast.v1.KeySection
-	26, // 56: holdfast.v1.KeySection.due:type_name -> holdfast.v1.DueTimers
-	28, // 57: holdfast.v1.Values.sections:type_name -> holdfast.v1.ValueSection
-	29, // 58: holdfast.v1.ValueSection.timers:type_name -> holdfast.v1.Timers
-	31, // 59: holdfast.v1.Flush.sections:type_name -> holdfast.v1.FlushSection
-	35, // 60: holdfast.v1.SinkOutput.batch:type_name -> holdfast.v1.OutputBatch
-	35, // 61: holdfast.v1.Input.batch:type_name -> holdfast.v1.OutputBatch
-	37, // 62: holdfast.v1.OutputBatch.headers:type_name -> holdfast.v1.OutputHeaders
-	36, // 63: holdfast.v1.OutputBatch.origins:type_name -> holdfast.v1.Origin
-	38, // 64: holdfast.v1.OutputHeaders.headers:type_name -> holdfast.v1.OutputHeader
-	64, // 65: holdfast.v1.Barrier.kind:type_name -> holdfast.v1.CheckpointKind
-	65, // 66: holdfast.v1.Barrier.then:type_name -> holdfast.v1.BarrierThen
-	66, // 67: holdfast.v1.CheckpointReady.positions:type_name -> holdfast.v1.Position
-	20, // 68: holdfast.v1.CheckpointReady.operator_states:type_name -> holdfast.v1.OperatorState
-	60, // 69: holdfast.v1.CheckpointReady.declined:type_name -> holdfast.v1.Error
-	62, // 70: holdfast.v1.CheckpointReady.key_types:type_name -> holdfast.v1.KeyType
-	61, // 71: holdfast.v1.CheckpointReady.totals:type_name -> holdfast.v1.OperatorTotals
-	60, // 72: holdfast.v1.CheckpointAborted.reason:type_name -> holdfast.v1.Error
-	60, // 73: holdfast.v1.Revoke.reason:type_name -> holdfast.v1.Error
-	60, // 74: holdfast.v1.Refused.error:type_name -> holdfast.v1.Error
-	67, // 75: holdfast.v1.JobEnded.status:type_name -> holdfast.v1.JobStatus
-	60, // 76: holdfast.v1.JobEnded.reason:type_name -> holdfast.v1.Error
-	60, // 77: holdfast.v1.GoAway.reason:type_name -> holdfast.v1.Error
-	1,  // 78: holdfast.v1.Failed.failure_class:type_name -> holdfast.v1.FailureClass
-	60, // 79: holdfast.v1.Failed.error:type_name -> holdfast.v1.Error
-	66, // 80: holdfast.v1.Finished.positions:type_name -> holdfast.v1.Position
-	20, // 81: holdfast.v1.Finished.operator_states:type_name -> holdfast.v1.OperatorState
-	61, // 82: holdfast.v1.Finished.totals:type_name -> holdfast.v1.OperatorTotals
-	55, // 83: holdfast.v1.SourceTimes.splits:type_name -> holdfast.v1.SplitTime
-	2,  // 84: holdfast.v1.OperatorService.Run:input_type -> holdfast.v1.OperatorMessage
-	3,  // 85: holdfast.v1.OperatorService.Run:output_type -> holdfast.v1.HostMessage
-	85, // [85:86] is the sub-list for method output_type
-	84, // [84:85] is the sub-list for method input_type
-	84, // [84:84] is the sub-list for extension type_name
-	84, // [84:84] is the sub-list for extension extendee
-	0,  // [0:84] is the sub-list for field type_name
+	59, // 35: holdfast.v1.Welcome.limits:type_name -> holdfast.v1.Limits
+	10, // 36: holdfast.v1.DiscoverSplits.known:type_name -> holdfast.v1.Split
+	60, // 37: holdfast.v1.DiscoverSplits.sought:type_name -> holdfast.v1.SeekTarget
+	10, // 38: holdfast.v1.SplitsFound.splits:type_name -> holdfast.v1.Split
+	61, // 39: holdfast.v1.SplitsFound.error:type_name -> holdfast.v1.Error
+	9,  // 40: holdfast.v1.SplitsFound.created_topics:type_name -> holdfast.v1.CreatedTopic
+	10, // 41: holdfast.v1.AddSplits.splits:type_name -> holdfast.v1.Split
+	14, // 42: holdfast.v1.Heartbeat.source:type_name -> holdfast.v1.SourceProgress
+	13, // 43: holdfast.v1.Heartbeat.in_hand:type_name -> holdfast.v1.RecordPlace
+	15, // 44: holdfast.v1.SourceProgress.times:type_name -> holdfast.v1.TaskTimes
+	62, // 45: holdfast.v1.SourceProgress.totals:type_name -> holdfast.v1.OperatorTotals
+	10, // 46: holdfast.v1.Assign.splits:type_name -> holdfast.v1.Split
+	23, // 47: holdfast.v1.Assign.state_ids:type_name -> holdfast.v1.StateId
+	22, // 48: holdfast.v1.Assign.sinks:type_name -> holdfast.v1.SinkId
+	13, // 49: holdfast.v1.Assign.failed_records:type_name -> holdfast.v1.RecordPlace
+	19, // 50: holdfast.v1.Assign.inputs:type_name -> holdfast.v1.EdgeId
+	19, // 51: holdfast.v1.Assign.outputs:type_name -> holdfast.v1.EdgeId
+	63, // 52: holdfast.v1.Assign.key_types:type_name -> holdfast.v1.KeyType
+	18, // 53: holdfast.v1.Assign.closed_windows:type_name -> holdfast.v1.ClosedWindows
+	64, // 54: holdfast.v1.EdgeId.partitioning:type_name -> holdfast.v1.Partitioning
+	21, // 55: holdfast.v1.RestoredOperatorState.states:type_name -> holdfast.v1.OperatorState
+	26, // 56: holdfast.v1.Get.sections:type_name -> holdfast.v1.KeySection
+	27, // 57: holdfast.v1.KeySection.due:type_name -> holdfast.v1.DueTimers
+	29, // 58: holdfast.v1.Values.sections:type_name -> holdfast.v1.ValueSection
+	30, // 59: holdfast.v1.ValueSection.timers:type_name -> holdfast.v1.Timers
+	32, // 60: holdfast.v1.Flush.sections:type_name -> holdfast.v1.FlushSection
+	36, // 61: holdfast.v1.SinkOutput.batch:type_name -> holdfast.v1.OutputBatch
+	36, // 62: holdfast.v1.Input.batch:type_name -> holdfast.v1.OutputBatch
+	38, // 63: holdfast.v1.OutputBatch.headers:type_name -> holdfast.v1.OutputHeaders
+	37, // 64: holdfast.v1.OutputBatch.origins:type_name -> holdfast.v1.Origin
+	39, // 65: holdfast.v1.OutputHeaders.headers:type_name -> holdfast.v1.OutputHeader
+	65, // 66: holdfast.v1.Barrier.kind:type_name -> holdfast.v1.CheckpointKind
+	66, // 67: holdfast.v1.Barrier.then:type_name -> holdfast.v1.BarrierThen
+	67, // 68: holdfast.v1.CheckpointReady.positions:type_name -> holdfast.v1.Position
+	21, // 69: holdfast.v1.CheckpointReady.operator_states:type_name -> holdfast.v1.OperatorState
+	61, // 70: holdfast.v1.CheckpointReady.declined:type_name -> holdfast.v1.Error
+	63, // 71: holdfast.v1.CheckpointReady.key_types:type_name -> holdfast.v1.KeyType
+	62, // 72: holdfast.v1.CheckpointReady.totals:type_name -> holdfast.v1.OperatorTotals
+	61, // 73: holdfast.v1.CheckpointAborted.reason:type_name -> holdfast.v1.Error
+	61, // 74: holdfast.v1.Revoke.reason:type_name -> holdfast.v1.Error
+	61, // 75: holdfast.v1.Refused.error:type_name -> holdfast.v1.Error
+	68, // 76: holdfast.v1.JobEnded.status:type_name -> holdfast.v1.JobStatus
+	61, // 77: holdfast.v1.JobEnded.reason:type_name -> holdfast.v1.Error
+	61, // 78: holdfast.v1.GoAway.reason:type_name -> holdfast.v1.Error
+	1,  // 79: holdfast.v1.Failed.failure_class:type_name -> holdfast.v1.FailureClass
+	61, // 80: holdfast.v1.Failed.error:type_name -> holdfast.v1.Error
+	67, // 81: holdfast.v1.Finished.positions:type_name -> holdfast.v1.Position
+	21, // 82: holdfast.v1.Finished.operator_states:type_name -> holdfast.v1.OperatorState
+	62, // 83: holdfast.v1.Finished.totals:type_name -> holdfast.v1.OperatorTotals
+	56, // 84: holdfast.v1.SourceTimes.splits:type_name -> holdfast.v1.SplitTime
+	2,  // 85: holdfast.v1.OperatorService.Run:input_type -> holdfast.v1.OperatorMessage
+	3,  // 86: holdfast.v1.OperatorService.Run:output_type -> holdfast.v1.HostMessage
+	86, // [86:87] is the sub-list for method output_type
+	85, // [85:86] is the sub-list for method input_type
+	85, // [85:85] is the sub-list for extension type_name
+	85, // [85:85] is the sub-list for extension extendee
+	0,  // [0:85] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_operator_proto_init() }
@@ -5668,25 +5747,25 @@ func file_holdfast_v1_operator_proto_init() {
 		(*HostMessage_Watermark)(nil),
 	}
 	file_holdfast_v1_operator_proto_msgTypes[2].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[7].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[11].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[14].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[23].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[8].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[12].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[15].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[24].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[27].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[29].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[36].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[52].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[25].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[28].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[30].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[37].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[53].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[54].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[55].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[56].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_operator_proto_rawDesc), len(file_holdfast_v1_operator_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   56,
+			NumMessages:   57,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -197,18 +197,28 @@ class DiscoverSplits(_message.Message):
     def __init__(self, operator_uid: _Optional[str] = ..., resolve_offsets: _Optional[bool] = ..., known: _Optional[_Iterable[_Union[Split, _Mapping]]] = ..., request_id: _Optional[int] = ..., new_at_first_offset: _Optional[bool] = ..., sought: _Optional[_Union[_job_pb2.SeekTarget, _Mapping]] = ..., without_group: _Optional[bool] = ...) -> None: ...
 
 class SplitsFound(_message.Message):
-    __slots__ = ("operator_uid", "splits", "error", "request_id", "sought")
+    __slots__ = ("operator_uid", "splits", "error", "request_id", "sought", "created_topics")
     OPERATOR_UID_FIELD_NUMBER: _ClassVar[int]
     SPLITS_FIELD_NUMBER: _ClassVar[int]
     ERROR_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     SOUGHT_FIELD_NUMBER: _ClassVar[int]
+    CREATED_TOPICS_FIELD_NUMBER: _ClassVar[int]
     operator_uid: str
     splits: _containers.RepeatedCompositeFieldContainer[Split]
     error: _error_pb2.Error
     request_id: int
     sought: bool
-    def __init__(self, operator_uid: _Optional[str] = ..., splits: _Optional[_Iterable[_Union[Split, _Mapping]]] = ..., error: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., request_id: _Optional[int] = ..., sought: _Optional[bool] = ...) -> None: ...
+    created_topics: _containers.RepeatedCompositeFieldContainer[CreatedTopic]
+    def __init__(self, operator_uid: _Optional[str] = ..., splits: _Optional[_Iterable[_Union[Split, _Mapping]]] = ..., error: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., request_id: _Optional[int] = ..., sought: _Optional[bool] = ..., created_topics: _Optional[_Iterable[_Union[CreatedTopic, _Mapping]]] = ...) -> None: ...
+
+class CreatedTopic(_message.Message):
+    __slots__ = ("topic", "topic_id")
+    TOPIC_FIELD_NUMBER: _ClassVar[int]
+    TOPIC_ID_FIELD_NUMBER: _ClassVar[int]
+    topic: str
+    topic_id: bytes
+    def __init__(self, topic: _Optional[str] = ..., topic_id: _Optional[bytes] = ...) -> None: ...
 
 class Split(_message.Message):
     __slots__ = ("topic", "partition", "start_offset", "stop_offset", "leader_epoch", "topic_id", "cluster_id")
@@ -697,12 +707,14 @@ class CheckpointReady(_message.Message):
     def __init__(self, fencing_token: _Optional[int] = ..., seq: _Optional[int] = ..., checkpoint_id: _Optional[int] = ..., positions: _Optional[_Iterable[_Union[_job_pb2.Position, _Mapping]]] = ..., operator_states: _Optional[_Iterable[_Union[OperatorState, _Mapping]]] = ..., declined: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., key_types: _Optional[_Iterable[_Union[_job_pb2.KeyType, _Mapping]]] = ..., totals: _Optional[_Iterable[_Union[_job_pb2.OperatorTotals, _Mapping]]] = ...) -> None: ...
 
 class CheckpointComplete(_message.Message):
-    __slots__ = ("fencing_token", "checkpoint_id")
+    __slots__ = ("fencing_token", "checkpoint_id", "created_topic_ids")
     FENCING_TOKEN_FIELD_NUMBER: _ClassVar[int]
     CHECKPOINT_ID_FIELD_NUMBER: _ClassVar[int]
+    CREATED_TOPIC_IDS_FIELD_NUMBER: _ClassVar[int]
     fencing_token: int
     checkpoint_id: int
-    def __init__(self, fencing_token: _Optional[int] = ..., checkpoint_id: _Optional[int] = ...) -> None: ...
+    created_topic_ids: _containers.RepeatedScalarFieldContainer[bytes]
+    def __init__(self, fencing_token: _Optional[int] = ..., checkpoint_id: _Optional[int] = ..., created_topic_ids: _Optional[_Iterable[bytes]] = ...) -> None: ...
 
 class CheckpointAborted(_message.Message):
     __slots__ = ("fencing_token", "checkpoint_id", "reason")
