@@ -66,7 +66,7 @@ type State interface {
 	// of key group and key.
 	Scan(stateID uint32, after keyedstate.Cursor, limit, maxBytes int) (page keyedstate.Page, next keyedstate.Cursor, done bool, err error)
 	// Bytes returns keys + values of a named state, and its entries. A backend that
-	// can only estimate does.
+	// can only estimate does; the suite in backendtest allows an error of a quarter.
 	Bytes(stateID uint32) (bytes, entries int64, err error)
 	// Cut returns what the state is now, as a snapshot that later changes do not
 	// reach. It takes time for what changed since the last cut at most, and less
@@ -101,6 +101,14 @@ type Snapshot interface {
 	Write(ctx context.Context, files Files, base *Base, incremental bool) ([]*holdfastv1.StateHandle, error)
 	// Release ends the snapshot, written or not.
 	Release()
+}
+
+// MeasuredSnapshot is a Snapshot that knows its own size. A backend implements it if State.Bytes takes
+// time or misses recent changes; the node then does not call State.Bytes for a checkpoint.
+type MeasuredSnapshot interface {
+	Snapshot
+	// Bytes returns keys + values of all named states at the cut. It is called after Write has succeeded.
+	Bytes() int64
 }
 
 // Base is a completed checkpoint of the same subtask.

@@ -207,6 +207,16 @@ func (h *State) Failed(err error) *holdfastv1.Error {
 	return coordinator.Failure(reason, "the state backend failed: "+err.Error())
 }
 
+// sizeAt returns a function that gives the size of all states at the cut that was just made. The function
+// may be called once the snapshot is written.
+func (h *State) sizeAt(st backend.State, sn backend.Snapshot) func() uint64 {
+	if m, ok := sn.(backend.MeasuredSnapshot); ok {
+		return func() uint64 { return uint64(m.Bytes()) }
+	}
+	size := h.bytes(st)
+	return func() uint64 { return size }
+}
+
 // bytes is the size of all states.
 func (h *State) bytes(st backend.State) (total uint64) {
 	for _, id := range h.stateIDs {

@@ -54,12 +54,12 @@ func (h *State) Cut(st backend.State, r *Ready) *holdfastv1.Error {
 		return h.Failed(err)
 	}
 	r.divided = h.Entries.Any()
-	state, flushed := h.bytes(st)+r.OperatorState.Size(), h.flushed.Load()
+	size, flushed := h.sizeAt(st, sn), h.flushed.Load()
 	h.uploads.Begin(h.ctx, r.Checkpoint, func(ctx context.Context) {
 		defer sn.Release()
 		ack := &internalv1.AckCheckpoint{
 			SubtaskId: h.subtask, FencingToken: r.Token, CheckpointId: r.Checkpoint, Positions: r.Positions,
-			StateBytes: state, FlushedBytes: flushed, KeyTypes: r.KeyTypes, Totals: r.Totals,
+			FlushedBytes: flushed, KeyTypes: r.KeyTypes, Totals: r.Totals,
 		}
 		base := h.base()
 		handles, err := h.write(ctx, h.files(r.Checkpoint), sn, base, r)
@@ -68,6 +68,7 @@ func (h *State) Cut(st backend.State, r *Ready) *holdfastv1.Error {
 			return
 		}
 		crashpoint.Hit(crashpoint.UploadDone)
+		ack.StateBytes = size() + r.OperatorState.Size()
 		if shares(handles) {
 			ack.BaseCheckpointId = base.ID
 		}
@@ -246,7 +247,7 @@ func (h *State) proposeParts(ctx context.Context, token, checkpoint uint64, part
 // The error is why the attempt cannot finish; FENCED if it is over.
 func (h *State) Finish(ctx context.Context, st backend.State, token uint64, end *holdfastv1.Finished, state OperatorStatePart) *holdfastv1.Error {
 	h.uploads.End()
-	f := &internalv1.Finish{SubtaskId: h.subtask, FencingToken: token, Positions: end.GetPositions(), Totals: end.GetTotals(), StateBytes: h.bytes(st) + state.Size()}
+	f := &internalv1.Finish{SubtaskId: h.subtask, FencingToken: token, Positions: end.GetPositions(), Totals: end.GetTotals()}
 	parts := [][]*holdfastv1.StateHandle{nil}
 	if h.checkpoints {
 		sn, err := st.Cut(0)
@@ -254,11 +255,14 @@ func (h *State) Finish(ctx context.Context, st backend.State, token uint64, end 
 			return h.Failed(err)
 		}
 		defer sn.Release()
+		size := h.sizeAt(st, sn)
 		handles, err := h.writeLast(ctx, sn, token, state)
 		if err != nil {
 			return uploadError(err)
 		}
-		parts = jobfiles.SplitHandles(handles)
+		parts, f.StateBytes = jobfiles.SplitHandles(handles), size()+state.Size()
+	} else {
+		f.StateBytes = h.bytes(st) + state.Size()
 	}
 	f.Parts, f.Handles = uint32(len(parts)-1), parts[len(parts)-1]
 	if e := h.proposeParts(ctx, token, 0, parts); e != nil {

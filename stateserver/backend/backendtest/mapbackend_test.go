@@ -28,6 +28,7 @@ type faults struct {
 	silentDamage    bool // a part that is cut short restores what is there
 	abortedBase     bool // changes are told to the next snapshot only, completed or not
 	noSizes         bool // Bytes says that nothing is there
+	keysOnly        bool // Bytes leaves the values out
 	forgetsTTL      bool // what is over is read
 	growsForever    bool // a list or map may be larger than a value
 	lostByFailure   bool // a Write that fails lets go of what was changed since the cut
@@ -221,6 +222,9 @@ func (s *mapState) Bytes(id uint32) (bytes, entries int64, err error) {
 	}
 	for p, v := range s.o.values {
 		if p.state == id && !s.b.faults.noSizes {
+			if s.b.faults.keysOnly {
+				v = ""
+			}
 			bytes += int64(len(p.key) + len(v))
 			entries++
 		}

@@ -39,6 +39,8 @@ func Checks() []Check {
 		{"KindRefusals", checkKindRefusals},
 		{"Divided", checkDivided},
 		{"Timers", checkTimers},
+		{"Sizes", checkSizes},
+		{"LengthsAfterRestore", checkLengthsAfterRestore},
 		{"Refusals", checkRefusals},
 		{"StateLimit", checkStateLimit},
 		{"GetPages", checkGetPages},

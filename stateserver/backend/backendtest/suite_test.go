@@ -33,6 +33,8 @@ func TestSuite_CatchesPlantedFaults(t *testing.T) {
 		{"a checkpoint that was given up as a base", faults{abortedBase: true}, "GivenUpSnapshots"},
 		{"a snapshot that is read into memory as a whole", faults{}, "ReadBounded"},
 		{"sizes that are not told", faults{noSizes: true}, "Model"},
+		{"sizes without the values", faults{keysOnly: true}, "Sizes"},
+		{"a list without a bound after a restore", faults{growsForever: true}, "LengthsAfterRestore"},
 		{"a TTL that is forgotten", faults{forgetsTTL: true}, "Kinds"},
 		{"a list without a bound", faults{growsForever: true}, "KindRefusals"},
 		{"a write that failed and cannot be done again", faults{lostByFailure: true}, "WriteAgain"},

@@ -80,8 +80,8 @@ func (s *State) measure(z *size, st *keyedstate.StateConfig, bound int64) error 
 		return nil
 	}
 	return s.do("count", func() error {
-		n, _, err := count(s.db, st.ID)
-		*z = size{bytes: n, exact: n+bound > st.MaxBytes/2}
+		w, err := walk(s.db, wholeState(st.ID, false), noLimit)
+		*z = size{bytes: w.live.bytes, exact: w.live.bytes+bound > st.MaxBytes/2}
 		return err
 	})
 }

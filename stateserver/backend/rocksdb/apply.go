@@ -173,7 +173,6 @@ func (s *State) addPut(p *pending, nowMs int64) error {
 func (s *State) commit() error {
 	bytes, ops := uint64(s.batch.Len()), uint64(s.batch.Count())
 	s.makeRoom(bytes, ops)
-	s.written.Add(int64(ops))
 	err := s.do("write", func() error { return s.batch.Commit(pebble.NoSync) })
 	s.room.took(bytes, ops)
 	return err

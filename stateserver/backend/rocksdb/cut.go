@@ -17,6 +17,7 @@ type capture struct {
 	checkpoint uint64
 	dir        string
 	lastSeq    uint64        // of the last change that belongs to it
+	bytes      int64         // the size of all states at the cut
 	done       chan struct{} // closed when the directory is there, or err is set
 	err        error
 }
@@ -62,8 +63,11 @@ func (s *State) capture(c *capture, flushed <-chan struct{}) {
 	if c.err = s.await(flushed); c.err != nil {
 		return
 	}
-	c.err = guarded(s.fs.fail, func() error {
+	c.err = guarded(s.fs.fail, func() (err error) {
 		if err := s.db.Checkpoint(c.dir); err != nil {
+			return err
+		}
+		if c.bytes, err = s.measureCut(); err != nil {
 			return err
 		}
 		return errors.Join(s.nothingLater(c), packMeta(c.dir, &s.cfg))

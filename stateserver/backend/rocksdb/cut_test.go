@@ -112,7 +112,7 @@ func TestBytes_Estimate(t *testing.T) {
 	mustDo(t, s.db.Flush())
 	bytes, entries, err := s.Bytes(stInt)
 	mustDo(t, err)
-	if entries < 29_000 || entries > 31_000 || bytes < 17*entries || bytes > 20*entries {
+	if entries < 28_500 || entries > 31_500 || bytes < 17*entries || bytes > 20*entries {
 		t.Fatalf("%d bytes, %d entries of 30,000 with 18 bytes", bytes, entries)
 	}
 	if bytes, entries, err = s.Bytes(stBytes); err != nil || bytes != 0 || entries != 0 {

@@ -71,7 +71,8 @@ func (l *loader) run(ctx context.Context, from backend.Entries) error {
 	if err := l.s.db.Ingest(ctx, l.paths); err != nil {
 		return err
 	}
-	return l.s.changed()
+	l.s.changed()
+	return nil
 }
 
 func (l *loader) add(e backend.Entry) error {

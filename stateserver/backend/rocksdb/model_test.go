@@ -271,8 +271,8 @@ func (w *world) run(rt *rapid.T) {
 		case 3:
 			mustDo(w.t, w.s.db.Compact(w.t.Context(), []byte{0}, []byte{0xff}, true))
 		case 4:
-			if w.s.lengths {
-				mustDo(w.t, w.s.do("look", w.s.lookAgain))
+			if w.s.unseen.lengths.bounds != nil {
+				mustDo(w.t, surveyNow(w.s))
 			}
 		default:
 			w.flush(rt)

@@ -33,7 +33,6 @@ func options(cfg *keyedstate.SpaceConfig, fs *disk, log *slog.Logger) *pebble.Op
 		L0StopWritesThreshold:       64,
 		MaxManifestFileSize:         1 << 20, // it is part of each checkpoint
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
-		BlockPropertyCollectors:     []func() pebble.BlockPropertyCollector{newCounter},
 		Logger:                      &logger{log: log, fail: fs.fail},
 		EventListener:               events(fs.fail, log),
 	}
@@ -41,6 +40,13 @@ func options(cfg *keyedstate.SpaceConfig, fs *disk, log *slog.Logger) *pebble.Op
 	o.Levels[0].BlockSize = 4 << 10
 	o.Levels[0].Compression = func() *sstable.CompressionProfile { return sstable.SnappyCompression }
 	return o
+}
+
+// readerOptions are those for reading a single table of a tree, past its cache.
+func readerOptions(tree *pebble.Options) sstable.ReaderOptions {
+	o := tree.Clone()
+	o.EnsureDefaults()
+	return o.MakeReaderOptions()
 }
 
 // events turns what Pebble finds in the background into the loss of the state: a

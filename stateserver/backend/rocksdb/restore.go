@@ -52,7 +52,8 @@ func (s *State) restore(ctx context.Context, files backend.Files, handles []*hol
 	if err := s.start(); err != nil {
 		return fmt.Errorf("%w: %w", backend.ErrDamaged, err)
 	}
-	return s.changed()
+	s.changed()
+	return nil
 }
 
 // restoredDir has the local copy of what a state was restored from.

@@ -44,9 +44,10 @@ func (sn *snapshot) Write(ctx context.Context, files backend.Files, base *backen
 	handles := make([]*holdfastv1.StateHandle, len(names))
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(s.b.transfers)
+	inBase := byName(base)
 	for i, name := range names {
 		if incremental {
-			if h := s.reuse(base, name); h != nil {
+			if h := s.reuse(inBase[name], name); h != nil {
 				handles[i] = h
 				continue
 			}
@@ -64,6 +65,9 @@ func (sn *snapshot) Write(ctx context.Context, files backend.Files, base *backen
 	sn.written = true
 	return handles, nil
 }
+
+// Bytes implements backend.MeasuredSnapshot.
+func (sn *snapshot) Bytes() int64 { return sn.c.bytes }
 
 // Release implements backend.Snapshot. What was written stays as the local copy.
 func (sn *snapshot) Release() {
@@ -120,20 +124,24 @@ func (r *reader) Read(p []byte) (int, error) {
 	return r.r.Read(p)
 }
 
-// reuse returns the handle of a table that the base has. Two attempts that were
+// byName returns the parts of a base by their names.
+func byName(base *backend.Base) map[string]*holdfastv1.StateHandle {
+	if base == nil {
+		return nil
+	}
+	parts := make(map[string]*holdfastv1.StateHandle, len(base.Handles))
+	for _, h := range base.Handles {
+		parts[h.GetName()] = h
+	}
+	return parts
+}
+
+// reuse returns a handle for a table that the base has as h, or nil. Two attempts that were
 // restored from one checkpoint give the same name to different tables, so the name
 // counts only with the hash that this state saw under it.
-func (s *State) reuse(base *backend.Base, name string) *holdfastv1.StateHandle {
+func (s *State) reuse(h *holdfastv1.StateHandle, name string) *holdfastv1.StateHandle {
 	mine := s.shared[name]
-	if base == nil || mine == nil {
-		return nil
-	}
-	i := slices.IndexFunc(base.Handles, func(h *holdfastv1.StateHandle) bool { return h.GetName() == name })
-	if i < 0 {
-		return nil
-	}
-	h := base.Handles[i]
-	if h.GetFile() == "" || h.GetSize() != mine.GetSize() || !bytes.Equal(h.GetSha256(), mine.GetSha256()) {
+	if mine == nil || h.GetFile() == "" || h.GetSize() != mine.GetSize() || !bytes.Equal(h.GetSha256(), mine.GetSha256()) {
 		return nil
 	}
 	h = proto.CloneOf(h)

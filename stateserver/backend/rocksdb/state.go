@@ -7,9 +7,9 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/sstable"
 
 	"github.com/holdfast-io/holdfast/keyedstate"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -37,7 +37,6 @@ type State struct {
 	order   order
 	unseen  unseen
 	sweeper sweeper
-	lengths bool   // a state has lists or maps
 	limited bool   // a state has a limit
 	sizes   []size // by index in cfg.States
 	next    []size // scratch memory
@@ -52,8 +51,9 @@ type State struct {
 	shared map[string]*holdfastv1.StateHandle // tables that are in a checkpoint of this state, by name
 	kept   []keptSet                          // local copies of checkpoints, oldest first
 
-	counts  counts
-	written atomic.Int64 // operations since the tree was opened
+	tables        tableCache
+	readerOptions sstable.ReaderOptions
+
 	closing sync.RWMutex // Bytes comes from anyone
 	closed  bool
 }
@@ -70,11 +70,10 @@ func (s *State) create() error {
 		return fmt.Errorf("open state %s: %w", s.name, err)
 	}
 	s.sizes = make([]size, len(s.cfg.States))
-	s.unseen.base = make([]int64, len(s.cfg.States))
+	s.unseen.lengths.readsLeft = leastReads
 	for i := range s.cfg.States {
 		st := &s.cfg.States[i]
 		s.limited = s.limited || st.MaxBytes > 0
-		s.lengths = s.lengths || st.Kind != keyedstate.KindValue
 		if st.TTLMs > 0 {
 			s.sweeper.states = append(s.sweeper.states, i)
 		}
@@ -88,6 +87,7 @@ func (s *State) start() error {
 	s.fs = newDisk(s.dbDir())
 	o := options(&s.cfg, s.fs, s.log)
 	o.Cache, o.FileCache, o.MemTableSize, o.LBaseMaxBytes = s.b.cache, s.b.files, s.memTable, baseLevel(s.memTable)
+	s.tables.tables, s.readerOptions = nil, readerOptions(o)
 	err := guarded(s.fs.fail, func() (err error) {
 		s.db, err = pebble.Open(s.dbDir(), o)
 		return err
@@ -121,14 +121,11 @@ func (s *State) do(what string, f func() error) error {
 
 // changed forgets what is known of the contents: the tables are other ones, and
 // there is nothing else in the tree.
-func (s *State) changed() error {
+func (s *State) changed() {
 	for i := range s.sizes {
 		s.sizes[i] = size{unknown: true}
 	}
-	if !s.lengths {
-		return nil
-	}
-	return s.setBase()
+	s.unseen.lengths.forget()
 }
 
 // alive returns why the state is lost.
@@ -167,6 +164,7 @@ func (s *State) stop() error {
 	if s.db == nil {
 		return nil
 	}
+	s.unseen.lengths.forget()
 	db := s.db
 	s.db = nil
 	if lost := s.fs.err(); lost != nil {

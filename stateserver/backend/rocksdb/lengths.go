@@ -1,0 +1,159 @@
+package rocksdb
+
+import (
+	"context"
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/holdfast-io/holdfast/keyedstate"
+)
+
+// lengths has an upper bound for the length of every list and map, so that most of them can grow without
+// being read. Keys fall into slots by their hash, and a slot has one bound for all its keys. The bounds only
+// rise with the operations; a survey of the tree brings them down again.
+type lengths struct {
+	// bounds has the bound of each slot in bytes; nil means that all are 0.
+	bounds []uint32
+	// unknown is set while the bounds say nothing, because the tree was restored or loaded.
+	unknown bool
+	// readsLeft is how many more keys are read because of their bounds before the next survey begins.
+	readsLeft int64
+	survey    *survey // nil if none is running
+}
+
+// survey finds the longest list or map of each slot, in the background.
+type survey struct {
+	// grown is how much the keys of each slot may have grown since the survey began.
+	grown  []uint32
+	cancel context.CancelFunc
+	done   chan struct{} // closed when the fields below are set
+
+	longest []uint32
+	read    amount
+	err     error
+}
+
+const (
+	// leastReads is the least number of reads between two surveys.
+	leastReads = 1 << 15
+	// A read takes about as long as a survey needs for this many entries, or for this many bytes. So
+	// surveys of a large state are rare enough to cost less than the reads that ask for them.
+	entriesPerRead, bytesPerRead = 8, 4 << 10
+)
+
+// grow notes what a PUT, APPEND or MAP_PUT may do to a length, and reports whether the result is
+// certainly within the limit.
+func (l *lengths) grow(slot uint64, p *pending, limit int64) bool {
+	if l.bounds == nil {
+		l.bounds = make([]uint32, slots)
+	}
+	n := mayGrow(p.st, p.operand)
+	raise := func(bound *uint32) {
+		if p.op == keyedstate.OpPut {
+			*bound = uint32(min(max(int64(*bound), n), limit))
+		} else {
+			*bound = uint32(min(int64(*bound)+n, limit))
+		}
+	}
+	// The length of a PUT was checked with the batch.
+	fits := p.op == keyedstate.OpPut || !l.unknown && int64(l.bounds[slot])+n <= limit
+	raise(&l.bounds[slot])
+	if l.survey != nil {
+		raise(&l.survey.grown[slot])
+	}
+	if !fits {
+		l.readsLeft--
+	}
+	return fits
+}
+
+// mayGrow is what an operand can add to a stored value at most. With a TTL each
+// element or entry has a time of 8 bytes; it has itself 4 at least.
+func mayGrow(st *keyedstate.StateConfig, operand []byte) int64 {
+	if st.TTLMs > 0 {
+		return 3 * int64(len(operand))
+	}
+	return int64(len(operand))
+}
+
+// tendLengths takes the result of a survey that has ended, or begins one that is due. It runs between batches.
+func (s *State) tendLengths() error {
+	l := &s.unseen.lengths
+	if l.survey == nil {
+		if l.readsLeft < 0 {
+			return s.beginSurvey()
+		}
+		return nil
+	}
+	select {
+	case <-l.survey.done:
+	default:
+		return nil
+	}
+	v := l.survey
+	l.survey = nil
+	if v.err != nil {
+		return v.err
+	}
+	for i, n := range v.longest {
+		v.longest[i] = uint32(min(int64(n)+int64(v.grown[i]), int64(s.cfg.MaxValueBytes)))
+	}
+	*l = lengths{bounds: v.longest, readsLeft: max(leastReads, v.read.entries/entriesPerRead+v.read.bytes/bytesPerRead)}
+	return nil
+}
+
+// beginSurvey begins a survey of the tree as it is now.
+func (s *State) beginSurvey() error {
+	it, err := s.db.NewIter(nil)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	v := &survey{grown: make([]uint32, slots), longest: make([]uint32, slots), cancel: cancel, done: make(chan struct{})}
+	s.unseen.lengths.survey = v
+	fail := s.fs.fail
+	go func() {
+		defer close(v.done)
+		defer cancel()
+		v.err = guarded(fail, func() error { return errors.Join(v.run(ctx, it, s.cfg.States), it.Close()) })
+	}()
+	return nil
+}
+
+// run reads all lists and maps.
+func (v *survey) run(ctx context.Context, it *pebble.Iterator, states []keyedstate.StateConfig) error {
+	for i := range states {
+		if states[i].Kind == keyedstate.KindValue {
+			continue
+		}
+		it.SetBounds(stateBounds(states[i].ID))
+		for ok := it.First(); ok && ctx.Err() == nil; ok = it.Next() {
+			_, _, key, valid := splitKey(it.Key())
+			value, err := it.ValueAndErr()
+			if err != nil {
+				return err
+			}
+			if !valid || len(value) == 0 {
+				return errValue
+			}
+			slot := slotOf(states[i].ID, keyedstate.HashKey(key))
+			v.longest[slot] = max(v.longest[slot], uint32(len(value)-1)) // without the tag
+			v.read.entries++
+			v.read.bytes += int64(len(value))
+		}
+		if err := errors.Join(it.Error(), ctx.Err()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// forget ends a survey and drops all bounds, because the contents of the tree are replaced.
+func (l *lengths) forget() {
+	if l.survey != nil {
+		l.survey.cancel()
+		<-l.survey.done
+	}
+	*l = lengths{unknown: true}
+}
