@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"strconv"
@@ -64,6 +63,7 @@ func checkHandles(ref subtaskRef, checkpoint uint64, handles, base []*holdfastv1
 	if e := checkSize(ref, handles); e != nil {
 		return e
 	}
+	shared := sharedFiles(base)
 	for i, h := range handles {
 		why := ""
 		switch {
@@ -74,7 +74,7 @@ func checkHandles(ref subtaskRef, checkpoint uint64, handles, base []*holdfastv1
 		case h.File == "":
 		case len(h.Inline) > 0 || len(h.Sha256) != hashBytes:
 			why = "a file has a SHA-256 and nothing inline"
-		case h.Shared && !namedBy(base, h):
+		case h.Shared && !namedBy(shared, h):
 			why = "the base does not name this file, with this size and hash"
 		case !h.Shared:
 			why = checkNewFile(h.File, checkpoint, FilePrefix(ref.st.FencingToken, checkpoint, ref.st.Id))
@@ -171,8 +171,23 @@ func notInNames(c rune) bool {
 	return (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') && !strings.ContainsRune("._=@+-", c)
 }
 
-func sameFile(a, b *holdfastv1.StateHandle) bool {
-	return a.File == b.File && a.Size == b.Size && bytes.Equal(a.Sha256, b.Sha256) && strings.HasPrefix(a.File, SharedDir)
+// fileKey is what two handles of the same file have in common.
+type fileKey struct {
+	name, hash string
+	size       uint64
+}
+
+func keyOfFile(h *holdfastv1.StateHandle) fileKey { return fileKey{h.File, string(h.Sha256), h.Size} }
+
+// sharedFiles returns the set of those files among handles that a later checkpoint may name again.
+func sharedFiles(handles []*holdfastv1.StateHandle) map[fileKey]bool {
+	set := make(map[fileKey]bool, len(handles))
+	for _, h := range handles {
+		if strings.HasPrefix(h.File, SharedDir) {
+			set[keyOfFile(h)] = true
+		}
+	}
+	return set
 }
 
 // joinHandles adds handles after those that came before, which stay as they are. A
@@ -195,6 +210,6 @@ func joinHandles(have, more []*holdfastv1.StateHandle) []*holdfastv1.StateHandle
 
 // namedBy tells whether the ack of a base names a file that a new ack wants to
 // share with it: only then it is there, and stays (invariant 12).
-func namedBy(base []*holdfastv1.StateHandle, h *holdfastv1.StateHandle) bool {
-	return slices.ContainsFunc(base, func(b *holdfastv1.StateHandle) bool { return sameFile(b, h) })
+func namedBy(base map[fileKey]bool, h *holdfastv1.StateHandle) bool {
+	return base[keyOfFile(h)]
 }
