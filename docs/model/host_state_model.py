@@ -17,6 +17,7 @@ import sys
 
 sys.dont_write_bytecode = True
 
+from long_transfers import Slow
 from runner import Runner
 from with_checkpoints import On
 from without_checkpoints import Off
@@ -40,6 +41,7 @@ CONFIGS = {
     'on-copies': (ON, dict(copies=True, lag=0, tokens=3, checkpoints=2, records=1), 'local copies'),
     'on-late': (ON, dict(late=True, crash=True, checkpoints=2), 'deaths; requests to the storage are executed late, also of dead processes'),
     'on-two': (ON, dict(subtasks=2, hosts=1, checkpoints=2, records=1), 'two subtasks, assigned one by one or by one entry'),
+    'on-slow': (dict(model=Slow), dict(faults=3), 'restores and uploads take three timeouts; three hangs, deaths or changes of the leader'),
     'on-cancel': (ON, dict(cancel=True, checkpoints=2), 'the job is cancelled at any time'),
 }
 
@@ -79,12 +81,17 @@ MUTATIONS = {  # name: (configuration, what is broken); harmless ones say so
     'copy_any': ('on-copies', 'C1: any local copy is taken for r'),
     'copy_by_id': ('on-copies', 'C1: a local copy is known by the checkpoint alone'),
     'restart_reopens': ('on-late', 'H1: a process that starts opens what an Assign gave to the one before'),
+    'runs_while_restoring': ('on-slow', 'L1: a subtask counts as running while it restores'),
+    'loaded_any_token': ('on-slow', 'L1: LoadState of any token ends the loading'),
+    'restore_expires': ('on-slow', 'L2: a restore is ended after the timeout, whatever progress it makes'),
+    'upload_expires': ('on-slow', 'L2: a checkpoint expires after the timeout, whatever progress its uploads make'),
+    'restore_unwatched': ('on-slow', 'L2: nothing ends a restore that makes no progress'),
 }
 HARMLESS = {'token_only', 'no_list'}  # mutations that are not caught: README.md says why
 
 
 # What takes more than a few seconds: only with --full.
-FULL = dict.fromkeys([n for n in CONFIGS if n not in ('off-window', 'on-compacts', 'on-two')] + ['no_collector', 'no_list', 'token_only'])
+FULL = dict.fromkeys([n for n in CONFIGS if n not in ('off-window', 'on-compacts', 'on-two', 'on-slow')] + ['no_collector', 'no_list', 'token_only'])
 
 
 def make(name, mut=None):
