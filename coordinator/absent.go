@@ -22,14 +22,14 @@ func standIns(j jobState, version uint32) map[uint64]*holdfastv1.SubtaskAck {
 	for _, a := range newest.Acks {
 		parts[a.SubtaskId] = a
 	}
-	out, runs := map[uint64]*holdfastv1.SubtaskAck{}, false
+	out, runs, loads := map[uint64]*holdfastv1.SubtaskAck{}, false, false
 	forSubtasks(j, func(_ vertexState, st subtaskState) {
 		switch {
 		case st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED:
 		case st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING:
 			out[st.Id] = parts[st.Id]
 		default:
-			runs = true
+			runs, loads = true, loads || restoring(st) && gateOpen(Version8, version)
 		}
 	})
 	for _, part := range out {
@@ -37,7 +37,7 @@ func standIns(j jobState, version uint32) map[uint64]*holdfastv1.SubtaskAck {
 			return nil
 		}
 	}
-	if !runs {
+	if !runs || loads { // no checkpoint begins during a restore (rule L1)
 		return nil
 	}
 	return out

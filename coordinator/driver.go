@@ -103,6 +103,8 @@ type jobTimers struct {
 	mayScale     bool      // the parallelism of an operator is left to the cluster
 	fits         fit
 	waitsSince   time.Time // since when not every subtask runs; zero: all do
+	// progress has that of restores and uploads, by subtask.
+	progress map[uint64]progress
 }
 
 // NewDriver begins a leadership: everything that is recorded gets one session
@@ -179,6 +181,9 @@ func (d *Driver) Step(now time.Time, m *Machine) []*internalv1.Command {
 		waits := j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING // else every subtask runs or has finished
 		if waits {
 			moved = append(moved, d.findBack(now, j)...)
+			if c := d.stalledRestore(now, j, t); c != nil && len(moved) == 0 {
+				moved = append(moved, c)
+			}
 		}
 		out = append(out, moved...)
 		if len(moved) > 0 || stopped(j) {

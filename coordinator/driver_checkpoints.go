@@ -49,7 +49,7 @@ func (d *Driver) checkpoint(now time.Time, m *Machine, j jobState, t *jobTimers)
 // cutTimeout is that of a savepoint of a job without checkpoints, which has no setting for it.
 const cutTimeout = 10 * time.Minute
 
-// expired tells why the pending checkpoint is to be aborted: it takes too long, or it waits for a process
+// expired tells why the pending checkpoint is to be aborted: it takes too long without progress, or it waits for a process
 // that is gone and had time to come back.
 func (d *Driver) expired(now time.Time, j jobState, t *jobTimers) *holdfastv1.Error {
 	if t.pendingID != j.Pending.Id {
@@ -67,7 +67,7 @@ func (d *Driver) expired(now time.Time, j jobState, t *jobTimers) *holdfastv1.Er
 	if !checkpointsEnabled(j) {
 		timeout = cutTimeout
 	}
-	if now.Sub(t.pendingSince) < timeout {
+	if d.uploadsProceed(now, j, t, timeout) || now.Sub(t.pendingSince) < timeout {
 		return nil
 	}
 	return Failure(holdfastv1.ErrorReason_ERROR_REASON_PROPOSAL_TIMEOUT, fmt.Sprintf("the checkpoint expired: not every subtask acked in %d ms", timeout.Milliseconds()))

@@ -147,7 +147,7 @@ func keepFlows(before report, streams []*internalv1.OperatorStream) {
 	}
 }
 
-// DescribeFlow adds to a description of the machine's what hosts say of the flow through its subtasks, and brings its totals up to date.
+// DescribeFlow adds to a description of the machine's what hosts say of the flow through its subtasks and of their restores and uploads, and brings its totals up to date.
 // A description without subtasks gets only its totals.
 func (d *Driver) DescribeFlow(now time.Time, m *Machine, to *holdfastv1.JobDescription) {
 	j := m.byID[to.GetSummary().GetJobId()]
@@ -162,6 +162,9 @@ func (d *Driver) DescribeFlow(now time.Time, m *Machine, to *holdfastv1.JobDescr
 		if f := flowOf(st); f != nil && i < len(to.Subtasks) {
 			to.Subtasks[i].Flow = proto.CloneOf(f)
 			to.Subtasks[i].Flow.Totals = nil
+		}
+		if i < len(to.Subtasks) {
+			to.Subtasks[i].Transfer = d.describeTransfer(now, st)
 		}
 		i++
 	})

@@ -87,11 +87,12 @@ func subsumeRestored(j jobState) {
 func (m *Machine) beginRestore(index uint64, ref subtaskRef) {
 	st, j := ref.st, ref.job
 	st.LoadedChunks = 0
+	hostLoads := onHost(j) && gateOpen(Version8, m.ClusterVersion()) // rule L1
 	switch {
 	case checkpointsEnabled(j) && (j.LatestCompleted != 0 || j.Restore == nil):
-		st.RestoredCheckpoint, st.Loading = j.LatestCompleted, false
+		st.RestoredCheckpoint, st.Loading = j.LatestCompleted, hostLoads && j.LatestCompleted != 0
 	case checkpointsEnabled(j):
-		st.RestoredCheckpoint, st.Loading = j.Restore.CheckpointId, !onHost(j) && j.Restore.CheckpointId != 0
+		st.RestoredCheckpoint, st.Loading = j.Restore.CheckpointId, (hostLoads || !onHost(j)) && j.Restore.CheckpointId != 0
 	case j.Restore != nil && (st.RestoredAttempt == 0 || st.Loading):
 		st.RestoredCheckpoint, st.RestoredAttempt, st.Loading = j.Restore.CheckpointId, index, j.Restore.CheckpointId != 0
 		if !onHost(j) {
@@ -103,7 +104,7 @@ func (m *Machine) beginRestore(index uint64, ref subtaskRef) {
 }
 
 // applyLoad takes a chunk of the state that a subtask begins with. Of a backend on
-// hosts only the last one comes, without entries, where a home has it all.
+// hosts only the last one comes, without entries, when the state is open.
 func (m *Machine) applyLoad(index uint64, c *internalv1.LoadState) *internalv1.CommandResult {
 	ref := m.bySubtask[c.SubtaskId]
 	st := ref.st
@@ -137,6 +138,11 @@ func (m *Machine) applyLoad(index uint64, c *internalv1.LoadState) *internalv1.C
 		m.touch(ref.job)
 	}
 	return m.answer(st, nil)
+}
+
+// restoring reports whether a subtask has an attempt whose state is not open yet.
+func restoring(st subtaskState) bool {
+	return st.Loading && st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING
 }
 
 func stillLoading() *holdfastv1.Error {

@@ -205,7 +205,7 @@ type Job struct {
 type Checkpointing struct {
 	Interval      time.Duration `key:"execution.checkpointing.interval" group:"Checkpoints and savepoints" default:"0 ms" min:"10 ms" zero:"true" about:"Time from the start of one checkpoint to the start of the next. 0 disables checkpoints."`
 	Mode          string        `key:"execution.checkpointing.mode" default:"EXACTLY_ONCE" values:"EXACTLY_ONCE,AT_LEAST_ONCE" about:"Guarantee of checkpoints."`
-	Timeout       time.Duration `key:"execution.checkpointing.timeout" default:"10 min" min:"1 ms" about:"Time after which an unfinished checkpoint is aborted."`
+	Timeout       time.Duration `key:"execution.checkpointing.timeout" default:"10 min" min:"1 ms" about:"Time after which an unfinished checkpoint is aborted. For a subtask that uploads its state, it counts from the last progress."`
 	NumRetained   uint32        `key:"execution.checkpointing.num-retained" old:"state.checkpoints.num-retained" default:"1" min:"1" max:"100" nearest:"true" about:"Completed checkpoints that are kept."`
 	MinPause      time.Duration `key:"execution.checkpointing.min-pause" default:"0 ms" min:"1 ms" zero:"true" about:"Shortest time from the end of one checkpoint to the start of the next."`
 	Tolerable     uint32        `key:"execution.checkpointing.tolerable-failed-checkpoints" default:"0" about:"Consecutive checkpoints that may fail before the job restarts from the newest completed one."`

@@ -45,6 +45,7 @@ func retryRestore[T any](ctx context.Context, log *slog.Logger, sub *subject, be
 	pauses := &backoff.ExponentialBackOff{InitialInterval: restoreRetryFirst, MaxInterval: restoreRetryMax, Multiplier: 2, RandomizationFactor: 0.5}
 	var refusing time.Time // since when the storage refuses this node; zero: it does not
 	for {
+		storage.MeterOf(ctx).Restart(handlesBytes(sub.restore.Handles))
 		out, err = try()
 		if !refusesNode(err) {
 			refusing = time.Time{}
@@ -170,7 +171,22 @@ func (m *States) readSnapshot(ctx context.Context, sub *subject, take func(backe
 		return err
 	}
 	defer es.Close()
-	return take(es)
+	return take(metered{es, storage.MeterOf(ctx)})
+}
+
+// metered counts the entries that are taken.
+type metered struct {
+	backend.Entries
+	meter *storage.Meter
+}
+
+// Next implements [backend.Entries].
+func (m metered) Next() bool {
+	more := m.Entries.Next()
+	if more {
+		m.meter.AddEntry()
+	}
+	return more
 }
 
 // declared is what a job says of a state, nil if nothing.

@@ -157,8 +157,8 @@ func (m *States) isCurrent(sub *subject) (current bool) {
 	return current
 }
 
-// tellLoaded tells the log that a home has what the snapshot had, so that the next
-// attempt continues with it instead of beginning from the snapshot again.
+// tellLoaded tells the log that the state is open. From then on checkpoints may begin (rule L1). Without
+// checkpoints the next attempt continues with this state instead of beginning from the snapshot again.
 func (m *States) tellLoaded(ctx context.Context, sub *subject) error {
 	if !sub.view.Loading {
 		return nil

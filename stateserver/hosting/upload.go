@@ -289,5 +289,8 @@ func (h *State) writeLast(ctx context.Context, sn backend.Snapshot, token uint64
 	}
 }
 
+// Upload returns the checkpoint that is being uploaded and its progress; the meter is nil if there is none.
+func (h *State) Upload() (checkpoint uint64, meter *storage.Meter) { return h.uploads.Running() }
+
 // Decided gives up an upload whose checkpoint no longer waits for the subtask.
 func (h *State) Decided(v coordinator.SubtaskView) { h.uploads.Decided(pendingID(v)) }

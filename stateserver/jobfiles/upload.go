@@ -27,6 +27,7 @@ type upload struct {
 	cancel     context.CancelFunc
 	givenUp    time.Time // zero: it was not
 	done       chan struct{}
+	meter      *storage.Meter
 }
 
 // giveUp cancels it. The caller holds mu.
@@ -46,8 +47,9 @@ type Uploads struct {
 
 // Begin begins one. The one before was ended.
 func (p *Uploads) Begin(ctx context.Context, checkpoint uint64, write func(ctx context.Context)) {
-	ctx, cancel := context.WithCancel(ctx)
-	u := &upload{checkpoint: checkpoint, cancel: cancel, done: make(chan struct{})}
+	meter := storage.NewMeter()
+	ctx, cancel := context.WithCancel(storage.WithMeter(ctx, meter))
+	u := &upload{checkpoint: checkpoint, cancel: cancel, done: make(chan struct{}), meter: meter}
 	p.mu.Lock()
 	p.current = u
 	p.mu.Unlock()
@@ -56,6 +58,22 @@ func (p *Uploads) Begin(ctx context.Context, checkpoint uint64, write func(ctx c
 		defer cancel()
 		write(ctx)
 	}()
+}
+
+// Running returns the checkpoint of the upload that is under way, and its meter; nil if there is none.
+func (p *Uploads) Running() (checkpoint uint64, meter *storage.Meter) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	u := p.current
+	if u == nil || !u.givenUp.IsZero() {
+		return 0, nil
+	}
+	select {
+	case <-u.done:
+		return 0, nil
+	default:
+		return u.checkpoint, u.meter
+	}
 }
 
 // Decided gives the upload up if its checkpoint no longer waits for it. waits is the one

@@ -10,6 +10,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
+	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
 // nativeKey is one subtask of a chain: a backend's own snapshot has the states of all
@@ -26,6 +27,8 @@ type native struct {
 	es   backend.Entries // nil: not open
 	have bool            // the entry of es is still to be given
 	past uint32          // every state below is behind es
+	// meter is told of every entry: a subtask may skip those of others for minutes.
+	meter *storage.Meter
 }
 
 // native opens one state of a backend's own snapshot.
@@ -38,7 +41,7 @@ func (m *merged) native(g segment) (backend.Entries, error) {
 	key := nativeKey{m.r.heads[g.wanted.OperatorUID], g.subtask.Index}
 	n := m.natives[key]
 	if n == nil {
-		n = &native{open: func() (backend.Entries, error) { return m.r.readNative(m.ctx, key, g) }}
+		n = &native{meter: storage.MeterOf(m.ctx), open: func() (backend.Entries, error) { return m.r.readNative(m.ctx, key, g) }}
 		m.natives[key] = n
 	}
 	return n.state(g.of.StateIds[i], m.start, m.end)
@@ -132,6 +135,7 @@ func (s *nativeState) Next() bool {
 			return false
 		}
 		s.n.have = false
+		s.n.meter.Step()
 		switch e := s.n.es.Entry(); {
 		case e.StateID > s.id:
 			s.n.have = true // of a later state

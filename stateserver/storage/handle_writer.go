@@ -27,6 +27,12 @@ func CreateHandle(ctx context.Context, s Storage, name string, threshold int64) 
 
 // Write appends.
 func (h *HandleWriter) Write(p []byte) (int, error) {
+	n, err := h.write(p)
+	MeterOf(h.ctx).addBytes(n)
+	return n, err
+}
+
+func (h *HandleWriter) write(p []byte) (int, error) {
 	if h.file != nil {
 		return h.file.Write(p)
 	}

@@ -21,7 +21,7 @@ func Open(ctx context.Context, s Storage, h Handle) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &checkedReader{r: r, url: JoinURL(s.URL(), h.File.Path), want: *h.File, hash: sha256.New()}, nil
+	return &checkedReader{r: r, url: JoinURL(s.URL(), h.File.Path), want: *h.File, hash: sha256.New(), meter: MeterOf(ctx)}, nil
 }
 
 // ReadAll is the checked contents of a handle.
@@ -45,6 +45,8 @@ type checkedReader struct {
 	size int64
 	hash hash.Hash
 	err  error // sticks: an error of the end stays one
+
+	meter *Meter
 }
 
 func (c *checkedReader) Read(p []byte) (int, error) {
@@ -54,6 +56,7 @@ func (c *checkedReader) Read(p []byte) (int, error) {
 	n, err := c.r.Read(p)
 	c.hash.Write(p[:n])
 	c.size += int64(n)
+	c.meter.addBytes(n)
 	switch {
 	case errors.Is(err, io.EOF) || c.size > c.want.Size:
 		c.err = c.judge()

@@ -78,10 +78,11 @@ func (r *ReaderAt) Size() int64 {
 }
 
 // ReadAt is io.ReaderAt's.
-func (r *ReaderAt) ReadAt(p []byte, off int64) (int, error) {
+func (r *ReaderAt) ReadAt(p []byte, off int64) (n int, err error) {
 	if r.all != nil {
 		return r.all.ReadAt(p, off)
 	}
+	defer func() { MeterOf(r.ctx).addBytes(n) }()
 	if off < 0 {
 		return 0, fmt.Errorf("read %s at %d: a negative offset", r.file.Path, off)
 	}
@@ -91,7 +92,7 @@ func (r *ReaderAt) ReadAt(p []byte, off int64) (int, error) {
 		return tailAt(p, r.file.Tail[i:])
 	}
 	want := min(int64(len(p)), max(0, r.file.Size-off))
-	n, err := r.read(p[:want], off)
+	n, err = r.read(p[:want], off)
 	if err == nil && n < len(p) {
 		err = io.EOF
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 	"github.com/holdfast-io/holdfast/stateserver/hosting"
 	"github.com/holdfast-io/holdfast/stateserver/link"
+	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
 // openState gives an attempt the state of a backend on this host. The caller holds mu.
@@ -36,8 +37,8 @@ func (x *session) loadState(f facts) {
 // state is read. Both take their time beside the stream. load returns the state on this host, nil if it is in the log.
 // The caller holds mu.
 func (x *session) prepare(f facts, load func(ctx context.Context) (*hosting.State, error)) {
-	token, ctx := x.hold.token, x.hold.ctx
-	x.hold.opening = true
+	x.hold.opening, x.hold.restore = true, storage.NewMeter()
+	token, ctx := x.hold.token, storage.WithMeter(x.hold.ctx, x.hold.restore)
 	x.node.Go(func() {
 		state, err := load(ctx)
 		if err == nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 	"github.com/holdfast-io/holdfast/stateserver/link"
+	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
 // outgoingQueue bounds what waits for a client that reads slowly; a stream that
@@ -129,6 +130,8 @@ type held struct {
 	state workingState
 	// opening: the state is not there yet, and the client is told of nothing.
 	opening bool
+	// restore measures the opening.
+	restore *storage.Meter
 	// output is nil where the subtask has no sink whose output the host publishes, and no edges.
 	output *heldOutput
 	// edges is nil where no records move between the subtask and others.
@@ -157,7 +160,7 @@ func (x *session) describe() *internalv1.OperatorStream {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	s.BeganToken, s.BeganMs, s.Flow, s.Agent = x.hold.token, x.hold.begunMs, x.takeFlow(), x.agent
-	s.Alignment = x.alignment()
+	s.Alignment, s.Transfer = x.alignment(), x.transfer()
 	if x.hold.atEnd {
 		s.EndOfInputToken, s.EndOfInputAfter = x.hold.token, x.hold.endAfter
 	}

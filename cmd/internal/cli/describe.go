@@ -108,6 +108,7 @@ func (a *app) writeDescription(w io.Writer, v descriptionView) error {
 		a.field(w, "waits for", "%s", v.WaitsFor)
 	}
 	a.field(w, "subtasks", "%d of %d running, %d on standby, %s", v.SubtasksRunning, v.Subtasks, v.StandbySlots, plural(v.restarts, "restart", "restarts"))
+	a.writeTransfers(w, v.SubtaskList)
 	if f := slowest(v.Flow); f != nil {
 		a.field(w, "slowest", "%s: subtask %d is busy %s of the time, and others wait for it", f.OperatorUID, *f.SlowestSubtask, shareText(f.Busy))
 	}

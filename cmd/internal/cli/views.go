@@ -127,6 +127,8 @@ type subtaskView struct {
 	KeyGroupEnd        uint32          `json:"key_group_end"`
 	// Flow is that of the last seconds; absent while it is not known.
 	Flow *subtaskFlowView `json:"flow,omitempty"`
+	// Transfer is set while the subtask restores or uploads its state.
+	Transfer *transferView `json:"transfer,omitempty"`
 }
 
 func viewSubtask(s *holdfastv1.SubtaskDescription, keyType string) subtaskView {
@@ -137,6 +139,7 @@ func viewSubtask(s *holdfastv1.SubtaskDescription, keyType string) subtaskView {
 		NodeID: s.GetNodeId(), NodeName: s.GetNodeName(), ProcessID: s.GetProcessId(), InstanceID: s.GetInstanceId(), RestoredCheckpoint: s.GetRestoredCheckpoint(),
 		Positions:     viewPositions(s.GetPositions()),
 		KeyGroupStart: s.GetKeyGroupStart(), KeyGroupEnd: s.GetKeyGroupEnd(), Flow: viewSubtaskFlow(s.GetFlow(), keyType),
+		Transfer: viewTransfer(s.GetTransfer()),
 	}
 	for _, size := range s.GetStates() {
 		v.States = append(v.States, stateSizeView{size.GetName(), size.GetBytes(), size.GetEntries(), size.GetLimitBytes(), size.GetUnknown()})

@@ -1842,6 +1842,7 @@ func (x *DiscardOutput) GetTimeMs() int64 {
 
 // LoadState fills the state in the log of a subtask that begins from a savepoint.
 // Chunks are numbered from 1 in each attempt; one that was taken changes nothing.
+// With a backend on hosts there is one empty chunk, which says that the state is open.
 type LoadState struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	SubtaskId    uint64                 `protobuf:"varint,1,opt,name=subtask_id,json=subtaskId,proto3" json:"subtask_id,omitempty"`

@@ -992,7 +992,9 @@ type OperatorStream struct {
 	// Of a source in an alignment group.
 	Alignment *StreamAlignment `protobuf:"bytes,40,opt,name=alignment,proto3" json:"alignment,omitempty"`
 	// StreamAgent.agent, as a leader has told it.
-	Agent         string `protobuf:"bytes,60,opt,name=agent,proto3" json:"agent,omitempty"`
+	Agent string `protobuf:"bytes,60,opt,name=agent,proto3" json:"agent,omitempty"`
+	// Set while the attempt of the stream restores its state or uploads it.
+	Transfer      *StreamTransfer `protobuf:"bytes,50,opt,name=transfer,proto3" json:"transfer,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1153,6 +1155,75 @@ func (x *OperatorStream) GetAgent() string {
 	return ""
 }
 
+func (x *OperatorStream) GetTransfer() *StreamTransfer {
+	if x != nil {
+		return x.Transfer
+	}
+	return nil
+}
+
+// StreamTransfer is how far an attempt has come with a restore or an upload.
+type StreamTransfer struct {
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	FencingToken uint64                 `protobuf:"varint,1,opt,name=fencing_token,json=fencingToken,proto3" json:"fencing_token,omitempty"`
+	// Changes whenever the transfer makes progress.
+	Steps         uint64            `protobuf:"varint,2,opt,name=steps,proto3" json:"steps,omitempty"`
+	Transfer      *v1.StateTransfer `protobuf:"bytes,3,opt,name=transfer,proto3" json:"transfer,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StreamTransfer) Reset() {
+	*x = StreamTransfer{}
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StreamTransfer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StreamTransfer) ProtoMessage() {}
+
+func (x *StreamTransfer) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StreamTransfer.ProtoReflect.Descriptor instead.
+func (*StreamTransfer) Descriptor() ([]byte, []int) {
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *StreamTransfer) GetFencingToken() uint64 {
+	if x != nil {
+		return x.FencingToken
+	}
+	return 0
+}
+
+func (x *StreamTransfer) GetSteps() uint64 {
+	if x != nil {
+		return x.Steps
+	}
+	return 0
+}
+
+func (x *StreamTransfer) GetTransfer() *v1.StateTransfer {
+	if x != nil {
+		return x.Transfer
+	}
+	return nil
+}
+
 // StreamAlignment is how far a source of an alignment group has come.
 type StreamAlignment struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1165,7 +1236,7 @@ type StreamAlignment struct {
 
 func (x *StreamAlignment) Reset() {
 	*x = StreamAlignment{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[15]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1177,7 +1248,7 @@ func (x *StreamAlignment) String() string {
 func (*StreamAlignment) ProtoMessage() {}
 
 func (x *StreamAlignment) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[15]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1190,7 +1261,7 @@ func (x *StreamAlignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamAlignment.ProtoReflect.Descriptor instead.
 func (*StreamAlignment) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *StreamAlignment) GetGroup() string {
@@ -1219,7 +1290,7 @@ type SlowestSource struct {
 
 func (x *SlowestSource) Reset() {
 	*x = SlowestSource{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[16]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1231,7 +1302,7 @@ func (x *SlowestSource) String() string {
 func (*SlowestSource) ProtoMessage() {}
 
 func (x *SlowestSource) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[16]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1244,7 +1315,7 @@ func (x *SlowestSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlowestSource.ProtoReflect.Descriptor instead.
 func (*SlowestSource) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SlowestSource) GetSessionId() string {
@@ -1273,7 +1344,7 @@ type StreamFlow struct {
 
 func (x *StreamFlow) Reset() {
 	*x = StreamFlow{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[17]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1285,7 +1356,7 @@ func (x *StreamFlow) String() string {
 func (*StreamFlow) ProtoMessage() {}
 
 func (x *StreamFlow) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[17]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1298,7 +1369,7 @@ func (x *StreamFlow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamFlow.ProtoReflect.Descriptor instead.
 func (*StreamFlow) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *StreamFlow) GetSubtaskId() uint64 {
@@ -1339,7 +1410,7 @@ type ReportStreamsResponse struct {
 
 func (x *ReportStreamsResponse) Reset() {
 	*x = ReportStreamsResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[18]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1351,7 +1422,7 @@ func (x *ReportStreamsResponse) String() string {
 func (*ReportStreamsResponse) ProtoMessage() {}
 
 func (x *ReportStreamsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[18]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1364,7 +1435,7 @@ func (x *ReportStreamsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportStreamsResponse.ProtoReflect.Descriptor instead.
 func (*ReportStreamsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ReportStreamsResponse) GetAppliedIndex() uint64 {
@@ -1406,7 +1477,7 @@ type StreamAgent struct {
 
 func (x *StreamAgent) Reset() {
 	*x = StreamAgent{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[19]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1418,7 +1489,7 @@ func (x *StreamAgent) String() string {
 func (*StreamAgent) ProtoMessage() {}
 
 func (x *StreamAgent) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[19]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1431,7 +1502,7 @@ func (x *StreamAgent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamAgent.ProtoReflect.Descriptor instead.
 func (*StreamAgent) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *StreamAgent) GetSessionId() string {
@@ -1459,7 +1530,7 @@ type StreamMove struct {
 
 func (x *StreamMove) Reset() {
 	*x = StreamMove{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[20]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1471,7 +1542,7 @@ func (x *StreamMove) String() string {
 func (*StreamMove) ProtoMessage() {}
 
 func (x *StreamMove) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[20]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1484,7 +1555,7 @@ func (x *StreamMove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamMove.ProtoReflect.Descriptor instead.
 func (*StreamMove) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *StreamMove) GetSessionId() string {
@@ -1510,7 +1581,7 @@ type StateHashRequest struct {
 
 func (x *StateHashRequest) Reset() {
 	*x = StateHashRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[21]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1522,7 +1593,7 @@ func (x *StateHashRequest) String() string {
 func (*StateHashRequest) ProtoMessage() {}
 
 func (x *StateHashRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[21]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1535,7 +1606,7 @@ func (x *StateHashRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashRequest.ProtoReflect.Descriptor instead.
 func (*StateHashRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *StateHashRequest) GetIndex() uint64 {
@@ -1555,7 +1626,7 @@ type StateHashResponse struct {
 
 func (x *StateHashResponse) Reset() {
 	*x = StateHashResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[22]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1567,7 +1638,7 @@ func (x *StateHashResponse) String() string {
 func (*StateHashResponse) ProtoMessage() {}
 
 func (x *StateHashResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[22]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1580,7 +1651,7 @@ func (x *StateHashResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashResponse.ProtoReflect.Descriptor instead.
 func (*StateHashResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *StateHashResponse) GetHash() string {
@@ -1607,7 +1678,7 @@ type ReadIndexRequest struct {
 
 func (x *ReadIndexRequest) Reset() {
 	*x = ReadIndexRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[23]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1619,7 +1690,7 @@ func (x *ReadIndexRequest) String() string {
 func (*ReadIndexRequest) ProtoMessage() {}
 
 func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[23]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1632,7 +1703,7 @@ func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexRequest.ProtoReflect.Descriptor instead.
 func (*ReadIndexRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ReadIndexRequest) GetNodeId() string {
@@ -1653,7 +1724,7 @@ type ReadIndexResponse struct {
 
 func (x *ReadIndexResponse) Reset() {
 	*x = ReadIndexResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[24]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1665,7 +1736,7 @@ func (x *ReadIndexResponse) String() string {
 func (*ReadIndexResponse) ProtoMessage() {}
 
 func (x *ReadIndexResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[24]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1678,7 +1749,7 @@ func (x *ReadIndexResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexResponse.ProtoReflect.Descriptor instead.
 func (*ReadIndexResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ReadIndexResponse) GetIndex() uint64 {
@@ -1710,7 +1781,7 @@ type ReadStateRequest struct {
 
 func (x *ReadStateRequest) Reset() {
 	*x = ReadStateRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[25]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1722,7 +1793,7 @@ func (x *ReadStateRequest) String() string {
 func (*ReadStateRequest) ProtoMessage() {}
 
 func (x *ReadStateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[25]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1735,7 +1806,7 @@ func (x *ReadStateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadStateRequest.ProtoReflect.Descriptor instead.
 func (*ReadStateRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ReadStateRequest) GetSubtaskId() uint64 {
@@ -1786,7 +1857,7 @@ type StatePage struct {
 
 func (x *StatePage) Reset() {
 	*x = StatePage{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[26]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1798,7 +1869,7 @@ func (x *StatePage) String() string {
 func (*StatePage) ProtoMessage() {}
 
 func (x *StatePage) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[26]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1811,7 +1882,7 @@ func (x *StatePage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatePage.ProtoReflect.Descriptor instead.
 func (*StatePage) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *StatePage) GetKeyGroup() uint32 {
@@ -1856,7 +1927,7 @@ type ReadStateResponse struct {
 
 func (x *ReadStateResponse) Reset() {
 	*x = ReadStateResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[27]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1868,7 +1939,7 @@ func (x *ReadStateResponse) String() string {
 func (*ReadStateResponse) ProtoMessage() {}
 
 func (x *ReadStateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[27]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1881,7 +1952,7 @@ func (x *ReadStateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadStateResponse.ProtoReflect.Descriptor instead.
 func (*ReadStateResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ReadStateResponse) GetRows() []*StateRow {
@@ -1924,7 +1995,7 @@ type StateRow struct {
 
 func (x *StateRow) Reset() {
 	*x = StateRow{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[28]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1936,7 +2007,7 @@ func (x *StateRow) String() string {
 func (*StateRow) ProtoMessage() {}
 
 func (x *StateRow) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[28]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1949,7 +2020,7 @@ func (x *StateRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateRow.ProtoReflect.Descriptor instead.
 func (*StateRow) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *StateRow) GetKeyGroup() uint32 {
@@ -1991,7 +2062,7 @@ type CheckDirectoryRequest struct {
 
 func (x *CheckDirectoryRequest) Reset() {
 	*x = CheckDirectoryRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[29]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2003,7 +2074,7 @@ func (x *CheckDirectoryRequest) String() string {
 func (*CheckDirectoryRequest) ProtoMessage() {}
 
 func (x *CheckDirectoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[29]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2016,7 +2087,7 @@ func (x *CheckDirectoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckDirectoryRequest.ProtoReflect.Descriptor instead.
 func (*CheckDirectoryRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *CheckDirectoryRequest) GetUrl() string {
@@ -2047,7 +2118,7 @@ type CheckDirectoryResponse struct {
 
 func (x *CheckDirectoryResponse) Reset() {
 	*x = CheckDirectoryResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[30]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2059,7 +2130,7 @@ func (x *CheckDirectoryResponse) String() string {
 func (*CheckDirectoryResponse) ProtoMessage() {}
 
 func (x *CheckDirectoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[30]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2072,7 +2143,7 @@ func (x *CheckDirectoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckDirectoryResponse.ProtoReflect.Descriptor instead.
 func (*CheckDirectoryResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *CheckDirectoryResponse) GetProblem() string {
@@ -2107,7 +2178,7 @@ type FindOffsetsRequest struct {
 
 func (x *FindOffsetsRequest) Reset() {
 	*x = FindOffsetsRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[31]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2119,7 +2190,7 @@ func (x *FindOffsetsRequest) String() string {
 func (*FindOffsetsRequest) ProtoMessage() {}
 
 func (x *FindOffsetsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[31]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2132,7 +2203,7 @@ func (x *FindOffsetsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindOffsetsRequest.ProtoReflect.Descriptor instead.
 func (*FindOffsetsRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *FindOffsetsRequest) GetJobId() string {
@@ -2168,7 +2239,7 @@ type FindOffsetsResponse struct {
 
 func (x *FindOffsetsResponse) Reset() {
 	*x = FindOffsetsResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[32]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2180,7 +2251,7 @@ func (x *FindOffsetsResponse) String() string {
 func (*FindOffsetsResponse) ProtoMessage() {}
 
 func (x *FindOffsetsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[32]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2193,7 +2264,7 @@ func (x *FindOffsetsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindOffsetsResponse.ProtoReflect.Descriptor instead.
 func (*FindOffsetsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *FindOffsetsResponse) GetAbsent() bool {
@@ -2276,7 +2347,7 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"session_id\x18\x01 \x01(\tR\tsessionId\x12#\n" +
 	"\rfencing_token\x18\x02 \x01(\x04R\ffencingToken\x120\n" +
 	"\x06record\x18\x03 \x01(\v2\x18.holdfast.v1.RecordPlaceR\x06record\x12\x17\n" +
-	"\aheld_ms\x18\x04 \x01(\x04R\x06heldMs\"\xad\x05\n" +
+	"\aheld_ms\x18\x04 \x01(\x04R\x06heldMs\"\xef\x05\n" +
 	"\x0eOperatorStream\x12\x1d\n" +
 	"\n" +
 	"session_id\x18\x01 \x01(\tR\tsessionId\x12\x15\n" +
@@ -2302,8 +2373,13 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\arelease\x18\x15 \x01(\tR\arelease\x12!\n" +
 	"\faccepts_time\x18\x16 \x01(\bR\vacceptsTime\x12C\n" +
 	"\talignment\x18( \x01(\v2%.holdfast.internal.v1.StreamAlignmentR\talignment\x12\x14\n" +
-	"\x05agent\x18< \x01(\tR\x05agentB\r\n" +
-	"\v_task_slots\"Q\n" +
+	"\x05agent\x18< \x01(\tR\x05agent\x12@\n" +
+	"\btransfer\x182 \x01(\v2$.holdfast.internal.v1.StreamTransferR\btransferB\r\n" +
+	"\v_task_slots\"\x83\x01\n" +
+	"\x0eStreamTransfer\x12#\n" +
+	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12\x14\n" +
+	"\x05steps\x18\x02 \x01(\x04R\x05steps\x126\n" +
+	"\btransfer\x18\x03 \x01(\v2\x1a.holdfast.v1.StateTransferR\btransfer\"Q\n" +
 	"\x0fStreamAlignment\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x12\x1c\n" +
 	"\atime_ms\x18\x02 \x01(\x12H\x00R\x06timeMs\x88\x01\x01B\n" +
@@ -2409,7 +2485,7 @@ func file_holdfast_internal_v1_peer_proto_rawDescGZIP() []byte {
 	return file_holdfast_internal_v1_peer_proto_rawDescData
 }
 
-var file_holdfast_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
+var file_holdfast_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
 var file_holdfast_internal_v1_peer_proto_goTypes = []any{
 	(*JoinRequest)(nil),            // 0: holdfast.internal.v1.JoinRequest
 	(*JoinResponse)(nil),           // 1: holdfast.internal.v1.JoinResponse
@@ -2426,79 +2502,83 @@ var file_holdfast_internal_v1_peer_proto_goTypes = []any{
 	(*ReportStreamsRequest)(nil),   // 12: holdfast.internal.v1.ReportStreamsRequest
 	(*RecordInHand)(nil),           // 13: holdfast.internal.v1.RecordInHand
 	(*OperatorStream)(nil),         // 14: holdfast.internal.v1.OperatorStream
-	(*StreamAlignment)(nil),        // 15: holdfast.internal.v1.StreamAlignment
-	(*SlowestSource)(nil),          // 16: holdfast.internal.v1.SlowestSource
-	(*StreamFlow)(nil),             // 17: holdfast.internal.v1.StreamFlow
-	(*ReportStreamsResponse)(nil),  // 18: holdfast.internal.v1.ReportStreamsResponse
-	(*StreamAgent)(nil),            // 19: holdfast.internal.v1.StreamAgent
-	(*StreamMove)(nil),             // 20: holdfast.internal.v1.StreamMove
-	(*StateHashRequest)(nil),       // 21: holdfast.internal.v1.StateHashRequest
-	(*StateHashResponse)(nil),      // 22: holdfast.internal.v1.StateHashResponse
-	(*ReadIndexRequest)(nil),       // 23: holdfast.internal.v1.ReadIndexRequest
-	(*ReadIndexResponse)(nil),      // 24: holdfast.internal.v1.ReadIndexResponse
-	(*ReadStateRequest)(nil),       // 25: holdfast.internal.v1.ReadStateRequest
-	(*StatePage)(nil),              // 26: holdfast.internal.v1.StatePage
-	(*ReadStateResponse)(nil),      // 27: holdfast.internal.v1.ReadStateResponse
-	(*StateRow)(nil),               // 28: holdfast.internal.v1.StateRow
-	(*CheckDirectoryRequest)(nil),  // 29: holdfast.internal.v1.CheckDirectoryRequest
-	(*CheckDirectoryResponse)(nil), // 30: holdfast.internal.v1.CheckDirectoryResponse
-	(*FindOffsetsRequest)(nil),     // 31: holdfast.internal.v1.FindOffsetsRequest
-	(*FindOffsetsResponse)(nil),    // 32: holdfast.internal.v1.FindOffsetsResponse
-	(*v1.OutputBatch)(nil),         // 33: holdfast.v1.OutputBatch
-	(*CommandResult)(nil),          // 34: holdfast.internal.v1.CommandResult
-	(*v1.Error)(nil),               // 35: holdfast.v1.Error
-	(*v1.RecordPlace)(nil),         // 36: holdfast.v1.RecordPlace
-	(*v1.SubtaskFlow)(nil),         // 37: holdfast.v1.SubtaskFlow
-	(*v1.SeekTarget)(nil),          // 38: holdfast.v1.SeekTarget
-	(*v1.SplitsFound)(nil),         // 39: holdfast.v1.SplitsFound
+	(*StreamTransfer)(nil),         // 15: holdfast.internal.v1.StreamTransfer
+	(*StreamAlignment)(nil),        // 16: holdfast.internal.v1.StreamAlignment
+	(*SlowestSource)(nil),          // 17: holdfast.internal.v1.SlowestSource
+	(*StreamFlow)(nil),             // 18: holdfast.internal.v1.StreamFlow
+	(*ReportStreamsResponse)(nil),  // 19: holdfast.internal.v1.ReportStreamsResponse
+	(*StreamAgent)(nil),            // 20: holdfast.internal.v1.StreamAgent
+	(*StreamMove)(nil),             // 21: holdfast.internal.v1.StreamMove
+	(*StateHashRequest)(nil),       // 22: holdfast.internal.v1.StateHashRequest
+	(*StateHashResponse)(nil),      // 23: holdfast.internal.v1.StateHashResponse
+	(*ReadIndexRequest)(nil),       // 24: holdfast.internal.v1.ReadIndexRequest
+	(*ReadIndexResponse)(nil),      // 25: holdfast.internal.v1.ReadIndexResponse
+	(*ReadStateRequest)(nil),       // 26: holdfast.internal.v1.ReadStateRequest
+	(*StatePage)(nil),              // 27: holdfast.internal.v1.StatePage
+	(*ReadStateResponse)(nil),      // 28: holdfast.internal.v1.ReadStateResponse
+	(*StateRow)(nil),               // 29: holdfast.internal.v1.StateRow
+	(*CheckDirectoryRequest)(nil),  // 30: holdfast.internal.v1.CheckDirectoryRequest
+	(*CheckDirectoryResponse)(nil), // 31: holdfast.internal.v1.CheckDirectoryResponse
+	(*FindOffsetsRequest)(nil),     // 32: holdfast.internal.v1.FindOffsetsRequest
+	(*FindOffsetsResponse)(nil),    // 33: holdfast.internal.v1.FindOffsetsResponse
+	(*v1.OutputBatch)(nil),         // 34: holdfast.v1.OutputBatch
+	(*CommandResult)(nil),          // 35: holdfast.internal.v1.CommandResult
+	(*v1.Error)(nil),               // 36: holdfast.v1.Error
+	(*v1.RecordPlace)(nil),         // 37: holdfast.v1.RecordPlace
+	(*v1.StateTransfer)(nil),       // 38: holdfast.v1.StateTransfer
+	(*v1.SubtaskFlow)(nil),         // 39: holdfast.v1.SubtaskFlow
+	(*v1.SeekTarget)(nil),          // 40: holdfast.v1.SeekTarget
+	(*v1.SplitsFound)(nil),         // 41: holdfast.v1.SplitsFound
 }
 var file_holdfast_internal_v1_peer_proto_depIdxs = []int32{
 	0,  // 0: holdfast.internal.v1.AddAgentRequest.agent:type_name -> holdfast.internal.v1.JoinRequest
 	8,  // 1: holdfast.internal.v1.ExchangeFrame.records:type_name -> holdfast.internal.v1.ExchangeRecords
 	7,  // 2: holdfast.internal.v1.ExchangeFrame.watermark:type_name -> holdfast.internal.v1.ExchangeWatermark
-	33, // 3: holdfast.internal.v1.ExchangeRecords.batch:type_name -> holdfast.v1.OutputBatch
-	34, // 4: holdfast.internal.v1.ProposeResponse.result:type_name -> holdfast.internal.v1.CommandResult
-	35, // 5: holdfast.internal.v1.ProposeResponse.error:type_name -> holdfast.v1.Error
+	34, // 3: holdfast.internal.v1.ExchangeRecords.batch:type_name -> holdfast.v1.OutputBatch
+	35, // 4: holdfast.internal.v1.ProposeResponse.result:type_name -> holdfast.internal.v1.CommandResult
+	36, // 5: holdfast.internal.v1.ProposeResponse.error:type_name -> holdfast.v1.Error
 	14, // 6: holdfast.internal.v1.ReportStreamsRequest.streams:type_name -> holdfast.internal.v1.OperatorStream
 	13, // 7: holdfast.internal.v1.ReportStreamsRequest.in_hand:type_name -> holdfast.internal.v1.RecordInHand
-	36, // 8: holdfast.internal.v1.RecordInHand.record:type_name -> holdfast.v1.RecordPlace
-	17, // 9: holdfast.internal.v1.OperatorStream.flow:type_name -> holdfast.internal.v1.StreamFlow
-	15, // 10: holdfast.internal.v1.OperatorStream.alignment:type_name -> holdfast.internal.v1.StreamAlignment
-	37, // 11: holdfast.internal.v1.StreamFlow.flow:type_name -> holdfast.v1.SubtaskFlow
-	20, // 12: holdfast.internal.v1.ReportStreamsResponse.moves:type_name -> holdfast.internal.v1.StreamMove
-	16, // 13: holdfast.internal.v1.ReportStreamsResponse.slowest:type_name -> holdfast.internal.v1.SlowestSource
-	19, // 14: holdfast.internal.v1.ReportStreamsResponse.agents:type_name -> holdfast.internal.v1.StreamAgent
-	26, // 15: holdfast.internal.v1.ReadStateRequest.page:type_name -> holdfast.internal.v1.StatePage
-	28, // 16: holdfast.internal.v1.ReadStateResponse.rows:type_name -> holdfast.internal.v1.StateRow
-	38, // 17: holdfast.internal.v1.FindOffsetsRequest.to:type_name -> holdfast.v1.SeekTarget
-	39, // 18: holdfast.internal.v1.FindOffsetsResponse.found:type_name -> holdfast.v1.SplitsFound
-	10, // 19: holdfast.internal.v1.PeerService.Propose:input_type -> holdfast.internal.v1.ProposeRequest
-	12, // 20: holdfast.internal.v1.PeerService.ReportStreams:input_type -> holdfast.internal.v1.ReportStreamsRequest
-	21, // 21: holdfast.internal.v1.PeerService.StateHash:input_type -> holdfast.internal.v1.StateHashRequest
-	23, // 22: holdfast.internal.v1.PeerService.ReadIndex:input_type -> holdfast.internal.v1.ReadIndexRequest
-	25, // 23: holdfast.internal.v1.PeerService.ReadState:input_type -> holdfast.internal.v1.ReadStateRequest
-	29, // 24: holdfast.internal.v1.PeerService.CheckDirectory:input_type -> holdfast.internal.v1.CheckDirectoryRequest
-	31, // 25: holdfast.internal.v1.PeerService.FindOffsets:input_type -> holdfast.internal.v1.FindOffsetsRequest
-	6,  // 26: holdfast.internal.v1.PeerService.Exchange:input_type -> holdfast.internal.v1.ExchangeFrame
-	0,  // 27: holdfast.internal.v1.PeerService.Join:input_type -> holdfast.internal.v1.JoinRequest
-	2,  // 28: holdfast.internal.v1.PeerService.AddAgent:input_type -> holdfast.internal.v1.AddAgentRequest
-	4,  // 29: holdfast.internal.v1.PeerService.RemoveAgent:input_type -> holdfast.internal.v1.RemoveAgentRequest
-	11, // 30: holdfast.internal.v1.PeerService.Propose:output_type -> holdfast.internal.v1.ProposeResponse
-	18, // 31: holdfast.internal.v1.PeerService.ReportStreams:output_type -> holdfast.internal.v1.ReportStreamsResponse
-	22, // 32: holdfast.internal.v1.PeerService.StateHash:output_type -> holdfast.internal.v1.StateHashResponse
-	24, // 33: holdfast.internal.v1.PeerService.ReadIndex:output_type -> holdfast.internal.v1.ReadIndexResponse
-	27, // 34: holdfast.internal.v1.PeerService.ReadState:output_type -> holdfast.internal.v1.ReadStateResponse
-	30, // 35: holdfast.internal.v1.PeerService.CheckDirectory:output_type -> holdfast.internal.v1.CheckDirectoryResponse
-	32, // 36: holdfast.internal.v1.PeerService.FindOffsets:output_type -> holdfast.internal.v1.FindOffsetsResponse
-	9,  // 37: holdfast.internal.v1.PeerService.Exchange:output_type -> holdfast.internal.v1.ExchangeAnswer
-	1,  // 38: holdfast.internal.v1.PeerService.Join:output_type -> holdfast.internal.v1.JoinResponse
-	3,  // 39: holdfast.internal.v1.PeerService.AddAgent:output_type -> holdfast.internal.v1.AddAgentResponse
-	5,  // 40: holdfast.internal.v1.PeerService.RemoveAgent:output_type -> holdfast.internal.v1.RemoveAgentResponse
-	30, // [30:41] is the sub-list for method output_type
-	19, // [19:30] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	37, // 8: holdfast.internal.v1.RecordInHand.record:type_name -> holdfast.v1.RecordPlace
+	18, // 9: holdfast.internal.v1.OperatorStream.flow:type_name -> holdfast.internal.v1.StreamFlow
+	16, // 10: holdfast.internal.v1.OperatorStream.alignment:type_name -> holdfast.internal.v1.StreamAlignment
+	15, // 11: holdfast.internal.v1.OperatorStream.transfer:type_name -> holdfast.internal.v1.StreamTransfer
+	38, // 12: holdfast.internal.v1.StreamTransfer.transfer:type_name -> holdfast.v1.StateTransfer
+	39, // 13: holdfast.internal.v1.StreamFlow.flow:type_name -> holdfast.v1.SubtaskFlow
+	21, // 14: holdfast.internal.v1.ReportStreamsResponse.moves:type_name -> holdfast.internal.v1.StreamMove
+	17, // 15: holdfast.internal.v1.ReportStreamsResponse.slowest:type_name -> holdfast.internal.v1.SlowestSource
+	20, // 16: holdfast.internal.v1.ReportStreamsResponse.agents:type_name -> holdfast.internal.v1.StreamAgent
+	27, // 17: holdfast.internal.v1.ReadStateRequest.page:type_name -> holdfast.internal.v1.StatePage
+	29, // 18: holdfast.internal.v1.ReadStateResponse.rows:type_name -> holdfast.internal.v1.StateRow
+	40, // 19: holdfast.internal.v1.FindOffsetsRequest.to:type_name -> holdfast.v1.SeekTarget
+	41, // 20: holdfast.internal.v1.FindOffsetsResponse.found:type_name -> holdfast.v1.SplitsFound
+	10, // 21: holdfast.internal.v1.PeerService.Propose:input_type -> holdfast.internal.v1.ProposeRequest
+	12, // 22: holdfast.internal.v1.PeerService.ReportStreams:input_type -> holdfast.internal.v1.ReportStreamsRequest
+	22, // 23: holdfast.internal.v1.PeerService.StateHash:input_type -> holdfast.internal.v1.StateHashRequest
+	24, // 24: holdfast.internal.v1.PeerService.ReadIndex:input_type -> holdfast.internal.v1.ReadIndexRequest
+	26, // 25: holdfast.internal.v1.PeerService.ReadState:input_type -> holdfast.internal.v1.ReadStateRequest
+	30, // 26: holdfast.internal.v1.PeerService.CheckDirectory:input_type -> holdfast.internal.v1.CheckDirectoryRequest
+	32, // 27: holdfast.internal.v1.PeerService.FindOffsets:input_type -> holdfast.internal.v1.FindOffsetsRequest
+	6,  // 28: holdfast.internal.v1.PeerService.Exchange:input_type -> holdfast.internal.v1.ExchangeFrame
+	0,  // 29: holdfast.internal.v1.PeerService.Join:input_type -> holdfast.internal.v1.JoinRequest
+	2,  // 30: holdfast.internal.v1.PeerService.AddAgent:input_type -> holdfast.internal.v1.AddAgentRequest
+	4,  // 31: holdfast.internal.v1.PeerService.RemoveAgent:input_type -> holdfast.internal.v1.RemoveAgentRequest
+	11, // 32: holdfast.internal.v1.PeerService.Propose:output_type -> holdfast.internal.v1.ProposeResponse
+	19, // 33: holdfast.internal.v1.PeerService.ReportStreams:output_type -> holdfast.internal.v1.ReportStreamsResponse
+	23, // 34: holdfast.internal.v1.PeerService.StateHash:output_type -> holdfast.internal.v1.StateHashResponse
+	25, // 35: holdfast.internal.v1.PeerService.ReadIndex:output_type -> holdfast.internal.v1.ReadIndexResponse
+	28, // 36: holdfast.internal.v1.PeerService.ReadState:output_type -> holdfast.internal.v1.ReadStateResponse
+	31, // 37: holdfast.internal.v1.PeerService.CheckDirectory:output_type -> holdfast.internal.v1.CheckDirectoryResponse
+	33, // 38: holdfast.internal.v1.PeerService.FindOffsets:output_type -> holdfast.internal.v1.FindOffsetsResponse
+	9,  // 39: holdfast.internal.v1.PeerService.Exchange:output_type -> holdfast.internal.v1.ExchangeAnswer
+	1,  // 40: holdfast.internal.v1.PeerService.Join:output_type -> holdfast.internal.v1.JoinResponse
+	3,  // 41: holdfast.internal.v1.PeerService.AddAgent:output_type -> holdfast.internal.v1.AddAgentResponse
+	5,  // 42: holdfast.internal.v1.PeerService.RemoveAgent:output_type -> holdfast.internal.v1.RemoveAgentResponse
+	32, // [32:43] is the sub-list for method output_type
+	21, // [21:32] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_internal_v1_peer_proto_init() }
@@ -2516,17 +2596,17 @@ func file_holdfast_internal_v1_peer_proto_init() {
 	}
 	file_holdfast_internal_v1_peer_proto_msgTypes[7].OneofWrappers = []any{}
 	file_holdfast_internal_v1_peer_proto_msgTypes[14].OneofWrappers = []any{}
-	file_holdfast_internal_v1_peer_proto_msgTypes[15].OneofWrappers = []any{}
-	file_holdfast_internal_v1_peer_proto_msgTypes[25].OneofWrappers = []any{}
+	file_holdfast_internal_v1_peer_proto_msgTypes[16].OneofWrappers = []any{}
 	file_holdfast_internal_v1_peer_proto_msgTypes[26].OneofWrappers = []any{}
 	file_holdfast_internal_v1_peer_proto_msgTypes[27].OneofWrappers = []any{}
+	file_holdfast_internal_v1_peer_proto_msgTypes[28].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_internal_v1_peer_proto_rawDesc), len(file_holdfast_internal_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   33,
+			NumMessages:   34,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1688,7 +1688,7 @@ type Subtask struct {
 	HomeIncarnation string `protobuf:"bytes,19,opt,name=home_incarnation,json=homeIncarnation,proto3" json:"home_incarnation,omitempty"`
 	// Chunks of LoadState that this attempt has taken.
 	LoadedChunks uint64 `protobuf:"varint,20,opt,name=loaded_chunks,json=loadedChunks,proto3" json:"loaded_chunks,omitempty"`
-	// The state of this attempt is still being filled from a savepoint.
+	// The state of this attempt is still being restored.
 	Loading         bool              `protobuf:"varint,21,opt,name=loading,proto3" json:"loading,omitempty"`
 	FinishedHandles []*v1.StateHandle `protobuf:"bytes,22,rep,name=finished_handles,json=finishedHandles,proto3" json:"finished_handles,omitempty"`
 	FinishedBytes   uint64            `protobuf:"varint,23,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`

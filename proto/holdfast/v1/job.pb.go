@@ -4808,7 +4808,9 @@ type SubtaskDescription struct {
 	// How many splits it has.
 	Splits uint32 `protobuf:"varint,16,opt,name=splits,proto3" json:"splits,omitempty"`
 	// Absent while the leader knows nothing of it.
-	Flow          *SubtaskFlow `protobuf:"bytes,17,opt,name=flow,proto3" json:"flow,omitempty"`
+	Flow *SubtaskFlow `protobuf:"bytes,17,opt,name=flow,proto3" json:"flow,omitempty"`
+	// Set while the subtask restores its state or uploads it for a checkpoint, once that has taken a second.
+	Transfer      *StateTransfer `protobuf:"bytes,25,opt,name=transfer,proto3" json:"transfer,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4962,6 +4964,94 @@ func (x *SubtaskDescription) GetFlow() *SubtaskFlow {
 	return nil
 }
 
+func (x *SubtaskDescription) GetTransfer() *StateTransfer {
+	if x != nil {
+		return x.Transfer
+	}
+	return nil
+}
+
+// StateTransfer is the progress of a restore, or of the upload for a checkpoint.
+type StateTransfer struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The checkpoint that is uploaded; 0 for a restore.
+	UploadCheckpointId uint64 `protobuf:"varint,1,opt,name=upload_checkpoint_id,json=uploadCheckpointId,proto3" json:"upload_checkpoint_id,omitempty"`
+	// Read from the checkpoint storage so far, or written to it.
+	Bytes uint64 `protobuf:"varint,2,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	// The size of what is restored; 0: not known. Files that the node already has are not read.
+	TotalBytes uint64 `protobuf:"varint,3,opt,name=total_bytes,json=totalBytes,proto3" json:"total_bytes,omitempty"`
+	// Loaded so far, if the state is rebuilt entry by entry.
+	Entries       uint64 `protobuf:"varint,4,opt,name=entries,proto3" json:"entries,omitempty"`
+	ElapsedMs     uint64 `protobuf:"varint,5,opt,name=elapsed_ms,json=elapsedMs,proto3" json:"elapsed_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StateTransfer) Reset() {
+	*x = StateTransfer{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StateTransfer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StateTransfer) ProtoMessage() {}
+
+func (x *StateTransfer) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StateTransfer.ProtoReflect.Descriptor instead.
+func (*StateTransfer) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *StateTransfer) GetUploadCheckpointId() uint64 {
+	if x != nil {
+		return x.UploadCheckpointId
+	}
+	return 0
+}
+
+func (x *StateTransfer) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *StateTransfer) GetTotalBytes() uint64 {
+	if x != nil {
+		return x.TotalBytes
+	}
+	return 0
+}
+
+func (x *StateTransfer) GetEntries() uint64 {
+	if x != nil {
+		return x.Entries
+	}
+	return 0
+}
+
+func (x *StateTransfer) GetElapsedMs() uint64 {
+	if x != nil {
+		return x.ElapsedMs
+	}
+	return 0
+}
+
 // SubtaskFlow is what went through a subtask in a second, in the last seconds, and what its time went into. Its operator is the
 // first one of a chain, which is meant as a whole.
 type SubtaskFlow struct {
@@ -4996,7 +5086,7 @@ type SubtaskFlow struct {
 
 func (x *SubtaskFlow) Reset() {
 	*x = SubtaskFlow{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[41]
+	mi := &file_holdfast_v1_job_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5008,7 +5098,7 @@ func (x *SubtaskFlow) String() string {
 func (*SubtaskFlow) ProtoMessage() {}
 
 func (x *SubtaskFlow) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[41]
+	mi := &file_holdfast_v1_job_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5021,7 +5111,7 @@ func (x *SubtaskFlow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskFlow.ProtoReflect.Descriptor instead.
 func (*SubtaskFlow) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{41}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *SubtaskFlow) GetRecordsInPerSecond() float64 {
@@ -5135,7 +5225,7 @@ type HotKey struct {
 
 func (x *HotKey) Reset() {
 	*x = HotKey{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[42]
+	mi := &file_holdfast_v1_job_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5147,7 +5237,7 @@ func (x *HotKey) String() string {
 func (*HotKey) ProtoMessage() {}
 
 func (x *HotKey) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[42]
+	mi := &file_holdfast_v1_job_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5160,7 +5250,7 @@ func (x *HotKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HotKey.ProtoReflect.Descriptor instead.
 func (*HotKey) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{42}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *HotKey) GetKey() []byte {
@@ -5192,7 +5282,7 @@ type StateSize struct {
 
 func (x *StateSize) Reset() {
 	*x = StateSize{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[43]
+	mi := &file_holdfast_v1_job_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5204,7 +5294,7 @@ func (x *StateSize) String() string {
 func (*StateSize) ProtoMessage() {}
 
 func (x *StateSize) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[43]
+	mi := &file_holdfast_v1_job_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5217,7 +5307,7 @@ func (x *StateSize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateSize.ProtoReflect.Descriptor instead.
 func (*StateSize) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{43}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *StateSize) GetName() string {
@@ -5275,7 +5365,7 @@ type ExceptionRecord struct {
 
 func (x *ExceptionRecord) Reset() {
 	*x = ExceptionRecord{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[44]
+	mi := &file_holdfast_v1_job_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5287,7 +5377,7 @@ func (x *ExceptionRecord) String() string {
 func (*ExceptionRecord) ProtoMessage() {}
 
 func (x *ExceptionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[44]
+	mi := &file_holdfast_v1_job_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5300,7 +5390,7 @@ func (x *ExceptionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExceptionRecord.ProtoReflect.Descriptor instead.
 func (*ExceptionRecord) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{44}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ExceptionRecord) GetTimeMs() int64 {
@@ -5381,7 +5471,7 @@ type CheckpointCounts struct {
 
 func (x *CheckpointCounts) Reset() {
 	*x = CheckpointCounts{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[45]
+	mi := &file_holdfast_v1_job_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5393,7 +5483,7 @@ func (x *CheckpointCounts) String() string {
 func (*CheckpointCounts) ProtoMessage() {}
 
 func (x *CheckpointCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[45]
+	mi := &file_holdfast_v1_job_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5406,7 +5496,7 @@ func (x *CheckpointCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointCounts.ProtoReflect.Descriptor instead.
 func (*CheckpointCounts) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{45}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *CheckpointCounts) GetTriggered() uint64 {
@@ -5468,7 +5558,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[46]
+	mi := &file_holdfast_v1_job_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5480,7 +5570,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[46]
+	mi := &file_holdfast_v1_job_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5493,7 +5583,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{46}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Position) GetTopic() string {
@@ -5566,7 +5656,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[47]
+	mi := &file_holdfast_v1_job_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5578,7 +5668,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[47]
+	mi := &file_holdfast_v1_job_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5591,7 +5681,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{47}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *CancelRequest) GetJob() string {
@@ -5626,7 +5716,7 @@ type CancelResponse struct {
 
 func (x *CancelResponse) Reset() {
 	*x = CancelResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[48]
+	mi := &file_holdfast_v1_job_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5638,7 +5728,7 @@ func (x *CancelResponse) String() string {
 func (*CancelResponse) ProtoMessage() {}
 
 func (x *CancelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[48]
+	mi := &file_holdfast_v1_job_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5651,7 +5741,7 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{48}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *CancelResponse) GetStatus() JobStatus {
@@ -5682,7 +5772,7 @@ type ResumeRequest struct {
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[49]
+	mi := &file_holdfast_v1_job_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5694,7 +5784,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[49]
+	mi := &file_holdfast_v1_job_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5707,7 +5797,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{49}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ResumeRequest) GetJob() string {
@@ -5740,7 +5830,7 @@ type ResumeResponse struct {
 
 func (x *ResumeResponse) Reset() {
 	*x = ResumeResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[50]
+	mi := &file_holdfast_v1_job_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5752,7 +5842,7 @@ func (x *ResumeResponse) String() string {
 func (*ResumeResponse) ProtoMessage() {}
 
 func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[50]
+	mi := &file_holdfast_v1_job_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5765,7 +5855,7 @@ func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeResponse.ProtoReflect.Descriptor instead.
 func (*ResumeResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{50}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ResumeResponse) GetStatus() JobStatus {
@@ -5786,7 +5876,7 @@ type TriggerCheckpointRequest struct {
 
 func (x *TriggerCheckpointRequest) Reset() {
 	*x = TriggerCheckpointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[51]
+	mi := &file_holdfast_v1_job_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5798,7 +5888,7 @@ func (x *TriggerCheckpointRequest) String() string {
 func (*TriggerCheckpointRequest) ProtoMessage() {}
 
 func (x *TriggerCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[51]
+	mi := &file_holdfast_v1_job_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5811,7 +5901,7 @@ func (x *TriggerCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*TriggerCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{51}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *TriggerCheckpointRequest) GetJob() string {
@@ -5838,7 +5928,7 @@ type TriggerCheckpointResponse struct {
 
 func (x *TriggerCheckpointResponse) Reset() {
 	*x = TriggerCheckpointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[52]
+	mi := &file_holdfast_v1_job_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5850,7 +5940,7 @@ func (x *TriggerCheckpointResponse) String() string {
 func (*TriggerCheckpointResponse) ProtoMessage() {}
 
 func (x *TriggerCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[52]
+	mi := &file_holdfast_v1_job_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5863,7 +5953,7 @@ func (x *TriggerCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*TriggerCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{52}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *TriggerCheckpointResponse) GetOperationId() string {
@@ -5893,7 +5983,7 @@ type TriggerSavepointRequest struct {
 
 func (x *TriggerSavepointRequest) Reset() {
 	*x = TriggerSavepointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[53]
+	mi := &file_holdfast_v1_job_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5905,7 +5995,7 @@ func (x *TriggerSavepointRequest) String() string {
 func (*TriggerSavepointRequest) ProtoMessage() {}
 
 func (x *TriggerSavepointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[53]
+	mi := &file_holdfast_v1_job_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5918,7 +6008,7 @@ func (x *TriggerSavepointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerSavepointRequest.ProtoReflect.Descriptor instead.
 func (*TriggerSavepointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{53}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *TriggerSavepointRequest) GetJob() string {
@@ -5954,7 +6044,7 @@ type TriggerSavepointResponse struct {
 
 func (x *TriggerSavepointResponse) Reset() {
 	*x = TriggerSavepointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[54]
+	mi := &file_holdfast_v1_job_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5966,7 +6056,7 @@ func (x *TriggerSavepointResponse) String() string {
 func (*TriggerSavepointResponse) ProtoMessage() {}
 
 func (x *TriggerSavepointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[54]
+	mi := &file_holdfast_v1_job_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5979,7 +6069,7 @@ func (x *TriggerSavepointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerSavepointResponse.ProtoReflect.Descriptor instead.
 func (*TriggerSavepointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{54}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *TriggerSavepointResponse) GetOperationId() string {
@@ -6020,7 +6110,7 @@ type StopRequest struct {
 
 func (x *StopRequest) Reset() {
 	*x = StopRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[55]
+	mi := &file_holdfast_v1_job_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6032,7 +6122,7 @@ func (x *StopRequest) String() string {
 func (*StopRequest) ProtoMessage() {}
 
 func (x *StopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[55]
+	mi := &file_holdfast_v1_job_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6045,7 +6135,7 @@ func (x *StopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopRequest.ProtoReflect.Descriptor instead.
 func (*StopRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{55}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *StopRequest) GetJob() string {
@@ -6095,7 +6185,7 @@ type StopResponse struct {
 
 func (x *StopResponse) Reset() {
 	*x = StopResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[56]
+	mi := &file_holdfast_v1_job_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6107,7 +6197,7 @@ func (x *StopResponse) String() string {
 func (*StopResponse) ProtoMessage() {}
 
 func (x *StopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[56]
+	mi := &file_holdfast_v1_job_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6120,7 +6210,7 @@ func (x *StopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopResponse.ProtoReflect.Descriptor instead.
 func (*StopResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{56}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *StopResponse) GetOperationId() string {
@@ -6154,7 +6244,7 @@ type DisposeSavepointRequest struct {
 
 func (x *DisposeSavepointRequest) Reset() {
 	*x = DisposeSavepointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[57]
+	mi := &file_holdfast_v1_job_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6166,7 +6256,7 @@ func (x *DisposeSavepointRequest) String() string {
 func (*DisposeSavepointRequest) ProtoMessage() {}
 
 func (x *DisposeSavepointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[57]
+	mi := &file_holdfast_v1_job_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6179,7 +6269,7 @@ func (x *DisposeSavepointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisposeSavepointRequest.ProtoReflect.Descriptor instead.
 func (*DisposeSavepointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{57}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *DisposeSavepointRequest) GetPath() string {
@@ -6198,7 +6288,7 @@ type DisposeSavepointResponse struct {
 
 func (x *DisposeSavepointResponse) Reset() {
 	*x = DisposeSavepointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[58]
+	mi := &file_holdfast_v1_job_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6210,7 +6300,7 @@ func (x *DisposeSavepointResponse) String() string {
 func (*DisposeSavepointResponse) ProtoMessage() {}
 
 func (x *DisposeSavepointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[58]
+	mi := &file_holdfast_v1_job_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6223,7 +6313,7 @@ func (x *DisposeSavepointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisposeSavepointResponse.ProtoReflect.Descriptor instead.
 func (*DisposeSavepointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{58}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *DisposeSavepointResponse) GetFiles() uint32 {
@@ -6242,7 +6332,7 @@ type GetOperationRequest struct {
 
 func (x *GetOperationRequest) Reset() {
 	*x = GetOperationRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[59]
+	mi := &file_holdfast_v1_job_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6254,7 +6344,7 @@ func (x *GetOperationRequest) String() string {
 func (*GetOperationRequest) ProtoMessage() {}
 
 func (x *GetOperationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[59]
+	mi := &file_holdfast_v1_job_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6267,7 +6357,7 @@ func (x *GetOperationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOperationRequest.ProtoReflect.Descriptor instead.
 func (*GetOperationRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{59}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *GetOperationRequest) GetOperationId() string {
@@ -6290,7 +6380,7 @@ type GetOperationResponse struct {
 
 func (x *GetOperationResponse) Reset() {
 	*x = GetOperationResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[60]
+	mi := &file_holdfast_v1_job_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6302,7 +6392,7 @@ func (x *GetOperationResponse) String() string {
 func (*GetOperationResponse) ProtoMessage() {}
 
 func (x *GetOperationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[60]
+	mi := &file_holdfast_v1_job_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6315,7 +6405,7 @@ func (x *GetOperationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOperationResponse.ProtoReflect.Descriptor instead.
 func (*GetOperationResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{60}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *GetOperationResponse) GetOperationId() string {
@@ -6355,7 +6445,7 @@ type ListCheckpointsRequest struct {
 
 func (x *ListCheckpointsRequest) Reset() {
 	*x = ListCheckpointsRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[61]
+	mi := &file_holdfast_v1_job_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6367,7 +6457,7 @@ func (x *ListCheckpointsRequest) String() string {
 func (*ListCheckpointsRequest) ProtoMessage() {}
 
 func (x *ListCheckpointsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[61]
+	mi := &file_holdfast_v1_job_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6380,7 +6470,7 @@ func (x *ListCheckpointsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointsRequest.ProtoReflect.Descriptor instead.
 func (*ListCheckpointsRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{61}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ListCheckpointsRequest) GetJob() string {
@@ -6401,7 +6491,7 @@ type ListCheckpointsResponse struct {
 
 func (x *ListCheckpointsResponse) Reset() {
 	*x = ListCheckpointsResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[62]
+	mi := &file_holdfast_v1_job_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6413,7 +6503,7 @@ func (x *ListCheckpointsResponse) String() string {
 func (*ListCheckpointsResponse) ProtoMessage() {}
 
 func (x *ListCheckpointsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[62]
+	mi := &file_holdfast_v1_job_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6426,7 +6516,7 @@ func (x *ListCheckpointsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointsResponse.ProtoReflect.Descriptor instead.
 func (*ListCheckpointsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{62}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *ListCheckpointsResponse) GetCheckpoints() []*Checkpoint {
@@ -6460,7 +6550,7 @@ type DescribeCheckpointRequest struct {
 
 func (x *DescribeCheckpointRequest) Reset() {
 	*x = DescribeCheckpointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[63]
+	mi := &file_holdfast_v1_job_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6472,7 +6562,7 @@ func (x *DescribeCheckpointRequest) String() string {
 func (*DescribeCheckpointRequest) ProtoMessage() {}
 
 func (x *DescribeCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[63]
+	mi := &file_holdfast_v1_job_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6485,7 +6575,7 @@ func (x *DescribeCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*DescribeCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{63}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *DescribeCheckpointRequest) GetJob() string {
@@ -6513,7 +6603,7 @@ type DescribeCheckpointResponse struct {
 
 func (x *DescribeCheckpointResponse) Reset() {
 	*x = DescribeCheckpointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[64]
+	mi := &file_holdfast_v1_job_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6525,7 +6615,7 @@ func (x *DescribeCheckpointResponse) String() string {
 func (*DescribeCheckpointResponse) ProtoMessage() {}
 
 func (x *DescribeCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[64]
+	mi := &file_holdfast_v1_job_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6538,7 +6628,7 @@ func (x *DescribeCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*DescribeCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{64}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *DescribeCheckpointResponse) GetCheckpoint() *Checkpoint {
@@ -6566,7 +6656,7 @@ type SubtaskName struct {
 
 func (x *SubtaskName) Reset() {
 	*x = SubtaskName{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[65]
+	mi := &file_holdfast_v1_job_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6578,7 +6668,7 @@ func (x *SubtaskName) String() string {
 func (*SubtaskName) ProtoMessage() {}
 
 func (x *SubtaskName) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[65]
+	mi := &file_holdfast_v1_job_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6591,7 +6681,7 @@ func (x *SubtaskName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskName.ProtoReflect.Descriptor instead.
 func (*SubtaskName) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{65}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *SubtaskName) GetOperatorUid() string {
@@ -6621,7 +6711,7 @@ type CheckpointSummary struct {
 
 func (x *CheckpointSummary) Reset() {
 	*x = CheckpointSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[66]
+	mi := &file_holdfast_v1_job_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6633,7 +6723,7 @@ func (x *CheckpointSummary) String() string {
 func (*CheckpointSummary) ProtoMessage() {}
 
 func (x *CheckpointSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[66]
+	mi := &file_holdfast_v1_job_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6646,7 +6736,7 @@ func (x *CheckpointSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointSummary.ProtoReflect.Descriptor instead.
 func (*CheckpointSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{66}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *CheckpointSummary) GetEndToEndMs() *StatsSummary {
@@ -6683,7 +6773,7 @@ type StatsSummary struct {
 
 func (x *StatsSummary) Reset() {
 	*x = StatsSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[67]
+	mi := &file_holdfast_v1_job_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6695,7 +6785,7 @@ func (x *StatsSummary) String() string {
 func (*StatsSummary) ProtoMessage() {}
 
 func (x *StatsSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[67]
+	mi := &file_holdfast_v1_job_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6708,7 +6798,7 @@ func (x *StatsSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsSummary.ProtoReflect.Descriptor instead.
 func (*StatsSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{67}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *StatsSummary) GetCount() uint64 {
@@ -6772,7 +6862,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[68]
+	mi := &file_holdfast_v1_job_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6784,7 +6874,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[68]
+	mi := &file_holdfast_v1_job_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6797,7 +6887,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{68}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Checkpoint) GetId() uint64 {
@@ -6937,7 +7027,7 @@ type StateHandle struct {
 
 func (x *StateHandle) Reset() {
 	*x = StateHandle{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[69]
+	mi := &file_holdfast_v1_job_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6949,7 +7039,7 @@ func (x *StateHandle) String() string {
 func (*StateHandle) ProtoMessage() {}
 
 func (x *StateHandle) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[69]
+	mi := &file_holdfast_v1_job_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6962,7 +7052,7 @@ func (x *StateHandle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandle.ProtoReflect.Descriptor instead.
 func (*StateHandle) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{69}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *StateHandle) GetFile() string {
@@ -7056,7 +7146,7 @@ type SubtaskAck struct {
 
 func (x *SubtaskAck) Reset() {
 	*x = SubtaskAck{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[70]
+	mi := &file_holdfast_v1_job_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7068,7 +7158,7 @@ func (x *SubtaskAck) String() string {
 func (*SubtaskAck) ProtoMessage() {}
 
 func (x *SubtaskAck) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[70]
+	mi := &file_holdfast_v1_job_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7081,7 +7171,7 @@ func (x *SubtaskAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskAck.ProtoReflect.Descriptor instead.
 func (*SubtaskAck) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{70}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *SubtaskAck) GetSubtaskId() uint64 {
@@ -7229,7 +7319,7 @@ type SubtaskCheckpointTimes struct {
 
 func (x *SubtaskCheckpointTimes) Reset() {
 	*x = SubtaskCheckpointTimes{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[71]
+	mi := &file_holdfast_v1_job_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7241,7 +7331,7 @@ func (x *SubtaskCheckpointTimes) String() string {
 func (*SubtaskCheckpointTimes) ProtoMessage() {}
 
 func (x *SubtaskCheckpointTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[71]
+	mi := &file_holdfast_v1_job_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7254,7 +7344,7 @@ func (x *SubtaskCheckpointTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskCheckpointTimes.ProtoReflect.Descriptor instead.
 func (*SubtaskCheckpointTimes) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{71}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *SubtaskCheckpointTimes) GetStartDelayUs() uint64 {
@@ -7336,7 +7426,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[72]
+	mi := &file_holdfast_v1_job_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7348,7 +7438,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[72]
+	mi := &file_holdfast_v1_job_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7361,7 +7451,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{72}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *WatchRequest) GetJob() string {
@@ -7380,7 +7470,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[73]
+	mi := &file_holdfast_v1_job_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7392,7 +7482,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[73]
+	mi := &file_holdfast_v1_job_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7405,7 +7495,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{73}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *WatchResponse) GetJob() *JobDescription {
@@ -7430,7 +7520,7 @@ type ResolveSinkRequest struct {
 
 func (x *ResolveSinkRequest) Reset() {
 	*x = ResolveSinkRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[74]
+	mi := &file_holdfast_v1_job_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7442,7 +7532,7 @@ func (x *ResolveSinkRequest) String() string {
 func (*ResolveSinkRequest) ProtoMessage() {}
 
 func (x *ResolveSinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[74]
+	mi := &file_holdfast_v1_job_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7455,7 +7545,7 @@ func (x *ResolveSinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveSinkRequest.ProtoReflect.Descriptor instead.
 func (*ResolveSinkRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{74}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ResolveSinkRequest) GetJob() string {
@@ -7494,7 +7584,7 @@ type ResolveSinkResponse struct {
 
 func (x *ResolveSinkResponse) Reset() {
 	*x = ResolveSinkResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[75]
+	mi := &file_holdfast_v1_job_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7506,7 +7596,7 @@ func (x *ResolveSinkResponse) String() string {
 func (*ResolveSinkResponse) ProtoMessage() {}
 
 func (x *ResolveSinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[75]
+	mi := &file_holdfast_v1_job_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7519,7 +7609,7 @@ func (x *ResolveSinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveSinkResponse.ProtoReflect.Descriptor instead.
 func (*ResolveSinkResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{75}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{76}
 }
 
 type RedirectSinkRequest struct {
@@ -7541,7 +7631,7 @@ type RedirectSinkRequest struct {
 
 func (x *RedirectSinkRequest) Reset() {
 	*x = RedirectSinkRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[76]
+	mi := &file_holdfast_v1_job_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7553,7 +7643,7 @@ func (x *RedirectSinkRequest) String() string {
 func (*RedirectSinkRequest) ProtoMessage() {}
 
 func (x *RedirectSinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[76]
+	mi := &file_holdfast_v1_job_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7566,7 +7656,7 @@ func (x *RedirectSinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedirectSinkRequest.ProtoReflect.Descriptor instead.
 func (*RedirectSinkRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{76}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *RedirectSinkRequest) GetJob() string {
@@ -7619,7 +7709,7 @@ type RedirectSinkResponse struct {
 
 func (x *RedirectSinkResponse) Reset() {
 	*x = RedirectSinkResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[77]
+	mi := &file_holdfast_v1_job_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7631,7 +7721,7 @@ func (x *RedirectSinkResponse) String() string {
 func (*RedirectSinkResponse) ProtoMessage() {}
 
 func (x *RedirectSinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[77]
+	mi := &file_holdfast_v1_job_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7644,7 +7734,7 @@ func (x *RedirectSinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedirectSinkResponse.ProtoReflect.Descriptor instead.
 func (*RedirectSinkResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{77}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{78}
 }
 
 type DiscardOutputRequest struct {
@@ -7663,7 +7753,7 @@ type DiscardOutputRequest struct {
 
 func (x *DiscardOutputRequest) Reset() {
 	*x = DiscardOutputRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[78]
+	mi := &file_holdfast_v1_job_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7675,7 +7765,7 @@ func (x *DiscardOutputRequest) String() string {
 func (*DiscardOutputRequest) ProtoMessage() {}
 
 func (x *DiscardOutputRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[78]
+	mi := &file_holdfast_v1_job_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7688,7 +7778,7 @@ func (x *DiscardOutputRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardOutputRequest.ProtoReflect.Descriptor instead.
 func (*DiscardOutputRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{78}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *DiscardOutputRequest) GetJob() string {
@@ -7734,7 +7824,7 @@ type DiscardOutputResponse struct {
 
 func (x *DiscardOutputResponse) Reset() {
 	*x = DiscardOutputResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[79]
+	mi := &file_holdfast_v1_job_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7746,7 +7836,7 @@ func (x *DiscardOutputResponse) String() string {
 func (*DiscardOutputResponse) ProtoMessage() {}
 
 func (x *DiscardOutputResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[79]
+	mi := &file_holdfast_v1_job_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7759,7 +7849,7 @@ func (x *DiscardOutputResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardOutputResponse.ProtoReflect.Descriptor instead.
 func (*DiscardOutputResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{79}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{80}
 }
 
 type RollbackRequest struct {
@@ -7777,7 +7867,7 @@ type RollbackRequest struct {
 
 func (x *RollbackRequest) Reset() {
 	*x = RollbackRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[80]
+	mi := &file_holdfast_v1_job_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7789,7 +7879,7 @@ func (x *RollbackRequest) String() string {
 func (*RollbackRequest) ProtoMessage() {}
 
 func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[80]
+	mi := &file_holdfast_v1_job_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7802,7 +7892,7 @@ func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackRequest.ProtoReflect.Descriptor instead.
 func (*RollbackRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{80}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *RollbackRequest) GetJob() string {
@@ -7844,7 +7934,7 @@ type RollbackResponse struct {
 
 func (x *RollbackResponse) Reset() {
 	*x = RollbackResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[81]
+	mi := &file_holdfast_v1_job_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7856,7 +7946,7 @@ func (x *RollbackResponse) String() string {
 func (*RollbackResponse) ProtoMessage() {}
 
 func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[81]
+	mi := &file_holdfast_v1_job_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7869,7 +7959,7 @@ func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackResponse.ProtoReflect.Descriptor instead.
 func (*RollbackResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{81}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *RollbackResponse) GetGeneration() uint32 {
@@ -7898,7 +7988,7 @@ type LockRequest struct {
 
 func (x *LockRequest) Reset() {
 	*x = LockRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[82]
+	mi := &file_holdfast_v1_job_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7910,7 +8000,7 @@ func (x *LockRequest) String() string {
 func (*LockRequest) ProtoMessage() {}
 
 func (x *LockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[82]
+	mi := &file_holdfast_v1_job_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7923,7 +8013,7 @@ func (x *LockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRequest.ProtoReflect.Descriptor instead.
 func (*LockRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{82}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *LockRequest) GetJob() string {
@@ -7956,7 +8046,7 @@ type LockResponse struct {
 
 func (x *LockResponse) Reset() {
 	*x = LockResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[83]
+	mi := &file_holdfast_v1_job_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7968,7 +8058,7 @@ func (x *LockResponse) String() string {
 func (*LockResponse) ProtoMessage() {}
 
 func (x *LockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[83]
+	mi := &file_holdfast_v1_job_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7981,7 +8071,7 @@ func (x *LockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockResponse.ProtoReflect.Descriptor instead.
 func (*LockResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{83}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *LockResponse) GetGeneration() uint32 {
@@ -8007,7 +8097,7 @@ type SeekRequest struct {
 
 func (x *SeekRequest) Reset() {
 	*x = SeekRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[84]
+	mi := &file_holdfast_v1_job_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8019,7 +8109,7 @@ func (x *SeekRequest) String() string {
 func (*SeekRequest) ProtoMessage() {}
 
 func (x *SeekRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[84]
+	mi := &file_holdfast_v1_job_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8032,7 +8122,7 @@ func (x *SeekRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekRequest.ProtoReflect.Descriptor instead.
 func (*SeekRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{84}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *SeekRequest) GetJob() string {
@@ -8085,7 +8175,7 @@ type RescaleRequest struct {
 
 func (x *RescaleRequest) Reset() {
 	*x = RescaleRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[85]
+	mi := &file_holdfast_v1_job_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8097,7 +8187,7 @@ func (x *RescaleRequest) String() string {
 func (*RescaleRequest) ProtoMessage() {}
 
 func (x *RescaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[85]
+	mi := &file_holdfast_v1_job_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8110,7 +8200,7 @@ func (x *RescaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleRequest.ProtoReflect.Descriptor instead.
 func (*RescaleRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{85}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *RescaleRequest) GetJob() string {
@@ -8152,7 +8242,7 @@ type RescaleResponse struct {
 
 func (x *RescaleResponse) Reset() {
 	*x = RescaleResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[86]
+	mi := &file_holdfast_v1_job_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8164,7 +8254,7 @@ func (x *RescaleResponse) String() string {
 func (*RescaleResponse) ProtoMessage() {}
 
 func (x *RescaleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[86]
+	mi := &file_holdfast_v1_job_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8177,7 +8267,7 @@ func (x *RescaleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleResponse.ProtoReflect.Descriptor instead.
 func (*RescaleResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{86}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *RescaleResponse) GetJobId() string {
@@ -8207,7 +8297,7 @@ type ParallelismChange struct {
 
 func (x *ParallelismChange) Reset() {
 	*x = ParallelismChange{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[87]
+	mi := &file_holdfast_v1_job_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8219,7 +8309,7 @@ func (x *ParallelismChange) String() string {
 func (*ParallelismChange) ProtoMessage() {}
 
 func (x *ParallelismChange) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[87]
+	mi := &file_holdfast_v1_job_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8232,7 +8322,7 @@ func (x *ParallelismChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParallelismChange.ProtoReflect.Descriptor instead.
 func (*ParallelismChange) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{87}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *ParallelismChange) GetOperatorUid() string {
@@ -8279,7 +8369,7 @@ type SeekTarget struct {
 
 func (x *SeekTarget) Reset() {
 	*x = SeekTarget{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[88]
+	mi := &file_holdfast_v1_job_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8291,7 +8381,7 @@ func (x *SeekTarget) String() string {
 func (*SeekTarget) ProtoMessage() {}
 
 func (x *SeekTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[88]
+	mi := &file_holdfast_v1_job_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8304,7 +8394,7 @@ func (x *SeekTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekTarget.ProtoReflect.Descriptor instead.
 func (*SeekTarget) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{88}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *SeekTarget) GetTo() isSeekTarget_To {
@@ -8389,7 +8479,7 @@ type SeekOffsets struct {
 
 func (x *SeekOffsets) Reset() {
 	*x = SeekOffsets{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[89]
+	mi := &file_holdfast_v1_job_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8401,7 +8491,7 @@ func (x *SeekOffsets) String() string {
 func (*SeekOffsets) ProtoMessage() {}
 
 func (x *SeekOffsets) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[89]
+	mi := &file_holdfast_v1_job_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8414,7 +8504,7 @@ func (x *SeekOffsets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekOffsets.ProtoReflect.Descriptor instead.
 func (*SeekOffsets) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{89}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *SeekOffsets) GetPositions() []*Position {
@@ -8433,7 +8523,7 @@ type SeekResponse struct {
 
 func (x *SeekResponse) Reset() {
 	*x = SeekResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[90]
+	mi := &file_holdfast_v1_job_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8445,7 +8535,7 @@ func (x *SeekResponse) String() string {
 func (*SeekResponse) ProtoMessage() {}
 
 func (x *SeekResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[90]
+	mi := &file_holdfast_v1_job_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8458,7 +8548,7 @@ func (x *SeekResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekResponse.ProtoReflect.Descriptor instead.
 func (*SeekResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{90}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *SeekResponse) GetSplits() []*SeekSplit {
@@ -8482,7 +8572,7 @@ type SeekSplit struct {
 
 func (x *SeekSplit) Reset() {
 	*x = SeekSplit{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[91]
+	mi := &file_holdfast_v1_job_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8494,7 +8584,7 @@ func (x *SeekSplit) String() string {
 func (*SeekSplit) ProtoMessage() {}
 
 func (x *SeekSplit) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[91]
+	mi := &file_holdfast_v1_job_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8507,7 +8597,7 @@ func (x *SeekSplit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekSplit.ProtoReflect.Descriptor instead.
 func (*SeekSplit) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{91}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *SeekSplit) GetTopic() string {
@@ -8548,7 +8638,7 @@ type ReportProcessExitRequest struct {
 
 func (x *ReportProcessExitRequest) Reset() {
 	*x = ReportProcessExitRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[92]
+	mi := &file_holdfast_v1_job_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8560,7 +8650,7 @@ func (x *ReportProcessExitRequest) String() string {
 func (*ReportProcessExitRequest) ProtoMessage() {}
 
 func (x *ReportProcessExitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[92]
+	mi := &file_holdfast_v1_job_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8573,7 +8663,7 @@ func (x *ReportProcessExitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProcessExitRequest.ProtoReflect.Descriptor instead.
 func (*ReportProcessExitRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{92}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ReportProcessExitRequest) GetProcessId() string {
@@ -8591,7 +8681,7 @@ type ReportProcessExitResponse struct {
 
 func (x *ReportProcessExitResponse) Reset() {
 	*x = ReportProcessExitResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[93]
+	mi := &file_holdfast_v1_job_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8603,7 +8693,7 @@ func (x *ReportProcessExitResponse) String() string {
 func (*ReportProcessExitResponse) ProtoMessage() {}
 
 func (x *ReportProcessExitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[93]
+	mi := &file_holdfast_v1_job_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8616,7 +8706,7 @@ func (x *ReportProcessExitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProcessExitResponse.ProtoReflect.Descriptor instead.
 func (*ReportProcessExitResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{93}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{94}
 }
 
 var File_holdfast_v1_job_proto protoreflect.FileDescriptor
@@ -8957,7 +9047,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\tnode_name\x18\f \x01(\tR\bnodeName\x12\x16\n" +
 	"\x06newest\x18\r \x01(\x04R\x06newest\x12\x16\n" +
 	"\x06topics\x18\x0e \x03(\tR\x06topics\x12+\n" +
-	"\x11bootstrap_servers\x18\x0f \x01(\tR\x10bootstrapServers\"\xf9\x04\n" +
+	"\x11bootstrap_servers\x18\x0f \x01(\tR\x10bootstrapServers\"\xb1\x05\n" +
 	"\x12SubtaskDescription\x12!\n" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\rR\x05index\x122\n" +
@@ -8978,7 +9068,16 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"process_id\x18\x0e \x01(\tR\tprocessId\x12\x1b\n" +
 	"\tnode_name\x18\x0f \x01(\tR\bnodeName\x12\x16\n" +
 	"\x06splits\x18\x10 \x01(\rR\x06splits\x12,\n" +
-	"\x04flow\x18\x11 \x01(\v2\x18.holdfast.v1.SubtaskFlowR\x04flow\"\xfd\x06\n" +
+	"\x04flow\x18\x11 \x01(\v2\x18.holdfast.v1.SubtaskFlowR\x04flow\x126\n" +
+	"\btransfer\x18\x19 \x01(\v2\x1a.holdfast.v1.StateTransferR\btransfer\"\xb1\x01\n" +
+	"\rStateTransfer\x120\n" +
+	"\x14upload_checkpoint_id\x18\x01 \x01(\x04R\x12uploadCheckpointId\x12\x14\n" +
+	"\x05bytes\x18\x02 \x01(\x04R\x05bytes\x12\x1f\n" +
+	"\vtotal_bytes\x18\x03 \x01(\x04R\n" +
+	"totalBytes\x12\x18\n" +
+	"\aentries\x18\x04 \x01(\x04R\aentries\x12\x1d\n" +
+	"\n" +
+	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\xfd\x06\n" +
 	"\vSubtaskFlow\x121\n" +
 	"\x15records_in_per_second\x18\x01 \x01(\x01R\x12recordsInPerSecond\x122\n" +
 	"\x13bytes_in_per_second\x18\x02 \x01(\x01H\x00R\x10bytesInPerSecond\x88\x01\x01\x128\n" +
@@ -9459,7 +9558,7 @@ func file_holdfast_v1_job_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 22)
-var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 99)
+var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 100)
 var file_holdfast_v1_job_proto_goTypes = []any{
 	(RecordErrorAction)(0),             // 0: holdfast.v1.RecordErrorAction
 	(OperatorKind)(0),                  // 1: holdfast.v1.OperatorKind
@@ -9524,65 +9623,66 @@ var file_holdfast_v1_job_proto_goTypes = []any{
 	(*Generation)(nil),                 // 60: holdfast.v1.Generation
 	(*SinkDescription)(nil),            // 61: holdfast.v1.SinkDescription
 	(*SubtaskDescription)(nil),         // 62: holdfast.v1.SubtaskDescription
-	(*SubtaskFlow)(nil),                // 63: holdfast.v1.SubtaskFlow
-	(*HotKey)(nil),                     // 64: holdfast.v1.HotKey
-	(*StateSize)(nil),                  // 65: holdfast.v1.StateSize
-	(*ExceptionRecord)(nil),            // 66: holdfast.v1.ExceptionRecord
-	(*CheckpointCounts)(nil),           // 67: holdfast.v1.CheckpointCounts
-	(*Position)(nil),                   // 68: holdfast.v1.Position
-	(*CancelRequest)(nil),              // 69: holdfast.v1.CancelRequest
-	(*CancelResponse)(nil),             // 70: holdfast.v1.CancelResponse
-	(*ResumeRequest)(nil),              // 71: holdfast.v1.ResumeRequest
-	(*ResumeResponse)(nil),             // 72: holdfast.v1.ResumeResponse
-	(*TriggerCheckpointRequest)(nil),   // 73: holdfast.v1.TriggerCheckpointRequest
-	(*TriggerCheckpointResponse)(nil),  // 74: holdfast.v1.TriggerCheckpointResponse
-	(*TriggerSavepointRequest)(nil),    // 75: holdfast.v1.TriggerSavepointRequest
-	(*TriggerSavepointResponse)(nil),   // 76: holdfast.v1.TriggerSavepointResponse
-	(*StopRequest)(nil),                // 77: holdfast.v1.StopRequest
-	(*StopResponse)(nil),               // 78: holdfast.v1.StopResponse
-	(*DisposeSavepointRequest)(nil),    // 79: holdfast.v1.DisposeSavepointRequest
-	(*DisposeSavepointResponse)(nil),   // 80: holdfast.v1.DisposeSavepointResponse
-	(*GetOperationRequest)(nil),        // 81: holdfast.v1.GetOperationRequest
-	(*GetOperationResponse)(nil),       // 82: holdfast.v1.GetOperationResponse
-	(*ListCheckpointsRequest)(nil),     // 83: holdfast.v1.ListCheckpointsRequest
-	(*ListCheckpointsResponse)(nil),    // 84: holdfast.v1.ListCheckpointsResponse
-	(*DescribeCheckpointRequest)(nil),  // 85: holdfast.v1.DescribeCheckpointRequest
-	(*DescribeCheckpointResponse)(nil), // 86: holdfast.v1.DescribeCheckpointResponse
-	(*SubtaskName)(nil),                // 87: holdfast.v1.SubtaskName
-	(*CheckpointSummary)(nil),          // 88: holdfast.v1.CheckpointSummary
-	(*StatsSummary)(nil),               // 89: holdfast.v1.StatsSummary
-	(*Checkpoint)(nil),                 // 90: holdfast.v1.Checkpoint
-	(*StateHandle)(nil),                // 91: holdfast.v1.StateHandle
-	(*SubtaskAck)(nil),                 // 92: holdfast.v1.SubtaskAck
-	(*SubtaskCheckpointTimes)(nil),     // 93: holdfast.v1.SubtaskCheckpointTimes
-	(*WatchRequest)(nil),               // 94: holdfast.v1.WatchRequest
-	(*WatchResponse)(nil),              // 95: holdfast.v1.WatchResponse
-	(*ResolveSinkRequest)(nil),         // 96: holdfast.v1.ResolveSinkRequest
-	(*ResolveSinkResponse)(nil),        // 97: holdfast.v1.ResolveSinkResponse
-	(*RedirectSinkRequest)(nil),        // 98: holdfast.v1.RedirectSinkRequest
-	(*RedirectSinkResponse)(nil),       // 99: holdfast.v1.RedirectSinkResponse
-	(*DiscardOutputRequest)(nil),       // 100: holdfast.v1.DiscardOutputRequest
-	(*DiscardOutputResponse)(nil),      // 101: holdfast.v1.DiscardOutputResponse
-	(*RollbackRequest)(nil),            // 102: holdfast.v1.RollbackRequest
-	(*RollbackResponse)(nil),           // 103: holdfast.v1.RollbackResponse
-	(*LockRequest)(nil),                // 104: holdfast.v1.LockRequest
-	(*LockResponse)(nil),               // 105: holdfast.v1.LockResponse
-	(*SeekRequest)(nil),                // 106: holdfast.v1.SeekRequest
-	(*RescaleRequest)(nil),             // 107: holdfast.v1.RescaleRequest
-	(*RescaleResponse)(nil),            // 108: holdfast.v1.RescaleResponse
-	(*ParallelismChange)(nil),          // 109: holdfast.v1.ParallelismChange
-	(*SeekTarget)(nil),                 // 110: holdfast.v1.SeekTarget
-	(*SeekOffsets)(nil),                // 111: holdfast.v1.SeekOffsets
-	(*SeekResponse)(nil),               // 112: holdfast.v1.SeekResponse
-	(*SeekSplit)(nil),                  // 113: holdfast.v1.SeekSplit
-	(*ReportProcessExitRequest)(nil),   // 114: holdfast.v1.ReportProcessExitRequest
-	(*ReportProcessExitResponse)(nil),  // 115: holdfast.v1.ReportProcessExitResponse
-	nil,                                // 116: holdfast.v1.SourceSpec.PropertiesEntry
-	nil,                                // 117: holdfast.v1.SinkSpec.PropertiesEntry
-	nil,                                // 118: holdfast.v1.StateBackend.OptionsEntry
-	nil,                                // 119: holdfast.v1.RedirectSinkRequest.TopicsEntry
-	nil,                                // 120: holdfast.v1.RedirectSinkRequest.PropertiesEntry
-	(*Error)(nil),                      // 121: holdfast.v1.Error
+	(*StateTransfer)(nil),              // 63: holdfast.v1.StateTransfer
+	(*SubtaskFlow)(nil),                // 64: holdfast.v1.SubtaskFlow
+	(*HotKey)(nil),                     // 65: holdfast.v1.HotKey
+	(*StateSize)(nil),                  // 66: holdfast.v1.StateSize
+	(*ExceptionRecord)(nil),            // 67: holdfast.v1.ExceptionRecord
+	(*CheckpointCounts)(nil),           // 68: holdfast.v1.CheckpointCounts
+	(*Position)(nil),                   // 69: holdfast.v1.Position
+	(*CancelRequest)(nil),              // 70: holdfast.v1.CancelRequest
+	(*CancelResponse)(nil),             // 71: holdfast.v1.CancelResponse
+	(*ResumeRequest)(nil),              // 72: holdfast.v1.ResumeRequest
+	(*ResumeResponse)(nil),             // 73: holdfast.v1.ResumeResponse
+	(*TriggerCheckpointRequest)(nil),   // 74: holdfast.v1.TriggerCheckpointRequest
+	(*TriggerCheckpointResponse)(nil),  // 75: holdfast.v1.TriggerCheckpointResponse
+	(*TriggerSavepointRequest)(nil),    // 76: holdfast.v1.TriggerSavepointRequest
+	(*TriggerSavepointResponse)(nil),   // 77: holdfast.v1.TriggerSavepointResponse
+	(*StopRequest)(nil),                // 78: holdfast.v1.StopRequest
+	(*StopResponse)(nil),               // 79: holdfast.v1.StopResponse
+	(*DisposeSavepointRequest)(nil),    // 80: holdfast.v1.DisposeSavepointRequest
+	(*DisposeSavepointResponse)(nil),   // 81: holdfast.v1.DisposeSavepointResponse
+	(*GetOperationRequest)(nil),        // 82: holdfast.v1.GetOperationRequest
+	(*GetOperationResponse)(nil),       // 83: holdfast.v1.GetOperationResponse
+	(*ListCheckpointsRequest)(nil),     // 84: holdfast.v1.ListCheckpointsRequest
+	(*ListCheckpointsResponse)(nil),    // 85: holdfast.v1.ListCheckpointsResponse
+	(*DescribeCheckpointRequest)(nil),  // 86: holdfast.v1.DescribeCheckpointRequest
+	(*DescribeCheckpointResponse)(nil), // 87: holdfast.v1.DescribeCheckpointResponse
+	(*SubtaskName)(nil),                // 88: holdfast.v1.SubtaskName
+	(*CheckpointSummary)(nil),          // 89: holdfast.v1.CheckpointSummary
+	(*StatsSummary)(nil),               // 90: holdfast.v1.StatsSummary
+	(*Checkpoint)(nil),                 // 91: holdfast.v1.Checkpoint
+	(*StateHandle)(nil),                // 92: holdfast.v1.StateHandle
+	(*SubtaskAck)(nil),                 // 93: holdfast.v1.SubtaskAck
+	(*SubtaskCheckpointTimes)(nil),     // 94: holdfast.v1.SubtaskCheckpointTimes
+	(*WatchRequest)(nil),               // 95: holdfast.v1.WatchRequest
+	(*WatchResponse)(nil),              // 96: holdfast.v1.WatchResponse
+	(*ResolveSinkRequest)(nil),         // 97: holdfast.v1.ResolveSinkRequest
+	(*ResolveSinkResponse)(nil),        // 98: holdfast.v1.ResolveSinkResponse
+	(*RedirectSinkRequest)(nil),        // 99: holdfast.v1.RedirectSinkRequest
+	(*RedirectSinkResponse)(nil),       // 100: holdfast.v1.RedirectSinkResponse
+	(*DiscardOutputRequest)(nil),       // 101: holdfast.v1.DiscardOutputRequest
+	(*DiscardOutputResponse)(nil),      // 102: holdfast.v1.DiscardOutputResponse
+	(*RollbackRequest)(nil),            // 103: holdfast.v1.RollbackRequest
+	(*RollbackResponse)(nil),           // 104: holdfast.v1.RollbackResponse
+	(*LockRequest)(nil),                // 105: holdfast.v1.LockRequest
+	(*LockResponse)(nil),               // 106: holdfast.v1.LockResponse
+	(*SeekRequest)(nil),                // 107: holdfast.v1.SeekRequest
+	(*RescaleRequest)(nil),             // 108: holdfast.v1.RescaleRequest
+	(*RescaleResponse)(nil),            // 109: holdfast.v1.RescaleResponse
+	(*ParallelismChange)(nil),          // 110: holdfast.v1.ParallelismChange
+	(*SeekTarget)(nil),                 // 111: holdfast.v1.SeekTarget
+	(*SeekOffsets)(nil),                // 112: holdfast.v1.SeekOffsets
+	(*SeekResponse)(nil),               // 113: holdfast.v1.SeekResponse
+	(*SeekSplit)(nil),                  // 114: holdfast.v1.SeekSplit
+	(*ReportProcessExitRequest)(nil),   // 115: holdfast.v1.ReportProcessExitRequest
+	(*ReportProcessExitResponse)(nil),  // 116: holdfast.v1.ReportProcessExitResponse
+	nil,                                // 117: holdfast.v1.SourceSpec.PropertiesEntry
+	nil,                                // 118: holdfast.v1.SinkSpec.PropertiesEntry
+	nil,                                // 119: holdfast.v1.StateBackend.OptionsEntry
+	nil,                                // 120: holdfast.v1.RedirectSinkRequest.TopicsEntry
+	nil,                                // 121: holdfast.v1.RedirectSinkRequest.PropertiesEntry
+	(*Error)(nil),                      // 122: holdfast.v1.Error
 }
 var file_holdfast_v1_job_proto_depIdxs = []int32{
 	23,  // 0: holdfast.v1.JobSpec.operators:type_name -> holdfast.v1.Operator
@@ -9610,9 +9710,9 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	34,  // 22: holdfast.v1.OperatorStateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
 	5,   // 23: holdfast.v1.StateTtl.update_type:type_name -> holdfast.v1.TtlUpdateType
 	6,   // 24: holdfast.v1.StateTtl.visibility:type_name -> holdfast.v1.TtlVisibility
-	116, // 25: holdfast.v1.SourceSpec.properties:type_name -> holdfast.v1.SourceSpec.PropertiesEntry
+	117, // 25: holdfast.v1.SourceSpec.properties:type_name -> holdfast.v1.SourceSpec.PropertiesEntry
 	7,   // 26: holdfast.v1.SinkSpec.delivery_guarantee:type_name -> holdfast.v1.DeliveryGuarantee
-	117, // 27: holdfast.v1.SinkSpec.properties:type_name -> holdfast.v1.SinkSpec.PropertiesEntry
+	118, // 27: holdfast.v1.SinkSpec.properties:type_name -> holdfast.v1.SinkSpec.PropertiesEntry
 	10,  // 28: holdfast.v1.CheckpointConfig.mode:type_name -> holdfast.v1.CheckpointMode
 	8,   // 29: holdfast.v1.CheckpointConfig.storage:type_name -> holdfast.v1.CheckpointStorage
 	9,   // 30: holdfast.v1.CheckpointConfig.retention:type_name -> holdfast.v1.CheckpointRetention
@@ -9620,7 +9720,7 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	42,  // 32: holdfast.v1.RestartStrategy.fixed_delay:type_name -> holdfast.v1.FixedDelay
 	44,  // 33: holdfast.v1.RestartStrategy.exponential_delay:type_name -> holdfast.v1.ExponentialDelay
 	43,  // 34: holdfast.v1.RestartStrategy.failure_rate:type_name -> holdfast.v1.FailureRate
-	118, // 35: holdfast.v1.StateBackend.options:type_name -> holdfast.v1.StateBackend.OptionsEntry
+	119, // 35: holdfast.v1.StateBackend.options:type_name -> holdfast.v1.StateBackend.OptionsEntry
 	22,  // 36: holdfast.v1.SubmitRequest.spec:type_name -> holdfast.v1.JobSpec
 	47,  // 37: holdfast.v1.SubmitRequest.restore:type_name -> holdfast.v1.RestoreFrom
 	14,  // 38: holdfast.v1.RestoreFrom.claim_mode:type_name -> holdfast.v1.ClaimMode
@@ -9638,106 +9738,107 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	55,  // 50: holdfast.v1.JobDescription.summary:type_name -> holdfast.v1.JobSummary
 	22,  // 51: holdfast.v1.JobDescription.spec:type_name -> holdfast.v1.JobSpec
 	62,  // 52: holdfast.v1.JobDescription.subtasks:type_name -> holdfast.v1.SubtaskDescription
-	121, // 53: holdfast.v1.JobDescription.reason:type_name -> holdfast.v1.Error
-	66,  // 54: holdfast.v1.JobDescription.exceptions:type_name -> holdfast.v1.ExceptionRecord
-	67,  // 55: holdfast.v1.JobDescription.checkpoint_counts:type_name -> holdfast.v1.CheckpointCounts
+	122, // 53: holdfast.v1.JobDescription.reason:type_name -> holdfast.v1.Error
+	67,  // 54: holdfast.v1.JobDescription.exceptions:type_name -> holdfast.v1.ExceptionRecord
+	68,  // 55: holdfast.v1.JobDescription.checkpoint_counts:type_name -> holdfast.v1.CheckpointCounts
 	61,  // 56: holdfast.v1.JobDescription.sinks:type_name -> holdfast.v1.SinkDescription
 	60,  // 57: holdfast.v1.JobDescription.generations:type_name -> holdfast.v1.Generation
 	59,  // 58: holdfast.v1.JobDescription.parallelism_overrides:type_name -> holdfast.v1.ParallelismOverride
 	27,  // 59: holdfast.v1.JobDescription.totals:type_name -> holdfast.v1.OperatorTotals
 	15,  // 60: holdfast.v1.Generation.status:type_name -> holdfast.v1.GenerationStatus
-	121, // 61: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
-	121, // 62: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
+	122, // 61: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
+	122, // 62: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
 	12,  // 63: holdfast.v1.SubtaskDescription.status:type_name -> holdfast.v1.SubtaskStatus
-	68,  // 64: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
-	65,  // 65: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
-	63,  // 66: holdfast.v1.SubtaskDescription.flow:type_name -> holdfast.v1.SubtaskFlow
-	64,  // 67: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
-	27,  // 68: holdfast.v1.SubtaskFlow.totals:type_name -> holdfast.v1.OperatorTotals
-	121, // 69: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
-	16,  // 70: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
-	11,  // 71: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
-	11,  // 72: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
-	17,  // 73: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
-	90,  // 74: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	121, // 75: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
-	90,  // 76: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
-	67,  // 77: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
-	88,  // 78: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
-	90,  // 79: holdfast.v1.DescribeCheckpointResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	87,  // 80: holdfast.v1.DescribeCheckpointResponse.missing:type_name -> holdfast.v1.SubtaskName
-	89,  // 81: holdfast.v1.CheckpointSummary.end_to_end_ms:type_name -> holdfast.v1.StatsSummary
-	89,  // 82: holdfast.v1.CheckpointSummary.state_bytes:type_name -> holdfast.v1.StatsSummary
-	89,  // 83: holdfast.v1.CheckpointSummary.flushed_bytes:type_name -> holdfast.v1.StatsSummary
-	18,  // 84: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
-	19,  // 85: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
-	92,  // 86: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
-	121, // 87: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
-	20,  // 88: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
-	21,  // 89: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
-	121, // 90: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
-	68,  // 91: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
-	93,  // 92: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
-	91,  // 93: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
-	32,  // 94: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
-	27,  // 95: holdfast.v1.SubtaskAck.totals:type_name -> holdfast.v1.OperatorTotals
-	58,  // 96: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
-	119, // 97: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
-	120, // 98: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
-	110, // 99: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
-	109, // 100: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
-	111, // 101: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
-	68,  // 102: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
-	113, // 103: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
-	46,  // 104: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
-	49,  // 105: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
-	53,  // 106: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
-	56,  // 107: holdfast.v1.JobService.Describe:input_type -> holdfast.v1.DescribeRequest
-	69,  // 108: holdfast.v1.JobService.Cancel:input_type -> holdfast.v1.CancelRequest
-	71,  // 109: holdfast.v1.JobService.Resume:input_type -> holdfast.v1.ResumeRequest
-	77,  // 110: holdfast.v1.JobService.Stop:input_type -> holdfast.v1.StopRequest
-	75,  // 111: holdfast.v1.JobService.TriggerSavepoint:input_type -> holdfast.v1.TriggerSavepointRequest
-	79,  // 112: holdfast.v1.JobService.DisposeSavepoint:input_type -> holdfast.v1.DisposeSavepointRequest
-	73,  // 113: holdfast.v1.JobService.TriggerCheckpoint:input_type -> holdfast.v1.TriggerCheckpointRequest
-	81,  // 114: holdfast.v1.JobService.GetOperation:input_type -> holdfast.v1.GetOperationRequest
-	83,  // 115: holdfast.v1.JobService.ListCheckpoints:input_type -> holdfast.v1.ListCheckpointsRequest
-	85,  // 116: holdfast.v1.JobService.DescribeCheckpoint:input_type -> holdfast.v1.DescribeCheckpointRequest
-	94,  // 117: holdfast.v1.JobService.Watch:input_type -> holdfast.v1.WatchRequest
-	96,  // 118: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
-	98,  // 119: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
-	100, // 120: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
-	102, // 121: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
-	104, // 122: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
-	106, // 123: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
-	107, // 124: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
-	114, // 125: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
-	48,  // 126: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
-	51,  // 127: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
-	54,  // 128: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
-	57,  // 129: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
-	70,  // 130: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
-	72,  // 131: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
-	78,  // 132: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
-	76,  // 133: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
-	80,  // 134: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
-	74,  // 135: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
-	82,  // 136: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
-	84,  // 137: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
-	86,  // 138: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
-	95,  // 139: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
-	97,  // 140: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
-	99,  // 141: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
-	101, // 142: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
-	103, // 143: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
-	105, // 144: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
-	112, // 145: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
-	108, // 146: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
-	115, // 147: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
-	126, // [126:148] is the sub-list for method output_type
-	104, // [104:126] is the sub-list for method input_type
-	104, // [104:104] is the sub-list for extension type_name
-	104, // [104:104] is the sub-list for extension extendee
-	0,   // [0:104] is the sub-list for field type_name
+	69,  // 64: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
+	66,  // 65: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
+	64,  // 66: holdfast.v1.SubtaskDescription.flow:type_name -> holdfast.v1.SubtaskFlow
+	63,  // 67: holdfast.v1.SubtaskDescription.transfer:type_name -> holdfast.v1.StateTransfer
+	65,  // 68: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
+	27,  // 69: holdfast.v1.SubtaskFlow.totals:type_name -> holdfast.v1.OperatorTotals
+	122, // 70: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
+	16,  // 71: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
+	11,  // 72: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
+	11,  // 73: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
+	17,  // 74: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
+	91,  // 75: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
+	122, // 76: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
+	91,  // 77: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
+	68,  // 78: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
+	89,  // 79: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
+	91,  // 80: holdfast.v1.DescribeCheckpointResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
+	88,  // 81: holdfast.v1.DescribeCheckpointResponse.missing:type_name -> holdfast.v1.SubtaskName
+	90,  // 82: holdfast.v1.CheckpointSummary.end_to_end_ms:type_name -> holdfast.v1.StatsSummary
+	90,  // 83: holdfast.v1.CheckpointSummary.state_bytes:type_name -> holdfast.v1.StatsSummary
+	90,  // 84: holdfast.v1.CheckpointSummary.flushed_bytes:type_name -> holdfast.v1.StatsSummary
+	18,  // 85: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
+	19,  // 86: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
+	93,  // 87: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
+	122, // 88: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
+	20,  // 89: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
+	21,  // 90: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
+	122, // 91: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
+	69,  // 92: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
+	94,  // 93: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
+	92,  // 94: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
+	32,  // 95: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
+	27,  // 96: holdfast.v1.SubtaskAck.totals:type_name -> holdfast.v1.OperatorTotals
+	58,  // 97: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
+	120, // 98: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
+	121, // 99: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
+	111, // 100: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
+	110, // 101: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
+	112, // 102: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
+	69,  // 103: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
+	114, // 104: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
+	46,  // 105: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
+	49,  // 106: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
+	53,  // 107: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
+	56,  // 108: holdfast.v1.JobService.Describe:input_type -> holdfast.v1.DescribeRequest
+	70,  // 109: holdfast.v1.JobService.Cancel:input_type -> holdfast.v1.CancelRequest
+	72,  // 110: holdfast.v1.JobService.Resume:input_type -> holdfast.v1.ResumeRequest
+	78,  // 111: holdfast.v1.JobService.Stop:input_type -> holdfast.v1.StopRequest
+	76,  // 112: holdfast.v1.JobService.TriggerSavepoint:input_type -> holdfast.v1.TriggerSavepointRequest
+	80,  // 113: holdfast.v1.JobService.DisposeSavepoint:input_type -> holdfast.v1.DisposeSavepointRequest
+	74,  // 114: holdfast.v1.JobService.TriggerCheckpoint:input_type -> holdfast.v1.TriggerCheckpointRequest
+	82,  // 115: holdfast.v1.JobService.GetOperation:input_type -> holdfast.v1.GetOperationRequest
+	84,  // 116: holdfast.v1.JobService.ListCheckpoints:input_type -> holdfast.v1.ListCheckpointsRequest
+	86,  // 117: holdfast.v1.JobService.DescribeCheckpoint:input_type -> holdfast.v1.DescribeCheckpointRequest
+	95,  // 118: holdfast.v1.JobService.Watch:input_type -> holdfast.v1.WatchRequest
+	97,  // 119: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
+	99,  // 120: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
+	101, // 121: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
+	103, // 122: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
+	105, // 123: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
+	107, // 124: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
+	108, // 125: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
+	115, // 126: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
+	48,  // 127: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
+	51,  // 128: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
+	54,  // 129: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
+	57,  // 130: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
+	71,  // 131: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
+	73,  // 132: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
+	79,  // 133: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
+	77,  // 134: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
+	81,  // 135: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
+	75,  // 136: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
+	83,  // 137: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
+	85,  // 138: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
+	87,  // 139: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
+	96,  // 140: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
+	98,  // 141: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
+	100, // 142: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
+	102, // 143: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
+	104, // 144: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
+	106, // 145: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
+	113, // 146: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
+	109, // 147: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
+	116, // 148: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
+	127, // [127:149] is the sub-list for method output_type
+	105, // [105:127] is the sub-list for method input_type
+	105, // [105:105] is the sub-list for extension type_name
+	105, // [105:105] is the sub-list for extension extendee
+	0,   // [0:105] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_job_proto_init() }
@@ -9752,10 +9853,10 @@ func file_holdfast_v1_job_proto_init() {
 		(*RestartStrategy_ExponentialDelay)(nil),
 		(*RestartStrategy_FailureRate)(nil),
 	}
-	file_holdfast_v1_job_proto_msgTypes[41].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[46].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[71].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[88].OneofWrappers = []any{
+	file_holdfast_v1_job_proto_msgTypes[42].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[47].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[72].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[89].OneofWrappers = []any{
 		(*SeekTarget_Earliest)(nil),
 		(*SeekTarget_Latest)(nil),
 		(*SeekTarget_TimeMs)(nil),
@@ -9767,7 +9868,7 @@ func file_holdfast_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_job_proto_rawDesc), len(file_holdfast_v1_job_proto_rawDesc)),
 			NumEnums:      22,
-			NumMessages:   99,
+			NumMessages:   100,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

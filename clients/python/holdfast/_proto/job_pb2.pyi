@@ -908,7 +908,7 @@ class SinkDescription(_message.Message):
     def __init__(self, id: _Optional[str] = ..., operator_uid: _Optional[str] = ..., subtask_index: _Optional[int] = ..., opened: _Optional[bool] = ..., published: _Optional[int] = ..., units: _Optional[int] = ..., bytes: _Optional[int] = ..., records: _Optional[int] = ..., node_id: _Optional[str] = ..., problem: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., border: _Optional[int] = ..., node_name: _Optional[str] = ..., newest: _Optional[int] = ..., topics: _Optional[_Iterable[str]] = ..., bootstrap_servers: _Optional[str] = ...) -> None: ...
 
 class SubtaskDescription(_message.Message):
-    __slots__ = ("operator_uid", "index", "status", "attempt", "fencing_token", "last_seq", "node_id", "instance_id", "restored_checkpoint", "positions", "states", "key_group_start", "key_group_end", "process_id", "node_name", "splits", "flow")
+    __slots__ = ("operator_uid", "index", "status", "attempt", "fencing_token", "last_seq", "node_id", "instance_id", "restored_checkpoint", "positions", "states", "key_group_start", "key_group_end", "process_id", "node_name", "splits", "flow", "transfer")
     OPERATOR_UID_FIELD_NUMBER: _ClassVar[int]
     INDEX_FIELD_NUMBER: _ClassVar[int]
     STATUS_FIELD_NUMBER: _ClassVar[int]
@@ -926,6 +926,7 @@ class SubtaskDescription(_message.Message):
     NODE_NAME_FIELD_NUMBER: _ClassVar[int]
     SPLITS_FIELD_NUMBER: _ClassVar[int]
     FLOW_FIELD_NUMBER: _ClassVar[int]
+    TRANSFER_FIELD_NUMBER: _ClassVar[int]
     operator_uid: str
     index: int
     status: SubtaskStatus
@@ -943,7 +944,22 @@ class SubtaskDescription(_message.Message):
     node_name: str
     splits: int
     flow: SubtaskFlow
-    def __init__(self, operator_uid: _Optional[str] = ..., index: _Optional[int] = ..., status: _Optional[_Union[SubtaskStatus, str]] = ..., attempt: _Optional[int] = ..., fencing_token: _Optional[int] = ..., last_seq: _Optional[int] = ..., node_id: _Optional[str] = ..., instance_id: _Optional[str] = ..., restored_checkpoint: _Optional[int] = ..., positions: _Optional[_Iterable[_Union[Position, _Mapping]]] = ..., states: _Optional[_Iterable[_Union[StateSize, _Mapping]]] = ..., key_group_start: _Optional[int] = ..., key_group_end: _Optional[int] = ..., process_id: _Optional[str] = ..., node_name: _Optional[str] = ..., splits: _Optional[int] = ..., flow: _Optional[_Union[SubtaskFlow, _Mapping]] = ...) -> None: ...
+    transfer: StateTransfer
+    def __init__(self, operator_uid: _Optional[str] = ..., index: _Optional[int] = ..., status: _Optional[_Union[SubtaskStatus, str]] = ..., attempt: _Optional[int] = ..., fencing_token: _Optional[int] = ..., last_seq: _Optional[int] = ..., node_id: _Optional[str] = ..., instance_id: _Optional[str] = ..., restored_checkpoint: _Optional[int] = ..., positions: _Optional[_Iterable[_Union[Position, _Mapping]]] = ..., states: _Optional[_Iterable[_Union[StateSize, _Mapping]]] = ..., key_group_start: _Optional[int] = ..., key_group_end: _Optional[int] = ..., process_id: _Optional[str] = ..., node_name: _Optional[str] = ..., splits: _Optional[int] = ..., flow: _Optional[_Union[SubtaskFlow, _Mapping]] = ..., transfer: _Optional[_Union[StateTransfer, _Mapping]] = ...) -> None: ...
+
+class StateTransfer(_message.Message):
+    __slots__ = ("upload_checkpoint_id", "bytes", "total_bytes", "entries", "elapsed_ms")
+    UPLOAD_CHECKPOINT_ID_FIELD_NUMBER: _ClassVar[int]
+    BYTES_FIELD_NUMBER: _ClassVar[int]
+    TOTAL_BYTES_FIELD_NUMBER: _ClassVar[int]
+    ENTRIES_FIELD_NUMBER: _ClassVar[int]
+    ELAPSED_MS_FIELD_NUMBER: _ClassVar[int]
+    upload_checkpoint_id: int
+    bytes: int
+    total_bytes: int
+    entries: int
+    elapsed_ms: int
+    def __init__(self, upload_checkpoint_id: _Optional[int] = ..., bytes: _Optional[int] = ..., total_bytes: _Optional[int] = ..., entries: _Optional[int] = ..., elapsed_ms: _Optional[int] = ...) -> None: ...
 
 class SubtaskFlow(_message.Message):
     __slots__ = ("records_in_per_second", "bytes_in_per_second", "records_out_per_second", "bytes_out_per_second", "busy_ms_per_second", "idle_ms_per_second", "backpressured_ms_per_second", "queue_percent", "hot_keys", "watermark_ms", "held_back_by", "late_records", "data_time_ms", "totals")

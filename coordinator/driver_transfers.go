@@ -1,0 +1,109 @@
+package coordinator
+
+import (
+	"fmt"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Restores and uploads take as long as they need, provided that they make progress (rules L1 and L2 of
+// docs/model). Hosts report their progress with their streams, so a new leader learns it too.
+
+// progress is what a leader has seen of the restore or the upload of a subtask.
+type progress struct {
+	token, checkpoint uint64 // checkpoint is 0 for a restore
+	steps             uint64
+	at                time.Time // when steps last changed, or when this leader first looked
+}
+
+// transferOf returns what the host of a subtask has lately reported of its restore or upload, or nil.
+func (d *Driver) transferOf(now time.Time, st subtaskState) *internalv1.StreamTransfer {
+	if x := d.streamOf(now, st).GetTransfer(); x != nil && x.FencingToken == st.FencingToken {
+		return x
+	}
+	return nil
+}
+
+// idleFor returns how long this leader has seen no progress of a subtask in its upload for a checkpoint, or
+// in its restore if checkpoint is 0.
+func (d *Driver) idleFor(now time.Time, t *jobTimers, st subtaskState, checkpoint uint64) time.Duration {
+	p := t.progress[st.Id]
+	if p.token != st.FencingToken || p.checkpoint != checkpoint {
+		p = progress{token: st.FencingToken, checkpoint: checkpoint, at: now}
+		if checkpoint != 0 {
+			p.at = t.pendingSince
+		}
+	}
+	if x := d.transferOf(now, st); x != nil && x.Transfer.GetUploadCheckpointId() == checkpoint && x.Steps != p.steps {
+		p.steps, p.at = x.Steps, now
+	}
+	if t.progress == nil {
+		t.progress = map[uint64]progress{}
+	}
+	t.progress[st.Id] = p
+	return now.Sub(p.at)
+}
+
+// uploadsProceed reports whether the pending checkpoint waits only for subtasks whose uploads have made
+// progress within the timeout. To abort such a checkpoint would not help: the next one has at least as
+// much to upload.
+func (d *Driver) uploadsProceed(now time.Time, j jobState, t *jobTimers, timeout time.Duration) bool {
+	if !onHost(j) {
+		return false
+	}
+	done := make(map[uint64]bool, len(j.Pending.Acks))
+	for _, a := range j.Pending.Acks {
+		done[a.SubtaskId] = true
+	}
+	proceed := len(done) < countSubtasks(j)
+	forSubtasks(j, func(_ vertexState, st subtaskState) {
+		if !done[st.Id] && d.idleFor(now, t, st, j.Pending.Id) >= timeout {
+			proceed = false
+		}
+	})
+	return proceed
+}
+
+// leastRestorePatience is how long a restore may always be without progress, however short the checkpoint timeout is.
+const leastRestorePatience = time.Minute
+
+// stalledRestore proposes to end an attempt whose restore has made no progress for as long as the job
+// would wait for checkpoints: the timeout, once more for each failed checkpoint that it tolerates.
+func (d *Driver) stalledRestore(now time.Time, j jobState, t *jobTimers) (c *internalv1.Command) {
+	if !onHost(j) || !checkpointsEnabled(j) {
+		return nil
+	}
+	config := j.Spec.Checkpoint
+	timeout := time.Duration(config.TimeoutMs) * time.Millisecond
+	forSubtasks(j, func(v vertexState, st subtaskState) {
+		if c != nil || !restoring(st) {
+			return
+		}
+		idle := d.idleFor(now, t, st, 0)
+		if idle < leastRestorePatience || idle/time.Duration(1+int64(config.TolerableFailedCheckpoints)) < timeout {
+			return
+		}
+		c = &internalv1.Command{Command: &internalv1.Command_FailSubtask{FailSubtask: &internalv1.FailSubtask{
+			SubtaskId: st.Id, FencingToken: st.FencingToken, FailureClass: holdfastv1.FailureClass_FAILURE_CLASS_EXTERNAL, TimeMs: now.UnixMilli(),
+			Error: Failure(holdfastv1.ErrorReason_ERROR_REASON_STORAGE_UNAVAILABLE, fmt.Sprintf(
+				"the restore of checkpoint %d into subtask %d of %q has made no progress for %s; check the log and the disk of its node, and the checkpoint storage",
+				st.RestoredCheckpoint, st.Index, v.OperatorUid, idle.Round(time.Second)), "node", st.NodeId),
+		}}}
+	})
+	return c
+}
+
+// shownAfterMs is how long a restore or an upload must have taken to appear in a description.
+const shownAfterMs = 1000
+
+// describeTransfer returns the restore or the upload of a subtask for its description, or nil.
+func (d *Driver) describeTransfer(now time.Time, st subtaskState) *holdfastv1.StateTransfer {
+	if x := d.transferOf(now, st).GetTransfer(); x.GetElapsedMs() >= shownAfterMs {
+		return proto.CloneOf(x)
+	}
+	return nil
+}

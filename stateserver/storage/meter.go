@@ -1,0 +1,74 @@
+package storage
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+)
+
+// Meter measures the progress of a restore or an upload. It travels in a context: the contents of handles
+// that are read or written with that context count. All methods may be called concurrently, and those that
+// count do nothing on a nil Meter.
+type Meter struct {
+	began                         time.Time
+	bytes, total, entries, others atomic.Uint64
+}
+
+// NewMeter returns a meter that begins now.
+func NewMeter() *Meter { return &Meter{began: time.Now()} }
+
+type meterKey struct{}
+
+// WithMeter returns a context in which m counts.
+func WithMeter(ctx context.Context, m *Meter) context.Context {
+	return context.WithValue(ctx, meterKey{}, m)
+}
+
+// MeterOf returns the meter of a context, or nil.
+func MeterOf(ctx context.Context) *Meter {
+	m, _ := ctx.Value(meterKey{}).(*Meter)
+	return m
+}
+
+// Restart counts bytes and entries from 0 again. total is the number of bytes to expect, 0 if it is not known.
+func (m *Meter) Restart(total uint64) {
+	if m != nil {
+		m.others.Add(m.bytes.Swap(0) + m.entries.Swap(0))
+		m.total.Store(total)
+	}
+}
+
+func (m *Meter) addBytes(n int) {
+	if m != nil {
+		m.bytes.Add(uint64(n))
+	}
+}
+
+// AddEntry counts an entry that was loaded into a state.
+func (m *Meter) AddEntry() {
+	if m != nil {
+		m.entries.Add(1)
+	}
+}
+
+// Step counts other work, such as an entry that was skipped.
+func (m *Meter) Step() {
+	if m != nil {
+		m.others.Add(1)
+	}
+}
+
+// Reading is what a meter shows at one moment.
+type Reading struct {
+	Bytes, TotalBytes, Entries uint64
+	// Steps rises with every kind of work, and only with work.
+	Steps   uint64
+	Elapsed time.Duration
+}
+
+// Read returns what the meter shows.
+func (m *Meter) Read() Reading {
+	r := Reading{Bytes: m.bytes.Load(), TotalBytes: m.total.Load(), Entries: m.entries.Load(), Elapsed: time.Since(m.began)}
+	r.Steps = r.Bytes + r.Entries + m.others.Load()
+	return r
+}
