@@ -67,7 +67,7 @@ var serverRooms = map[string][]string{
 	"values":    {},
 	"console":   {"access", "values"},
 	"exchange":  {"failure", "link", "watermark"},
-	"stream":    {"failure", "link", "hosting", "output", "exchange", "watermark", "backend", "spool"},
+	"stream":    {"failure", "link", "hosting", "output", "exchange", "watermark", "backend", "spool", "storage"},
 	"tracing":   {},
 	"rest":      {"access", "failure"},
 	"daemon":    {"", "rest", "console", "output", "storage", "backend"},

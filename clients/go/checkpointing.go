@@ -63,9 +63,9 @@ func (e *StreamExecutionEnvironment) SetExternalizedCheckpointRetention(r Extern
 }
 
 // EnableIncrementalCheckpoints writes what changed since the checkpoint before, where
-// the state backend can tell.
+// the state backend can tell. That is the default with a checkpoint directory.
 func (e *StreamExecutionEnvironment) EnableIncrementalCheckpoints(on bool) {
-	e.checkpoint.Incremental = on
+	e.checkpoint.Incremental, e.incrementalSet = on, true
 }
 
 // SetDataInlineThreshold sets up to which size the state of a subtask is kept in the

@@ -64,7 +64,10 @@ func (e *StreamExecutionEnvironment) readCheckpointing() {
 
 func (e *StreamExecutionEnvironment) readCheckpointStorage() {
 	d, c := e.defaults, e.defaults.job.Checkpointing
-	e.checkpoint.Directory, e.checkpoint.SavepointDirectory, e.checkpoint.Incremental = c.Dir, c.SavepointDir, c.Incremental
+	e.checkpoint.Directory, e.checkpoint.SavepointDirectory = c.Dir, c.SavepointDir
+	if d.set("execution.checkpointing.incremental") {
+		e.EnableIncrementalCheckpoints(c.Incremental)
+	}
 	if d.set("execution.checkpointing.storage") {
 		e.checkpoint.Storage = holdfastv1.CheckpointStorage(holdfastv1.CheckpointStorage_value["CHECKPOINT_STORAGE_"+strings.ToUpper(c.Storage)])
 	}

@@ -41,12 +41,14 @@ type StreamExecutionEnvironment struct {
 	bearer       *grpctls.Bearer
 
 	checkpoint *holdfastv1.CheckpointConfig
-	backend    StateBackend
-	restart    RestartStrategy
-	restore    *holdfastv1.RestoreFrom
-	copyBytes  int
-	flushDelay time.Duration
-	defaults   defaults
+	// incrementalSet is false while the cluster may decide whether checkpoints are incremental.
+	incrementalSet bool
+	backend        StateBackend
+	restart        RestartStrategy
+	restore        *holdfastv1.RestoreFrom
+	copyBytes      int
+	flushDelay     time.Duration
+	defaults       defaults
 	// recordErrors is nil where the configuration says it.
 	recordErrors *RecordErrorAction
 	// policies are those of single operators, by uid.

@@ -108,7 +108,7 @@ func (e *StreamExecutionEnvironment) execute(ctx context.Context, spec *holdfast
 	request := &holdfastv1.SubmitRequest{
 		Spec: spec, SubmissionId: e.submissionID, Restore: e.restore, TakesPartitioner: true, Release: e.submission.release,
 		Fresh: e.submission.fresh, ReplacesGeneration: e.submission.replaces, DroppedStates: e.submission.dropped,
-		OwnParallelism: e.ownParallelism(), StandsBy: standsBy,
+		OwnParallelism: e.ownParallelism(), StandsBy: standsBy, DefaultIncremental: !e.incrementalSet,
 	}
 	for addresses := slot.NewAddresses(e.addresses); ; {
 		if err := e.executeOnce(ctx, addresses, request); !isSuperseded(err) {

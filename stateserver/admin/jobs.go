@@ -158,6 +158,9 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 // settleSpec fills in what a submission takes from the last job of its name, whose specification it also returns. was are the operators of the
 // snapshot that the submission names, if any.
 func settleSpec(m *coordinator.Machine, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, was []*holdfastv1.Operator) (settled, before *holdfastv1.JobSpec, e *holdfastv1.Error) {
+	if r.DefaultIncremental && spec.Checkpoint != nil {
+		spec.Checkpoint.Incremental = incrementalByDefault(m, spec, r)
+	}
 	id, unknown := m.JobID(spec.Name)
 	if unknown != nil {
 		jobspec.DropUnrestored(spec, was, r.DroppedStates)

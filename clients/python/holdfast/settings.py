@@ -79,6 +79,7 @@ class Settings:
             storage=self._enum("CHECKPOINT_STORAGE_", "execution.checkpointing.storage"),
             retention=self._enum("CHECKPOINT_RETENTION_", "execution.checkpointing.externalized-checkpoint-retention"),
         )
+        self._incremental_set = get("execution.checkpointing.incremental") is not None
         self._backend = job.StateBackend(name=get("state.backend.type", "memory"))
         self._restart: job.RestartStrategy | None = None
         self._restore = job.RestoreFrom(
@@ -172,8 +173,9 @@ class Settings:
         self._checkpoint.savepoint_directory = url
 
     def enable_incremental_checkpoints(self, on: bool = True) -> None:
-        """Writes only what has changed since the previous checkpoint, if the state backend supports that."""
-        self._checkpoint.incremental = on
+        """Writes only what has changed since the previous checkpoint, if the state backend supports that. That is the default
+        with a checkpoint directory."""
+        self._checkpoint.incremental, self._incremental_set = on, True
 
     def set_state_backend(self, name: str, *, memory_max_size: int = 0, options: dict[str, str] | None = None) -> None:
         """Sets where working state is kept: memory, filesystem, rocksdb, or the name of a factory that the nodes have.

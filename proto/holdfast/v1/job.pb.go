@@ -3357,8 +3357,11 @@ type SubmitRequest struct {
 	StandsBy bool `protobuf:"varint,9,opt,name=stands_by,json=standsBy,proto3" json:"stands_by,omitempty"`
 	// Uids of the operators whose parallelism the program sets by itself: Rescale of the whole job leaves them as they are.
 	OwnParallelism []string `protobuf:"bytes,30,rep,name=own_parallelism,json=ownParallelism,proto3" json:"own_parallelism,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The program does not say whether checkpoints are incremental, so the cluster sets CheckpointConfig.incremental: a release
+	// that the job already has keeps its setting, and any other one is incremental if its state is on hosts and it has a directory.
+	DefaultIncremental bool `protobuf:"varint,40,opt,name=default_incremental,json=defaultIncremental,proto3" json:"default_incremental,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *SubmitRequest) Reset() {
@@ -3459,6 +3462,13 @@ func (x *SubmitRequest) GetOwnParallelism() []string {
 		return x.OwnParallelism
 	}
 	return nil
+}
+
+func (x *SubmitRequest) GetDefaultIncremental() bool {
+	if x != nil {
+		return x.DefaultIncremental
+	}
+	return false
 }
 
 // RestoreFrom names a savepoint or a retained checkpoint: Flink's
@@ -8912,7 +8922,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\aoptions\x18\x03 \x03(\v2&.holdfast.v1.StateBackend.OptionsEntryR\aoptions\x1a:\n" +
 	"\fOptionsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8d\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbe\x03\n" +
 	"\rSubmitRequest\x12(\n" +
 	"\x04spec\x18\x01 \x01(\v2\x14.holdfast.v1.JobSpecR\x04spec\x12#\n" +
 	"\rsubmission_id\x18\x02 \x01(\tR\fsubmissionId\x122\n" +
@@ -8923,7 +8933,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x05fresh\x18\a \x01(\bR\x05fresh\x12%\n" +
 	"\x0edropped_states\x18\b \x03(\tR\rdroppedStates\x12\x1b\n" +
 	"\tstands_by\x18\t \x01(\bR\bstandsBy\x12'\n" +
-	"\x0fown_parallelism\x18\x1e \x03(\tR\x0eownParallelism\"\x82\x02\n" +
+	"\x0fown_parallelism\x18\x1e \x03(\tR\x0eownParallelism\x12/\n" +
+	"\x13default_incremental\x18( \x01(\bR\x12defaultIncremental\"\x82\x02\n" +
 	"\vRestoreFrom\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x127\n" +
 	"\x18allow_non_restored_state\x18\x02 \x01(\bR\x15allowNonRestoredState\x125\n" +

@@ -644,7 +644,7 @@ class StateBackend(_message.Message):
     def __init__(self, name: _Optional[str] = ..., memory_max_size: _Optional[int] = ..., options: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
 class SubmitRequest(_message.Message):
-    __slots__ = ("spec", "submission_id", "restore", "takes_partitioner", "release", "replaces_generation", "fresh", "dropped_states", "stands_by", "own_parallelism")
+    __slots__ = ("spec", "submission_id", "restore", "takes_partitioner", "release", "replaces_generation", "fresh", "dropped_states", "stands_by", "own_parallelism", "default_incremental")
     SPEC_FIELD_NUMBER: _ClassVar[int]
     SUBMISSION_ID_FIELD_NUMBER: _ClassVar[int]
     RESTORE_FIELD_NUMBER: _ClassVar[int]
@@ -655,6 +655,7 @@ class SubmitRequest(_message.Message):
     DROPPED_STATES_FIELD_NUMBER: _ClassVar[int]
     STANDS_BY_FIELD_NUMBER: _ClassVar[int]
     OWN_PARALLELISM_FIELD_NUMBER: _ClassVar[int]
+    DEFAULT_INCREMENTAL_FIELD_NUMBER: _ClassVar[int]
     spec: JobSpec
     submission_id: str
     restore: RestoreFrom
@@ -665,7 +666,8 @@ class SubmitRequest(_message.Message):
     dropped_states: _containers.RepeatedScalarFieldContainer[str]
     stands_by: bool
     own_parallelism: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, spec: _Optional[_Union[JobSpec, _Mapping]] = ..., submission_id: _Optional[str] = ..., restore: _Optional[_Union[RestoreFrom, _Mapping]] = ..., takes_partitioner: _Optional[bool] = ..., release: _Optional[str] = ..., replaces_generation: _Optional[int] = ..., fresh: _Optional[bool] = ..., dropped_states: _Optional[_Iterable[str]] = ..., stands_by: _Optional[bool] = ..., own_parallelism: _Optional[_Iterable[str]] = ...) -> None: ...
+    default_incremental: bool
+    def __init__(self, spec: _Optional[_Union[JobSpec, _Mapping]] = ..., submission_id: _Optional[str] = ..., restore: _Optional[_Union[RestoreFrom, _Mapping]] = ..., takes_partitioner: _Optional[bool] = ..., release: _Optional[str] = ..., replaces_generation: _Optional[int] = ..., fresh: _Optional[bool] = ..., dropped_states: _Optional[_Iterable[str]] = ..., stands_by: _Optional[bool] = ..., own_parallelism: _Optional[_Iterable[str]] = ..., default_incremental: _Optional[bool] = ...) -> None: ...
 
 class RestoreFrom(_message.Message):
     __slots__ = ("path", "allow_non_restored_state", "claim_mode", "output_mode", "job", "checkpoint_id")

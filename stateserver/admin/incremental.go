@@ -1,0 +1,39 @@
+package admin
+
+import (
+	"slices"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// incrementalByDefault decides whether checkpoints are incremental for a program that does not say so.
+//
+// A release that the job already has keeps its setting. Otherwise its processes would count as a new version
+// when they reconnect after an upgrade of the nodes or of the client library.
+func incrementalByDefault(m *coordinator.Machine, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest) bool {
+	if m.ClusterVersion() < coordinator.Version8 {
+		return false // as nodes of the release before decide
+	}
+	backend := spec.GetStateBackend().GetName()
+	if backend == coordinator.MemoryBackend || spec.Checkpoint.IntervalMs == 0 || spec.Checkpoint.Storage != holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM {
+		return false
+	}
+	id, unknown := m.JobID(spec.Name)
+	if unknown != nil {
+		return true
+	}
+	d := m.Describe(id)
+	if coordinator.Ended(d.GetSummary().GetStatus()) && !r.StandsBy {
+		return true
+	}
+	for _, g := range slices.Backward(d.GetGenerations()) {
+		if g.Release != r.Release && g.Release != "" && r.Release != "" {
+			continue
+		}
+		if was := m.Describe(g.JobId).GetSpec(); was.GetStateBackend().GetName() == backend {
+			return was.GetCheckpoint().GetIncremental()
+		}
+	}
+	return true
+}
