@@ -1,0 +1,111 @@
+package budget
+
+import "sync/atomic"
+
+// Account is the memory that one holder has for a job. One goroutine at a time changes it; Err may be called by any.
+type Account struct {
+	b   *Budget
+	job string
+	use Use
+	// kept: the memory stays in use when the job is suspended.
+	kept bool
+
+	needed, cached atomic.Int64
+	// room is the last answer of Room, 0 for an account that is no cache.
+	room   int64
+	closed bool
+	excess atomic.Pointer[Excess]
+	// idle: the job does not run here. The budget's mu guards it.
+	idle bool
+}
+
+// Open opens an account for memory that is given back when the job is suspended. job is its id, or empty for what all jobs share.
+func (b *Budget) Open(job string, use Use) *Account { return b.open(&Account{job: job, use: use}) }
+
+// OpenKept opens an account for memory that stays in use when the job is suspended, such as the only copy of its state.
+func (b *Budget) OpenKept(job string, use Use) *Account {
+	return b.open(&Account{job: job, use: use, kept: true})
+}
+
+func (b *Budget) open(a *Account) *Account {
+	if b == nil {
+		return nil
+	}
+	a.b = b
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.accounts[a] = struct{}{}
+	return a
+}
+
+// Set records how many bytes the holder has now. Those within the last answer of Room count as cache.
+func (a *Account) Set(bytes int64) {
+	if a == nil || a.closed {
+		return
+	}
+	cached := min(bytes, a.room)
+	if was := a.cached.Swap(cached); was != cached {
+		a.b.cached.Add(cached - was)
+	}
+	grown := bytes - cached - a.needed.Swap(bytes-cached)
+	if grown != 0 && a.b.needed.Add(grown) > a.b.limit && grown > 0 {
+		a.b.judge()
+	}
+}
+
+// Err returns an *Excess once the job must stop. The holder must not grow any further then.
+func (a *Account) Err() error {
+	if a == nil {
+		return nil
+	}
+	if e := a.excess.Load(); e != nil {
+		return e
+	}
+	return nil
+}
+
+// leastRoom is what a cache may hold however full the node is.
+const leastRoom = 256 << 10
+
+// Room returns how many bytes a cache may hold now, at most wanted. Caches share a quarter of the budget, and less when jobs need more
+// than three quarters. While there is room any of them may grow; when there is none, those above an equal share shrink.
+func (a *Account) Room(wanted int64) int64 {
+	if a == nil || a.closed {
+		return wanted
+	}
+	b := a.b
+	if a.room == 0 {
+		b.caches.Add(1)
+	}
+	pool := min(b.quarter(), b.limit-b.needed.Load())
+	a.room = max(min(max(pool/b.caches.Load(), a.cached.Load()+pool-b.cached.Load(), leastRoom), wanted), 1)
+	return a.room
+}
+
+// SetRunning records whether the job of a kept account runs. One that runs again is judged anew.
+func (a *Account) SetRunning(running bool) {
+	if a == nil {
+		return
+	}
+	a.b.mu.Lock()
+	defer a.b.mu.Unlock()
+	if a.idle && running {
+		a.excess.Store(nil)
+	}
+	a.idle = !running
+}
+
+// Close gives the memory back. Later calls of any method change nothing.
+func (a *Account) Close() {
+	if a == nil || a.closed {
+		return
+	}
+	a.Set(0)
+	a.closed = true
+	if a.room != 0 {
+		a.b.caches.Add(-1)
+	}
+	a.b.mu.Lock()
+	defer a.b.mu.Unlock()
+	delete(a.b.accounts, a)
+}

@@ -1,0 +1,116 @@
+// Package budget shares the memory of a node among its jobs, so that no job can make the node run out of it.
+//
+// Whatever holds memory for a job opens an [Account] and keeps it up to date. There are three kinds of memory:
+//
+//   - What a job needs, such as its state. When all of it together exceeds the budget, the job that holds most must stop: its accounts
+//     return an [Excess], and [Budget.Excesses] tells the node to suspend it.
+//   - Caches, which shrink to [Account.Room].
+//   - Requests, which wait in [Budget.Take] until there is room.
+//
+// A nil Budget and a nil Account have no limit. docs/limits.md describes the budget for users.
+package budget
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"golang.org/x/sync/semaphore"
+)
+
+// Use says what memory is needed for. It is shown in messages and metrics.
+type Use string
+
+// The uses.
+const (
+	State         Use = "state"
+	LogState      Use = "state in the log"
+	WorkingCopies Use = "working copies"
+	Answers       Use = "answers"
+	Exchange      Use = "records between subtasks"
+	BackendCache  Use = "backend caches"
+	Requests      Use = "requests"
+)
+
+// WarnPercent is the share of a budget or quota from which users are warned.
+const WarnPercent = 80
+
+// Budget is the memory that the jobs of one node may use together. It is safe for concurrent use.
+type Budget struct {
+	limit int64
+	// needed counts what the accounts cannot give back, cached what they can, and taken what requests hold.
+	needed, cached, taken atomic.Int64
+	// caches is the number of open accounts that have asked for their room.
+	caches   atomic.Int64
+	requests *semaphore.Weighted
+	found    chan struct{}
+
+	mu       sync.Mutex
+	accounts map[*Account]struct{}
+	excesses []*Excess
+}
+
+// New makes a budget of so many bytes.
+func New(limit int64) *Budget {
+	b := &Budget{limit: limit, found: make(chan struct{}, 1), accounts: map[*Account]struct{}{}}
+	b.requests = semaphore.NewWeighted(b.quarter())
+	return b
+}
+
+// Limit is the size of the budget in bytes.
+func (b *Budget) Limit() int64 { return b.limit }
+
+// quarter is what all caches may hold together, and so may all requests.
+func (b *Budget) quarter() int64 { return max(b.limit/4, 1) }
+
+// Tight reports whether jobs need so much of the budget that buffers should stay small.
+func (b *Budget) Tight() bool { return b != nil && b.needed.Load() >= b.limit/100*WarnPercent }
+
+// Take waits until a request may hold n bytes, or ctx ends. Requests share a quarter of the budget; one that is larger waits until it is
+// alone. Call release once when the memory is no longer needed.
+func (b *Budget) Take(ctx context.Context, n int64) (release func(), err error) {
+	if b == nil {
+		return func() {}, nil
+	}
+	weight := min(n, b.quarter())
+	if err := b.requests.Acquire(ctx, weight); err != nil {
+		return nil, err
+	}
+	b.taken.Add(n)
+	return func() {
+		b.taken.Add(-n)
+		b.requests.Release(weight)
+	}, nil
+}
+
+// Holding is the memory that one job has for one use. Job is empty for what all jobs share.
+type Holding struct {
+	Job   string
+	Use   Use
+	Bytes int64
+}
+
+// Needed is how much of the budget cannot be given back.
+func (b *Budget) Needed() int64 { return b.needed.Load() }
+
+// Holdings lists who holds memory, caches and requests included, the largest first.
+func (b *Budget) Holdings() []Holding {
+	sums := map[Holding]int64{{Use: Requests}: b.taken.Load()}
+	b.mu.Lock()
+	for a := range b.accounts {
+		sums[Holding{Job: a.job, Use: a.use}] += a.needed.Load() + a.cached.Load()
+	}
+	b.mu.Unlock()
+	var all []Holding
+	for h, bytes := range sums {
+		if h.Bytes = bytes; bytes > 0 {
+			all = append(all, h)
+		}
+	}
+	slices.SortFunc(all, func(x, y Holding) int {
+		return cmp.Or(cmp.Compare(y.Bytes, x.Bytes), cmp.Compare(x.Job, y.Job), cmp.Compare(x.Use, y.Use))
+	})
+	return all
+}

@@ -1,0 +1,86 @@
+package budget
+
+import "fmt"
+
+// Excess says that a job does not fit into the budget and must stop.
+type Excess struct {
+	Job string
+	// Use is what the job needs most memory for, Bytes what it needs in all, and Limit the size of the budget.
+	Use          Use
+	Bytes, Limit int64
+}
+
+// Error implements error.
+func (e *Excess) Error() string {
+	return fmt.Sprintf("the job needs %d MiB of the node's memory, mostly for %s, and all jobs together may use %d MiB", e.Bytes>>20, e.Use, e.Limit>>20)
+}
+
+// Found has a value when Excesses has something new.
+func (b *Budget) Found() <-chan struct{} { return b.found }
+
+// Excesses returns the jobs that were told to stop since the last call. The caller suspends them.
+func (b *Budget) Excesses() []*Excess {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	found := b.excesses
+	b.excesses = nil
+	return found
+}
+
+// Ceiling is how much the holders of a limit may use together when some of them are suspended and keep what they have. The first of
+// these has filled the limit, and would otherwise stop every other one with it. So each raises the limit by half of what is left to five
+// quarters of it.
+func Ceiling(limit int64, suspended int) int64 {
+	return limit + limit/4 - limit/4>>min(suspended, 62)
+}
+
+// judge stops the running job that needs most, if the jobs need more than the budget has.
+func (b *Budget) judge() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	var total int64
+	running, suspended := map[string]int64{}, map[string]bool{}
+	for a := range b.accounts {
+		bytes := a.needed.Load()
+		switch stopped := a.idle || a.excess.Load() != nil; {
+		case stopped && !a.kept:
+			continue // it is about to be given back
+		case stopped && bytes > b.limit/64:
+			suspended[a.job] = true
+		case !stopped && a.job != "":
+			running[a.job] += bytes
+		}
+		total += bytes
+	}
+	e := &Excess{Limit: b.limit}
+	for job, bytes := range running {
+		if bytes > e.Bytes {
+			e.Job, e.Bytes = job, bytes
+		}
+	}
+	if total > Ceiling(b.limit, len(suspended)) && e.Job != "" {
+		b.stop(e)
+	}
+}
+
+// stop tells the accounts of a job and the node. The caller holds mu.
+func (b *Budget) stop(e *Excess) {
+	byUse := map[Use]int64{}
+	for a := range b.accounts {
+		if a.job == e.Job {
+			if byUse[a.use] += a.needed.Load(); byUse[a.use] > byUse[e.Use] {
+				e.Use = a.use
+			}
+		}
+	}
+	for a := range b.accounts {
+		if a.job == e.Job {
+			a.excess.CompareAndSwap(nil, e)
+		}
+	}
+	b.excesses = append(b.excesses, e)
+	select {
+	case b.found <- struct{}{}:
+	default:
+	}
+}
