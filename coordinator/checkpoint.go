@@ -165,6 +165,7 @@ func (m *Machine) completeIfDue(j jobState, timeMs int64) {
 func (m *Machine) complete(j jobState, timeMs int64) {
 	p := j.Pending
 	passRecords(j, p)
+	forgetLostHosts(j, p)
 	j.Pending, j.PendingInlineBytes = nil, 0
 	p.Status = holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED
 	p.EndedMs = timeMs

@@ -53,7 +53,7 @@ func (m *Machine) Describe(id string) *holdfastv1.JobDescription {
 	d := &holdfastv1.JobDescription{
 		Summary: summary(j), Spec: proto.CloneOf(j.Spec), Reason: proto.CloneOf(j.Reason), CheckpointCounts: counts(j), Totals: currentTotals(j, nil),
 	}
-	d.Sinks, d.Generations, d.Locked = m.describeSinks(j), m.describeGenerations(j), j.Locked
+	d.Sinks, d.Generations, d.Locked, d.Owner = m.describeSinks(j), m.describeGenerations(j), j.Locked, j.Owner
 	for _, o := range j.Overrides {
 		d.ParallelismOverrides = append(d.ParallelismOverrides, proto.CloneOf(o))
 	}

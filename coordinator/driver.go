@@ -56,14 +56,15 @@ type Driver struct {
 	// releases are those of attached programs that have streams, with the time when they were first seen.
 	releases map[string]time.Time
 
-	reports map[string]report     // by node
-	some    some                  // of what hosts report rarely
-	lookAt  time.Time             // when lost subtasks are looked for next; zero: at once, for a host has reported
-	missing map[string]time.Time  // by session: since when it is not reported
-	jobs    map[string]*jobTimers // by job id
-	there   map[string]*presence  // by job id, of generations
-	agents  agentWatch
-	spread  spread
+	reports  map[string]report     // by node
+	some     some                  // of what hosts report rarely
+	lookAt   time.Time             // when lost subtasks are looked for next; zero: at once, for a host has reported
+	missing  map[string]time.Time  // by session: since when it is not reported
+	jobs     map[string]*jobTimers // by job id
+	there    map[string]*presence  // by job id, of generations
+	quotasAt time.Time             // when quotas are looked at next
+	agents   agentWatch
+	spread   spread
 }
 
 // some tells whether any report has an entry of a kind: hosts rarely have one, and each step would look for those of
@@ -83,6 +84,7 @@ type report struct {
 	inHand      map[string]*internalv1.RecordInHand // by session
 	stopped     []string                            // sessions that their clients closed unasked
 	lately      []string                            // slots that had a stream on this agent
+	memory      *internalv1.MemoryWarning           // nil: there is enough
 }
 
 // jobTimers are the timers of one job. They run on the leader's monotonic
@@ -140,7 +142,7 @@ func (d *Driver) Observe(now time.Time, r *internalv1.ReportStreamsRequest) {
 	d.reports[r.NodeId] = report{
 		inHand: inHand,
 		at:     now, incarnation: r.Incarnation, streams: r.Streams, bySession: bySession, byJob: byJob, draining: r.Draining, atEnd: atEnd,
-		exited: r.ExitedProcessIds, stopped: r.StoppedSessionIds, full: r.FullOutputJobIds, lately: r.LatelyInstanceIds,
+		exited: r.ExitedProcessIds, stopped: r.StoppedSessionIds, full: r.FullOutputJobIds, lately: r.LatelyInstanceIds, memory: r.MemoryWarning,
 	}
 	d.noteReleases(now, r.Streams, !heard)
 	d.some, d.lookAt = some{}, time.Time{}
@@ -207,6 +209,7 @@ func (d *Driver) Step(now time.Time, m *Machine) []*internalv1.Command {
 	out = append(out, d.findLostHomes(now, m)...)
 	if look {
 		out = append(out, d.dropExpired(now, m)...)
+		out = append(out, d.enforceQuotas(now, m)...)
 		d.forgetNodes(now, m)
 	}
 	d.forget(m, live)
@@ -255,6 +258,7 @@ func (d *Driver) findLost(now time.Time, j jobState) []*internalv1.Command {
 		} else if d.fresh(now, st.NodeId) && !d.isBack(now, j, st) {
 			lose.Died, lose.InHand = true, d.inHand(st).GetRecord()
 		}
+		lose.HostSilent = !d.fresh(now, st.NodeId) && st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING && lose.Error.Metadata["stopped"] == "" && !d.exited(st.ProcessId)
 		if first := regions[v.Region]; first != nil {
 			first.Others = append(first.Others, &internalv1.LostSubtask{SubtaskId: st.Id, FencingToken: st.FencingToken, Died: lose.Died, InHand: lose.InHand})
 			return

@@ -157,6 +157,9 @@ func (d *Driver) DescribeFlow(now time.Time, m *Machine, to *holdfastv1.JobDescr
 	flowOf := d.flows(now, j)
 	to.Totals = currentTotals(j, func(st subtaskState) []*holdfastv1.OperatorTotals { return flowOf(st).GetTotals() })
 	sumLosses(to.Summary, to.Totals)
+	if len(to.Subtasks) > 0 {
+		to.Usage = append(to.Usage, d.memoryWarnings(now, m, j.JobId)...)
+	}
 	i := 0
 	forSubtasks(j, func(_ vertexState, st subtaskState) {
 		if f := flowOf(st); f != nil && i < len(to.Subtasks) {

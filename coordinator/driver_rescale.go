@@ -158,8 +158,8 @@ func autoOverrides(j jobState, parallelism uint32) (out []*holdfastv1.Parallelis
 	return out
 }
 
-// fitting is the highest parallelism for which the processes of a job have slots; 0: it has none. A process without a number of its
-// own has one for each chain, so that the parallelism is the number of processes.
+// fitting is the highest parallelism that the slots of a job's processes and its quotas allow; 0: it has no process. One without a number of
+// its own has one for each chain, so that the parallelism is the number of processes.
 func (d *Driver) fitting(now time.Time, m *Machine, j jobState) uint32 {
 	fixed, processes := 0, map[string]int{}
 	for _, r := range d.reports {
@@ -185,7 +185,8 @@ func (d *Driver) fitting(now time.Time, m *Machine, j jobState) uint32 {
 	most := slices.MaxFunc(j.Spec.Operators, func(a, b *holdfastv1.Operator) int { return int(a.MaxParallelism) - int(b.MaxParallelism) }).MaxParallelism
 	for p := min(most, uint32(fixed+open)); p > 1; p-- {
 		spec := scaled(Declared(j.Spec, j.Overrides), autoOverrides(j, p))
-		if vs := buildVertices(spec, m.ClusterVersion()); checkGraph(spec, m.ClusterVersion()) == nil && countSubtasks(&internalv1.Job{Vertices: vs}) <= fixed+open*len(vs) {
+		next := &internalv1.Job{Spec: spec, Vertices: buildVertices(spec, m.ClusterVersion())}
+		if checkGraph(spec, m.ClusterVersion()) == nil && countSubtasks(next) <= fixed+open*len(next.Vertices) && m.admitSubtasks(next, j) == nil {
 			return p
 		}
 	}

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -230,6 +231,7 @@ func (m *Machine) makeCandidate(index uint64, j, cur jobState, timeMs int64) {
 		number = numberOf(cur) - 1
 	}
 	j.Generation, j.ReplacesJobId, j.Candidate = number+1, cur.JobId, true
+	j.Owner = cmp.Or(cur.Owner, j.Owner)
 	if before := m.candidateOf(cur); before != nil {
 		if before.Rescales && !j.Rescales && isCut(cur.Pending) { // which may have what is in flight, and that is not for another version
 			m.abortPending(cur, superseded(j, before), timeMs)

@@ -45,6 +45,9 @@ func (m *Machine) applySubmit(index uint64, c *internalv1.SubmitJob) *internalv1
 	if from != nil && from == last && m.sameVersion(last, spec, c.Release, false) {
 		j = m.submitted(c, spec, last)
 	}
+	if e := m.admitSubtasks(j, nil); e != nil {
+		return refusal(e)
+	}
 	j.NextCheckpointId, j.Restore = restore.GetCheckpointId()+1, withoutSinks(restore)
 	if gateOpen(Version4, m.ClusterVersion()) {
 		j.Release = c.Release
@@ -68,6 +71,9 @@ func (m *Machine) submitNext(index uint64, c *internalv1.SubmitJob, spec *holdfa
 		return refusal(c.NoTakeOver)
 	}
 	j := m.submitted(c, spec, cur)
+	if e := m.admitSubtasks(j, cur); e != nil {
+		return refusal(e)
+	}
 	j.Release, j.Difference, j.Rescales = c.Release, c.Difference, m.rescales(c, cur, spec)
 	if !j.Rescales {
 		// A savepoint that the program names was for the first generation.
@@ -93,8 +99,12 @@ func (m *Machine) submitted(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, b
 
 // newJob is a job as it is submitted, from empty state.
 func (m *Machine) newJob(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec) jobState {
+	owner := ""
+	if gateOpen(Version8, m.ClusterVersion()) {
+		owner = c.User
+	}
 	return &internalv1.Job{
-		JobId: c.JobId, Spec: spec, SubmissionId: c.SubmissionId, Status: holdfastv1.JobStatus_JOB_STATUS_CREATED,
+		Owner: owner, JobId: c.JobId, Spec: spec, SubmissionId: c.SubmissionId, Status: holdfastv1.JobStatus_JOB_STATUS_CREATED,
 		CreatedMs: c.TimeMs, Vertices: buildVertices(spec, m.ClusterVersion()), NextCheckpointId: 1,
 		Counts: &holdfastv1.CheckpointCounts{}, Restart: &internalv1.RestartState{},
 	}

@@ -98,6 +98,7 @@ type Machine struct {
 	requests       []*internalv1.Request // oldest first
 	endedNames     endedNames            // from cluster version 3 on
 	rules          *holdfastv1.Rules     // from cluster version 7 on; replaced, never changed
+	quotas         []*holdfastv1.Quota   // from cluster version 8 on, by subject; replaced, never changed
 
 	// Indexes over the above, rebuilt by Restore.
 	byID      map[string]jobState
@@ -221,6 +222,8 @@ func (m *Machine) apply(index uint64, cmd *internalv1.Command) (*internalv1.Comm
 		return m.applyRescale(index, c.RescaleJob), nil
 	case *internalv1.Command_SetRules:
 		return m.applySetRules(c.SetRules), nil
+	case *internalv1.Command_SetQuota:
+		return m.applySetQuota(c.SetQuota), nil
 	case *internalv1.Command_SetClusterVersion:
 		return m.applySetClusterVersion(c.SetClusterVersion)
 	default:

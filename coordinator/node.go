@@ -34,6 +34,7 @@ func (m *Machine) applyRegisterNode(index uint64, c *internalv1.RegisterNode) *i
 	}
 	m.nodes[slices.Index(m.nodes, was)] = rec
 	if another {
+		m.countRestartedHost(index, c.NodeId, c.TimeMs)
 		m.loseHomes(index, c.TimeMs, processGone(was), func(st subtaskState) bool { return st.HomeNodeId == c.NodeId })
 		m.endRegionsOf(index, c.NodeId, c.TimeMs, finishedThere(was))
 	}

@@ -15,7 +15,7 @@ import (
 // an order that depends on the log alone.
 func (m *Machine) Records() []*internalv1.Record {
 	out := make([]*internalv1.Record, 0, 1+len(m.jobs)+len(m.nodes)+len(m.requests)+len(m.endedNames.oldestFirst))
-	meta := &internalv1.Meta{NextSubtaskId: m.nextSubtaskID, ClusterVersion: m.clusterVersion, Rules: m.rules}
+	meta := &internalv1.Meta{NextSubtaskId: m.nextSubtaskID, ClusterVersion: m.clusterVersion, Rules: m.rules, Quotas: m.quotas}
 	out = append(out, &internalv1.Record{Record: &internalv1.Record_Meta{Meta: meta}})
 	for _, j := range m.jobs {
 		r := jobRecord(j)
@@ -49,7 +49,7 @@ func RestoreMachine(keyed KeyedState, records []*internalv1.Record) (*Machine, e
 			if err := Supported().Check(max(r.Meta.ClusterVersion, FirstVersion)); err != nil {
 				return nil, err
 			}
-			m.nextSubtaskID, m.clusterVersion, m.rules = r.Meta.NextSubtaskId, r.Meta.ClusterVersion, r.Meta.Rules
+			m.nextSubtaskID, m.clusterVersion, m.rules, m.quotas = r.Meta.NextSubtaskId, r.Meta.ClusterVersion, r.Meta.Rules, r.Meta.Quotas
 		case *internalv1.Record_Job:
 			if r.Job.Spec == nil || r.Job.Counts == nil || r.Job.Restart == nil {
 				return nil, fmt.Errorf("record %d: job %q is incomplete", i, r.Job.JobId)

@@ -210,6 +210,9 @@ func (m *Machine) applyRescale(index uint64, c *internalv1.RescaleJob) *internal
 		return &internalv1.CommandResult{JobId: cur.JobId}
 	}
 	j := m.newJob(&internalv1.SubmitJob{JobId: c.NewJobId, SubmissionId: cur.SubmissionId, TimeMs: c.TimeMs}, spec)
+	if e := m.admitSubtasks(j, cur); e != nil {
+		return refusal(e)
+	}
 	j.Release, j.Rescales, j.Overrides = cur.Release, true, c.Overrides
 	j.OwnParallelism, j.DeclaredBy = slices.Clone(cur.OwnParallelism), slices.Clone(cur.DeclaredBy)
 	m.makeCandidate(index, j, cur, c.TimeMs)

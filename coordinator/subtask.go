@@ -276,6 +276,13 @@ func (m *Machine) applyResumeSubtask(index uint64, c *internalv1.ResumeSubtask) 
 // current until the next Assign, so it may still resume, unless its operator gave it up.
 func (m *Machine) applyLose(index uint64, c *internalv1.LoseSubtask) *internalv1.CommandResult {
 	ref := m.bySubtask[c.SubtaskId]
+	if c.HostSilent && ref.st.GetStatus() == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING && ref.st.FencingToken == c.FencingToken {
+		if e := m.countLostHost(index, ref, c.TimeMs); e != nil {
+			m.remember(ref, c.Error, holdfastv1.ExceptionClass_EXCEPTION_CLASS_LOST, c.TimeMs)
+			m.suspend(index, ref.job, nil, e)
+			return m.answer(ref.st, nil)
+		}
+	}
 	if ref.vertex.GetRegion() != 0 {
 		return m.applyLoseOfRegion(index, ref, c)
 	}
@@ -318,7 +325,7 @@ func (m *Machine) applyFail(index uint64, c *internalv1.FailSubtask) *internalv1
 	m.fence(index, ref.st, holdfastv1.SubtaskStatus_SUBTASK_STATUS_FAILED)
 	m.endRegion(index, ref)
 	m.touch(j)
-	if m.suspends(j, c.Error.GetReason()) {
+	if m.suspends(j, c.Error) {
 		m.suspend(index, j, nil, c.Error)
 		return m.answer(ref.st, nil)
 	}
@@ -405,8 +412,8 @@ func (m *Machine) remember(ref subtaskRef, e *holdfastv1.Error, class holdfastv1
 }
 
 // suspends tells whether a failure is one that no restart can mend.
-func (m *Machine) suspends(j jobState, r holdfastv1.ErrorReason) bool {
-	switch r {
+func (m *Machine) suspends(j jobState, e *holdfastv1.Error) bool {
+	switch e.GetReason() {
 	case holdfastv1.ErrorReason_ERROR_REASON_OFFSET_OUT_OF_RANGE,
 		holdfastv1.ErrorReason_ERROR_REASON_STATE_LOST,
 		holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE,
@@ -415,8 +422,10 @@ func (m *Machine) suspends(j jobState, r holdfastv1.ErrorReason) bool {
 	case holdfastv1.ErrorReason_ERROR_REASON_TOO_MANY_FAILED_RECORDS:
 		return gateOpen(Version4, m.ClusterVersion())
 	case holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE, holdfastv1.ErrorReason_ERROR_REASON_VALUE_TOO_LARGE:
-		// What a flush is refused with, where the host judges it.
-		return onHost(j)
+		// What a flush is refused with, where the host judges it, or what a node says that has no room for the job.
+		return onHost(j) || e.Metadata["node"] != "" && gateOpen(Version8, m.ClusterVersion())
+	case holdfastv1.ErrorReason_ERROR_REASON_QUOTA_EXCEEDED:
+		return gateOpen(Version8, m.ClusterVersion())
 	}
 	return false
 }

@@ -40,8 +40,8 @@ const Version6 uint32 = 6
 // Version7 is the cluster version from which on rules say who may do what, and subtasks leave a node that stops at a checkpoint.
 const Version7 uint32 = 7
 
-// Version8 is the cluster version from which on windows and joins have definitions, data time travels beside the watermark, and
-// checkpoints have the totals of operators.
+// Version8 is the cluster version from which on windows and joins have definitions, data time travels beside the watermark,
+// checkpoints have the totals of operators, and jobs have owners and quotas.
 const Version8 uint32 = 8
 
 // ErrClusterVersion says that a node does not support the cluster's version.
@@ -104,6 +104,8 @@ func requiredVersion(c *internalv1.Command) uint32 {
 		return Version6
 	case *internalv1.Command_SetRules:
 		return Version7
+	case *internalv1.Command_SetQuota:
+		return Version8
 	default:
 		return FirstVersion
 	}
@@ -160,6 +162,10 @@ func (m *Machine) applySetClusterVersion(c *internalv1.SetClusterVersion) (*inte
 	if err := Supported().Check(c.Version); err != nil {
 		return nil, err
 	}
+	hadQuotas := gateOpen(Version8, m.ClusterVersion())
 	m.clusterVersion = c.Version
+	if !hadQuotas && gateOpen(Version8, c.Version) {
+		m.grantWhatIsInUse()
+	}
 	return &internalv1.CommandResult{}, nil
 }

@@ -8,6 +8,7 @@ import (
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/reflection"
 
+	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/grpccodec"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
@@ -23,6 +24,9 @@ func (s *Server) Local() grpc.ClientConnInterface { return s.localConn }
 
 // Access judges the callers of this node.
 func (s *Server) Access() *access.Guard { return s.access }
+
+// Memory is the budget of this node, nil if it has none.
+func (s *Server) Memory() *budget.Budget { return s.cfg.Memory }
 
 // makePorts makes the gRPC servers: for clients, for this process, and for other nodes.
 func (s *Server) makePorts() (err error) {

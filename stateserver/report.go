@@ -86,7 +86,7 @@ func (s *Server) reportStreams(ctx context.Context) {
 
 func (s *Server) reportOnce(ctx context.Context) {
 	r := s.sessions.Report(s.node.ID())
-	r.FullOutputJobIds = s.spools.FullJobs()
+	r.FullOutputJobIds, r.MemoryWarning = s.spools.FullJobs(), s.memory.warning.Load()
 	if s.node.IsAgent() {
 		r.LatelyInstanceIds = s.sessions.Lately()
 	}

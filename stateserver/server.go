@@ -16,6 +16,7 @@ import (
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/config"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -82,6 +83,8 @@ type Config struct {
 	// each. It is theirs alone, and removed first. StateCacheBytes bounds what each may take of memory, 0: no bound.
 	StateDir        string
 	StateCacheBytes int64
+	// Memory is what all jobs together may use here. nil: there is no limit.
+	Memory *budget.Budget
 	// SpoolBytes is what a subtask may have put out after the newest completed
 	// checkpoint before the host holds its answers back. 0: 64 MiB.
 	SpoolBytes int64
@@ -126,6 +129,7 @@ type Server struct {
 
 	metrics  *metrics
 	progress progress
+	memory   memoryWatch
 	// tracer is nil where there are no traces.
 	tracer *tracing.Tracer
 
@@ -169,6 +173,7 @@ func New(store *raftstore.Store, cfg Config) (*Server, error) {
 	}
 	s.directories = jobfiles.NewDirectories(cfg.Storages)
 	s.states = hosting.New(s.node, s.incarnation, backends, s.directories, s.log)
+	s.states.Within(cfg.Memory, cfg.StateCacheBytes)
 	var err error
 	if s.spools, err = output.NewSpools(s.node, s.directories, s.log, output.SpoolConfig{StateDir: cfg.StateDir, Bytes: cfg.SpoolBytes, Changed: s.sessions.Notify}); err != nil {
 		cancel()
@@ -179,7 +184,7 @@ func New(store *raftstore.Store, cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s.publishers = output.NewPublishers(s.node, s.incarnation, s.directories, s.log, cfg.Publish, cfg.SecretsDir, s.tracer.Committed)
-	s.exchange = exchange.New(exchange.Config{Context: ctx, NodeID: s.node.ID(), Connect: s.node.RecordsConn, Logger: s.log})
+	s.exchange = exchange.New(exchange.Config{Context: ctx, NodeID: s.node.ID(), Connect: s.node.RecordsConn, Memory: cfg.Memory, Logger: s.log})
 	s.lead = leader.NewLeadership(store, coordinator.DriverConfig{
 		SessionTimeout: cfg.SessionTimeout, ReconnectGrace: cfg.ReconnectGrace, NodeSilence: 4 * cfg.StatusInterval, KeepState: cfg.KeepState,
 		TakeOver: cfg.TakeOverTimeout, Unattended: cfg.StandByTime, ScaleUp: cfg.ScaleUpDelay, ScaleDown: cfg.ScaleDownDelay, AgentTimeout: cfg.AgentTimeout,
@@ -214,7 +219,7 @@ func (s *Server) registerMetrics() error {
 	if s.cfg.Metrics == nil {
 		return nil
 	}
-	for _, c := range slices.Concat(s.metrics.all, s.operators.Collectors(), s.exporter.Collectors(), s.publishers.Collectors(), s.backups.Collectors(), []prometheus.Collector{serverCollector{s}, flowCollector{s}, totalsCollector{s}, s.exchange}) {
+	for _, c := range slices.Concat(s.metrics.all, s.operators.Collectors(), s.exporter.Collectors(), s.publishers.Collectors(), s.backups.Collectors(), []prometheus.Collector{serverCollector{s}, flowCollector{s}, totalsCollector{s}, limitsCollector{s}, s.exchange}) {
 		if err := s.cfg.Metrics.Register(c); err != nil {
 			return fmt.Errorf("register metrics: %w", err)
 		}
@@ -242,6 +247,7 @@ func (s *Server) Serve(clients ...net.Listener) {
 	s.node.Go(func() { s.admin.ForgetStrangers(s.ctx) })
 	s.node.Go(func() { s.states.Sweep(s.ctx) })
 	s.node.Go(func() { s.sweepExchange(s.ctx) })
+	s.node.Go(func() { s.watchMemory(s.ctx) })
 	s.node.Go(func() { s.exporter.Run(s.ctx) })
 	s.node.Go(func() { s.publishers.Run(s.ctx) })
 	s.node.Go(func() { s.tracer.Follow(s.ctx, s.node) })

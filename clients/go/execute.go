@@ -261,6 +261,7 @@ func (e *StreamExecutionEnvironment) runSlots(ctx context.Context, spec *holdfas
 	}
 	slots := cmp.Or(e.slots, streams, e.parallelism)
 	if h := e.hosted; h != nil {
+		cfg.Memory = h.Memory
 		if p.hosted, cfg.ClientName, cfg.Version = true, h.ClientName, h.ClientVersion; slots < 1 || slots > hosted.MaxSlots {
 			return &programError{fmt.Errorf("a process in the simple mode runs 1 to %d subtasks, and this one would run %d; set HOLDFAST_TASK_SLOTS, and start several", hosted.MaxSlots, slots)}
 		}

@@ -97,7 +97,7 @@ func openCalled(b *builder, n *node, fn *hosted.Function, keyed bool, outputs []
 
 // hostedPlace tells a function of the program where it runs.
 func (op *operatorContext) hostedPlace() hosted.Place {
-	return hosted.Place{JobName: op.jobName, Subtask: op.SubtaskIndex(), Parallelism: op.Parallelism(), Attempt: op.Attempt(), Restored: op.rt.Restored()}
+	return hosted.Place{JobID: op.rt.JobID(), JobName: op.jobName, Subtask: op.SubtaskIndex(), Parallelism: op.Parallelism(), Attempt: op.Attempt(), Restored: op.rt.Restored()}
 }
 
 // customParallelism is that of the operators to whose subtasks the program sends rows itself, by output.

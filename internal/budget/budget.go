@@ -39,6 +39,7 @@ const WarnPercent = 80
 
 // Budget is the memory that the jobs of one node may use together. It is safe for concurrent use.
 type Budget struct {
+	node  string
 	limit int64
 	// needed counts what the accounts cannot give back, cached what they can, and taken what requests hold.
 	needed, cached, taken atomic.Int64
@@ -52,9 +53,9 @@ type Budget struct {
 	excesses []*Excess
 }
 
-// New makes a budget of so many bytes.
-func New(limit int64) *Budget {
-	b := &Budget{limit: limit, found: make(chan struct{}, 1), accounts: map[*Account]struct{}{}}
+// New makes a budget of so many bytes for the node of this name.
+func New(node string, limit int64) *Budget {
+	b := &Budget{node: node, limit: limit, found: make(chan struct{}, 1), accounts: map[*Account]struct{}{}}
 	b.requests = semaphore.NewWeighted(b.quarter())
 	return b
 }
@@ -94,6 +95,19 @@ type Holding struct {
 
 // Needed is how much of the budget cannot be given back.
 func (b *Budget) Needed() int64 { return b.needed.Load() }
+
+// Largest is the job that needs most, with its bytes.
+func (b *Budget) Largest() (job string, bytes int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	byJob := map[string]int64{}
+	for a := range b.accounts {
+		if byJob[a.job] += a.needed.Load(); a.job != "" && byJob[a.job] > bytes {
+			job, bytes = a.job, byJob[a.job]
+		}
+	}
+	return job, bytes
+}
 
 // Holdings lists who holds memory, caches and requests included, the largest first.
 func (b *Budget) Holdings() []Holding {

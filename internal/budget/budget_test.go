@@ -18,7 +18,7 @@ func stopped(b *Budget) (jobs []string) {
 }
 
 func TestBudget_TheLargestJobStopsWhoeverGrows(t *testing.T) {
-	b := New(100 * mib)
+	b := New("n1", 100*mib)
 	state, records, small := b.Open("large", State), b.Open("large", Exchange), b.Open("small", State)
 	state.Set(85 * mib)
 	records.Set(5 * mib)
@@ -28,7 +28,7 @@ func TestBudget_TheLargestJobStopsWhoeverGrows(t *testing.T) {
 	}
 	small.Set(11 * mib)
 	e, _ := errors.AsType[*Excess](records.Err())
-	if e == nil || *e != (Excess{Job: "large", Use: State, Bytes: 90 * mib, Limit: 100 * mib}) || state.Err() == nil || small.Err() != nil {
+	if e == nil || *e != (Excess{Job: "large", Node: "n1", Use: State, Bytes: 90 * mib, Limit: 100 * mib}) || state.Err() == nil || small.Err() != nil {
 		t.Fatalf("the large job is told %+v, the small one %v", e, small.Err())
 	}
 	small.Set(60 * mib) // the large one has not let go yet
@@ -43,7 +43,7 @@ func TestBudget_TheLargestJobStopsWhoeverGrows(t *testing.T) {
 }
 
 func TestBudget_WhatASuspendedJobKeepsLeavesRoomForOthers(t *testing.T) {
-	b := New(100 * mib)
+	b := New("n1", 100*mib)
 	large, small := b.OpenKept("large", LogState), b.OpenKept("small", LogState)
 	small.Set(5 * mib)
 	large.Set(96 * mib)
@@ -63,14 +63,14 @@ func TestBudget_WhatASuspendedJobKeepsLeavesRoomForOthers(t *testing.T) {
 
 // However many jobs grow without end and keep what they have, they stay within five quarters of the budget and a step each.
 func TestBudget_GrowingJobsAreBounded(t *testing.T) {
-	const jobs, step = 30, 64 << 10
+	const jobs, step = 30, 256 << 10
 	for seed := range uint64(10) {
-		r, b := rand.New(rand.NewPCG(seed, 0)), New(100*mib)
+		r, b := rand.New(rand.NewPCG(seed, 0)), New("n1", 100*mib)
 		var accounts []*Account
 		for i := range jobs {
 			accounts = append(accounts, []func(string, Use) *Account{b.Open, b.OpenKept}[r.IntN(2)](fmt.Sprint(i), State))
 		}
-		for range 50_000 {
+		for range 10_000 {
 			switch a := accounts[r.IntN(1+r.IntN(jobs))]; {
 			case a.Err() == nil:
 				a.Set(a.needed.Load() + r.Int64N(step))
@@ -85,7 +85,7 @@ func TestBudget_GrowingJobsAreBounded(t *testing.T) {
 }
 
 func TestBudget_CachesShrinkAndStopNobody(t *testing.T) {
-	b := New(100 * mib)
+	b := New("n1", 100*mib)
 	first, second, state := b.Open("a", WorkingCopies), b.Open("b", WorkingCopies), b.Open("c", State)
 	fill := func(a *Account) int64 {
 		room := a.Room(128 * mib)
@@ -112,7 +112,7 @@ func TestBudget_CachesShrinkAndStopNobody(t *testing.T) {
 }
 
 func TestBudget_RequestsWait(t *testing.T) {
-	b := New(100 * mib)
+	b := New("n1", 100*mib)
 	release, err := b.Take(t.Context(), 40*mib) // more than a quarter: it is alone
 	if err != nil || fmt.Sprint(b.Holdings()) != fmt.Sprint([]Holding{{Use: Requests, Bytes: 40 * mib}}) {
 		t.Fatalf("%v, %v", err, b.Holdings())

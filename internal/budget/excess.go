@@ -4,15 +4,28 @@ import "fmt"
 
 // Excess says that a job does not fit into the budget and must stop.
 type Excess struct {
-	Job string
+	Job, Node string
 	// Use is what the job needs most memory for, Bytes what it needs in all, and Limit the size of the budget.
 	Use          Use
 	Bytes, Limit int64
 }
 
-// Error implements error.
+// Error implements error. It says what to do.
 func (e *Excess) Error() string {
-	return fmt.Sprintf("the job needs %d MiB of the node's memory, mostly for %s, and all jobs together may use %d MiB", e.Bytes>>20, e.Use, e.Limit>>20)
+	remedy := "Let each record put out less"
+	switch e.Use {
+	case State, LogState:
+		remedy = "Start the program with state.backend.type: rocksdb, and it continues with its state"
+	case WorkingCopies:
+		remedy = "Keep smaller values in state"
+	}
+	return fmt.Sprintf("the job needs %.1f MiB of memory on node %s, mostly for %s. That is more than any other job there, and together they may use %.1f MiB. "+
+		"Nothing is lost. %s; or give the node more memory, then run `holdfast resume`", float64(e.Bytes)/(1<<20), e.Node, e.Use, float64(e.Limit)/(1<<20), remedy)
+}
+
+// Metadata describes the excess for programs. By the key "node" the cluster tells it from other states that are too large.
+func (e *Excess) Metadata() map[string]string {
+	return map[string]string{"node": e.Node, "use": string(e.Use), "bytes": fmt.Sprint(e.Bytes), "limit": fmt.Sprint(e.Limit)}
 }
 
 // Found has a value when Excesses has something new.
@@ -52,7 +65,7 @@ func (b *Budget) judge() {
 		}
 		total += bytes
 	}
-	e := &Excess{Limit: b.limit}
+	e := &Excess{Node: b.node, Limit: b.limit}
 	for job, bytes := range running {
 		if bytes > e.Bytes {
 			e.Job, e.Bytes = job, bytes

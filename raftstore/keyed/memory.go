@@ -10,19 +10,33 @@ const (
 
 // MemoryBytes returns what the tables and directories of all spaces take, live and
 // frozen, in bytes. A table that several images share counts once. It takes
-// O(images x key groups) time and depends on history: it is for display, no
-// decision may read it.
+// O(images x key groups) time and depends on history, so Apply must not read it.
 func (s *Store) MemoryBytes() (bytes int64) {
-	seen := map[*table]bool{}
 	for _, sp := range s.spaces {
-		for _, im := range append(slices.Clone(sp.versions), image{states: sp.live}) {
-			for _, d := range im.states {
-				bytes += int64(cap(d.groups)) * wordBytes
-				for _, t := range d.groups {
-					if t != nil && !seen[t] {
-						seen[t] = true
-						bytes += headerBytes + int64(cap(t.slots))*wordBytes + int64(cap(t.arena))
-					}
+		bytes += sp.memoryBytes()
+	}
+	return bytes
+}
+
+// MemoryOf is MemoryBytes of some spaces. An unknown one takes nothing.
+func (s *Store) MemoryOf(ids []uint64) (bytes int64) {
+	for _, id := range ids {
+		if sp := s.spaces[id]; sp != nil {
+			bytes += sp.memoryBytes()
+		}
+	}
+	return bytes
+}
+
+func (sp *space) memoryBytes() (bytes int64) {
+	images := append(slices.Clone(sp.versions), image{states: sp.live})
+	for i, im := range images {
+		for si, d := range im.states {
+			bytes += int64(cap(d.groups)) * wordBytes
+			for g, t := range d.groups {
+				// Images share a table only in the same place.
+				if t != nil && !slices.ContainsFunc(images[:i], func(o image) bool { return g < len(o.states[si].groups) && o.states[si].groups[g] == t }) {
+					bytes += headerBytes + int64(cap(t.slots))*wordBytes + int64(cap(t.arena))
 				}
 			}
 		}

@@ -67,6 +67,14 @@ func RequireSecrets(ctx context.Context, job string, sink *holdfastv1.SinkSpec) 
 	return nil
 }
 
+// User is the name of the caller of ctx, empty if nobody has signed in.
+func User(ctx context.Context) string {
+	if c := callerOf(ctx); c != nil && !c.identity().Anonymous {
+		return c.identity().Name
+	}
+	return ""
+}
+
 // NoTakeOver is what the caller of ctx is told if a submission turns out to be a new version of the job; nil if that is allowed.
 func NoTakeOver(ctx context.Context, job string) *holdfastv1.Error {
 	c := callerOf(ctx)

@@ -76,6 +76,8 @@ var methods = map[string]method{
 	holdfastv1.ClusterService_Describe_FullMethodName:           {role: Look, alone: always},
 	holdfastv1.ClusterService_VerifyReplicas_FullMethodName:     {role: Administer},
 	holdfastv1.ClusterService_ListBackups_FullMethodName:        {role: Administer},
+	holdfastv1.ClusterService_ListQuotas_FullMethodName:         {role: Administer},
+	holdfastv1.ClusterService_SetQuota_FullMethodName:           {role: Administer, audited: true},
 	holdfastv1.ClusterService_AddNode_FullMethodName:            {role: Administer, audited: true},
 	holdfastv1.ClusterService_RemoveNode_FullMethodName:         {role: Administer, audited: true},
 	holdfastv1.ClusterService_TransferLeadership_FullMethodName: {role: Administer, audited: true},

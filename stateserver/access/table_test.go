@@ -79,6 +79,8 @@ func requests(r *rig, id string) map[string]func() []proto.Message {
 		"ClusterService.TransferLeadership": &holdfastv1.TransferLeadershipRequest{Node: "nobody"},
 		"ClusterService.SaveSnapshot":       &holdfastv1.SaveSnapshotRequest{},
 		"ClusterService.ListBackups":        &holdfastv1.ListBackupsRequest{},
+		"ClusterService.ListQuotas":         &holdfastv1.ListQuotasRequest{},
+		"ClusterService.SetQuota":           &holdfastv1.SetQuotaRequest{},
 
 		"AccessService.WhoAmI":   &holdfastv1.WhoAmIRequest{},
 		"AccessService.GetRules": &holdfastv1.GetRulesRequest{},

@@ -33,7 +33,7 @@ func (j *jobService) submitVersion(ctx context.Context, c *internalv1.SubmitJob,
 	}
 	c.Release, c.ReplacesGeneration, c.Fresh, c.DroppedStates = r.Release, r.ReplacesGeneration, r.Fresh, r.DroppedStates
 	c.StandsBy, c.OwnParallelism = r.StandsBy, r.OwnParallelism
-	c.NoTakeOver = access.NoTakeOver(ctx, c.Spec.Name)
+	c.NoTakeOver, c.User = access.NoTakeOver(ctx, c.Spec.Name), access.User(ctx)
 	for i := 1; ; i++ {
 		cur, err := j.ofLeader(ctx, c.Spec.Name)
 		if err != nil && status.Code(err) != codes.NotFound {

@@ -234,6 +234,8 @@ func (j *jobService) Describe(_ context.Context, r *holdfastv1.DescribeRequest) 
 	if e != nil {
 		return nil, failure.Status(e)
 	}
+	// Watch leaves this out: it would add up all jobs at each change of one.
+	j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { d.Usage = append(m.UsageOf(d.Summary.JobId), d.Usage...) })
 	return &holdfastv1.DescribeResponse{Job: d}, nil
 }
 

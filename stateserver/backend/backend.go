@@ -89,6 +89,13 @@ type State interface {
 	Close() error
 }
 
+// InMemory is a State that takes memory of its own, beyond Env.CacheBytes. The node charges it to the job.
+type InMemory interface {
+	// OnResize is called once, before anything else. The state calls resized with the bytes that it takes whenever they have changed. An
+	// error ends Restore and Load; Apply ignores it, since its owner will not call it again.
+	OnResize(resized func(bytes int64) error)
+}
+
 // Snapshot is a state at a cut.
 type Snapshot interface {
 	// Write writes what restores the snapshot and returns its parts in the order in

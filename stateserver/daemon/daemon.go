@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfast-io/holdfast/clients/go/runner"
+	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/stateserver"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
@@ -111,7 +112,9 @@ func start(ctx context.Context, cfg Config, clients []net.Listener, web *webPort
 			return nil, errors.Join(err, store.Close())
 		}
 	}
+	memory := budget.New(cfg.Name, cfg.memoryBudget())
 	d.server, err = stateserver.New(store, stateserver.Config{
+		Memory:        memory,
 		ClientAddress: d.ClientAddress(), Credentials: creds, HeartbeatInterval: cfg.HeartbeatInterval, SessionTimeout: cfg.SessionTimeout,
 		ReconnectGrace: cfg.ReconnectGrace, TakeOverTimeout: cfg.TakeOverTimeout, StandByTime: cfg.StandByTime, ScaleUpDelay: cfg.ScaleUpDelay, ScaleDownDelay: cfg.ScaleDownDelay, AgentTimeout: cfg.AgentTimeout, JoinAddresses: cfg.JoinAddresses, Clock: cfg.Clock, StatusInterval: cfg.StatusInterval, MaxStreams: cfg.MaxStreams, Logger: cfg.Logger,
 		MetricsAddress: d.MetricsAddress(), Metrics: registry, Tracing: cfg.Tracing,
@@ -119,7 +122,7 @@ func start(ctx context.Context, cfg Config, clients []net.Listener, web *webPort
 		Backup: cfg.Backup, Access: cfg.Access, ClientCertificates: cfg.TLS.Client.CAFile != "",
 		SpoolBytes: cfg.SpoolBytes, SecretsDir: cfg.SecretsDir, Publish: cfg.Publish,
 		Simple: runner.New(runner.Config{
-			Node: func() runner.Node { return d.server }, HeartbeatInterval: cfg.HeartbeatInterval, SessionTimeout: cfg.SessionTimeout, Logger: cfg.Logger,
+			Node: func() runner.Node { return d.server }, Memory: memory, HeartbeatInterval: cfg.HeartbeatInterval, SessionTimeout: cfg.SessionTimeout, Logger: cfg.Logger,
 		}),
 	})
 	if err != nil {

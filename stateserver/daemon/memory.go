@@ -34,12 +34,25 @@ func fitMemory(log *slog.Logger, cfg *Config, cacheSet bool) {
 	if heap := debug.SetMemoryLimit(-1); heap != math.MaxInt64 && !cacheSet {
 		cfg.StateCacheBytes = min(cfg.StateCacheBytes, cacheWithin(heap))
 	}
-	log.Info("memory", "limit", mebibytes(limit.bytes), "limited_by", limit.by, "go_limit", mebibytes(debug.SetMemoryLimit(-1)), "state_cache", mebibytes(cfg.StateCacheBytes))
+	log.Info("memory", "limit", mebibytes(limit.bytes), "limited_by", limit.by, "go_limit", mebibytes(debug.SetMemoryLimit(-1)), "budget", mebibytes(cfg.memoryBudget()), "state_cache", mebibytes(cfg.StateCacheBytes))
 }
 
 // heapWithin leaves half of a small limit and 1 GiB of a large one to what Go does not count:
 // stacks of threads, its own tables, and what is allocated until a collection ends.
 func heapWithin(limit int64) int64 { return max(limit/2, limit-1<<30) }
+
+// memoryBudget is what jobs may use: unless the user has set it, two thirds of the heap. The rest is for the Raft log, for connections, and
+// for garbage. Without a limit the heap may grow as far as the memory of the machine allows.
+func (c Config) memoryBudget() int64 {
+	if c.MemoryBudget > 0 {
+		return c.MemoryBudget
+	}
+	heap := debug.SetMemoryLimit(-1)
+	if machine := machineMemory(); machine > 0 {
+		heap = min(heap, heapWithin(machine))
+	}
+	return heap / 3 * 2
+}
 
 // cacheWithin is a quarter of the heap: the cache is in it, and what is read and written too.
 func cacheWithin(heap int64) int64 { return max(heap/4, 1<<20) }

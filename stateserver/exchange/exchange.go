@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/budget"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
@@ -21,11 +22,14 @@ type Config struct {
 	NodeID string
 	// Connect returns the connection for frames to another node. It connects when it is used.
 	Connect func(nodeID string) (grpc.ClientConnInterface, error)
-	Logger  *slog.Logger
+	// Memory is charged with the records that are on their way. nil: there is no limit.
+	Memory *budget.Budget
+	Logger *slog.Logger
 }
 
 // Assignment is an attempt of a subtask with edges.
 type Assignment struct {
+	JobID string
 	// Epoch is the fencing token of the attempt, and of all others of the region.
 	Subtask, Epoch uint64
 	Index          uint32

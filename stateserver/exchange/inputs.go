@@ -98,6 +98,9 @@ func (q *queue) follow(g *given) {
 	if q.short {
 		most = min(2*q.window, q.limits.queueBytes)
 	}
+	if q.port.x.cfg.Memory.Tight() {
+		most = q.window / 2 // senders slow down
+	}
 	fits := float64(p.bytes) * float64(q.limits.horizon) / float64(max(p.busy, 1))
 	q.window, q.short = max(int(min(fits, float64(most))), q.limits.firstBytes), false
 	p.bytes, p.busy = 0, 0

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/budget"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
@@ -70,6 +71,7 @@ type queue struct {
 	sent, last   uint64 // input_seq: the newest, and that of Input.last
 	came, left   int    // bytes that have come into the line, and have been processed
 	heldBytes    int
+	memory       *budget.Account
 	processed    uint64    // input_seq
 	ends         int       // senders whose end has been reached
 	newest       uint64    // checkpoint whose barrier has arrived last (rule X9)
@@ -135,6 +137,7 @@ type given struct {
 func newQueue(p *Port, a *Assignment) *queue {
 	q := &queue{port: p, subtask: a.Subtask, epoch: a.Epoch, atLeastOnce: a.AtLeastOnce, limits: p.x.limits, of: map[uint64]*inlet{}, edges: map[uint32]*coordinator.EdgeView{}}
 	q.window, q.restored.passedTime = q.limits.queueBytes, watermark.None
+	q.memory = p.x.cfg.Memory.Open(a.JobID, budget.Exchange)
 	if first := q.limits.firstBytes; first > 0 {
 		q.window = min(q.window, first)
 	}
@@ -193,6 +196,7 @@ func (q *queue) receive(sender uint64, f *frame, from origin) (through uint64) {
 	if in.holding {
 		in.held.push(f)
 		q.heldBytes += f.cost
+		q.account()
 		return 0
 	}
 	q.push(in, f)
@@ -206,6 +210,9 @@ func (q *queue) receive(sender uint64, f *frame, from origin) (through uint64) {
 	in.told = in.answered
 	return in.told
 }
+
+// account charges what the queue holds to its job. The caller holds mu.
+func (q *queue) account() { q.memory.Set(int64(q.came - q.left + q.heldBytes)) }
 
 // push puts a frame at the end of the line. The caller holds mu.
 func (q *queue) push(in *inlet, f *frame) {
@@ -227,6 +234,7 @@ func (q *queue) release() {
 // advance gives the answers for which there is room (rule X5), and wakes the port if it has something to do. The answers of a
 // sender that is asked for are its caller's to bring. The caller holds mu.
 func (q *queue) advance(own *inlet) {
+	q.account()
 	for q.open < q.line.len() {
 		e := q.line.at(q.open)
 		if e.at-q.left >= q.window {
@@ -474,6 +482,7 @@ func (q *queue) close() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.closed = true
+	q.memory.Close()
 	q.dropFlight()
 	q.line, q.open, q.hand, q.due = fifo[entry]{}, 0, fifo[given]{}, nil
 	for _, in := range q.inlets {

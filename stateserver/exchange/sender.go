@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/budget"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
@@ -29,6 +30,7 @@ type sender struct {
 	answered uint64 // output_seq
 	told     uint64
 	bytes    int // of messages
+	memory   *budget.Account
 	passed   uint64
 	ended    bool
 	finished bool
@@ -62,7 +64,7 @@ type channel struct {
 }
 
 func newSender(x *Exchange, p *Port, a *Assignment) *sender {
-	s := &sender{x: x, port: p, edges: map[uint32]*outgoing{}}
+	s := &sender{x: x, port: p, edges: map[uint32]*outgoing{}, memory: x.cfg.Memory.Open(a.JobID, budget.Exchange)}
 	byTarget := map[uint64]*channel{}
 	for _, e := range a.Outputs {
 		o := newOutgoing(e, a.Index)
@@ -116,6 +118,8 @@ func (s *sender) emit(seq uint64, edge uint32, b *holdfastv1.OutputBatch) *holdf
 		return nil
 	case s.ended:
 		return failure.Violation("14.6", fmt.Sprintf("SinkOutput output_seq %d after the end of the subtask's output", seq))
+	case s.memory.Err() != nil:
+		return failure.Overloaded(s.memory.Err().Error())
 	case s.bytes+m.cost > maxUnanswered:
 		return failure.Overloaded(fmt.Sprintf("the subtask has %d bytes on their way to %s, more than %d; one record puts out too much", s.bytes, o.OperatorUID, maxUnanswered))
 	}
@@ -209,6 +213,7 @@ func (s *sender) settle() {
 		m := s.messages.pop()
 		s.answered, s.bytes = m.seq, s.bytes-m.cost
 	}
+	s.memory.Set(int64(s.bytes))
 	if s.answered > s.told {
 		s.port.wake()
 	}
@@ -240,6 +245,7 @@ func (s *sender) close() (hasFinished bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closed = true
+	s.memory.Close()
 	if !s.leave() {
 		s.x.linger(s)
 	}

@@ -82,6 +82,9 @@ var codesByReason = map[holdfastv1.ErrorReason]codes.Code{
 	holdfastv1.ErrorReason_ERROR_REASON_PERMISSION_DENIED:  codes.PermissionDenied,
 	holdfastv1.ErrorReason_ERROR_REASON_RULES_CHANGED:      codes.Aborted,
 	holdfastv1.ErrorReason_ERROR_REASON_ISSUER_UNAVAILABLE: codes.Unavailable,
+
+	holdfastv1.ErrorReason_ERROR_REASON_QUOTA_EXCEEDED:   codes.FailedPrecondition,
+	holdfastv1.ErrorReason_ERROR_REASON_HOSTS_KEEP_DYING: codes.FailedPrecondition,
 }
 
 // Status renders an error record as the gRPC status that clients see.

@@ -60,6 +60,8 @@ func retryRestore[T any](ctx context.Context, log *slog.Logger, sub *subject, be
 			return out, nil
 		case ctx.Err() != nil:
 			return out, ctx.Err()
+		case noMemory(err) != nil:
+			return out, errRestore{noMemory(err)}
 		case errors.As(err, &refused{}):
 			return out, err
 		case lost(err), !refusing.IsZero() && time.Since(refusing) > restorePatience:
@@ -94,7 +96,9 @@ func (m *States) tryRestore(ctx context.Context, sub *subject) (backend.State, e
 	if err != nil {
 		return nil, fmt.Errorf("open the state of subtask %d: %w", sub.view.ID, err)
 	}
+	sub.account = m.account(sub, st)
 	if err := m.fill(ctx, sub, st); err != nil {
+		defer sub.account.Close()
 		return nil, errors.Join(err, st.Close())
 	}
 	return st, nil

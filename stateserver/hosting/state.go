@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	"github.com/holdfast-io/holdfast/keyedstate/byentry"
 	"github.com/holdfast-io/holdfast/keyedstate/timers"
@@ -55,6 +56,8 @@ type State struct {
 	flushed atomic.Uint64
 
 	uploads jobfiles.Uploads
+	// memory is nil where the state takes none of its own.
+	memory *budget.Account
 }
 
 // task is something to do with a state, for the owner with a token.
@@ -68,7 +71,7 @@ func newState(m *States, sub *subject, st backend.State) *State {
 	h := &State{
 		m: m, jobID: sub.view.JobID, subtask: sub.view.ID, token: sub.view.Token, checkpoints: sub.view.CheckpointsEnabled,
 		config: sub.spec.Checkpoint, space: sub.space, names: map[uint32]string{}, timers: map[uint32]*timers.Index{}, tasks: make(chan task, queueSize), asks: make(chan func(backend.State)), ctx: ctx, stop: stop, ended: make(chan struct{}),
-		log: m.log.With("job", sub.view.JobID, "subtask", sub.view.ID, "backend", sub.view.Backend),
+		memory: sub.account, log: m.log.With("job", sub.view.JobID, "subtask", sub.view.ID, "backend", sub.view.Backend),
 	}
 	if !h.checkpoints {
 		h.origin = sub.view.Home.Origin
@@ -89,6 +92,7 @@ func newState(m *States, sub *subject, st backend.State) *State {
 // run does tasks until close.
 func (h *State) run(st backend.State) {
 	defer close(h.ended)
+	defer h.memory.Close()
 	defer func() {
 		h.uploads.End()
 		if err := st.Close(); err != nil {
@@ -148,6 +152,8 @@ func (h *State) move(ctx context.Context, token uint64) error {
 	if err := h.ask(ctx, func(backend.State) { h.dropTasks() }); err != nil {
 		return err
 	}
+	h.memory.SetRunning(false) // the new attempt is judged anew
+	h.memory.SetRunning(true)
 	h.owner.Store(token)
 	return nil
 }
@@ -172,6 +178,9 @@ func (h *State) close() {
 
 // Apply applies a flush; divide lets large lists and maps be kept by entry. The error is what the client is told; it ends the attempt.
 func (h *State) Apply(sections []keyedstate.Section, nowMs int64, divide bool) *holdfastv1.Error {
+	if e := noMemory(h.memory.Err()); e != nil {
+		return e
+	}
 	err := h.Entries.Apply(sections, nowMs, divide)
 	if err == nil {
 		var n int

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -46,6 +47,11 @@ type States struct {
 	directories *jobfiles.Directories
 	// incarnation is that of this process.
 	incarnation string
+
+	// memory is the budget of the node, and caches has the names of the backends whose cache of cacheBytes is charged to it.
+	memory     *budget.Budget
+	cacheBytes int64
+	caches     sync.Map
 
 	mu        sync.Mutex
 	bySubtask map[uint64]*slot
@@ -108,6 +114,8 @@ type subject struct {
 	operatorStates     []coordinator.DeclaredOperatorState
 	// seenBy is States.seenBy; nil: nobody is asked.
 	seenBy func(ctx context.Context, sub *subject) (address string)
+	// account has the memory of the state that was opened last.
+	account *budget.Account
 }
 
 // Open gives an attempt its state. What may heal by itself is tried again until ctx ends.
@@ -172,7 +180,12 @@ func (m *States) LetGo(h *State, token uint64) {
 	h.owner.CompareAndSwap(token, 0)
 	if h.checkpoints {
 		m.drop(h)
+		return
 	}
+	sl := m.slot(h.subtask)
+	sl.mu.Lock()
+	defer sl.mu.Unlock()
+	h.memory.SetRunning(h.owner.Load() != 0)
 }
 
 // drop closes a state and forgets it.

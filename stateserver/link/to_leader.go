@@ -51,6 +51,7 @@ var leaderMethods = map[string]time.Duration{
 	holdfastv1.StateService_Scan_FullMethodName:             tryTimeout,
 
 	holdfastv1.ClusterService_ListBackups_FullMethodName:        commitTimeout,
+	holdfastv1.ClusterService_ListQuotas_FullMethodName:         tryTimeout,
 	holdfastv1.ClusterService_AddNode_FullMethodName:            memberTimeout,
 	holdfastv1.ClusterService_RemoveNode_FullMethodName:         memberTimeout,
 	holdfastv1.ClusterService_TransferLeadership_FullMethodName: memberTimeout,

@@ -41,6 +41,8 @@ http:
     - {selector: holdfast.v1.ClusterService.TransferLeadership, post: "/api/v1/cluster/leader", body: "*"}
     - {selector: holdfast.v1.ClusterService.SaveSnapshot, get: "/api/v1/cluster/snapshot"}
     - {selector: holdfast.v1.ClusterService.ListBackups, get: "/api/v1/cluster/backups"}
+    - {selector: holdfast.v1.ClusterService.ListQuotas, get: "/api/v1/cluster/quotas"}
+    - {selector: holdfast.v1.ClusterService.SetQuota, post: "/api/v1/cluster/quotas", body: "*"}
 
     - {selector: holdfast.v1.AccessService.WhoAmI, get: "/api/v1/access/whoami"}
     - {selector: holdfast.v1.AccessService.GetRules, get: "/api/v1/access/rules"}

@@ -32,7 +32,7 @@ func (x *session) openEdges(f facts) {
 	h.edges = &heldEdges{inputs: len(f.inputs) > 0, outputs: len(f.outputs) > 0}
 	a := f.assign
 	h.edges.port = x.s.cfg.Exchange.Open(exchange.Assignment{
-		Subtask: h.subtask, Epoch: h.token, Index: a.SubtaskIndex, Parallelism: a.Parallelism, KeyGroupStart: a.KeyGroupStart, KeyGroupEnd: a.KeyGroupEnd,
+		JobID: x.jobID, Subtask: h.subtask, Epoch: h.token, Index: a.SubtaskIndex, Parallelism: a.Parallelism, KeyGroupStart: a.KeyGroupStart, KeyGroupEnd: a.KeyGroupEnd,
 		AtLeastOnce: f.subtask.AtLeastOnce, EventTime: a.EventTime, Inputs: f.inputs, Outputs: f.outputs, MaxIdleLag: f.time.MaxIdleLag,
 	}, edgeClient{x, h.token})
 }

@@ -23,6 +23,7 @@ type function struct {
 type instance struct {
 	*function
 	number uint32
+	jobID  string
 	// The columns of its calls are used again.
 	values, keys, headers, topics, rights, revisions hosted.Column
 	packer                                           packer
@@ -30,7 +31,7 @@ type instance struct {
 
 // open is hosted.Function.Open.
 func (f *function) open(at hosted.Place) (hosted.Instance, error) {
-	in := &instance{function: f, number: f.session.instances.Add(1)}
+	in := &instance{function: f, number: f.session.instances.Add(1), jobID: at.JobID}
 	err := in.call(&simplev1.Call{Kind: simplev1.CallKind_CALL_KIND_OPEN, Open: &simplev1.Open{
 		JobName: at.JobName, SubtaskIndex: uint32(at.Subtask), Parallelism: uint32(at.Parallelism), Attempt: at.Attempt,
 		OperatorStates: at.OperatorStates, Restored: at.Restored, CustomParallelism: at.CustomParallelism,
@@ -52,7 +53,7 @@ func (in *instance) Close() error {
 // call makes a call, and gives each message of its answer to take, unless it has failed.
 func (in *instance) call(c *simplev1.Call, take func(*simplev1.Answer) error) error {
 	c.Instance, c.Step = in.number, in.step
-	return in.session.call(c, func(parts []*simplev1.Answer) error {
+	return in.session.call(in.jobID, c, func(parts []*simplev1.Answer) error {
 		if f := parts[len(parts)-1].GetFailure(); f != nil {
 			if n := c.GetRecords().GetCount(); n > 0 && f.GetRecord() >= n {
 				return in.breaks("S10", errors.New("its failure names a record that the call does not have"))

@@ -162,7 +162,7 @@ func options(x *session, plan *simplev1.Plan) *hosted.Options {
 	return &hosted.Options{
 		JobName: plan.GetJobName(), Release: plan.GetRelease(), Getenv: func(name string) string { return variables[name] },
 		Configuration: configure(from, plan, x.log), OwnParallelism: own, ProcessID: t.process, ClientName: name, ClientVersion: version,
-		Admitted: t.stage == stageAdmitted, StandsBy: t.stage != stageNew, Dial: x.dial, Logger: x.log,
+		Admitted: t.stage == stageAdmitted, StandsBy: t.stage != stageNew, Dial: x.dial, Logger: x.log, Memory: x.cfg.Memory,
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/clients/go/internal/slot"
+	"github.com/holdfast-io/holdfast/internal/budget"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -40,6 +41,8 @@ type Node interface {
 type Config struct {
 	// Node is asked for with each stream: the service is made before its node.
 	Node func() Node
+	// Memory is charged with working copies and answers. nil: there is no limit.
+	Memory *budget.Budget
 	// HeartbeatInterval and SessionTimeout are those of the full protocol.
 	HeartbeatInterval, SessionTimeout time.Duration
 	// Logger is the node's. What concerns a job goes to its program.

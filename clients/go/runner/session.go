@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/clients/go/internal/slot"
+	"github.com/holdfast-io/holdfast/internal/budget"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -23,6 +24,8 @@ const (
 	// maxAnswerBytes bounds the answers that a stream has sent and that are not worked off. partBytes is what a message in one counts for
 	// beside its bytes.
 	maxAnswerBytes, partBytes = 256 << 20, 512
+	// chargedBytes is the size from which an answer counts against the node's memory budget.
+	chargedBytes = 256 << 10
 	// heldLines wait for the stream; more are dropped.
 	heldLines = 256
 	// lookEvery is how soon a program hears that it is ready, or is no longer.
@@ -62,6 +65,10 @@ type openCall struct {
 	parts []*simplev1.Answer
 	bytes int
 	done  chan struct{}
+	// job is charged with a large answer. The session's mu guards memory. If the node has no room, parts are dropped and err says so.
+	job    string
+	memory *budget.Account
+	err    error
 }
 
 func newSession(cfg Config, stream grpc.BidiStreamingServer[simplev1.RunRequest, simplev1.RunResponse]) *session {
@@ -119,9 +126,26 @@ func (x *session) answered(a *simplev1.Answer) {
 		x.end(violation("S8", "answers have more than %d bytes", maxAnswerBytes))
 		return
 	}
-	if c.parts = append(c.parts, a); !a.GetMore() || a.GetFailure() != nil {
+	c.parts = append(c.parts, a)
+	x.charge(c)
+	if !a.GetMore() || a.GetFailure() != nil {
 		delete(x.calls, a.GetId())
 		close(c.done)
+	}
+}
+
+// charge accounts for an answer as it arrives: for its bytes, and for as many again that are made of it. The caller holds mu.
+func (x *session) charge(c *openCall) {
+	if c.memory == nil && c.err == nil && c.bytes >= chargedBytes {
+		c.memory = x.cfg.Memory.Open(c.job, budget.Answers)
+	}
+	if c.err == nil {
+		c.memory.Set(2 * int64(c.bytes))
+		c.err = c.memory.Err()
+	}
+	if c.err != nil {
+		c.memory.Close()
+		x.heldBytes, c.parts, c.bytes = x.heldBytes-c.bytes, nil, 0
 	}
 }
 
@@ -130,24 +154,29 @@ func sizeOf(a *simplev1.Answer) int {
 	return proto.Size(a) + partBytes*(1+len(a.GetOutputs())+len(a.GetChanges())) + 24*len(a.GetOperatorStates())
 }
 
-// call makes a call and gives its answer to take, as the messages in which it came.
-func (x *session) call(call *simplev1.Call, take func([]*simplev1.Answer) error) error {
-	c := &openCall{done: make(chan struct{})}
+// call makes a call for a job and gives its answer to take, as the messages in which it came.
+func (x *session) call(job string, call *simplev1.Call, take func([]*simplev1.Answer) error) error {
+	c := &openCall{done: make(chan struct{}), job: job}
 	x.mu.Lock()
 	x.lastCall++
 	call.Id, x.calls[x.lastCall] = x.lastCall, c
 	x.mu.Unlock()
+	defer func() {
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		x.heldBytes -= c.bytes
+		c.memory.Close()
+		c.bytes, c.err = 0, errGone // what still arrives is not kept
+	}()
 	x.send(&simplev1.RunResponse{Message: &simplev1.RunResponse_Call{Call: call}})
 	select {
 	case <-c.done:
 	case <-x.ctx.Done():
 		return errGone
 	}
-	defer func() {
-		x.mu.Lock()
-		defer x.mu.Unlock()
-		x.heldBytes -= c.bytes
-	}()
+	if c.err != nil {
+		return c.err
+	}
 	return take(c.parts)
 }
 

@@ -82,6 +82,10 @@ func (a *app) writeDescription(w io.Writer, v descriptionView) error {
 		a.field(w, "status", "%s", a.style.Word(v.Status))
 	}
 	a.writeDropped(w, v)
+	a.writeNearLimits(w, v)
+	if v.Owner != "" {
+		a.field(w, "owner", "%s", v.Owner)
+	}
 	a.field(w, "created", "%s", render.Time(v.CreatedMs))
 	if v.EndedMs != 0 {
 		a.field(w, "ended", "%s", render.Time(v.EndedMs))
@@ -176,7 +180,7 @@ func descriptionTables(v descriptionView) []render.Table {
 			positions.Add(name, fmt.Sprintf("%s/%d", p.Topic, p.Partition), p.NextOffset, dashNil(p.HighWatermark), dashNil(p.Lag))
 		}
 	}
-	return []render.Table{generationTable(v.Generations), operators, totalsTable(v.Totals), flowTable(v.Flow), subtasks, sizes, positions, sinkTable(v.Sinks)}
+	return []render.Table{generationTable(v.Generations), operators, totalsTable(v.Totals), flowTable(v.Flow), subtasks, sizes, positions, sinkTable(v.Sinks), usageTable(v.Usage)}
 }
 
 // limit is that of a state, and from 80 % on how full it is.

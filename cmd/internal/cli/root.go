@@ -52,7 +52,7 @@ func (a *app) root() *cobra.Command {
 	root.AddCommand(status)
 	root.AddCommand(a.jobCommands()...)
 	root.AddCommand(a.stateCommand(), a.savepointCommand(), a.seekCommand(), a.diffCommand(), a.verifyCommand())
-	root.AddCommand(a.whoamiCommand(), a.rulesCommand(), a.tokenCommand(), a.certificateCommand())
+	root.AddCommand(a.whoamiCommand(), a.rulesCommand(), a.quotaCommand(), a.tokenCommand(), a.certificateCommand())
 	root.AddCommand(a.configCommand(), a.contextCommand(), a.benchCommand(), a.completionCommand(), a.versionCommand())
 	addHelp(root)
 	return root

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -269,7 +270,8 @@ func (r *runner) warn(job *holdfastv1.JobDescription) {
 	r.warned = status
 	if status == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED {
 		note := fmt.Sprintf("the job %s is SUSPENDED: %s", job.GetSummary().GetName(), viewError(job.GetReason()))
-		if job.GetReason().GetReason() != holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE { // which another program alone gets over
+		// Another program alone gets over a state that is too large.
+		if e := job.GetReason(); e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE && !strings.Contains(e.GetMessage(), "holdfast resume`") {
 			note += fmt.Sprintf("; `holdfast resume %s` continues it once that is fixed", job.GetSummary().GetName())
 		}
 		r.app.note("%s", note)

@@ -197,6 +197,9 @@ type descriptionView struct {
 	Locked      bool             `json:"locked,omitempty"`
 	// Totals are by operator, since the first generation began.
 	Totals []totalsView `json:"totals,omitempty"`
+	// Owner is the user whose quota the job counts against, and Usage what is used of each quota.
+	Owner string      `json:"owner,omitempty"`
+	Usage []usageView `json:"usage,omitempty"`
 
 	// What only people read: whether no process works on the job, its restarts without those
 	// after a stop, and the records a second.
@@ -212,6 +215,7 @@ func viewDescription(d *holdfastv1.JobDescription) descriptionView {
 		jobView: viewJob(d.GetSummary()), Reason: viewError(d.GetReason()),
 		CheckpointIntervalMs: d.GetSpec().GetCheckpoint().GetIntervalMs(),
 		CheckpointCounts:     viewCounts(d.GetCheckpointCounts()), StandbySlots: d.GetStandbySlots(), WaitsFor: d.GetWaitsFor(),
+		Owner: d.GetOwner(), Usage: viewUsage(d.GetUsage()),
 	}
 	if v.CheckpointIntervalMs > 0 {
 		v.CheckpointMode = strings.TrimPrefix(d.GetSpec().GetCheckpoint().GetMode().String(), "CHECKPOINT_MODE_")

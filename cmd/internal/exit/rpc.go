@@ -92,6 +92,7 @@ var byReason = map[string]Code{
 	"SAVEPOINT_FAILED":      Failure,
 	"STORAGE_UNAVAILABLE":   Failure,
 	"STATE_TOO_LARGE":       Refused,
+	"QUOTA_EXCEEDED":        Refused,
 	"SINK_MARKER_LOST":      Refused,
 	"VERSION_NOT_SUPPORTED": Refused,
 	"UNREACHABLE":           Unavailable,

@@ -68,6 +68,7 @@ type Command struct {
 	//	*Command_DropKeptState
 	//	*Command_RescaleJob
 	//	*Command_SetRules
+	//	*Command_SetQuota
 	Command       isCommand_Command `protobuf_oneof:"command"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -452,6 +453,15 @@ func (x *Command) GetSetRules() *SetRules {
 	return nil
 }
 
+func (x *Command) GetSetQuota() *SetQuota {
+	if x != nil {
+		if x, ok := x.Command.(*Command_SetQuota); ok {
+			return x.SetQuota
+		}
+	}
+	return nil
+}
+
 type isCommand_Command interface {
 	isCommand_Command()
 }
@@ -608,6 +618,10 @@ type Command_SetRules struct {
 	SetRules *SetRules `protobuf:"bytes,70,opt,name=set_rules,json=setRules,proto3,oneof"`
 }
 
+type Command_SetQuota struct {
+	SetQuota *SetQuota `protobuf:"bytes,80,opt,name=set_quota,json=setQuota,proto3,oneof"`
+}
+
 func (*Command_Flush) isCommand_Command() {}
 
 func (*Command_Ready) isCommand_Command() {}
@@ -683,6 +697,8 @@ func (*Command_DropKeptState) isCommand_Command() {}
 func (*Command_RescaleJob) isCommand_Command() {}
 
 func (*Command_SetRules) isCommand_Command() {}
+
+func (*Command_SetQuota) isCommand_Command() {}
 
 // Flush applies changes of a subtask to the keyed state in the log.
 type Flush struct {
@@ -2755,7 +2771,9 @@ type SubmitJob struct {
 	// As in SubmitRequest. From cluster version 6 on.
 	OwnParallelism []string `protobuf:"bytes,30,rep,name=own_parallelism,json=ownParallelism,proto3" json:"own_parallelism,omitempty"`
 	// Why the caller may not take a job over: the answer if it is a new version. From cluster version 7 on.
-	NoTakeOver    *v1.Error `protobuf:"bytes,40,opt,name=no_take_over,json=noTakeOver,proto3" json:"no_take_over,omitempty"`
+	NoTakeOver *v1.Error `protobuf:"bytes,40,opt,name=no_take_over,json=noTakeOver,proto3" json:"no_take_over,omitempty"`
+	// Who submits; empty: nobody has signed in. From cluster version 8 on.
+	User          string `protobuf:"bytes,50,opt,name=user,proto3" json:"user,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2900,6 +2918,13 @@ func (x *SubmitJob) GetNoTakeOver() *v1.Error {
 		return x.NoTakeOver
 	}
 	return nil
+}
+
+func (x *SubmitJob) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
 }
 
 // TakeOver lets a candidate begin from what the job that it replaces has. It came with cluster version 4, as what follows.
@@ -4121,7 +4146,9 @@ type LoseSubtask struct {
 	// The process was not asked to end, and its host lives: the end counts against the record in hand.
 	Died bool `protobuf:"varint,7,opt,name=died,proto3" json:"died,omitempty"`
 	// Others of its region whose processes are gone, too: what they had in hand counts, and the rest is the same.
-	Others        []*LostSubtask `protobuf:"bytes,8,rep,name=others,proto3" json:"others,omitempty"`
+	Others []*LostSubtask `protobuf:"bytes,8,rep,name=others,proto3" json:"others,omitempty"`
+	// Nothing is heard of its host any more. From cluster version 8 on.
+	HostSilent    bool `protobuf:"varint,20,opt,name=host_silent,json=hostSilent,proto3" json:"host_silent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4210,6 +4237,13 @@ func (x *LoseSubtask) GetOthers() []*LostSubtask {
 		return x.Others
 	}
 	return nil
+}
+
+func (x *LoseSubtask) GetHostSilent() bool {
+	if x != nil {
+		return x.HostSilent
+	}
+	return false
 }
 
 type LostSubtask struct {
@@ -4709,11 +4743,72 @@ func (x *SetRules) GetRequestId() string {
 	return ""
 }
 
+// SetQuota is as SetQuotaRequest. From cluster version 8 on.
+type SetQuota struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Quota         *v1.Quota              `protobuf:"bytes,1,opt,name=quota,proto3" json:"quota,omitempty"`
+	Clear         bool                   `protobuf:"varint,2,opt,name=clear,proto3" json:"clear,omitempty"`
+	RequestId     string                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetQuota) Reset() {
+	*x = SetQuota{}
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[47]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetQuota) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetQuota) ProtoMessage() {}
+
+func (x *SetQuota) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[47]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetQuota.ProtoReflect.Descriptor instead.
+func (*SetQuota) Descriptor() ([]byte, []int) {
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{47}
+}
+
+func (x *SetQuota) GetQuota() *v1.Quota {
+	if x != nil {
+		return x.Quota
+	}
+	return nil
+}
+
+func (x *SetQuota) GetClear() bool {
+	if x != nil {
+		return x.Clear
+	}
+	return false
+}
+
+func (x *SetQuota) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
 var File_holdfast_internal_v1_command_proto protoreflect.FileDescriptor
 
 const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\n" +
-	"\"holdfast/internal/v1/command.proto\x12\x14holdfast.internal.v1\x1a\x18holdfast/v1/access.proto\x1a\x17holdfast/v1/error.proto\x1a\x15holdfast/v1/job.proto\x1a\x1aholdfast/v1/metadata.proto\x1a\x1aholdfast/v1/operator.proto\"\x86\x15\n" +
+	"\"holdfast/internal/v1/command.proto\x12\x14holdfast.internal.v1\x1a\x18holdfast/v1/access.proto\x1a\x17holdfast/v1/error.proto\x1a\x15holdfast/v1/job.proto\x1a\x1aholdfast/v1/metadata.proto\x1a\x1aholdfast/v1/operator.proto\x1a\x17holdfast/v1/quota.proto\"\xc5\x15\n" +
 	"\aCommand\x123\n" +
 	"\x05flush\x18\x01 \x01(\v2\x1b.holdfast.internal.v1.FlushH\x00R\x05flush\x123\n" +
 	"\x05ready\x18\x02 \x01(\v2\x1b.holdfast.internal.v1.ReadyH\x00R\x05ready\x126\n" +
@@ -4762,7 +4857,8 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\x0fdrop_kept_state\x18+ \x01(\v2#.holdfast.internal.v1.DropKeptStateH\x00R\rdropKeptState\x12C\n" +
 	"\vrescale_job\x18< \x01(\v2 .holdfast.internal.v1.RescaleJobH\x00R\n" +
 	"rescaleJob\x12=\n" +
-	"\tset_rules\x18F \x01(\v2\x1e.holdfast.internal.v1.SetRulesH\x00R\bsetRulesB\t\n" +
+	"\tset_rules\x18F \x01(\v2\x1e.holdfast.internal.v1.SetRulesH\x00R\bsetRules\x12=\n" +
+	"\tset_quota\x18P \x01(\v2\x1e.holdfast.internal.v1.SetQuotaH\x00R\bsetQuotaB\t\n" +
 	"\acommand\"\xc5\x01\n" +
 	"\x05Flush\x12\x1d\n" +
 	"\n" +
@@ -4953,7 +5049,7 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\rcheckpoint_id\x18\x02 \x01(\x04R\fcheckpointId\x12*\n" +
 	"\x06reason\x18\x03 \x01(\v2\x12.holdfast.v1.ErrorR\x06reason\x12\x17\n" +
 	"\atime_ms\x18\x04 \x01(\x03R\x06timeMs\x12\x16\n" +
-	"\x06jitter\x18\x05 \x01(\x01R\x06jitter\"\xdc\x04\n" +
+	"\x06jitter\x18\x05 \x01(\x01R\x06jitter\"\xf0\x04\n" +
 	"\tSubmitJob\x12(\n" +
 	"\x04spec\x18\x01 \x01(\v2\x14.holdfast.v1.JobSpecR\x04spec\x12#\n" +
 	"\rsubmission_id\x18\x02 \x01(\tR\fsubmissionId\x12\x15\n" +
@@ -4974,7 +5070,8 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\tstands_by\x18\x0e \x01(\bR\bstandsBy\x12'\n" +
 	"\x0fown_parallelism\x18\x1e \x03(\tR\x0eownParallelism\x124\n" +
 	"\fno_take_over\x18( \x01(\v2\x12.holdfast.v1.ErrorR\n" +
-	"noTakeOver\"\x87\x01\n" +
+	"noTakeOver\x12\x12\n" +
+	"\x04user\x182 \x01(\tR\x04user\"\x87\x01\n" +
 	"\bTakeOver\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12&\n" +
 	"\x0freplaces_job_id\x18\x02 \x01(\tR\rreplacesJobId\x12#\n" +
@@ -5090,7 +5187,7 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\x05error\x18\x04 \x01(\v2\x12.holdfast.v1.ErrorR\x05error\x12\x17\n" +
 	"\atime_ms\x18\x05 \x01(\x03R\x06timeMs\x12\x16\n" +
 	"\x06jitter\x18\x06 \x01(\x01R\x06jitter\x121\n" +
-	"\ain_hand\x18\a \x01(\v2\x18.holdfast.v1.RecordPlaceR\x06inHand\"\xb1\x02\n" +
+	"\ain_hand\x18\a \x01(\v2\x18.holdfast.v1.RecordPlaceR\x06inHand\"\xd2\x02\n" +
 	"\vLoseSubtask\x12\x1d\n" +
 	"\n" +
 	"subtask_id\x18\x01 \x01(\x04R\tsubtaskId\x12#\n" +
@@ -5100,7 +5197,9 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\bgiven_up\x18\x05 \x01(\bR\agivenUp\x121\n" +
 	"\ain_hand\x18\x06 \x01(\v2\x18.holdfast.v1.RecordPlaceR\x06inHand\x12\x12\n" +
 	"\x04died\x18\a \x01(\bR\x04died\x129\n" +
-	"\x06others\x18\b \x03(\v2!.holdfast.internal.v1.LostSubtaskR\x06others\"\x98\x01\n" +
+	"\x06others\x18\b \x03(\v2!.holdfast.internal.v1.LostSubtaskR\x06others\x12\x1f\n" +
+	"\vhost_silent\x18\x14 \x01(\bR\n" +
+	"hostSilent\"\x98\x01\n" +
 	"\vLostSubtask\x12\x1d\n" +
 	"\n" +
 	"subtask_id\x18\x01 \x01(\x04R\tsubtaskId\x12#\n" +
@@ -5141,7 +5240,12 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\bSetRules\x12(\n" +
 	"\x05rules\x18\x01 \x01(\v2\x12.holdfast.v1.RulesR\x05rules\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x02 \x01(\tR\trequestIdBFZDgithub.com/holdfast-io/holdfast/proto/holdfast/internalv1;internalv1b\x06proto3"
+	"request_id\x18\x02 \x01(\tR\trequestId\"i\n" +
+	"\bSetQuota\x12(\n" +
+	"\x05quota\x18\x01 \x01(\v2\x12.holdfast.v1.QuotaR\x05quota\x12\x14\n" +
+	"\x05clear\x18\x02 \x01(\bR\x05clear\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x03 \x01(\tR\trequestIdBFZDgithub.com/holdfast-io/holdfast/proto/holdfast/internalv1;internalv1b\x06proto3"
 
 var (
 	file_holdfast_internal_v1_command_proto_rawDescOnce sync.Once
@@ -5155,7 +5259,7 @@ func file_holdfast_internal_v1_command_proto_rawDescGZIP() []byte {
 	return file_holdfast_internal_v1_command_proto_rawDescData
 }
 
-var file_holdfast_internal_v1_command_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
+var file_holdfast_internal_v1_command_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
 var file_holdfast_internal_v1_command_proto_goTypes = []any{
 	(*Command)(nil),                   // 0: holdfast.internal.v1.Command
 	(*Flush)(nil),                     // 1: holdfast.internal.v1.Flush
@@ -5204,28 +5308,30 @@ var file_holdfast_internal_v1_command_proto_goTypes = []any{
 	(*SetClusterVersion)(nil),         // 44: holdfast.internal.v1.SetClusterVersion
 	(*CommandResult)(nil),             // 45: holdfast.internal.v1.CommandResult
 	(*SetRules)(nil),                  // 46: holdfast.internal.v1.SetRules
-	(*v1.FlushSection)(nil),           // 47: holdfast.v1.FlushSection
-	(*v1.Position)(nil),               // 48: holdfast.v1.Position
-	(*v1.SubtaskCheckpointTimes)(nil), // 49: holdfast.v1.SubtaskCheckpointTimes
-	(*v1.StateHandle)(nil),            // 50: holdfast.v1.StateHandle
-	(*v1.Error)(nil),                  // 51: holdfast.v1.Error
-	(*v1.KeyType)(nil),                // 52: holdfast.v1.KeyType
-	(*v1.OperatorTotals)(nil),         // 53: holdfast.v1.OperatorTotals
-	(*v1.SinkSpec)(nil),               // 54: holdfast.v1.SinkSpec
-	(v1.CheckpointTrigger)(0),         // 55: holdfast.v1.CheckpointTrigger
-	(v1.CheckpointKind)(0),            // 56: holdfast.v1.CheckpointKind
-	(v1.BarrierThen)(0),               // 57: holdfast.v1.BarrierThen
-	(*v1.JobSpec)(nil),                // 58: holdfast.v1.JobSpec
-	(*v1.ParallelismOverride)(nil),    // 59: holdfast.v1.ParallelismOverride
-	(*v1.RestoreFrom)(nil),            // 60: holdfast.v1.RestoreFrom
-	(*v1.SinkSnapshot)(nil),           // 61: holdfast.v1.SinkSnapshot
-	(*v1.ClosedWindows)(nil),          // 62: holdfast.v1.ClosedWindows
-	(*v1.Split)(nil),                  // 63: holdfast.v1.Split
-	(*v1.CreatedTopic)(nil),           // 64: holdfast.v1.CreatedTopic
-	(v1.FailureClass)(0),              // 65: holdfast.v1.FailureClass
-	(*v1.RecordPlace)(nil),            // 66: holdfast.v1.RecordPlace
-	(v1.JobStatus)(0),                 // 67: holdfast.v1.JobStatus
-	(*v1.Rules)(nil),                  // 68: holdfast.v1.Rules
+	(*SetQuota)(nil),                  // 47: holdfast.internal.v1.SetQuota
+	(*v1.FlushSection)(nil),           // 48: holdfast.v1.FlushSection
+	(*v1.Position)(nil),               // 49: holdfast.v1.Position
+	(*v1.SubtaskCheckpointTimes)(nil), // 50: holdfast.v1.SubtaskCheckpointTimes
+	(*v1.StateHandle)(nil),            // 51: holdfast.v1.StateHandle
+	(*v1.Error)(nil),                  // 52: holdfast.v1.Error
+	(*v1.KeyType)(nil),                // 53: holdfast.v1.KeyType
+	(*v1.OperatorTotals)(nil),         // 54: holdfast.v1.OperatorTotals
+	(*v1.SinkSpec)(nil),               // 55: holdfast.v1.SinkSpec
+	(v1.CheckpointTrigger)(0),         // 56: holdfast.v1.CheckpointTrigger
+	(v1.CheckpointKind)(0),            // 57: holdfast.v1.CheckpointKind
+	(v1.BarrierThen)(0),               // 58: holdfast.v1.BarrierThen
+	(*v1.JobSpec)(nil),                // 59: holdfast.v1.JobSpec
+	(*v1.ParallelismOverride)(nil),    // 60: holdfast.v1.ParallelismOverride
+	(*v1.RestoreFrom)(nil),            // 61: holdfast.v1.RestoreFrom
+	(*v1.SinkSnapshot)(nil),           // 62: holdfast.v1.SinkSnapshot
+	(*v1.ClosedWindows)(nil),          // 63: holdfast.v1.ClosedWindows
+	(*v1.Split)(nil),                  // 64: holdfast.v1.Split
+	(*v1.CreatedTopic)(nil),           // 65: holdfast.v1.CreatedTopic
+	(v1.FailureClass)(0),              // 66: holdfast.v1.FailureClass
+	(*v1.RecordPlace)(nil),            // 67: holdfast.v1.RecordPlace
+	(v1.JobStatus)(0),                 // 68: holdfast.v1.JobStatus
+	(*v1.Rules)(nil),                  // 69: holdfast.v1.Rules
+	(*v1.Quota)(nil),                  // 70: holdfast.v1.Quota
 }
 var file_holdfast_internal_v1_command_proto_depIdxs = []int32{
 	1,  // 0: holdfast.internal.v1.Command.flush:type_name -> holdfast.internal.v1.Flush
@@ -5266,69 +5372,71 @@ var file_holdfast_internal_v1_command_proto_depIdxs = []int32{
 	31, // 35: holdfast.internal.v1.Command.drop_kept_state:type_name -> holdfast.internal.v1.DropKeptState
 	26, // 36: holdfast.internal.v1.Command.rescale_job:type_name -> holdfast.internal.v1.RescaleJob
 	46, // 37: holdfast.internal.v1.Command.set_rules:type_name -> holdfast.internal.v1.SetRules
-	47, // 38: holdfast.internal.v1.Flush.sections:type_name -> holdfast.v1.FlushSection
-	48, // 39: holdfast.internal.v1.Ready.positions:type_name -> holdfast.v1.Position
-	49, // 40: holdfast.internal.v1.Ready.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
-	50, // 41: holdfast.internal.v1.Ready.handles:type_name -> holdfast.v1.StateHandle
-	51, // 42: holdfast.internal.v1.Ready.declined:type_name -> holdfast.v1.Error
-	52, // 43: holdfast.internal.v1.Ready.key_types:type_name -> holdfast.v1.KeyType
-	53, // 44: holdfast.internal.v1.Ready.totals:type_name -> holdfast.v1.OperatorTotals
-	48, // 45: holdfast.internal.v1.AckCheckpoint.positions:type_name -> holdfast.v1.Position
-	50, // 46: holdfast.internal.v1.AckCheckpoint.handles:type_name -> holdfast.v1.StateHandle
-	49, // 47: holdfast.internal.v1.AckCheckpoint.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
-	52, // 48: holdfast.internal.v1.AckCheckpoint.key_types:type_name -> holdfast.v1.KeyType
-	53, // 49: holdfast.internal.v1.AckCheckpoint.totals:type_name -> holdfast.v1.OperatorTotals
-	50, // 50: holdfast.internal.v1.AckPart.handles:type_name -> holdfast.v1.StateHandle
-	6,  // 51: holdfast.internal.v1.AckOutput.outputs:type_name -> holdfast.internal.v1.SinkOutputHandle
-	50, // 52: holdfast.internal.v1.SinkOutputHandle.content:type_name -> holdfast.v1.StateHandle
-	8,  // 53: holdfast.internal.v1.AssignPublishers.targets:type_name -> holdfast.internal.v1.PublisherTarget
-	51, // 54: holdfast.internal.v1.RecordSink.problem:type_name -> holdfast.v1.Error
-	54, // 55: holdfast.internal.v1.RedirectSink.spec:type_name -> holdfast.v1.SinkSpec
-	47, // 56: holdfast.internal.v1.LoadState.sections:type_name -> holdfast.v1.FlushSection
-	51, // 57: holdfast.internal.v1.RecordExport.error:type_name -> holdfast.v1.Error
-	51, // 58: holdfast.internal.v1.LoseHost.error:type_name -> holdfast.v1.Error
-	48, // 59: holdfast.internal.v1.Finish.positions:type_name -> holdfast.v1.Position
-	50, // 60: holdfast.internal.v1.Finish.handles:type_name -> holdfast.v1.StateHandle
-	53, // 61: holdfast.internal.v1.Finish.totals:type_name -> holdfast.v1.OperatorTotals
-	19, // 62: holdfast.internal.v1.Assign.targets:type_name -> holdfast.internal.v1.AssignTarget
-	55, // 63: holdfast.internal.v1.BeginCheckpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
-	56, // 64: holdfast.internal.v1.BeginCheckpoint.kind:type_name -> holdfast.v1.CheckpointKind
-	57, // 65: holdfast.internal.v1.BeginCheckpoint.then:type_name -> holdfast.v1.BarrierThen
-	51, // 66: holdfast.internal.v1.AbortCheckpoint.reason:type_name -> holdfast.v1.Error
-	58, // 67: holdfast.internal.v1.SubmitJob.spec:type_name -> holdfast.v1.JobSpec
-	32, // 68: holdfast.internal.v1.SubmitJob.restore:type_name -> holdfast.internal.v1.Restore
-	51, // 69: holdfast.internal.v1.SubmitJob.unfit:type_name -> holdfast.v1.Error
-	51, // 70: holdfast.internal.v1.SubmitJob.no_take_over:type_name -> holdfast.v1.Error
-	51, // 71: holdfast.internal.v1.Rollback.reason:type_name -> holdfast.v1.Error
-	59, // 72: holdfast.internal.v1.RescaleJob.overrides:type_name -> holdfast.v1.ParallelismOverride
-	51, // 73: holdfast.internal.v1.GiveUpCandidate.reason:type_name -> holdfast.v1.Error
-	48, // 74: holdfast.internal.v1.SeekSource.positions:type_name -> holdfast.v1.Position
-	60, // 75: holdfast.internal.v1.Restore.from:type_name -> holdfast.v1.RestoreFrom
-	34, // 76: holdfast.internal.v1.Restore.positions:type_name -> holdfast.internal.v1.RestorePositions
-	61, // 77: holdfast.internal.v1.Restore.sinks:type_name -> holdfast.v1.SinkSnapshot
-	52, // 78: holdfast.internal.v1.Restore.key_types:type_name -> holdfast.v1.KeyType
-	33, // 79: holdfast.internal.v1.Restore.times:type_name -> holdfast.internal.v1.RestoredTime
-	53, // 80: holdfast.internal.v1.Restore.totals:type_name -> holdfast.v1.OperatorTotals
-	62, // 81: holdfast.internal.v1.Restore.closed_windows:type_name -> holdfast.v1.ClosedWindows
-	48, // 82: holdfast.internal.v1.RestorePositions.positions:type_name -> holdfast.v1.Position
-	63, // 83: holdfast.internal.v1.RecordSplits.splits:type_name -> holdfast.v1.Split
-	51, // 84: holdfast.internal.v1.RecordSplits.error:type_name -> holdfast.v1.Error
-	64, // 85: holdfast.internal.v1.RecordSplits.created_topics:type_name -> holdfast.v1.CreatedTopic
-	65, // 86: holdfast.internal.v1.FailSubtask.failure_class:type_name -> holdfast.v1.FailureClass
-	51, // 87: holdfast.internal.v1.FailSubtask.error:type_name -> holdfast.v1.Error
-	66, // 88: holdfast.internal.v1.FailSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
-	51, // 89: holdfast.internal.v1.LoseSubtask.error:type_name -> holdfast.v1.Error
-	66, // 90: holdfast.internal.v1.LoseSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
-	40, // 91: holdfast.internal.v1.LoseSubtask.others:type_name -> holdfast.internal.v1.LostSubtask
-	66, // 92: holdfast.internal.v1.LostSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
-	51, // 93: holdfast.internal.v1.CommandResult.error:type_name -> holdfast.v1.Error
-	67, // 94: holdfast.internal.v1.CommandResult.job_status:type_name -> holdfast.v1.JobStatus
-	68, // 95: holdfast.internal.v1.SetRules.rules:type_name -> holdfast.v1.Rules
-	96, // [96:96] is the sub-list for method output_type
-	96, // [96:96] is the sub-list for method input_type
-	96, // [96:96] is the sub-list for extension type_name
-	96, // [96:96] is the sub-list for extension extendee
-	0,  // [0:96] is the sub-list for field type_name
+	47, // 38: holdfast.internal.v1.Command.set_quota:type_name -> holdfast.internal.v1.SetQuota
+	48, // 39: holdfast.internal.v1.Flush.sections:type_name -> holdfast.v1.FlushSection
+	49, // 40: holdfast.internal.v1.Ready.positions:type_name -> holdfast.v1.Position
+	50, // 41: holdfast.internal.v1.Ready.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
+	51, // 42: holdfast.internal.v1.Ready.handles:type_name -> holdfast.v1.StateHandle
+	52, // 43: holdfast.internal.v1.Ready.declined:type_name -> holdfast.v1.Error
+	53, // 44: holdfast.internal.v1.Ready.key_types:type_name -> holdfast.v1.KeyType
+	54, // 45: holdfast.internal.v1.Ready.totals:type_name -> holdfast.v1.OperatorTotals
+	49, // 46: holdfast.internal.v1.AckCheckpoint.positions:type_name -> holdfast.v1.Position
+	51, // 47: holdfast.internal.v1.AckCheckpoint.handles:type_name -> holdfast.v1.StateHandle
+	50, // 48: holdfast.internal.v1.AckCheckpoint.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
+	53, // 49: holdfast.internal.v1.AckCheckpoint.key_types:type_name -> holdfast.v1.KeyType
+	54, // 50: holdfast.internal.v1.AckCheckpoint.totals:type_name -> holdfast.v1.OperatorTotals
+	51, // 51: holdfast.internal.v1.AckPart.handles:type_name -> holdfast.v1.StateHandle
+	6,  // 52: holdfast.internal.v1.AckOutput.outputs:type_name -> holdfast.internal.v1.SinkOutputHandle
+	51, // 53: holdfast.internal.v1.SinkOutputHandle.content:type_name -> holdfast.v1.StateHandle
+	8,  // 54: holdfast.internal.v1.AssignPublishers.targets:type_name -> holdfast.internal.v1.PublisherTarget
+	52, // 55: holdfast.internal.v1.RecordSink.problem:type_name -> holdfast.v1.Error
+	55, // 56: holdfast.internal.v1.RedirectSink.spec:type_name -> holdfast.v1.SinkSpec
+	48, // 57: holdfast.internal.v1.LoadState.sections:type_name -> holdfast.v1.FlushSection
+	52, // 58: holdfast.internal.v1.RecordExport.error:type_name -> holdfast.v1.Error
+	52, // 59: holdfast.internal.v1.LoseHost.error:type_name -> holdfast.v1.Error
+	49, // 60: holdfast.internal.v1.Finish.positions:type_name -> holdfast.v1.Position
+	51, // 61: holdfast.internal.v1.Finish.handles:type_name -> holdfast.v1.StateHandle
+	54, // 62: holdfast.internal.v1.Finish.totals:type_name -> holdfast.v1.OperatorTotals
+	19, // 63: holdfast.internal.v1.Assign.targets:type_name -> holdfast.internal.v1.AssignTarget
+	56, // 64: holdfast.internal.v1.BeginCheckpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
+	57, // 65: holdfast.internal.v1.BeginCheckpoint.kind:type_name -> holdfast.v1.CheckpointKind
+	58, // 66: holdfast.internal.v1.BeginCheckpoint.then:type_name -> holdfast.v1.BarrierThen
+	52, // 67: holdfast.internal.v1.AbortCheckpoint.reason:type_name -> holdfast.v1.Error
+	59, // 68: holdfast.internal.v1.SubmitJob.spec:type_name -> holdfast.v1.JobSpec
+	32, // 69: holdfast.internal.v1.SubmitJob.restore:type_name -> holdfast.internal.v1.Restore
+	52, // 70: holdfast.internal.v1.SubmitJob.unfit:type_name -> holdfast.v1.Error
+	52, // 71: holdfast.internal.v1.SubmitJob.no_take_over:type_name -> holdfast.v1.Error
+	52, // 72: holdfast.internal.v1.Rollback.reason:type_name -> holdfast.v1.Error
+	60, // 73: holdfast.internal.v1.RescaleJob.overrides:type_name -> holdfast.v1.ParallelismOverride
+	52, // 74: holdfast.internal.v1.GiveUpCandidate.reason:type_name -> holdfast.v1.Error
+	49, // 75: holdfast.internal.v1.SeekSource.positions:type_name -> holdfast.v1.Position
+	61, // 76: holdfast.internal.v1.Restore.from:type_name -> holdfast.v1.RestoreFrom
+	34, // 77: holdfast.internal.v1.Restore.positions:type_name -> holdfast.internal.v1.RestorePositions
+	62, // 78: holdfast.internal.v1.Restore.sinks:type_name -> holdfast.v1.SinkSnapshot
+	53, // 79: holdfast.internal.v1.Restore.key_types:type_name -> holdfast.v1.KeyType
+	33, // 80: holdfast.internal.v1.Restore.times:type_name -> holdfast.internal.v1.RestoredTime
+	54, // 81: holdfast.internal.v1.Restore.totals:type_name -> holdfast.v1.OperatorTotals
+	63, // 82: holdfast.internal.v1.Restore.closed_windows:type_name -> holdfast.v1.ClosedWindows
+	49, // 83: holdfast.internal.v1.RestorePositions.positions:type_name -> holdfast.v1.Position
+	64, // 84: holdfast.internal.v1.RecordSplits.splits:type_name -> holdfast.v1.Split
+	52, // 85: holdfast.internal.v1.RecordSplits.error:type_name -> holdfast.v1.Error
+	65, // 86: holdfast.internal.v1.RecordSplits.created_topics:type_name -> holdfast.v1.CreatedTopic
+	66, // 87: holdfast.internal.v1.FailSubtask.failure_class:type_name -> holdfast.v1.FailureClass
+	52, // 88: holdfast.internal.v1.FailSubtask.error:type_name -> holdfast.v1.Error
+	67, // 89: holdfast.internal.v1.FailSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
+	52, // 90: holdfast.internal.v1.LoseSubtask.error:type_name -> holdfast.v1.Error
+	67, // 91: holdfast.internal.v1.LoseSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
+	40, // 92: holdfast.internal.v1.LoseSubtask.others:type_name -> holdfast.internal.v1.LostSubtask
+	67, // 93: holdfast.internal.v1.LostSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
+	52, // 94: holdfast.internal.v1.CommandResult.error:type_name -> holdfast.v1.Error
+	68, // 95: holdfast.internal.v1.CommandResult.job_status:type_name -> holdfast.v1.JobStatus
+	69, // 96: holdfast.internal.v1.SetRules.rules:type_name -> holdfast.v1.Rules
+	70, // 97: holdfast.internal.v1.SetQuota.quota:type_name -> holdfast.v1.Quota
+	98, // [98:98] is the sub-list for method output_type
+	98, // [98:98] is the sub-list for method input_type
+	98, // [98:98] is the sub-list for extension type_name
+	98, // [98:98] is the sub-list for extension extendee
+	0,  // [0:98] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_internal_v1_command_proto_init() }
@@ -5375,6 +5483,7 @@ func file_holdfast_internal_v1_command_proto_init() {
 		(*Command_DropKeptState)(nil),
 		(*Command_RescaleJob)(nil),
 		(*Command_SetRules)(nil),
+		(*Command_SetQuota)(nil),
 	}
 	file_holdfast_internal_v1_command_proto_msgTypes[9].OneofWrappers = []any{
 		(*RecordSink_Opened)(nil),
@@ -5389,7 +5498,7 @@ func file_holdfast_internal_v1_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_internal_v1_command_proto_rawDesc), len(file_holdfast_internal_v1_command_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   47,
+			NumMessages:   48,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -794,8 +794,10 @@ type ReportStreamsRequest struct {
 	InHand []*RecordInHand `protobuf:"bytes,8,rep,name=in_hand,json=inHand,proto3" json:"in_hand,omitempty"`
 	// Of an agent: slots that have had a stream here lately. They may have left it while there was no leader.
 	LatelyInstanceIds []string `protobuf:"bytes,60,rep,name=lately_instance_ids,json=latelyInstanceIds,proto3" json:"lately_instance_ids,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// Set while the memory budget of the node is nearly used up.
+	MemoryWarning *MemoryWarning `protobuf:"bytes,70,opt,name=memory_warning,json=memoryWarning,proto3" json:"memory_warning,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReportStreamsRequest) Reset() {
@@ -887,6 +889,13 @@ func (x *ReportStreamsRequest) GetInHand() []*RecordInHand {
 func (x *ReportStreamsRequest) GetLatelyInstanceIds() []string {
 	if x != nil {
 		return x.LatelyInstanceIds
+	}
+	return nil
+}
+
+func (x *ReportStreamsRequest) GetMemoryWarning() *MemoryWarning {
+	if x != nil {
+		return x.MemoryWarning
 	}
 	return nil
 }
@@ -2281,6 +2290,67 @@ func (x *FindOffsetsResponse) GetFound() *v1.SplitsFound {
 	return nil
 }
 
+// MemoryWarning says how full the memory budget of a node is, and which job holds most of it.
+type MemoryWarning struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	JobId         string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	Used          uint64                 `protobuf:"varint,2,opt,name=used,proto3" json:"used,omitempty"`
+	Limit         uint64                 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MemoryWarning) Reset() {
+	*x = MemoryWarning{}
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MemoryWarning) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MemoryWarning) ProtoMessage() {}
+
+func (x *MemoryWarning) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MemoryWarning.ProtoReflect.Descriptor instead.
+func (*MemoryWarning) Descriptor() ([]byte, []int) {
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *MemoryWarning) GetJobId() string {
+	if x != nil {
+		return x.JobId
+	}
+	return ""
+}
+
+func (x *MemoryWarning) GetUsed() uint64 {
+	if x != nil {
+		return x.Used
+	}
+	return 0
+}
+
+func (x *MemoryWarning) GetLimit() uint64 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
 var File_holdfast_internal_v1_peer_proto protoreflect.FileDescriptor
 
 const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
@@ -2331,7 +2401,7 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12;\n" +
 	"\x06result\x18\x03 \x01(\v2#.holdfast.internal.v1.CommandResultR\x06result\x12(\n" +
-	"\x05error\x18\x04 \x01(\v2\x12.holdfast.v1.ErrorR\x05error\"\xa7\x03\n" +
+	"\x05error\x18\x04 \x01(\v2\x12.holdfast.v1.ErrorR\x05error\"\xf3\x03\n" +
 	"\x14ReportStreamsRequest\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12>\n" +
 	"\astreams\x18\x02 \x03(\v2$.holdfast.internal.v1.OperatorStreamR\astreams\x12,\n" +
@@ -2341,7 +2411,8 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\x13stopped_session_ids\x18\x06 \x03(\tR\x11stoppedSessionIds\x12\x1a\n" +
 	"\bdraining\x18\a \x01(\bR\bdraining\x12;\n" +
 	"\ain_hand\x18\b \x03(\v2\".holdfast.internal.v1.RecordInHandR\x06inHand\x12.\n" +
-	"\x13lately_instance_ids\x18< \x03(\tR\x11latelyInstanceIds\"\x9d\x01\n" +
+	"\x13lately_instance_ids\x18< \x03(\tR\x11latelyInstanceIds\x12J\n" +
+	"\x0ememory_warning\x18F \x01(\v2#.holdfast.internal.v1.MemoryWarningR\rmemoryWarning\"\x9d\x01\n" +
 	"\fRecordInHand\x12\x1d\n" +
 	"\n" +
 	"session_id\x18\x01 \x01(\tR\tsessionId\x12#\n" +
@@ -2459,7 +2530,11 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\x02to\x18\x03 \x01(\v2\x17.holdfast.v1.SeekTargetR\x02to\"]\n" +
 	"\x13FindOffsetsResponse\x12\x16\n" +
 	"\x06absent\x18\x01 \x01(\bR\x06absent\x12.\n" +
-	"\x05found\x18\x02 \x01(\v2\x18.holdfast.v1.SplitsFoundR\x05found2\xa7\b\n" +
+	"\x05found\x18\x02 \x01(\v2\x18.holdfast.v1.SplitsFoundR\x05found\"P\n" +
+	"\rMemoryWarning\x12\x15\n" +
+	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x12\n" +
+	"\x04used\x18\x02 \x01(\x04R\x04used\x12\x14\n" +
+	"\x05limit\x18\x03 \x01(\x04R\x05limit2\xa7\b\n" +
 	"\vPeerService\x12Z\n" +
 	"\aPropose\x12$.holdfast.internal.v1.ProposeRequest\x1a%.holdfast.internal.v1.ProposeResponse(\x010\x01\x12h\n" +
 	"\rReportStreams\x12*.holdfast.internal.v1.ReportStreamsRequest\x1a+.holdfast.internal.v1.ReportStreamsResponse\x12\\\n" +
@@ -2485,7 +2560,7 @@ func file_holdfast_internal_v1_peer_proto_rawDescGZIP() []byte {
 	return file_holdfast_internal_v1_peer_proto_rawDescData
 }
 
-var file_holdfast_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
+var file_holdfast_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
 var file_holdfast_internal_v1_peer_proto_goTypes = []any{
 	(*JoinRequest)(nil),            // 0: holdfast.internal.v1.JoinRequest
 	(*JoinResponse)(nil),           // 1: holdfast.internal.v1.JoinResponse
@@ -2521,64 +2596,66 @@ var file_holdfast_internal_v1_peer_proto_goTypes = []any{
 	(*CheckDirectoryResponse)(nil), // 31: holdfast.internal.v1.CheckDirectoryResponse
 	(*FindOffsetsRequest)(nil),     // 32: holdfast.internal.v1.FindOffsetsRequest
 	(*FindOffsetsResponse)(nil),    // 33: holdfast.internal.v1.FindOffsetsResponse
-	(*v1.OutputBatch)(nil),         // 34: holdfast.v1.OutputBatch
-	(*CommandResult)(nil),          // 35: holdfast.internal.v1.CommandResult
-	(*v1.Error)(nil),               // 36: holdfast.v1.Error
-	(*v1.RecordPlace)(nil),         // 37: holdfast.v1.RecordPlace
-	(*v1.StateTransfer)(nil),       // 38: holdfast.v1.StateTransfer
-	(*v1.SubtaskFlow)(nil),         // 39: holdfast.v1.SubtaskFlow
-	(*v1.SeekTarget)(nil),          // 40: holdfast.v1.SeekTarget
-	(*v1.SplitsFound)(nil),         // 41: holdfast.v1.SplitsFound
+	(*MemoryWarning)(nil),          // 34: holdfast.internal.v1.MemoryWarning
+	(*v1.OutputBatch)(nil),         // 35: holdfast.v1.OutputBatch
+	(*CommandResult)(nil),          // 36: holdfast.internal.v1.CommandResult
+	(*v1.Error)(nil),               // 37: holdfast.v1.Error
+	(*v1.RecordPlace)(nil),         // 38: holdfast.v1.RecordPlace
+	(*v1.StateTransfer)(nil),       // 39: holdfast.v1.StateTransfer
+	(*v1.SubtaskFlow)(nil),         // 40: holdfast.v1.SubtaskFlow
+	(*v1.SeekTarget)(nil),          // 41: holdfast.v1.SeekTarget
+	(*v1.SplitsFound)(nil),         // 42: holdfast.v1.SplitsFound
 }
 var file_holdfast_internal_v1_peer_proto_depIdxs = []int32{
 	0,  // 0: holdfast.internal.v1.AddAgentRequest.agent:type_name -> holdfast.internal.v1.JoinRequest
 	8,  // 1: holdfast.internal.v1.ExchangeFrame.records:type_name -> holdfast.internal.v1.ExchangeRecords
 	7,  // 2: holdfast.internal.v1.ExchangeFrame.watermark:type_name -> holdfast.internal.v1.ExchangeWatermark
-	34, // 3: holdfast.internal.v1.ExchangeRecords.batch:type_name -> holdfast.v1.OutputBatch
-	35, // 4: holdfast.internal.v1.ProposeResponse.result:type_name -> holdfast.internal.v1.CommandResult
-	36, // 5: holdfast.internal.v1.ProposeResponse.error:type_name -> holdfast.v1.Error
+	35, // 3: holdfast.internal.v1.ExchangeRecords.batch:type_name -> holdfast.v1.OutputBatch
+	36, // 4: holdfast.internal.v1.ProposeResponse.result:type_name -> holdfast.internal.v1.CommandResult
+	37, // 5: holdfast.internal.v1.ProposeResponse.error:type_name -> holdfast.v1.Error
 	14, // 6: holdfast.internal.v1.ReportStreamsRequest.streams:type_name -> holdfast.internal.v1.OperatorStream
 	13, // 7: holdfast.internal.v1.ReportStreamsRequest.in_hand:type_name -> holdfast.internal.v1.RecordInHand
-	37, // 8: holdfast.internal.v1.RecordInHand.record:type_name -> holdfast.v1.RecordPlace
-	18, // 9: holdfast.internal.v1.OperatorStream.flow:type_name -> holdfast.internal.v1.StreamFlow
-	16, // 10: holdfast.internal.v1.OperatorStream.alignment:type_name -> holdfast.internal.v1.StreamAlignment
-	15, // 11: holdfast.internal.v1.OperatorStream.transfer:type_name -> holdfast.internal.v1.StreamTransfer
-	38, // 12: holdfast.internal.v1.StreamTransfer.transfer:type_name -> holdfast.v1.StateTransfer
-	39, // 13: holdfast.internal.v1.StreamFlow.flow:type_name -> holdfast.v1.SubtaskFlow
-	21, // 14: holdfast.internal.v1.ReportStreamsResponse.moves:type_name -> holdfast.internal.v1.StreamMove
-	17, // 15: holdfast.internal.v1.ReportStreamsResponse.slowest:type_name -> holdfast.internal.v1.SlowestSource
-	20, // 16: holdfast.internal.v1.ReportStreamsResponse.agents:type_name -> holdfast.internal.v1.StreamAgent
-	27, // 17: holdfast.internal.v1.ReadStateRequest.page:type_name -> holdfast.internal.v1.StatePage
-	29, // 18: holdfast.internal.v1.ReadStateResponse.rows:type_name -> holdfast.internal.v1.StateRow
-	40, // 19: holdfast.internal.v1.FindOffsetsRequest.to:type_name -> holdfast.v1.SeekTarget
-	41, // 20: holdfast.internal.v1.FindOffsetsResponse.found:type_name -> holdfast.v1.SplitsFound
-	10, // 21: holdfast.internal.v1.PeerService.Propose:input_type -> holdfast.internal.v1.ProposeRequest
-	12, // 22: holdfast.internal.v1.PeerService.ReportStreams:input_type -> holdfast.internal.v1.ReportStreamsRequest
-	22, // 23: holdfast.internal.v1.PeerService.StateHash:input_type -> holdfast.internal.v1.StateHashRequest
-	24, // 24: holdfast.internal.v1.PeerService.ReadIndex:input_type -> holdfast.internal.v1.ReadIndexRequest
-	26, // 25: holdfast.internal.v1.PeerService.ReadState:input_type -> holdfast.internal.v1.ReadStateRequest
-	30, // 26: holdfast.internal.v1.PeerService.CheckDirectory:input_type -> holdfast.internal.v1.CheckDirectoryRequest
-	32, // 27: holdfast.internal.v1.PeerService.FindOffsets:input_type -> holdfast.internal.v1.FindOffsetsRequest
-	6,  // 28: holdfast.internal.v1.PeerService.Exchange:input_type -> holdfast.internal.v1.ExchangeFrame
-	0,  // 29: holdfast.internal.v1.PeerService.Join:input_type -> holdfast.internal.v1.JoinRequest
-	2,  // 30: holdfast.internal.v1.PeerService.AddAgent:input_type -> holdfast.internal.v1.AddAgentRequest
-	4,  // 31: holdfast.internal.v1.PeerService.RemoveAgent:input_type -> holdfast.internal.v1.RemoveAgentRequest
-	11, // 32: holdfast.internal.v1.PeerService.Propose:output_type -> holdfast.internal.v1.ProposeResponse
-	19, // 33: holdfast.internal.v1.PeerService.ReportStreams:output_type -> holdfast.internal.v1.ReportStreamsResponse
-	23, // 34: holdfast.internal.v1.PeerService.StateHash:output_type -> holdfast.internal.v1.StateHashResponse
-	25, // 35: holdfast.internal.v1.PeerService.ReadIndex:output_type -> holdfast.internal.v1.ReadIndexResponse
-	28, // 36: holdfast.internal.v1.PeerService.ReadState:output_type -> holdfast.internal.v1.ReadStateResponse
-	31, // 37: holdfast.internal.v1.PeerService.CheckDirectory:output_type -> holdfast.internal.v1.CheckDirectoryResponse
-	33, // 38: holdfast.internal.v1.PeerService.FindOffsets:output_type -> holdfast.internal.v1.FindOffsetsResponse
-	9,  // 39: holdfast.internal.v1.PeerService.Exchange:output_type -> holdfast.internal.v1.ExchangeAnswer
-	1,  // 40: holdfast.internal.v1.PeerService.Join:output_type -> holdfast.internal.v1.JoinResponse
-	3,  // 41: holdfast.internal.v1.PeerService.AddAgent:output_type -> holdfast.internal.v1.AddAgentResponse
-	5,  // 42: holdfast.internal.v1.PeerService.RemoveAgent:output_type -> holdfast.internal.v1.RemoveAgentResponse
-	32, // [32:43] is the sub-list for method output_type
-	21, // [21:32] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	34, // 8: holdfast.internal.v1.ReportStreamsRequest.memory_warning:type_name -> holdfast.internal.v1.MemoryWarning
+	38, // 9: holdfast.internal.v1.RecordInHand.record:type_name -> holdfast.v1.RecordPlace
+	18, // 10: holdfast.internal.v1.OperatorStream.flow:type_name -> holdfast.internal.v1.StreamFlow
+	16, // 11: holdfast.internal.v1.OperatorStream.alignment:type_name -> holdfast.internal.v1.StreamAlignment
+	15, // 12: holdfast.internal.v1.OperatorStream.transfer:type_name -> holdfast.internal.v1.StreamTransfer
+	39, // 13: holdfast.internal.v1.StreamTransfer.transfer:type_name -> holdfast.v1.StateTransfer
+	40, // 14: holdfast.internal.v1.StreamFlow.flow:type_name -> holdfast.v1.SubtaskFlow
+	21, // 15: holdfast.internal.v1.ReportStreamsResponse.moves:type_name -> holdfast.internal.v1.StreamMove
+	17, // 16: holdfast.internal.v1.ReportStreamsResponse.slowest:type_name -> holdfast.internal.v1.SlowestSource
+	20, // 17: holdfast.internal.v1.ReportStreamsResponse.agents:type_name -> holdfast.internal.v1.StreamAgent
+	27, // 18: holdfast.internal.v1.ReadStateRequest.page:type_name -> holdfast.internal.v1.StatePage
+	29, // 19: holdfast.internal.v1.ReadStateResponse.rows:type_name -> holdfast.internal.v1.StateRow
+	41, // 20: holdfast.internal.v1.FindOffsetsRequest.to:type_name -> holdfast.v1.SeekTarget
+	42, // 21: holdfast.internal.v1.FindOffsetsResponse.found:type_name -> holdfast.v1.SplitsFound
+	10, // 22: holdfast.internal.v1.PeerService.Propose:input_type -> holdfast.internal.v1.ProposeRequest
+	12, // 23: holdfast.internal.v1.PeerService.ReportStreams:input_type -> holdfast.internal.v1.ReportStreamsRequest
+	22, // 24: holdfast.internal.v1.PeerService.StateHash:input_type -> holdfast.internal.v1.StateHashRequest
+	24, // 25: holdfast.internal.v1.PeerService.ReadIndex:input_type -> holdfast.internal.v1.ReadIndexRequest
+	26, // 26: holdfast.internal.v1.PeerService.ReadState:input_type -> holdfast.internal.v1.ReadStateRequest
+	30, // 27: holdfast.internal.v1.PeerService.CheckDirectory:input_type -> holdfast.internal.v1.CheckDirectoryRequest
+	32, // 28: holdfast.internal.v1.PeerService.FindOffsets:input_type -> holdfast.internal.v1.FindOffsetsRequest
+	6,  // 29: holdfast.internal.v1.PeerService.Exchange:input_type -> holdfast.internal.v1.ExchangeFrame
+	0,  // 30: holdfast.internal.v1.PeerService.Join:input_type -> holdfast.internal.v1.JoinRequest
+	2,  // 31: holdfast.internal.v1.PeerService.AddAgent:input_type -> holdfast.internal.v1.AddAgentRequest
+	4,  // 32: holdfast.internal.v1.PeerService.RemoveAgent:input_type -> holdfast.internal.v1.RemoveAgentRequest
+	11, // 33: holdfast.internal.v1.PeerService.Propose:output_type -> holdfast.internal.v1.ProposeResponse
+	19, // 34: holdfast.internal.v1.PeerService.ReportStreams:output_type -> holdfast.internal.v1.ReportStreamsResponse
+	23, // 35: holdfast.internal.v1.PeerService.StateHash:output_type -> holdfast.internal.v1.StateHashResponse
+	25, // 36: holdfast.internal.v1.PeerService.ReadIndex:output_type -> holdfast.internal.v1.ReadIndexResponse
+	28, // 37: holdfast.internal.v1.PeerService.ReadState:output_type -> holdfast.internal.v1.ReadStateResponse
+	31, // 38: holdfast.internal.v1.PeerService.CheckDirectory:output_type -> holdfast.internal.v1.CheckDirectoryResponse
+	33, // 39: holdfast.internal.v1.PeerService.FindOffsets:output_type -> holdfast.internal.v1.FindOffsetsResponse
+	9,  // 40: holdfast.internal.v1.PeerService.Exchange:output_type -> holdfast.internal.v1.ExchangeAnswer
+	1,  // 41: holdfast.internal.v1.PeerService.Join:output_type -> holdfast.internal.v1.JoinResponse
+	3,  // 42: holdfast.internal.v1.PeerService.AddAgent:output_type -> holdfast.internal.v1.AddAgentResponse
+	5,  // 43: holdfast.internal.v1.PeerService.RemoveAgent:output_type -> holdfast.internal.v1.RemoveAgentResponse
+	33, // [33:44] is the sub-list for method output_type
+	22, // [22:33] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_internal_v1_peer_proto_init() }
@@ -2606,7 +2683,7 @@ func file_holdfast_internal_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_internal_v1_peer_proto_rawDesc), len(file_holdfast_internal_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   34,
+			NumMessages:   35,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

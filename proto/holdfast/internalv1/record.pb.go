@@ -240,7 +240,9 @@ type Meta struct {
 	// The committed cluster version; 0: none was committed yet, which counts as 1.
 	ClusterVersion uint32 `protobuf:"varint,2,opt,name=cluster_version,json=clusterVersion,proto3" json:"cluster_version,omitempty"`
 	// From cluster version 7 on; absent: there never were any.
-	Rules         *v1.Rules `protobuf:"bytes,3,opt,name=rules,proto3" json:"rules,omitempty"`
+	Rules *v1.Rules `protobuf:"bytes,3,opt,name=rules,proto3" json:"rules,omitempty"`
+	// From cluster version 8 on, in the order of their subjects.
+	Quotas        []*v1.Quota `protobuf:"bytes,4,rep,name=quotas,proto3" json:"quotas,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -292,6 +294,13 @@ func (x *Meta) GetClusterVersion() uint32 {
 func (x *Meta) GetRules() *v1.Rules {
 	if x != nil {
 		return x.Rules
+	}
+	return nil
+}
+
+func (x *Meta) GetQuotas() []*v1.Quota {
+	if x != nil {
+		return x.Quotas
 	}
 	return nil
 }
@@ -417,6 +426,10 @@ type Job struct {
 	TopicsSettled bool `protobuf:"varint,102,opt,name=topics_settled,json=topicsSettled,proto3" json:"topics_settled,omitempty"`
 	// From cluster version 8 on: the managed topics that this job, or one that it continues, created. Oldest first.
 	CreatedTopics []*v1.CreatedTopic `protobuf:"bytes,103,rep,name=created_topics,json=createdTopics,proto3" json:"created_topics,omitempty"`
+	// From cluster version 8 on: see JobDescription.
+	Owner string `protobuf:"bytes,120,opt,name=owner,proto3" json:"owner,omitempty"`
+	// From cluster version 8 on: hosts that were lost since the job last made progress.
+	LostHosts     *LostHosts `protobuf:"bytes,121,opt,name=lost_hosts,json=lostHosts,proto3" json:"lost_hosts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -909,6 +922,20 @@ func (x *Job) GetTopicsSettled() bool {
 func (x *Job) GetCreatedTopics() []*v1.CreatedTopic {
 	if x != nil {
 		return x.CreatedTopics
+	}
+	return nil
+}
+
+func (x *Job) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
+func (x *Job) GetLostHosts() *LostHosts {
+	if x != nil {
+		return x.LostHosts
 	}
 	return nil
 }
@@ -2220,11 +2247,83 @@ func (x *Request) GetJobId() string {
 	return ""
 }
 
+// LostHosts are the nodes that died or fell silent, one after another, while they hosted subtasks of a job.
+type LostHosts struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Oldest first.
+	Names   []string `protobuf:"bytes,1,rep,name=names,proto3" json:"names,omitempty"`
+	TimesMs []int64  `protobuf:"varint,2,rep,packed,name=times_ms,json=timesMs,proto3" json:"times_ms,omitempty"`
+	// The entry that counted the newest one.
+	Index uint64 `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"`
+	// A checkpoint has completed since then.
+	Checkpointed  bool `protobuf:"varint,4,opt,name=checkpointed,proto3" json:"checkpointed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LostHosts) Reset() {
+	*x = LostHosts{}
+	mi := &file_holdfast_internal_v1_record_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LostHosts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LostHosts) ProtoMessage() {}
+
+func (x *LostHosts) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_internal_v1_record_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LostHosts.ProtoReflect.Descriptor instead.
+func (*LostHosts) Descriptor() ([]byte, []int) {
+	return file_holdfast_internal_v1_record_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *LostHosts) GetNames() []string {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
+func (x *LostHosts) GetTimesMs() []int64 {
+	if x != nil {
+		return x.TimesMs
+	}
+	return nil
+}
+
+func (x *LostHosts) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *LostHosts) GetCheckpointed() bool {
+	if x != nil {
+		return x.Checkpointed
+	}
+	return false
+}
+
 var File_holdfast_internal_v1_record_proto protoreflect.FileDescriptor
 
 const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\n" +
-	"!holdfast/internal/v1/record.proto\x12\x14holdfast.internal.v1\x1a\"holdfast/internal/v1/command.proto\x1a\x18holdfast/v1/access.proto\x1a\x17holdfast/v1/error.proto\x1a\x15holdfast/v1/job.proto\x1a\x1aholdfast/v1/metadata.proto\x1a\x1aholdfast/v1/operator.proto\"\xa2\x02\n" +
+	"!holdfast/internal/v1/record.proto\x12\x14holdfast.internal.v1\x1a\"holdfast/internal/v1/command.proto\x1a\x18holdfast/v1/access.proto\x1a\x17holdfast/v1/error.proto\x1a\x15holdfast/v1/job.proto\x1a\x1aholdfast/v1/metadata.proto\x1a\x1aholdfast/v1/operator.proto\x1a\x17holdfast/v1/quota.proto\"\xa2\x02\n" +
 	"\x06Record\x120\n" +
 	"\x04meta\x18\x01 \x01(\v2\x1a.holdfast.internal.v1.MetaH\x00R\x04meta\x12-\n" +
 	"\x03job\x18\x02 \x01(\v2\x19.holdfast.internal.v1.JobH\x00R\x03job\x120\n" +
@@ -2238,11 +2337,12 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\rsubmission_id\x18\x02 \x01(\tR\fsubmissionId\x12\x15\n" +
 	"\x06job_id\x18\x03 \x01(\tR\x05jobId\x12.\n" +
 	"\x06status\x18\x04 \x01(\x0e2\x16.holdfast.v1.JobStatusR\x06status\x12!\n" +
-	"\fleft_nothing\x18\x05 \x01(\bR\vleftNothing\"\x81\x01\n" +
+	"\fleft_nothing\x18\x05 \x01(\bR\vleftNothing\"\xad\x01\n" +
 	"\x04Meta\x12&\n" +
 	"\x0fnext_subtask_id\x18\x01 \x01(\x04R\rnextSubtaskId\x12'\n" +
 	"\x0fcluster_version\x18\x02 \x01(\rR\x0eclusterVersion\x12(\n" +
-	"\x05rules\x18\x03 \x01(\v2\x12.holdfast.v1.RulesR\x05rules\"\xa6\x15\n" +
+	"\x05rules\x18\x03 \x01(\v2\x12.holdfast.v1.RulesR\x05rules\x12*\n" +
+	"\x06quotas\x18\x04 \x03(\v2\x12.holdfast.v1.QuotaR\x06quotas\"\xfc\x15\n" +
 	"\x03Job\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12(\n" +
 	"\x04spec\x18\x02 \x01(\v2\x14.holdfast.v1.JobSpecR\x04spec\x12#\n" +
@@ -2327,7 +2427,10 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\x0esavepoint_made\x18d \x01(\bR\rsavepointMade\x12#\n" +
 	"\rdelete_topics\x18e \x01(\bR\fdeleteTopics\x12%\n" +
 	"\x0etopics_settled\x18f \x01(\bR\rtopicsSettled\x12@\n" +
-	"\x0ecreated_topics\x18g \x03(\v2\x19.holdfast.v1.CreatedTopicR\rcreatedTopics\"\xd9\x05\n" +
+	"\x0ecreated_topics\x18g \x03(\v2\x19.holdfast.v1.CreatedTopicR\rcreatedTopics\x12\x14\n" +
+	"\x05owner\x18x \x01(\tR\x05owner\x12>\n" +
+	"\n" +
+	"lost_hosts\x18y \x01(\v2\x1f.holdfast.internal.v1.LostHostsR\tlostHosts\"\xd9\x05\n" +
 	"\x04Sink\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12!\n" +
 	"\foperator_uid\x18\x02 \x01(\tR\voperatorUid\x12#\n" +
@@ -2461,7 +2564,12 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\aRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12;\n" +
 	"\x06result\x18\x02 \x01(\v2#.holdfast.internal.v1.CommandResultR\x06result\x12\x15\n" +
-	"\x06job_id\x18\x03 \x01(\tR\x05jobIdBFZDgithub.com/holdfast-io/holdfast/proto/holdfast/internalv1;internalv1b\x06proto3"
+	"\x06job_id\x18\x03 \x01(\tR\x05jobId\"v\n" +
+	"\tLostHosts\x12\x14\n" +
+	"\x05names\x18\x01 \x03(\tR\x05names\x12\x19\n" +
+	"\btimes_ms\x18\x02 \x03(\x03R\atimesMs\x12\x14\n" +
+	"\x05index\x18\x03 \x01(\x04R\x05index\x12\"\n" +
+	"\fcheckpointed\x18\x04 \x01(\bR\fcheckpointedBFZDgithub.com/holdfast-io/holdfast/proto/holdfast/internalv1;internalv1b\x06proto3"
 
 var (
 	file_holdfast_internal_v1_record_proto_rawDescOnce sync.Once
@@ -2475,7 +2583,7 @@ func file_holdfast_internal_v1_record_proto_rawDescGZIP() []byte {
 	return file_holdfast_internal_v1_record_proto_rawDescData
 }
 
-var file_holdfast_internal_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_holdfast_internal_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_holdfast_internal_v1_record_proto_goTypes = []any{
 	(*Record)(nil),                 // 0: holdfast.internal.v1.Record
 	(*EndedName)(nil),              // 1: holdfast.internal.v1.EndedName
@@ -2492,29 +2600,31 @@ var file_holdfast_internal_v1_record_proto_goTypes = []any{
 	(*SuspectedRecord)(nil),        // 12: holdfast.internal.v1.SuspectedRecord
 	(*Node)(nil),                   // 13: holdfast.internal.v1.Node
 	(*Request)(nil),                // 14: holdfast.internal.v1.Request
-	(v1.JobStatus)(0),              // 15: holdfast.v1.JobStatus
-	(*v1.Rules)(nil),               // 16: holdfast.v1.Rules
-	(*v1.JobSpec)(nil),             // 17: holdfast.v1.JobSpec
-	(*v1.Error)(nil),               // 18: holdfast.v1.Error
-	(*v1.Checkpoint)(nil),          // 19: holdfast.v1.Checkpoint
-	(*v1.CheckpointCounts)(nil),    // 20: holdfast.v1.CheckpointCounts
-	(*v1.ExceptionRecord)(nil),     // 21: holdfast.v1.ExceptionRecord
-	(*v1.Position)(nil),            // 22: holdfast.v1.Position
-	(*v1.CheckpointSummary)(nil),   // 23: holdfast.v1.CheckpointSummary
-	(*Restore)(nil),                // 24: holdfast.internal.v1.Restore
-	(*v1.ParallelismOverride)(nil), // 25: holdfast.v1.ParallelismOverride
-	(*v1.CreatedTopic)(nil),        // 26: holdfast.v1.CreatedTopic
-	(*v1.SinkSpec)(nil),            // 27: holdfast.v1.SinkSpec
-	(*v1.OutputUnit)(nil),          // 28: holdfast.v1.OutputUnit
-	(*SinkOutputHandle)(nil),       // 29: holdfast.internal.v1.SinkOutputHandle
-	(*v1.StateHandle)(nil),         // 30: holdfast.v1.StateHandle
-	(*v1.Split)(nil),               // 31: holdfast.v1.Split
-	(*v1.StateId)(nil),             // 32: holdfast.v1.StateId
-	(v1.Partitioning)(0),           // 33: holdfast.v1.Partitioning
-	(v1.SubtaskStatus)(0),          // 34: holdfast.v1.SubtaskStatus
-	(*v1.RecordPlace)(nil),         // 35: holdfast.v1.RecordPlace
-	(*v1.OperatorTotals)(nil),      // 36: holdfast.v1.OperatorTotals
-	(*CommandResult)(nil),          // 37: holdfast.internal.v1.CommandResult
+	(*LostHosts)(nil),              // 15: holdfast.internal.v1.LostHosts
+	(v1.JobStatus)(0),              // 16: holdfast.v1.JobStatus
+	(*v1.Rules)(nil),               // 17: holdfast.v1.Rules
+	(*v1.Quota)(nil),               // 18: holdfast.v1.Quota
+	(*v1.JobSpec)(nil),             // 19: holdfast.v1.JobSpec
+	(*v1.Error)(nil),               // 20: holdfast.v1.Error
+	(*v1.Checkpoint)(nil),          // 21: holdfast.v1.Checkpoint
+	(*v1.CheckpointCounts)(nil),    // 22: holdfast.v1.CheckpointCounts
+	(*v1.ExceptionRecord)(nil),     // 23: holdfast.v1.ExceptionRecord
+	(*v1.Position)(nil),            // 24: holdfast.v1.Position
+	(*v1.CheckpointSummary)(nil),   // 25: holdfast.v1.CheckpointSummary
+	(*Restore)(nil),                // 26: holdfast.internal.v1.Restore
+	(*v1.ParallelismOverride)(nil), // 27: holdfast.v1.ParallelismOverride
+	(*v1.CreatedTopic)(nil),        // 28: holdfast.v1.CreatedTopic
+	(*v1.SinkSpec)(nil),            // 29: holdfast.v1.SinkSpec
+	(*v1.OutputUnit)(nil),          // 30: holdfast.v1.OutputUnit
+	(*SinkOutputHandle)(nil),       // 31: holdfast.internal.v1.SinkOutputHandle
+	(*v1.StateHandle)(nil),         // 32: holdfast.v1.StateHandle
+	(*v1.Split)(nil),               // 33: holdfast.v1.Split
+	(*v1.StateId)(nil),             // 34: holdfast.v1.StateId
+	(v1.Partitioning)(0),           // 35: holdfast.v1.Partitioning
+	(v1.SubtaskStatus)(0),          // 36: holdfast.v1.SubtaskStatus
+	(*v1.RecordPlace)(nil),         // 37: holdfast.v1.RecordPlace
+	(*v1.OperatorTotals)(nil),      // 38: holdfast.v1.OperatorTotals
+	(*CommandResult)(nil),          // 39: holdfast.internal.v1.CommandResult
 }
 var file_holdfast_internal_v1_record_proto_depIdxs = []int32{
 	2,  // 0: holdfast.internal.v1.Record.meta:type_name -> holdfast.internal.v1.Meta
@@ -2522,53 +2632,55 @@ var file_holdfast_internal_v1_record_proto_depIdxs = []int32{
 	13, // 2: holdfast.internal.v1.Record.node:type_name -> holdfast.internal.v1.Node
 	14, // 3: holdfast.internal.v1.Record.request:type_name -> holdfast.internal.v1.Request
 	1,  // 4: holdfast.internal.v1.Record.ended_name:type_name -> holdfast.internal.v1.EndedName
-	15, // 5: holdfast.internal.v1.EndedName.status:type_name -> holdfast.v1.JobStatus
-	16, // 6: holdfast.internal.v1.Meta.rules:type_name -> holdfast.v1.Rules
-	17, // 7: holdfast.internal.v1.Job.spec:type_name -> holdfast.v1.JobSpec
-	15, // 8: holdfast.internal.v1.Job.status:type_name -> holdfast.v1.JobStatus
-	18, // 9: holdfast.internal.v1.Job.reason:type_name -> holdfast.v1.Error
-	9,  // 10: holdfast.internal.v1.Job.vertices:type_name -> holdfast.internal.v1.Vertex
-	19, // 11: holdfast.internal.v1.Job.pending:type_name -> holdfast.v1.Checkpoint
-	19, // 12: holdfast.internal.v1.Job.history:type_name -> holdfast.v1.Checkpoint
-	20, // 13: holdfast.internal.v1.Job.counts:type_name -> holdfast.v1.CheckpointCounts
-	21, // 14: holdfast.internal.v1.Job.exceptions:type_name -> holdfast.v1.ExceptionRecord
-	8,  // 15: holdfast.internal.v1.Job.restart:type_name -> holdfast.internal.v1.RestartState
-	22, // 16: holdfast.internal.v1.Job.accepted_gaps:type_name -> holdfast.v1.Position
-	23, // 17: holdfast.internal.v1.Job.summary:type_name -> holdfast.v1.CheckpointSummary
-	24, // 18: holdfast.internal.v1.Job.restore:type_name -> holdfast.internal.v1.Restore
-	7,  // 19: holdfast.internal.v1.Job.ack_parts:type_name -> holdfast.internal.v1.AckParts
-	4,  // 20: holdfast.internal.v1.Job.sinks:type_name -> holdfast.internal.v1.Sink
-	6,  // 21: holdfast.internal.v1.Job.acked_outputs:type_name -> holdfast.internal.v1.AckedOutput
-	22, // 22: holdfast.internal.v1.Job.sought:type_name -> holdfast.v1.Position
-	25, // 23: holdfast.internal.v1.Job.overrides:type_name -> holdfast.v1.ParallelismOverride
-	24, // 24: holdfast.internal.v1.Job.took_over:type_name -> holdfast.internal.v1.Restore
-	26, // 25: holdfast.internal.v1.Job.created_topics:type_name -> holdfast.v1.CreatedTopic
-	27, // 26: holdfast.internal.v1.Sink.spec:type_name -> holdfast.v1.SinkSpec
-	28, // 27: holdfast.internal.v1.Sink.units:type_name -> holdfast.v1.OutputUnit
-	5,  // 28: holdfast.internal.v1.Sink.kept:type_name -> holdfast.internal.v1.KeptOutput
-	18, // 29: holdfast.internal.v1.Sink.problem:type_name -> holdfast.v1.Error
-	27, // 30: holdfast.internal.v1.Sink.redirected:type_name -> holdfast.v1.SinkSpec
-	29, // 31: holdfast.internal.v1.AckedOutput.outputs:type_name -> holdfast.internal.v1.SinkOutputHandle
-	30, // 32: holdfast.internal.v1.AckParts.handles:type_name -> holdfast.v1.StateHandle
-	31, // 33: holdfast.internal.v1.Vertex.splits:type_name -> holdfast.v1.Split
-	11, // 34: holdfast.internal.v1.Vertex.subtasks:type_name -> holdfast.internal.v1.Subtask
-	32, // 35: holdfast.internal.v1.Vertex.state_ids:type_name -> holdfast.v1.StateId
-	10, // 36: holdfast.internal.v1.Vertex.inputs:type_name -> holdfast.internal.v1.Edge
-	33, // 37: holdfast.internal.v1.Edge.partitioning:type_name -> holdfast.v1.Partitioning
-	34, // 38: holdfast.internal.v1.Subtask.status:type_name -> holdfast.v1.SubtaskStatus
-	18, // 39: holdfast.internal.v1.Subtask.refusal:type_name -> holdfast.v1.Error
-	22, // 40: holdfast.internal.v1.Subtask.finished_positions:type_name -> holdfast.v1.Position
-	30, // 41: holdfast.internal.v1.Subtask.finished_handles:type_name -> holdfast.v1.StateHandle
-	12, // 42: holdfast.internal.v1.Subtask.suspected:type_name -> holdfast.internal.v1.SuspectedRecord
-	35, // 43: holdfast.internal.v1.Subtask.failed_records:type_name -> holdfast.v1.RecordPlace
-	36, // 44: holdfast.internal.v1.Subtask.totals:type_name -> holdfast.v1.OperatorTotals
-	35, // 45: holdfast.internal.v1.SuspectedRecord.record:type_name -> holdfast.v1.RecordPlace
-	37, // 46: holdfast.internal.v1.Request.result:type_name -> holdfast.internal.v1.CommandResult
-	47, // [47:47] is the sub-list for method output_type
-	47, // [47:47] is the sub-list for method input_type
-	47, // [47:47] is the sub-list for extension type_name
-	47, // [47:47] is the sub-list for extension extendee
-	0,  // [0:47] is the sub-list for field type_name
+	16, // 5: holdfast.internal.v1.EndedName.status:type_name -> holdfast.v1.JobStatus
+	17, // 6: holdfast.internal.v1.Meta.rules:type_name -> holdfast.v1.Rules
+	18, // 7: holdfast.internal.v1.Meta.quotas:type_name -> holdfast.v1.Quota
+	19, // 8: holdfast.internal.v1.Job.spec:type_name -> holdfast.v1.JobSpec
+	16, // 9: holdfast.internal.v1.Job.status:type_name -> holdfast.v1.JobStatus
+	20, // 10: holdfast.internal.v1.Job.reason:type_name -> holdfast.v1.Error
+	9,  // 11: holdfast.internal.v1.Job.vertices:type_name -> holdfast.internal.v1.Vertex
+	21, // 12: holdfast.internal.v1.Job.pending:type_name -> holdfast.v1.Checkpoint
+	21, // 13: holdfast.internal.v1.Job.history:type_name -> holdfast.v1.Checkpoint
+	22, // 14: holdfast.internal.v1.Job.counts:type_name -> holdfast.v1.CheckpointCounts
+	23, // 15: holdfast.internal.v1.Job.exceptions:type_name -> holdfast.v1.ExceptionRecord
+	8,  // 16: holdfast.internal.v1.Job.restart:type_name -> holdfast.internal.v1.RestartState
+	24, // 17: holdfast.internal.v1.Job.accepted_gaps:type_name -> holdfast.v1.Position
+	25, // 18: holdfast.internal.v1.Job.summary:type_name -> holdfast.v1.CheckpointSummary
+	26, // 19: holdfast.internal.v1.Job.restore:type_name -> holdfast.internal.v1.Restore
+	7,  // 20: holdfast.internal.v1.Job.ack_parts:type_name -> holdfast.internal.v1.AckParts
+	4,  // 21: holdfast.internal.v1.Job.sinks:type_name -> holdfast.internal.v1.Sink
+	6,  // 22: holdfast.internal.v1.Job.acked_outputs:type_name -> holdfast.internal.v1.AckedOutput
+	24, // 23: holdfast.internal.v1.Job.sought:type_name -> holdfast.v1.Position
+	27, // 24: holdfast.internal.v1.Job.overrides:type_name -> holdfast.v1.ParallelismOverride
+	26, // 25: holdfast.internal.v1.Job.took_over:type_name -> holdfast.internal.v1.Restore
+	28, // 26: holdfast.internal.v1.Job.created_topics:type_name -> holdfast.v1.CreatedTopic
+	15, // 27: holdfast.internal.v1.Job.lost_hosts:type_name -> holdfast.internal.v1.LostHosts
+	29, // 28: holdfast.internal.v1.Sink.spec:type_name -> holdfast.v1.SinkSpec
+	30, // 29: holdfast.internal.v1.Sink.units:type_name -> holdfast.v1.OutputUnit
+	5,  // 30: holdfast.internal.v1.Sink.kept:type_name -> holdfast.internal.v1.KeptOutput
+	20, // 31: holdfast.internal.v1.Sink.problem:type_name -> holdfast.v1.Error
+	29, // 32: holdfast.internal.v1.Sink.redirected:type_name -> holdfast.v1.SinkSpec
+	31, // 33: holdfast.internal.v1.AckedOutput.outputs:type_name -> holdfast.internal.v1.SinkOutputHandle
+	32, // 34: holdfast.internal.v1.AckParts.handles:type_name -> holdfast.v1.StateHandle
+	33, // 35: holdfast.internal.v1.Vertex.splits:type_name -> holdfast.v1.Split
+	11, // 36: holdfast.internal.v1.Vertex.subtasks:type_name -> holdfast.internal.v1.Subtask
+	34, // 37: holdfast.internal.v1.Vertex.state_ids:type_name -> holdfast.v1.StateId
+	10, // 38: holdfast.internal.v1.Vertex.inputs:type_name -> holdfast.internal.v1.Edge
+	35, // 39: holdfast.internal.v1.Edge.partitioning:type_name -> holdfast.v1.Partitioning
+	36, // 40: holdfast.internal.v1.Subtask.status:type_name -> holdfast.v1.SubtaskStatus
+	20, // 41: holdfast.internal.v1.Subtask.refusal:type_name -> holdfast.v1.Error
+	24, // 42: holdfast.internal.v1.Subtask.finished_positions:type_name -> holdfast.v1.Position
+	32, // 43: holdfast.internal.v1.Subtask.finished_handles:type_name -> holdfast.v1.StateHandle
+	12, // 44: holdfast.internal.v1.Subtask.suspected:type_name -> holdfast.internal.v1.SuspectedRecord
+	37, // 45: holdfast.internal.v1.Subtask.failed_records:type_name -> holdfast.v1.RecordPlace
+	38, // 46: holdfast.internal.v1.Subtask.totals:type_name -> holdfast.v1.OperatorTotals
+	37, // 47: holdfast.internal.v1.SuspectedRecord.record:type_name -> holdfast.v1.RecordPlace
+	39, // 48: holdfast.internal.v1.Request.result:type_name -> holdfast.internal.v1.CommandResult
+	49, // [49:49] is the sub-list for method output_type
+	49, // [49:49] is the sub-list for method input_type
+	49, // [49:49] is the sub-list for extension type_name
+	49, // [49:49] is the sub-list for extension extendee
+	0,  // [0:49] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_internal_v1_record_proto_init() }
@@ -2591,7 +2703,7 @@ func file_holdfast_internal_v1_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_internal_v1_record_proto_rawDesc), len(file_holdfast_internal_v1_record_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   15,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

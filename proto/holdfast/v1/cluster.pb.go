@@ -1334,11 +1334,199 @@ func (x *BackupSavepoint) GetError() string {
 	return ""
 }
 
+type ListQuotasRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListQuotasRequest) Reset() {
+	*x = ListQuotasRequest{}
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListQuotasRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListQuotasRequest) ProtoMessage() {}
+
+func (x *ListQuotasRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListQuotasRequest.ProtoReflect.Descriptor instead.
+func (*ListQuotasRequest) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{19}
+}
+
+type ListQuotasResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// In the order of their subjects, with the built-in defaults.
+	Quotas []*Quota `protobuf:"bytes,1,rep,name=quotas,proto3" json:"quotas,omitempty"`
+	// Of the cluster, of each user with a job, and of each job that has not ended.
+	Usage         []*Usage `protobuf:"bytes,2,rep,name=usage,proto3" json:"usage,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListQuotasResponse) Reset() {
+	*x = ListQuotasResponse{}
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListQuotasResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListQuotasResponse) ProtoMessage() {}
+
+func (x *ListQuotasResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListQuotasResponse.ProtoReflect.Descriptor instead.
+func (*ListQuotasResponse) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *ListQuotasResponse) GetQuotas() []*Quota {
+	if x != nil {
+		return x.Quotas
+	}
+	return nil
+}
+
+func (x *ListQuotasResponse) GetUsage() []*Usage {
+	if x != nil {
+		return x.Usage
+	}
+	return nil
+}
+
+type SetQuotaRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Limits that are absent stay as they are.
+	Quota *Quota `protobuf:"bytes,1,opt,name=quota,proto3" json:"quota,omitempty"`
+	// Removes all limits of the subject first, so that the defaults apply.
+	Clear         bool   `protobuf:"varint,2,opt,name=clear,proto3" json:"clear,omitempty"`
+	RequestId     string `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetQuotaRequest) Reset() {
+	*x = SetQuotaRequest{}
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetQuotaRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetQuotaRequest) ProtoMessage() {}
+
+func (x *SetQuotaRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetQuotaRequest.ProtoReflect.Descriptor instead.
+func (*SetQuotaRequest) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *SetQuotaRequest) GetQuota() *Quota {
+	if x != nil {
+		return x.Quota
+	}
+	return nil
+}
+
+func (x *SetQuotaRequest) GetClear() bool {
+	if x != nil {
+		return x.Clear
+	}
+	return false
+}
+
+func (x *SetQuotaRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+type SetQuotaResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetQuotaResponse) Reset() {
+	*x = SetQuotaResponse{}
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetQuotaResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetQuotaResponse) ProtoMessage() {}
+
+func (x *SetQuotaResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetQuotaResponse.ProtoReflect.Descriptor instead.
+func (*SetQuotaResponse) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{22}
+}
+
 var File_holdfast_v1_cluster_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_cluster_proto_rawDesc = "" +
 	"\n" +
-	"\x19holdfast/v1/cluster.proto\x12\vholdfast.v1\"\x1f\n" +
+	"\x19holdfast/v1/cluster.proto\x12\vholdfast.v1\x1a\x17holdfast/v1/quota.proto\"\x1f\n" +
 	"\x1dClusterServiceDescribeRequest\"\xd7\x04\n" +
 	"\x1eClusterServiceDescribeResponse\x12\x1d\n" +
 	"\n" +
@@ -1434,13 +1622,23 @@ const file_holdfast_v1_cluster_proto_rawDesc = "" +
 	"\x0fBackupSavepoint\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\tR\x04path\x12\x14\n" +
-	"\x05error\x18\x03 \x01(\tR\x05error*o\n" +
+	"\x05error\x18\x03 \x01(\tR\x05error\"\x13\n" +
+	"\x11ListQuotasRequest\"j\n" +
+	"\x12ListQuotasResponse\x12*\n" +
+	"\x06quotas\x18\x01 \x03(\v2\x12.holdfast.v1.QuotaR\x06quotas\x12(\n" +
+	"\x05usage\x18\x02 \x03(\v2\x12.holdfast.v1.UsageR\x05usage\"p\n" +
+	"\x0fSetQuotaRequest\x12(\n" +
+	"\x05quota\x18\x01 \x01(\v2\x12.holdfast.v1.QuotaR\x05quota\x12\x14\n" +
+	"\x05clear\x18\x02 \x01(\bR\x05clear\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\x03 \x01(\tR\trequestId\"\x12\n" +
+	"\x10SetQuotaResponse*o\n" +
 	"\n" +
 	"Membership\x12\x1a\n" +
 	"\x16MEMBERSHIP_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11MEMBERSHIP_MEMBER\x10\x01\x12\x16\n" +
 	"\x12MEMBERSHIP_WAITING\x10\x02\x12\x16\n" +
-	"\x12MEMBERSHIP_REMOVED\x10\x032\xf5\x04\n" +
+	"\x12MEMBERSHIP_REMOVED\x10\x032\x8d\x06\n" +
 	"\x0eClusterService\x12c\n" +
 	"\bDescribe\x12*.holdfast.v1.ClusterServiceDescribeRequest\x1a+.holdfast.v1.ClusterServiceDescribeResponse\x12Y\n" +
 	"\x0eVerifyReplicas\x12\".holdfast.v1.VerifyReplicasRequest\x1a#.holdfast.v1.VerifyReplicasResponse\x12D\n" +
@@ -1449,7 +1647,10 @@ const file_holdfast_v1_cluster_proto_rawDesc = "" +
 	"RemoveNode\x12\x1e.holdfast.v1.RemoveNodeRequest\x1a\x1f.holdfast.v1.RemoveNodeResponse\x12e\n" +
 	"\x12TransferLeadership\x12&.holdfast.v1.TransferLeadershipRequest\x1a'.holdfast.v1.TransferLeadershipResponse\x12U\n" +
 	"\fSaveSnapshot\x12 .holdfast.v1.SaveSnapshotRequest\x1a!.holdfast.v1.SaveSnapshotResponse0\x01\x12P\n" +
-	"\vListBackups\x12\x1f.holdfast.v1.ListBackupsRequest\x1a .holdfast.v1.ListBackupsResponseB>Z<github.com/holdfast-io/holdfast/proto/holdfast/v1;holdfastv1b\x06proto3"
+	"\vListBackups\x12\x1f.holdfast.v1.ListBackupsRequest\x1a .holdfast.v1.ListBackupsResponse\x12M\n" +
+	"\n" +
+	"ListQuotas\x12\x1e.holdfast.v1.ListQuotasRequest\x1a\x1f.holdfast.v1.ListQuotasResponse\x12G\n" +
+	"\bSetQuota\x12\x1c.holdfast.v1.SetQuotaRequest\x1a\x1d.holdfast.v1.SetQuotaResponseB>Z<github.com/holdfast-io/holdfast/proto/holdfast/v1;holdfastv1b\x06proto3"
 
 var (
 	file_holdfast_v1_cluster_proto_rawDescOnce sync.Once
@@ -1464,7 +1665,7 @@ func file_holdfast_v1_cluster_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_holdfast_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_holdfast_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_holdfast_v1_cluster_proto_goTypes = []any{
 	(Membership)(0),                        // 0: holdfast.v1.Membership
 	(*ClusterServiceDescribeRequest)(nil),  // 1: holdfast.v1.ClusterServiceDescribeRequest
@@ -1486,6 +1687,12 @@ var file_holdfast_v1_cluster_proto_goTypes = []any{
 	(*ListBackupsResponse)(nil),            // 17: holdfast.v1.ListBackupsResponse
 	(*Backup)(nil),                         // 18: holdfast.v1.Backup
 	(*BackupSavepoint)(nil),                // 19: holdfast.v1.BackupSavepoint
+	(*ListQuotasRequest)(nil),              // 20: holdfast.v1.ListQuotasRequest
+	(*ListQuotasResponse)(nil),             // 21: holdfast.v1.ListQuotasResponse
+	(*SetQuotaRequest)(nil),                // 22: holdfast.v1.SetQuotaRequest
+	(*SetQuotaResponse)(nil),               // 23: holdfast.v1.SetQuotaResponse
+	(*Quota)(nil),                          // 24: holdfast.v1.Quota
+	(*Usage)(nil),                          // 25: holdfast.v1.Usage
 }
 var file_holdfast_v1_cluster_proto_depIdxs = []int32{
 	3,  // 0: holdfast.v1.ClusterServiceDescribeResponse.members:type_name -> holdfast.v1.Member
@@ -1497,25 +1704,32 @@ var file_holdfast_v1_cluster_proto_depIdxs = []int32{
 	3,  // 6: holdfast.v1.TransferLeadershipResponse.leader:type_name -> holdfast.v1.Member
 	18, // 7: holdfast.v1.ListBackupsResponse.backups:type_name -> holdfast.v1.Backup
 	19, // 8: holdfast.v1.Backup.savepoints:type_name -> holdfast.v1.BackupSavepoint
-	1,  // 9: holdfast.v1.ClusterService.Describe:input_type -> holdfast.v1.ClusterServiceDescribeRequest
-	5,  // 10: holdfast.v1.ClusterService.VerifyReplicas:input_type -> holdfast.v1.VerifyReplicasRequest
-	8,  // 11: holdfast.v1.ClusterService.AddNode:input_type -> holdfast.v1.AddNodeRequest
-	10, // 12: holdfast.v1.ClusterService.RemoveNode:input_type -> holdfast.v1.RemoveNodeRequest
-	12, // 13: holdfast.v1.ClusterService.TransferLeadership:input_type -> holdfast.v1.TransferLeadershipRequest
-	14, // 14: holdfast.v1.ClusterService.SaveSnapshot:input_type -> holdfast.v1.SaveSnapshotRequest
-	16, // 15: holdfast.v1.ClusterService.ListBackups:input_type -> holdfast.v1.ListBackupsRequest
-	2,  // 16: holdfast.v1.ClusterService.Describe:output_type -> holdfast.v1.ClusterServiceDescribeResponse
-	6,  // 17: holdfast.v1.ClusterService.VerifyReplicas:output_type -> holdfast.v1.VerifyReplicasResponse
-	9,  // 18: holdfast.v1.ClusterService.AddNode:output_type -> holdfast.v1.AddNodeResponse
-	11, // 19: holdfast.v1.ClusterService.RemoveNode:output_type -> holdfast.v1.RemoveNodeResponse
-	13, // 20: holdfast.v1.ClusterService.TransferLeadership:output_type -> holdfast.v1.TransferLeadershipResponse
-	15, // 21: holdfast.v1.ClusterService.SaveSnapshot:output_type -> holdfast.v1.SaveSnapshotResponse
-	17, // 22: holdfast.v1.ClusterService.ListBackups:output_type -> holdfast.v1.ListBackupsResponse
-	16, // [16:23] is the sub-list for method output_type
-	9,  // [9:16] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	24, // 9: holdfast.v1.ListQuotasResponse.quotas:type_name -> holdfast.v1.Quota
+	25, // 10: holdfast.v1.ListQuotasResponse.usage:type_name -> holdfast.v1.Usage
+	24, // 11: holdfast.v1.SetQuotaRequest.quota:type_name -> holdfast.v1.Quota
+	1,  // 12: holdfast.v1.ClusterService.Describe:input_type -> holdfast.v1.ClusterServiceDescribeRequest
+	5,  // 13: holdfast.v1.ClusterService.VerifyReplicas:input_type -> holdfast.v1.VerifyReplicasRequest
+	8,  // 14: holdfast.v1.ClusterService.AddNode:input_type -> holdfast.v1.AddNodeRequest
+	10, // 15: holdfast.v1.ClusterService.RemoveNode:input_type -> holdfast.v1.RemoveNodeRequest
+	12, // 16: holdfast.v1.ClusterService.TransferLeadership:input_type -> holdfast.v1.TransferLeadershipRequest
+	14, // 17: holdfast.v1.ClusterService.SaveSnapshot:input_type -> holdfast.v1.SaveSnapshotRequest
+	16, // 18: holdfast.v1.ClusterService.ListBackups:input_type -> holdfast.v1.ListBackupsRequest
+	20, // 19: holdfast.v1.ClusterService.ListQuotas:input_type -> holdfast.v1.ListQuotasRequest
+	22, // 20: holdfast.v1.ClusterService.SetQuota:input_type -> holdfast.v1.SetQuotaRequest
+	2,  // 21: holdfast.v1.ClusterService.Describe:output_type -> holdfast.v1.ClusterServiceDescribeResponse
+	6,  // 22: holdfast.v1.ClusterService.VerifyReplicas:output_type -> holdfast.v1.VerifyReplicasResponse
+	9,  // 23: holdfast.v1.ClusterService.AddNode:output_type -> holdfast.v1.AddNodeResponse
+	11, // 24: holdfast.v1.ClusterService.RemoveNode:output_type -> holdfast.v1.RemoveNodeResponse
+	13, // 25: holdfast.v1.ClusterService.TransferLeadership:output_type -> holdfast.v1.TransferLeadershipResponse
+	15, // 26: holdfast.v1.ClusterService.SaveSnapshot:output_type -> holdfast.v1.SaveSnapshotResponse
+	17, // 27: holdfast.v1.ClusterService.ListBackups:output_type -> holdfast.v1.ListBackupsResponse
+	21, // 28: holdfast.v1.ClusterService.ListQuotas:output_type -> holdfast.v1.ListQuotasResponse
+	23, // 29: holdfast.v1.ClusterService.SetQuota:output_type -> holdfast.v1.SetQuotaResponse
+	21, // [21:30] is the sub-list for method output_type
+	12, // [12:21] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_cluster_proto_init() }
@@ -1523,13 +1737,14 @@ func file_holdfast_v1_cluster_proto_init() {
 	if File_holdfast_v1_cluster_proto != nil {
 		return
 	}
+	file_holdfast_v1_quota_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_cluster_proto_rawDesc), len(file_holdfast_v1_cluster_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   19,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

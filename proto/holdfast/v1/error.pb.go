@@ -144,6 +144,10 @@ const (
 	ErrorReason_ERROR_REASON_RULES_CHANGED ErrorReason = 72
 	// The node cannot get the keys of the OIDC issuer, and so cannot judge a token. Another node may.
 	ErrorReason_ERROR_REASON_ISSUER_UNAVAILABLE ErrorReason = 73
+	// A job, its owner or the cluster uses more than a quota allows, or would. Metadata: subject, resource, used, limit.
+	ErrorReason_ERROR_REASON_QUOTA_EXCEEDED ErrorReason = 80
+	// One node after another was lost while it hosted the job, and the job made no progress in between.
+	ErrorReason_ERROR_REASON_HOSTS_KEEP_DYING ErrorReason = 81
 )
 
 // Enum value maps for ErrorReason.
@@ -204,6 +208,8 @@ var (
 		71: "ERROR_REASON_PERMISSION_DENIED",
 		72: "ERROR_REASON_RULES_CHANGED",
 		73: "ERROR_REASON_ISSUER_UNAVAILABLE",
+		80: "ERROR_REASON_QUOTA_EXCEEDED",
+		81: "ERROR_REASON_HOSTS_KEEP_DYING",
 	}
 	ErrorReason_value = map[string]int32{
 		"ERROR_REASON_UNSPECIFIED":              0,
@@ -261,6 +267,8 @@ var (
 		"ERROR_REASON_PERMISSION_DENIED":        71,
 		"ERROR_REASON_RULES_CHANGED":            72,
 		"ERROR_REASON_ISSUER_UNAVAILABLE":       73,
+		"ERROR_REASON_QUOTA_EXCEEDED":           80,
+		"ERROR_REASON_HOSTS_KEEP_DYING":         81,
 	}
 )
 
@@ -430,7 +438,7 @@ const file_holdfast_v1_error_proto_rawDesc = "" +
 	"\aoutcome\x18\x04 \x01(\x0e2\x14.holdfast.v1.OutcomeR\aoutcome\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01*\xda\x0e\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01*\x9e\x0f\n" +
 	"\vErrorReason\x12\x1c\n" +
 	"\x18ERROR_REASON_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16ERROR_REASON_NO_LEADER\x10\x01\x12!\n" +
@@ -487,7 +495,9 @@ const file_holdfast_v1_error_proto_rawDesc = "" +
 	"\x1cERROR_REASON_UNAUTHENTICATED\x10F\x12\"\n" +
 	"\x1eERROR_REASON_PERMISSION_DENIED\x10G\x12\x1e\n" +
 	"\x1aERROR_REASON_RULES_CHANGED\x10H\x12#\n" +
-	"\x1fERROR_REASON_ISSUER_UNAVAILABLE\x10I*c\n" +
+	"\x1fERROR_REASON_ISSUER_UNAVAILABLE\x10I\x12\x1f\n" +
+	"\x1bERROR_REASON_QUOTA_EXCEEDED\x10P\x12!\n" +
+	"\x1dERROR_REASON_HOSTS_KEEP_DYING\x10Q*c\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13OUTCOME_NOT_APPLIED\x10\x01\x12\x13\n" +

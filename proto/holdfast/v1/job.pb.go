@@ -4293,7 +4293,11 @@ type JobDescription struct {
 	// Where Rescale gave an operator another parallelism than its program does.
 	ParallelismOverrides []*ParallelismOverride `protobuf:"bytes,30,rep,name=parallelism_overrides,json=parallelismOverrides,proto3" json:"parallelism_overrides,omitempty"`
 	// In the order of the specification, followed by operators of earlier generations that dropped records.
-	Totals        []*OperatorTotals `protobuf:"bytes,31,rep,name=totals,proto3" json:"totals,omitempty"`
+	Totals []*OperatorTotals `protobuf:"bytes,31,rep,name=totals,proto3" json:"totals,omitempty"`
+	// The user who submitted the first generation, and whose quota the job counts against. Empty: nobody had signed in.
+	Owner string `protobuf:"bytes,40,opt,name=owner,proto3" json:"owner,omitempty"`
+	// What the job, its owner and the cluster use of their quotas, and the nodes whose memory is nearly full mostly because of this job.
+	Usage         []*Usage `protobuf:"bytes,41,rep,name=usage,proto3" json:"usage,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4415,6 +4419,20 @@ func (x *JobDescription) GetParallelismOverrides() []*ParallelismOverride {
 func (x *JobDescription) GetTotals() []*OperatorTotals {
 	if x != nil {
 		return x.Totals
+	}
+	return nil
+}
+
+func (x *JobDescription) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
+func (x *JobDescription) GetUsage() []*Usage {
+	if x != nil {
+		return x.Usage
 	}
 	return nil
 }
@@ -8723,7 +8741,7 @@ var File_holdfast_v1_job_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x15holdfast/v1/job.proto\x12\vholdfast.v1\x1a\x17holdfast/v1/error.proto\"\xb2\x03\n" +
+	"\x15holdfast/v1/job.proto\x12\vholdfast.v1\x1a\x17holdfast/v1/error.proto\x1a\x17holdfast/v1/quota.proto\"\xb2\x03\n" +
 	"\aJobSpec\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x123\n" +
 	"\toperators\x18\x02 \x03(\v2\x15.holdfast.v1.OperatorR\toperators\x12=\n" +
@@ -9002,7 +9020,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x0fDescribeRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\"A\n" +
 	"\x10DescribeResponse\x12-\n" +
-	"\x03job\x18\x01 \x01(\v2\x1b.holdfast.v1.JobDescriptionR\x03job\"\xb5\x05\n" +
+	"\x03job\x18\x01 \x01(\v2\x1b.holdfast.v1.JobDescriptionR\x03job\"\xf5\x05\n" +
 	"\x0eJobDescription\x121\n" +
 	"\asummary\x18\x01 \x01(\v2\x17.holdfast.v1.JobSummaryR\asummary\x12(\n" +
 	"\x04spec\x18\x02 \x01(\v2\x14.holdfast.v1.JobSpecR\x04spec\x12;\n" +
@@ -9019,7 +9037,9 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	" \x01(\bR\x06locked\x12\x1b\n" +
 	"\twaits_for\x18\v \x01(\tR\bwaitsFor\x12U\n" +
 	"\x15parallelism_overrides\x18\x1e \x03(\v2 .holdfast.v1.ParallelismOverrideR\x14parallelismOverrides\x123\n" +
-	"\x06totals\x18\x1f \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\"\x8a\x01\n" +
+	"\x06totals\x18\x1f \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\x12\x14\n" +
+	"\x05owner\x18( \x01(\tR\x05owner\x12(\n" +
+	"\x05usage\x18) \x03(\v2\x12.holdfast.v1.UsageR\x05usage\"\x8a\x01\n" +
 	"\x13ParallelismOverride\x12!\n" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12 \n" +
 	"\vparallelism\x18\x02 \x01(\rR\vparallelism\x12\x1a\n" +
@@ -9694,6 +9714,7 @@ var file_holdfast_v1_job_proto_goTypes = []any{
 	nil,                                // 120: holdfast.v1.RedirectSinkRequest.TopicsEntry
 	nil,                                // 121: holdfast.v1.RedirectSinkRequest.PropertiesEntry
 	(*Error)(nil),                      // 122: holdfast.v1.Error
+	(*Usage)(nil),                      // 123: holdfast.v1.Usage
 }
 var file_holdfast_v1_job_proto_depIdxs = []int32{
 	23,  // 0: holdfast.v1.JobSpec.operators:type_name -> holdfast.v1.Operator
@@ -9756,100 +9777,101 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	60,  // 57: holdfast.v1.JobDescription.generations:type_name -> holdfast.v1.Generation
 	59,  // 58: holdfast.v1.JobDescription.parallelism_overrides:type_name -> holdfast.v1.ParallelismOverride
 	27,  // 59: holdfast.v1.JobDescription.totals:type_name -> holdfast.v1.OperatorTotals
-	15,  // 60: holdfast.v1.Generation.status:type_name -> holdfast.v1.GenerationStatus
-	122, // 61: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
-	122, // 62: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
-	12,  // 63: holdfast.v1.SubtaskDescription.status:type_name -> holdfast.v1.SubtaskStatus
-	69,  // 64: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
-	66,  // 65: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
-	64,  // 66: holdfast.v1.SubtaskDescription.flow:type_name -> holdfast.v1.SubtaskFlow
-	63,  // 67: holdfast.v1.SubtaskDescription.transfer:type_name -> holdfast.v1.StateTransfer
-	65,  // 68: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
-	27,  // 69: holdfast.v1.SubtaskFlow.totals:type_name -> holdfast.v1.OperatorTotals
-	122, // 70: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
-	16,  // 71: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
-	11,  // 72: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
-	11,  // 73: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
-	17,  // 74: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
-	91,  // 75: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	122, // 76: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
-	91,  // 77: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
-	68,  // 78: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
-	89,  // 79: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
-	91,  // 80: holdfast.v1.DescribeCheckpointResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	88,  // 81: holdfast.v1.DescribeCheckpointResponse.missing:type_name -> holdfast.v1.SubtaskName
-	90,  // 82: holdfast.v1.CheckpointSummary.end_to_end_ms:type_name -> holdfast.v1.StatsSummary
-	90,  // 83: holdfast.v1.CheckpointSummary.state_bytes:type_name -> holdfast.v1.StatsSummary
-	90,  // 84: holdfast.v1.CheckpointSummary.flushed_bytes:type_name -> holdfast.v1.StatsSummary
-	18,  // 85: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
-	19,  // 86: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
-	93,  // 87: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
-	122, // 88: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
-	20,  // 89: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
-	21,  // 90: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
-	122, // 91: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
-	69,  // 92: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
-	94,  // 93: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
-	92,  // 94: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
-	32,  // 95: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
-	27,  // 96: holdfast.v1.SubtaskAck.totals:type_name -> holdfast.v1.OperatorTotals
-	58,  // 97: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
-	120, // 98: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
-	121, // 99: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
-	111, // 100: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
-	110, // 101: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
-	112, // 102: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
-	69,  // 103: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
-	114, // 104: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
-	46,  // 105: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
-	49,  // 106: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
-	53,  // 107: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
-	56,  // 108: holdfast.v1.JobService.Describe:input_type -> holdfast.v1.DescribeRequest
-	70,  // 109: holdfast.v1.JobService.Cancel:input_type -> holdfast.v1.CancelRequest
-	72,  // 110: holdfast.v1.JobService.Resume:input_type -> holdfast.v1.ResumeRequest
-	78,  // 111: holdfast.v1.JobService.Stop:input_type -> holdfast.v1.StopRequest
-	76,  // 112: holdfast.v1.JobService.TriggerSavepoint:input_type -> holdfast.v1.TriggerSavepointRequest
-	80,  // 113: holdfast.v1.JobService.DisposeSavepoint:input_type -> holdfast.v1.DisposeSavepointRequest
-	74,  // 114: holdfast.v1.JobService.TriggerCheckpoint:input_type -> holdfast.v1.TriggerCheckpointRequest
-	82,  // 115: holdfast.v1.JobService.GetOperation:input_type -> holdfast.v1.GetOperationRequest
-	84,  // 116: holdfast.v1.JobService.ListCheckpoints:input_type -> holdfast.v1.ListCheckpointsRequest
-	86,  // 117: holdfast.v1.JobService.DescribeCheckpoint:input_type -> holdfast.v1.DescribeCheckpointRequest
-	95,  // 118: holdfast.v1.JobService.Watch:input_type -> holdfast.v1.WatchRequest
-	97,  // 119: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
-	99,  // 120: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
-	101, // 121: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
-	103, // 122: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
-	105, // 123: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
-	107, // 124: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
-	108, // 125: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
-	115, // 126: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
-	48,  // 127: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
-	51,  // 128: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
-	54,  // 129: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
-	57,  // 130: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
-	71,  // 131: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
-	73,  // 132: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
-	79,  // 133: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
-	77,  // 134: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
-	81,  // 135: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
-	75,  // 136: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
-	83,  // 137: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
-	85,  // 138: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
-	87,  // 139: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
-	96,  // 140: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
-	98,  // 141: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
-	100, // 142: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
-	102, // 143: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
-	104, // 144: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
-	106, // 145: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
-	113, // 146: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
-	109, // 147: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
-	116, // 148: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
-	127, // [127:149] is the sub-list for method output_type
-	105, // [105:127] is the sub-list for method input_type
-	105, // [105:105] is the sub-list for extension type_name
-	105, // [105:105] is the sub-list for extension extendee
-	0,   // [0:105] is the sub-list for field type_name
+	123, // 60: holdfast.v1.JobDescription.usage:type_name -> holdfast.v1.Usage
+	15,  // 61: holdfast.v1.Generation.status:type_name -> holdfast.v1.GenerationStatus
+	122, // 62: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
+	122, // 63: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
+	12,  // 64: holdfast.v1.SubtaskDescription.status:type_name -> holdfast.v1.SubtaskStatus
+	69,  // 65: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
+	66,  // 66: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
+	64,  // 67: holdfast.v1.SubtaskDescription.flow:type_name -> holdfast.v1.SubtaskFlow
+	63,  // 68: holdfast.v1.SubtaskDescription.transfer:type_name -> holdfast.v1.StateTransfer
+	65,  // 69: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
+	27,  // 70: holdfast.v1.SubtaskFlow.totals:type_name -> holdfast.v1.OperatorTotals
+	122, // 71: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
+	16,  // 72: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
+	11,  // 73: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
+	11,  // 74: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
+	17,  // 75: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
+	91,  // 76: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
+	122, // 77: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
+	91,  // 78: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
+	68,  // 79: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
+	89,  // 80: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
+	91,  // 81: holdfast.v1.DescribeCheckpointResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
+	88,  // 82: holdfast.v1.DescribeCheckpointResponse.missing:type_name -> holdfast.v1.SubtaskName
+	90,  // 83: holdfast.v1.CheckpointSummary.end_to_end_ms:type_name -> holdfast.v1.StatsSummary
+	90,  // 84: holdfast.v1.CheckpointSummary.state_bytes:type_name -> holdfast.v1.StatsSummary
+	90,  // 85: holdfast.v1.CheckpointSummary.flushed_bytes:type_name -> holdfast.v1.StatsSummary
+	18,  // 86: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
+	19,  // 87: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
+	93,  // 88: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
+	122, // 89: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
+	20,  // 90: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
+	21,  // 91: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
+	122, // 92: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
+	69,  // 93: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
+	94,  // 94: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
+	92,  // 95: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
+	32,  // 96: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
+	27,  // 97: holdfast.v1.SubtaskAck.totals:type_name -> holdfast.v1.OperatorTotals
+	58,  // 98: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
+	120, // 99: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
+	121, // 100: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
+	111, // 101: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
+	110, // 102: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
+	112, // 103: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
+	69,  // 104: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
+	114, // 105: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
+	46,  // 106: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
+	49,  // 107: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
+	53,  // 108: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
+	56,  // 109: holdfast.v1.JobService.Describe:input_type -> holdfast.v1.DescribeRequest
+	70,  // 110: holdfast.v1.JobService.Cancel:input_type -> holdfast.v1.CancelRequest
+	72,  // 111: holdfast.v1.JobService.Resume:input_type -> holdfast.v1.ResumeRequest
+	78,  // 112: holdfast.v1.JobService.Stop:input_type -> holdfast.v1.StopRequest
+	76,  // 113: holdfast.v1.JobService.TriggerSavepoint:input_type -> holdfast.v1.TriggerSavepointRequest
+	80,  // 114: holdfast.v1.JobService.DisposeSavepoint:input_type -> holdfast.v1.DisposeSavepointRequest
+	74,  // 115: holdfast.v1.JobService.TriggerCheckpoint:input_type -> holdfast.v1.TriggerCheckpointRequest
+	82,  // 116: holdfast.v1.JobService.GetOperation:input_type -> holdfast.v1.GetOperationRequest
+	84,  // 117: holdfast.v1.JobService.ListCheckpoints:input_type -> holdfast.v1.ListCheckpointsRequest
+	86,  // 118: holdfast.v1.JobService.DescribeCheckpoint:input_type -> holdfast.v1.DescribeCheckpointRequest
+	95,  // 119: holdfast.v1.JobService.Watch:input_type -> holdfast.v1.WatchRequest
+	97,  // 120: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
+	99,  // 121: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
+	101, // 122: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
+	103, // 123: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
+	105, // 124: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
+	107, // 125: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
+	108, // 126: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
+	115, // 127: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
+	48,  // 128: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
+	51,  // 129: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
+	54,  // 130: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
+	57,  // 131: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
+	71,  // 132: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
+	73,  // 133: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
+	79,  // 134: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
+	77,  // 135: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
+	81,  // 136: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
+	75,  // 137: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
+	83,  // 138: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
+	85,  // 139: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
+	87,  // 140: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
+	96,  // 141: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
+	98,  // 142: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
+	100, // 143: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
+	102, // 144: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
+	104, // 145: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
+	106, // 146: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
+	113, // 147: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
+	109, // 148: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
+	116, // 149: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
+	128, // [128:150] is the sub-list for method output_type
+	106, // [106:128] is the sub-list for method input_type
+	106, // [106:106] is the sub-list for extension type_name
+	106, // [106:106] is the sub-list for extension extendee
+	0,   // [0:106] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_job_proto_init() }
@@ -9858,6 +9880,7 @@ func file_holdfast_v1_job_proto_init() {
 		return
 	}
 	file_holdfast_v1_error_proto_init()
+	file_holdfast_v1_quota_proto_init()
 	file_holdfast_v1_job_proto_msgTypes[18].OneofWrappers = []any{
 		(*RestartStrategy_None)(nil),
 		(*RestartStrategy_FixedDelay)(nil),

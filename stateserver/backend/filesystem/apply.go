@@ -22,6 +22,7 @@ func (s *state) Apply(sections []keyedstate.Section, nowMs int64) error {
 		return err
 	}
 	s.cleanUp(sections)
+	_ = s.tellSize() // the owner learns of it by itself
 	return nil
 }
 

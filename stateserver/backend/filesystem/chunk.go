@@ -72,6 +72,7 @@ func (t *table) write(key, value []byte, room int, changed, flag uint32) ref {
 func (t *table) newChunk(size int) {
 	n := min(max(t.used/4, minChunk), maxChunk)
 	c := chunk{data: make([]byte, max(n, size)/unit*unit)}
+	t.memory.chunks += int64(len(c.data))
 	if n := len(t.free); n > 0 {
 		t.tail = int(t.free[n-1])
 		t.free = t.free[:n-1]
@@ -89,6 +90,7 @@ func (t *table) full() bool { return len(t.chunks)-len(t.free) > maxChunks-spare
 func (t *table) drop(i int) {
 	t.used -= t.chunks[i].used
 	t.dead -= t.chunks[i].dead
+	t.memory.chunks -= int64(len(t.chunks[i].data))
 	t.chunks[i] = chunk{}
 	t.free = append(t.free, uint16(i))
 }

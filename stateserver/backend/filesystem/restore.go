@@ -61,6 +61,9 @@ func (s *state) restoreFile(ctx context.Context, files backend.Files, h *holdfas
 			return err
 		}
 		s.set(&restoring, f.si, int(f.group-s.cfg.Start), f.key, f.value, f.removed)
+		if err := s.tellSize(); err != nil {
+			return err
+		}
 	}
 }
 
@@ -77,7 +80,7 @@ func (s *state) presize(entries []int64, size uint64) {
 			continue
 		}
 		for g := range groups {
-			groups[g] = newTable(each + each/16)
+			groups[g] = newTable(each+each/16, &s.memory)
 		}
 	}
 }
@@ -128,5 +131,5 @@ func (s *state) load(e backend.Entry) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.set(&s.era, si, int(e.KeyGroup-s.cfg.Start), e.Key, e.Value, false)
-	return nil
+	return s.tellSize()
 }

@@ -28,6 +28,7 @@ type state struct {
 	era    era
 	open   *snapshot // nil: none is
 	chains chains
+	memory footprint
 
 	batch keyedstate.Batch
 	undo  keyedstate.Undo
@@ -57,7 +58,7 @@ func newState(cfg keyedstate.SpaceConfig) *state {
 func (s *state) table(si, group int) *table {
 	t := s.states[si].groups[group]
 	if t == nil {
-		t = newTable(0)
+		t = newTable(0, &s.memory)
 		s.states[si].groups[group] = t
 	}
 	return t

@@ -30,18 +30,19 @@ type table struct {
 	free    []uint16 // numbers of chunks that were dropped
 	tail    int      // the chunk that is written to
 	entries int
-	bytes   int64 // keys + values
-	used    int   // bytes of the log
-	dead    int   // bytes of dead entries in it
-	rows    bool  // it has had a row of a divided list, map or value
+	bytes   int64      // keys + values
+	used    int        // bytes of the log
+	dead    int        // bytes of dead entries in it
+	rows    bool       // it has had a row of a divided list, map or value
+	memory  *footprint // of its state
 }
 
-func newTable(entries int) *table {
+func newTable(entries int, memory *footprint) *table {
 	slots := keyedstate.MinIndex
 	for slots*3 < entries*4 {
 		slots *= 2
 	}
-	return &table{slots: make(keyedstate.Index, slots), chunks: make([]chunk, 1, 4)}
+	return &table{slots: make(keyedstate.Index, slots), chunks: make([]chunk, 1, 4), memory: memory}
 }
 
 // find returns the slot of a key and its entry, or the free slot where it would

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/internal/slot"
+	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/config"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -39,6 +40,8 @@ type Options struct {
 	Admitted, StandsBy bool
 	Dial               slot.Dialer
 	Logger             *slog.Logger
+	// Memory is the budget of the node.
+	Memory *budget.Budget
 }
 
 // Step is what the plan says of any operator.
@@ -60,7 +63,7 @@ type Function struct {
 
 // Place is where an instance runs.
 type Place struct {
-	JobName              string
+	JobID, JobName       string
 	Subtask, Parallelism int
 	Attempt              uint64
 	Restored             bool

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/internal/clock"
 	"github.com/holdfast-io/holdfast/clients/go/internal/workingcopy"
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/budget"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -29,10 +30,13 @@ type attempt struct {
 	token uint64
 	gen   uint64
 
-	store  *workingcopy.Store
-	task   Task
-	poller *poller
-	splits []source.Split
+	store *workingcopy.Store
+	// memory has the working copy, in a node. dirtyBytes is Config.DirtyBytes, or less where the node has little room.
+	memory     *budget.Account
+	dirtyBytes int
+	task       Task
+	poller     *poller
+	splits     []source.Split
 	// positions are the next offsets behind the record in hand, by split;
 	// unresolved: the start of a split is not known yet.
 	positions  []source.Position
@@ -130,6 +134,7 @@ func newAttempt(s *Slot, as *assignment) *attempt {
 		}),
 	}
 	a.reports = as.assign.GetReportRecords()
+	a.dirtyBytes = s.cfg.DirtyBytes
 	a.log = s.log.With("operator", as.assign.GetOperatorUid(), "subtask", as.assign.GetSubtaskIndex(), "attempt", a.id)
 	for _, p := range as.assign.GetSplits() {
 		sp := splitOf(p)
@@ -152,6 +157,9 @@ func (a *attempt) run(ctx context.Context) {
 	if a.reports {
 		a.log.Warn("attempts have ended without progress; to find a record that ends them, this one is slow for a minute")
 	}
+	a.memory = a.slot.cfg.Memory.Open(a.slot.cfg.JobID, budget.WorkingCopies)
+	defer a.memory.Close()
+	a.evict()
 	err := a.guarded(ctx)
 	a.stop()
 	var f *failure
@@ -271,7 +279,7 @@ func (a *attempt) loop(ctx context.Context) error {
 			a.tellTimes(false)
 		}
 		a.shareTotals()
-		timer.Reset(min(until(a.flushTime()), until(a.timesDue()), until(a.totalsDue())))
+		timer.Reset(min(a.shrinkWhileIdle(), until(a.flushTime()), until(a.timesDue()), until(a.totalsDue())))
 		var p *polled
 		a.slot.session.progress.turn(a.waitsFor())
 		select {
@@ -310,7 +318,7 @@ func (a *attempt) throttled() bool { return a.awaitsTime() || a.holdsBack() }
 
 // holdsBack is throttled for timers, which may fire where records wait for the time.
 func (a *attempt) holdsBack() bool {
-	return a.halts() || a.sinksFull() || a.outputFull() || a.store.UnflushedBytes() >= a.slot.cfg.DirtyBytes || !a.checkpoints() && a.flushing
+	return a.halts() || a.sinksFull() || a.outputFull() || a.store.UnflushedBytes() >= a.dirtyBytes || !a.checkpoints() && a.flushing
 }
 
 // flushTime is when the oldest change gets too old.

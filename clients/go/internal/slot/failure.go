@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/budget"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -37,6 +38,9 @@ func userFailure(err error) *failure {
 	var f *failure
 	if errors.As(err, &f) {
 		return f
+	}
+	if e, ok := errors.AsType[*budget.Excess](err); ok { // of the node that runs the slot: it suspends the job
+		return &failure{class: holdfastv1.FailureClass_FAILURE_CLASS_USER, reason: holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE, metadata: e.Metadata(), err: e}
 	}
 	var metadata map[string]string
 	var of *RecordError

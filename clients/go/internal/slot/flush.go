@@ -55,7 +55,7 @@ func (a *attempt) pump() {
 	}
 	a.noteDirty()
 	if !a.flushing {
-		tooMuch := a.store.UnflushedBytes() >= a.slot.cfg.DirtyBytes
+		tooMuch := a.store.UnflushedBytes() >= a.dirtyBytes
 		tooOld := !a.dirtySince.IsZero() && time.Since(a.dirtySince) >= a.flushDelay()
 		if tooMuch || tooOld {
 			a.beginFlush()

@@ -84,7 +84,7 @@ func (a *attempt) handlePolled(ctx context.Context, p *polled) error {
 	if err := a.endBatch(ctx); err != nil {
 		return err
 	}
-	a.store.Evict()
+	a.evict()
 	switch {
 	case errors.Is(err, io.EOF):
 		return a.finishUp(ctx)
@@ -243,7 +243,7 @@ func (a *attempt) process(b *source.Batch, from, i int) (next int, err error) {
 
 // full tells that no further record may be processed before a host has more of what is here.
 func (a *attempt) full() bool {
-	return a.store.UnflushedBytes() >= a.slot.cfg.DirtyBytes || a.outputFull()
+	return a.store.UnflushedBytes() >= a.dirtyBytes || a.outputFull()
 }
 
 // mayGoOn tells that there is nothing to do before the next record. It costs some loads.

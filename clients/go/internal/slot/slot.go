@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/budget"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -49,6 +50,8 @@ type Config struct {
 	Began, Failed func()
 	// WorkingCopyBytes is where clean entries begin to be evicted.
 	WorkingCopyBytes int
+	// Memory is the budget of the node in which the slot runs; nil outside a node.
+	Memory *budget.Budget
 	// DirtyBytes of unflushed changes force a flush, and stop the processing
 	// until some of it is gone.
 	DirtyBytes int

@@ -338,7 +338,7 @@ func (a *attempt) makeRoom(ctx context.Context) error {
 			return err
 		}
 	}
-	a.store.Evict()
+	a.evict()
 	return nil
 }
 

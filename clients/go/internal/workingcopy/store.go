@@ -86,6 +86,9 @@ func (s *Store) UnflushedBytes() int { return s.unflushed }
 // Bytes is about what the copy takes in memory.
 func (s *Store) Bytes() int { return s.bytes }
 
+// SetMaxBytes changes where eviction begins.
+func (s *Store) SetMaxBytes(bytes int) { s.maxBytes = bytes }
+
 // clean tells that the host has everything of the entry and nobody waits for
 // it (rules 5.3 and 5.5).
 func (s *Store) clean(c *line) bool {

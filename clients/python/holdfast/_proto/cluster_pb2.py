@@ -13,9 +13,10 @@ from google.protobuf.internal import builder as _builder
 _sym_db = _symbol_database.Default()
 
 
+from . import quota_pb2 as holdfast_dot_v1_dot_quota__pb2
 
 
-DESCRIPTOR = _POOL.AddSerializedFile(b'\n\x19holdfast/v1/cluster.proto\x12\x0bholdfast.v1\"\x1f\n\x1d\x43lusterServiceDescribeRequest\"\x9f\x03\n\x1e\x43lusterServiceDescribeResponse\x12\x12\n\ncluster_id\x18\x01 \x01(\t\x12\x0f\n\x07node_id\x18\x02 \x01(\t\x12\x11\n\tleader_id\x18\x03 \x01(\t\x12\x0c\n\x04term\x18\x04 \x01(\x04\x12\x15\n\rapplied_index\x18\x05 \x01(\x04\x12\x16\n\x0elast_log_index\x18\x06 \x01(\x04\x12\x16\n\x0esnapshot_index\x18\x07 \x01(\x04\x12$\n\x07members\x18\x08 \x03(\x0b\x32\x13.holdfast.v1.Member\x12#\n\x06limits\x18\t \x01(\x0b\x32\x13.holdfast.v1.Limits\x12\x16\n\x0eserver_version\x18\n \x01(\t\x12\x18\n\x10\x63ommands_applied\x18\x0b \x01(\x04\x12\x17\n\x0f\x63luster_version\x18\x0c \x01(\r\x12\x17\n\x0fmetrics_address\x18\x14 \x01(\t\x12+\n\nmembership\x18\x16 \x01(\x0e\x32\x17.holdfast.v1.Membership\x12\x14\n\x0cpeer_address\x18\x17 \x01(\t\"\xe1\x01\n\x06Member\x12\x0f\n\x07node_id\x18\x01 \x01(\t\x12\x0c\n\x04name\x18\x02 \x01(\t\x12\x14\n\x0cpeer_address\x18\x03 \x01(\t\x12\x16\n\x0e\x63lient_address\x18\x04 \x01(\t\x12\r\n\x05voter\x18\x05 \x01(\x08\x12\x0e\n\x06leader\x18\x06 \x01(\x08\x12\x0f\n\x07version\x18\x07 \x01(\t\x12\x1b\n\x13min_cluster_version\x18\x08 \x01(\r\x12\x1b\n\x13max_cluster_version\x18\t \x01(\r\x12\r\n\x05\x61gent\x18\x14 \x01(\x08\x12\x11\n\tsilent_ms\x18\x15 \x01(\x04\"\xe1\x01\n\x06Limits\x12\x15\n\rmessage_bytes\x18\x01 \x01(\r\x12\x11\n\tkey_bytes\x18\x02 \x01(\r\x12\x13\n\x0bvalue_bytes\x18\x03 \x01(\r\x12\x13\n\x0b\x66lush_bytes\x18\x04 \x01(\r\x12\x19\n\x11\x66lushes_in_flight\x18\x05 \x01(\r\x12\x1d\n\x15\x66lush_bytes_in_flight\x18\x06 \x01(\r\x12\x10\n\x08get_keys\x18\x07 \x01(\r\x12\x1c\n\x14operator_state_bytes\x18\x08 \x01(\r\x12\x19\n\x11outputs_in_flight\x18\t \x01(\r\"\x17\n\x15VerifyReplicasRequest\"b\n\x16VerifyReplicasResponse\x12\r\n\x05index\x18\x01 \x01(\x04\x12\r\n\x05\x65qual\x18\x02 \x01(\x08\x12*\n\x08replicas\x18\x03 \x03(\x0b\x32\x18.holdfast.v1.ReplicaHash\"}\n\x0bReplicaHash\x12\x0f\n\x07node_id\x18\x01 \x01(\t\x12\x0c\n\x04name\x18\x02 \x01(\t\x12\x11\n\treachable\x18\x03 \x01(\x08\x12\x0c\n\x04hash\x18\x04 \x01(\t\x12\x1f\n\x17restored_snapshot_index\x18\x05 \x01(\x04\x12\r\n\x05\x65rror\x18\x06 \x01(\t\"7\n\x0e\x41\x64\x64NodeRequest\x12\x14\n\x0cpeer_address\x18\x01 \x01(\t\x12\x0f\n\x07node_id\x18\x02 \x01(\t\"6\n\x0f\x41\x64\x64NodeResponse\x12#\n\x06member\x18\x01 \x01(\x0b\x32\x13.holdfast.v1.Member\"0\n\x11RemoveNodeRequest\x12\x0c\n\x04node\x18\x01 \x01(\t\x12\r\n\x05\x66orce\x18\x02 \x01(\x08\"9\n\x12RemoveNodeResponse\x12#\n\x06member\x18\x01 \x01(\x0b\x32\x13.holdfast.v1.Member\")\n\x19TransferLeadershipRequest\x12\x0c\n\x04node\x18\x01 \x01(\t\"A\n\x1aTransferLeadershipResponse\x12#\n\x06leader\x18\x01 \x01(\x0b\x32\x13.holdfast.v1.Member\"$\n\x13SaveSnapshotRequest\x12\r\n\x05stale\x18\x01 \x01(\x08\"9\n\x14SaveSnapshotResponse\x12\x0c\n\x04\x64\x61ta\x18\x01 \x01(\x0c\x12\x13\n\x0btotal_bytes\x18\x02 \x01(\x04\"\x14\n\x12ListBackupsRequest\"\x85\x01\n\x13ListBackupsResponse\x12\x11\n\tdirectory\x18\x01 \x01(\t\x12\x13\n\x0binterval_ms\x18\x02 \x01(\x04\x12\x0f\n\x07next_ms\x18\x03 \x01(\x03\x12\x0f\n\x07problem\x18\x04 \x01(\t\x12$\n\x07\x62\x61\x63kups\x18\x05 \x03(\x0b\x32\x13.holdfast.v1.Backup\"h\n\x06\x42\x61\x63kup\x12\x0c\n\x04path\x18\x01 \x01(\t\x12\x0f\n\x07time_ms\x18\x02 \x01(\x03\x12\r\n\x05\x62ytes\x18\x03 \x01(\x04\x12\x30\n\nsavepoints\x18\x04 \x03(\x0b\x32\x1c.holdfast.v1.BackupSavepoint\";\n\x0f\x42\x61\x63kupSavepoint\x12\x0b\n\x03job\x18\x01 \x01(\t\x12\x0c\n\x04path\x18\x02 \x01(\t\x12\r\n\x05\x65rror\x18\x03 \x01(\t*o\n\nMembership\x12\x1a\n\x16MEMBERSHIP_UNSPECIFIED\x10\x00\x12\x15\n\x11MEMBERSHIP_MEMBER\x10\x01\x12\x16\n\x12MEMBERSHIP_WAITING\x10\x02\x12\x16\n\x12MEMBERSHIP_REMOVED\x10\x03\x32\xf5\x04\n\x0e\x43lusterService\x12\x63\n\x08\x44\x65scribe\x12*.holdfast.v1.ClusterServiceDescribeRequest\x1a+.holdfast.v1.ClusterServiceDescribeResponse\x12Y\n\x0eVerifyReplicas\x12\".holdfast.v1.VerifyReplicasRequest\x1a#.holdfast.v1.VerifyReplicasResponse\x12\x44\n\x07\x41\x64\x64Node\x12\x1b.holdfast.v1.AddNodeRequest\x1a\x1c.holdfast.v1.AddNodeResponse\x12M\n\nRemoveNode\x12\x1e.holdfast.v1.RemoveNodeRequest\x1a\x1f.holdfast.v1.RemoveNodeResponse\x12\x65\n\x12TransferLeadership\x12&.holdfast.v1.TransferLeadershipRequest\x1a\'.holdfast.v1.TransferLeadershipResponse\x12U\n\x0cSaveSnapshot\x12 .holdfast.v1.SaveSnapshotRequest\x1a!.holdfast.v1.SaveSnapshotResponse0\x01\x12P\n\x0bListBackups\x12\x1f.holdfast.v1.ListBackupsRequest\x1a .holdfast.v1.ListBackupsResponseB>Z<github.com/holdfast-io/holdfast/proto/holdfast/v1;holdfastv1b\x06proto3')
+DESCRIPTOR = _POOL.AddSerializedFile(b'\n\x19holdfast/v1/cluster.proto\x12\x0bholdfast.v1\x1a\x17holdfast/v1/quota.proto\"\x1f\n\x1d\x43lusterServiceDescribeRequest\"\x9f\x03\n\x1e\x43lusterServiceDescribeResponse\x12\x12\n\ncluster_id\x18\x01 \x01(\t\x12\x0f\n\x07node_id\x18\x02 \x01(\t\x12\x11\n\tleader_id\x18\x03 \x01(\t\x12\x0c\n\x04term\x18\x04 \x01(\x04\x12\x15\n\rapplied_index\x18\x05 \x01(\x04\x12\x16\n\x0elast_log_index\x18\x06 \x01(\x04\x12\x16\n\x0esnapshot_index\x18\x07 \x01(\x04\x12$\n\x07members\x18\x08 \x03(\x0b\x32\x13.holdfast.v1.Member\x12#\n\x06limits\x18\t \x01(\x0b\x32\x13.holdfast.v1.Limits\x12\x16\n\x0eserver_version\x18\n \x01(\t\x12\x18\n\x10\x63ommands_applied\x18\x0b \x01(\x04\x12\x17\n\x0f\x63luster_version\x18\x0c \x01(\r\x12\x17\n\x0fmetrics_address\x18\x14 \x01(\t\x12+\n\nmembership\x18\x16 \x01(\x0e\x32\x17.holdfast.v1.Membership\x12\x14\n\x0cpeer_address\x18\x17 \x01(\t\"\xe1\x01\n\x06Member\x12\x0f\n\x07node_id\x18\x01 \x01(\t\x12\x0c\n\x04name\x18\x02 \x01(\t\x12\x14\n\x0cpeer_address\x18\x03 \x01(\t\x12\x16\n\x0e\x63lient_address\x18\x04 \x01(\t\x12\r\n\x05voter\x18\x05 \x01(\x08\x12\x0e\n\x06leader\x18\x06 \x01(\x08\x12\x0f\n\x07version\x18\x07 \x01(\t\x12\x1b\n\x13min_cluster_version\x18\x08 \x01(\r\x12\x1b\n\x13max_cluster_version\x18\t \x01(\r\x12\r\n\x05\x61gent\x18\x14 \x01(\x08\x12\x11\n\tsilent_ms\x18\x15 \x01(\x04\"\xe1\x01\n\x06Limits\x12\x15\n\rmessage_bytes\x18\x01 \x01(\r\x12\x11\n\tkey_bytes\x18\x02 \x01(\r\x12\x13\n\x0bvalue_bytes\x18\x03 \x01(\r\x12\x13\n\x0b\x66lush_bytes\x18\x04 \x01(\r\x12\x19\n\x11\x66lushes_in_flight\x18\x05 \x01(\r\x12\x1d\n\x15\x66lush_bytes_in_flight\x18\x06 \x01(\r\x12\x10\n\x08get_keys\x18\x07 \x01(\r\x12\x1c\n\x14operator_state_bytes\x18\x08 \x01(\r\x12\x19\n\x11outputs_in_flight\x18\t \x01(\r\"\x17\n\x15VerifyReplicasRequest\"b\n\x16VerifyReplicasResponse\x12\r\n\x05index\x18\x01 \x01(\x04\x12\r\n\x05\x65qual\x18\x02 \x01(\x08\x12*\n\x08replicas\x18\x03 \x03(\x0b\x32\x18.holdfast.v1.ReplicaHash\"}\n\x0bReplicaHash\x12\x0f\n\x07node_id\x18\x01 \x01(\t\x12\x0c\n\x04name\x18\x02 \x01(\t\x12\x11\n\treachable\x18\x03 \x01(\x08\x12\x0c\n\x04hash\x18\x04 \x01(\t\x12\x1f\n\x17restored_snapshot_index\x18\x05 \x01(\x04\x12\r\n\x05\x65rror\x18\x06 \x01(\t\"7\n\x0e\x41\x64\x64NodeRequest\x12\x14\n\x0cpeer_address\x18\x01 \x01(\t\x12\x0f\n\x07node_id\x18\x02 \x01(\t\"6\n\x0f\x41\x64\x64NodeResponse\x12#\n\x06member\x18\x01 \x01(\x0b\x32\x13.holdfast.v1.Member\"0\n\x11RemoveNodeRequest\x12\x0c\n\x04node\x18\x01 \x01(\t\x12\r\n\x05\x66orce\x18\x02 \x01(\x08\"9\n\x12RemoveNodeResponse\x12#\n\x06member\x18\x01 \x01(\x0b\x32\x13.holdfast.v1.Member\")\n\x19TransferLeadershipRequest\x12\x0c\n\x04node\x18\x01 \x01(\t\"A\n\x1aTransferLeadershipResponse\x12#\n\x06leader\x18\x01 \x01(\x0b\x32\x13.holdfast.v1.Member\"$\n\x13SaveSnapshotRequest\x12\r\n\x05stale\x18\x01 \x01(\x08\"9\n\x14SaveSnapshotResponse\x12\x0c\n\x04\x64\x61ta\x18\x01 \x01(\x0c\x12\x13\n\x0btotal_bytes\x18\x02 \x01(\x04\"\x14\n\x12ListBackupsRequest\"\x85\x01\n\x13ListBackupsResponse\x12\x11\n\tdirectory\x18\x01 \x01(\t\x12\x13\n\x0binterval_ms\x18\x02 \x01(\x04\x12\x0f\n\x07next_ms\x18\x03 \x01(\x03\x12\x0f\n\x07problem\x18\x04 \x01(\t\x12$\n\x07\x62\x61\x63kups\x18\x05 \x03(\x0b\x32\x13.holdfast.v1.Backup\"h\n\x06\x42\x61\x63kup\x12\x0c\n\x04path\x18\x01 \x01(\t\x12\x0f\n\x07time_ms\x18\x02 \x01(\x03\x12\r\n\x05\x62ytes\x18\x03 \x01(\x04\x12\x30\n\nsavepoints\x18\x04 \x03(\x0b\x32\x1c.holdfast.v1.BackupSavepoint\";\n\x0f\x42\x61\x63kupSavepoint\x12\x0b\n\x03job\x18\x01 \x01(\t\x12\x0c\n\x04path\x18\x02 \x01(\t\x12\r\n\x05\x65rror\x18\x03 \x01(\t\"\x13\n\x11ListQuotasRequest\"[\n\x12ListQuotasResponse\x12\"\n\x06quotas\x18\x01 \x03(\x0b\x32\x12.holdfast.v1.Quota\x12!\n\x05usage\x18\x02 \x03(\x0b\x32\x12.holdfast.v1.Usage\"W\n\x0fSetQuotaRequest\x12!\n\x05quota\x18\x01 \x01(\x0b\x32\x12.holdfast.v1.Quota\x12\r\n\x05\x63lear\x18\x02 \x01(\x08\x12\x12\n\nrequest_id\x18\x03 \x01(\t\"\x12\n\x10SetQuotaResponse*o\n\nMembership\x12\x1a\n\x16MEMBERSHIP_UNSPECIFIED\x10\x00\x12\x15\n\x11MEMBERSHIP_MEMBER\x10\x01\x12\x16\n\x12MEMBERSHIP_WAITING\x10\x02\x12\x16\n\x12MEMBERSHIP_REMOVED\x10\x03\x32\x8d\x06\n\x0e\x43lusterService\x12\x63\n\x08\x44\x65scribe\x12*.holdfast.v1.ClusterServiceDescribeRequest\x1a+.holdfast.v1.ClusterServiceDescribeResponse\x12Y\n\x0eVerifyReplicas\x12\".holdfast.v1.VerifyReplicasRequest\x1a#.holdfast.v1.VerifyReplicasResponse\x12\x44\n\x07\x41\x64\x64Node\x12\x1b.holdfast.v1.AddNodeRequest\x1a\x1c.holdfast.v1.AddNodeResponse\x12M\n\nRemoveNode\x12\x1e.holdfast.v1.RemoveNodeRequest\x1a\x1f.holdfast.v1.RemoveNodeResponse\x12\x65\n\x12TransferLeadership\x12&.holdfast.v1.TransferLeadershipRequest\x1a\'.holdfast.v1.TransferLeadershipResponse\x12U\n\x0cSaveSnapshot\x12 .holdfast.v1.SaveSnapshotRequest\x1a!.holdfast.v1.SaveSnapshotResponse0\x01\x12P\n\x0bListBackups\x12\x1f.holdfast.v1.ListBackupsRequest\x1a .holdfast.v1.ListBackupsResponse\x12M\n\nListQuotas\x12\x1e.holdfast.v1.ListQuotasRequest\x1a\x1f.holdfast.v1.ListQuotasResponse\x12G\n\x08SetQuota\x12\x1c.holdfast.v1.SetQuotaRequest\x1a\x1d.holdfast.v1.SetQuotaResponseB>Z<github.com/holdfast-io/holdfast/proto/holdfast/v1;holdfastv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -23,46 +24,54 @@ _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'holdfast._proto.cluster_pb2
 if not _descriptor._USE_C_DESCRIPTORS:
   _globals['DESCRIPTOR']._loaded_options = None
   _globals['DESCRIPTOR']._serialized_options = b'Z<github.com/holdfast-io/holdfast/proto/holdfast/v1;holdfastv1'
-  _globals['_MEMBERSHIP']._serialized_start=1955
-  _globals['_MEMBERSHIP']._serialized_end=2066
-  _globals['_CLUSTERSERVICEDESCRIBEREQUEST']._serialized_start=42
-  _globals['_CLUSTERSERVICEDESCRIBEREQUEST']._serialized_end=73
-  _globals['_CLUSTERSERVICEDESCRIBERESPONSE']._serialized_start=76
-  _globals['_CLUSTERSERVICEDESCRIBERESPONSE']._serialized_end=491
-  _globals['_MEMBER']._serialized_start=494
-  _globals['_MEMBER']._serialized_end=719
-  _globals['_LIMITS']._serialized_start=722
-  _globals['_LIMITS']._serialized_end=947
-  _globals['_VERIFYREPLICASREQUEST']._serialized_start=949
-  _globals['_VERIFYREPLICASREQUEST']._serialized_end=972
-  _globals['_VERIFYREPLICASRESPONSE']._serialized_start=974
-  _globals['_VERIFYREPLICASRESPONSE']._serialized_end=1072
-  _globals['_REPLICAHASH']._serialized_start=1074
-  _globals['_REPLICAHASH']._serialized_end=1199
-  _globals['_ADDNODEREQUEST']._serialized_start=1201
-  _globals['_ADDNODEREQUEST']._serialized_end=1256
-  _globals['_ADDNODERESPONSE']._serialized_start=1258
-  _globals['_ADDNODERESPONSE']._serialized_end=1312
-  _globals['_REMOVENODEREQUEST']._serialized_start=1314
-  _globals['_REMOVENODEREQUEST']._serialized_end=1362
-  _globals['_REMOVENODERESPONSE']._serialized_start=1364
-  _globals['_REMOVENODERESPONSE']._serialized_end=1421
-  _globals['_TRANSFERLEADERSHIPREQUEST']._serialized_start=1423
-  _globals['_TRANSFERLEADERSHIPREQUEST']._serialized_end=1464
-  _globals['_TRANSFERLEADERSHIPRESPONSE']._serialized_start=1466
-  _globals['_TRANSFERLEADERSHIPRESPONSE']._serialized_end=1531
-  _globals['_SAVESNAPSHOTREQUEST']._serialized_start=1533
-  _globals['_SAVESNAPSHOTREQUEST']._serialized_end=1569
-  _globals['_SAVESNAPSHOTRESPONSE']._serialized_start=1571
-  _globals['_SAVESNAPSHOTRESPONSE']._serialized_end=1628
-  _globals['_LISTBACKUPSREQUEST']._serialized_start=1630
-  _globals['_LISTBACKUPSREQUEST']._serialized_end=1650
-  _globals['_LISTBACKUPSRESPONSE']._serialized_start=1653
-  _globals['_LISTBACKUPSRESPONSE']._serialized_end=1786
-  _globals['_BACKUP']._serialized_start=1788
-  _globals['_BACKUP']._serialized_end=1892
-  _globals['_BACKUPSAVEPOINT']._serialized_start=1894
-  _globals['_BACKUPSAVEPOINT']._serialized_end=1953
-  _globals['_CLUSTERSERVICE']._serialized_start=2069
-  _globals['_CLUSTERSERVICE']._serialized_end=2698
+  _globals['_MEMBERSHIP']._serialized_start=2203
+  _globals['_MEMBERSHIP']._serialized_end=2314
+  _globals['_CLUSTERSERVICEDESCRIBEREQUEST']._serialized_start=67
+  _globals['_CLUSTERSERVICEDESCRIBEREQUEST']._serialized_end=98
+  _globals['_CLUSTERSERVICEDESCRIBERESPONSE']._serialized_start=101
+  _globals['_CLUSTERSERVICEDESCRIBERESPONSE']._serialized_end=516
+  _globals['_MEMBER']._serialized_start=519
+  _globals['_MEMBER']._serialized_end=744
+  _globals['_LIMITS']._serialized_start=747
+  _globals['_LIMITS']._serialized_end=972
+  _globals['_VERIFYREPLICASREQUEST']._serialized_start=974
+  _globals['_VERIFYREPLICASREQUEST']._serialized_end=997
+  _globals['_VERIFYREPLICASRESPONSE']._serialized_start=999
+  _globals['_VERIFYREPLICASRESPONSE']._serialized_end=1097
+  _globals['_REPLICAHASH']._serialized_start=1099
+  _globals['_REPLICAHASH']._serialized_end=1224
+  _globals['_ADDNODEREQUEST']._serialized_start=1226
+  _globals['_ADDNODEREQUEST']._serialized_end=1281
+  _globals['_ADDNODERESPONSE']._serialized_start=1283
+  _globals['_ADDNODERESPONSE']._serialized_end=1337
+  _globals['_REMOVENODEREQUEST']._serialized_start=1339
+  _globals['_REMOVENODEREQUEST']._serialized_end=1387
+  _globals['_REMOVENODERESPONSE']._serialized_start=1389
+  _globals['_REMOVENODERESPONSE']._serialized_end=1446
+  _globals['_TRANSFERLEADERSHIPREQUEST']._serialized_start=1448
+  _globals['_TRANSFERLEADERSHIPREQUEST']._serialized_end=1489
+  _globals['_TRANSFERLEADERSHIPRESPONSE']._serialized_start=1491
+  _globals['_TRANSFERLEADERSHIPRESPONSE']._serialized_end=1556
+  _globals['_SAVESNAPSHOTREQUEST']._serialized_start=1558
+  _globals['_SAVESNAPSHOTREQUEST']._serialized_end=1594
+  _globals['_SAVESNAPSHOTRESPONSE']._serialized_start=1596
+  _globals['_SAVESNAPSHOTRESPONSE']._serialized_end=1653
+  _globals['_LISTBACKUPSREQUEST']._serialized_start=1655
+  _globals['_LISTBACKUPSREQUEST']._serialized_end=1675
+  _globals['_LISTBACKUPSRESPONSE']._serialized_start=1678
+  _globals['_LISTBACKUPSRESPONSE']._serialized_end=1811
+  _globals['_BACKUP']._serialized_start=1813
+  _globals['_BACKUP']._serialized_end=1917
+  _globals['_BACKUPSAVEPOINT']._serialized_start=1919
+  _globals['_BACKUPSAVEPOINT']._serialized_end=1978
+  _globals['_LISTQUOTASREQUEST']._serialized_start=1980
+  _globals['_LISTQUOTASREQUEST']._serialized_end=1999
+  _globals['_LISTQUOTASRESPONSE']._serialized_start=2001
+  _globals['_LISTQUOTASRESPONSE']._serialized_end=2092
+  _globals['_SETQUOTAREQUEST']._serialized_start=2094
+  _globals['_SETQUOTAREQUEST']._serialized_end=2181
+  _globals['_SETQUOTARESPONSE']._serialized_start=2183
+  _globals['_SETQUOTARESPONSE']._serialized_end=2201
+  _globals['_CLUSTERSERVICE']._serialized_start=2317
+  _globals['_CLUSTERSERVICE']._serialized_end=3098
 # @@protoc_insertion_point(module_scope)

@@ -1,3 +1,4 @@
+from . import quota_pb2 as _quota_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
 from google.protobuf import descriptor as _descriptor
@@ -227,3 +228,29 @@ class BackupSavepoint(_message.Message):
     path: str
     error: str
     def __init__(self, job: _Optional[str] = ..., path: _Optional[str] = ..., error: _Optional[str] = ...) -> None: ...
+
+class ListQuotasRequest(_message.Message):
+    __slots__ = ()
+    def __init__(self) -> None: ...
+
+class ListQuotasResponse(_message.Message):
+    __slots__ = ("quotas", "usage")
+    QUOTAS_FIELD_NUMBER: _ClassVar[int]
+    USAGE_FIELD_NUMBER: _ClassVar[int]
+    quotas: _containers.RepeatedCompositeFieldContainer[_quota_pb2.Quota]
+    usage: _containers.RepeatedCompositeFieldContainer[_quota_pb2.Usage]
+    def __init__(self, quotas: _Optional[_Iterable[_Union[_quota_pb2.Quota, _Mapping]]] = ..., usage: _Optional[_Iterable[_Union[_quota_pb2.Usage, _Mapping]]] = ...) -> None: ...
+
+class SetQuotaRequest(_message.Message):
+    __slots__ = ("quota", "clear", "request_id")
+    QUOTA_FIELD_NUMBER: _ClassVar[int]
+    CLEAR_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    quota: _quota_pb2.Quota
+    clear: bool
+    request_id: str
+    def __init__(self, quota: _Optional[_Union[_quota_pb2.Quota, _Mapping]] = ..., clear: _Optional[bool] = ..., request_id: _Optional[str] = ...) -> None: ...
+
+class SetQuotaResponse(_message.Message):
+    __slots__ = ()
+    def __init__(self) -> None: ...

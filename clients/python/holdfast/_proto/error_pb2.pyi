@@ -64,6 +64,8 @@ class ErrorReason(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     ERROR_REASON_PERMISSION_DENIED: _ClassVar[ErrorReason]
     ERROR_REASON_RULES_CHANGED: _ClassVar[ErrorReason]
     ERROR_REASON_ISSUER_UNAVAILABLE: _ClassVar[ErrorReason]
+    ERROR_REASON_QUOTA_EXCEEDED: _ClassVar[ErrorReason]
+    ERROR_REASON_HOSTS_KEEP_DYING: _ClassVar[ErrorReason]
 
 class Outcome(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
@@ -126,6 +128,8 @@ ERROR_REASON_UNAUTHENTICATED: ErrorReason
 ERROR_REASON_PERMISSION_DENIED: ErrorReason
 ERROR_REASON_RULES_CHANGED: ErrorReason
 ERROR_REASON_ISSUER_UNAVAILABLE: ErrorReason
+ERROR_REASON_QUOTA_EXCEEDED: ErrorReason
+ERROR_REASON_HOSTS_KEEP_DYING: ErrorReason
 OUTCOME_UNSPECIFIED: Outcome
 OUTCOME_NOT_APPLIED: Outcome
 OUTCOME_UNKNOWN: Outcome

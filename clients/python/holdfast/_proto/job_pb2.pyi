@@ -1,4 +1,5 @@
 from . import error_pb2 as _error_pb2
+from . import quota_pb2 as _quota_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf.internal import enum_type_wrapper as _enum_type_wrapper
 from google.protobuf import descriptor as _descriptor
@@ -806,7 +807,7 @@ class DescribeResponse(_message.Message):
     def __init__(self, job: _Optional[_Union[JobDescription, _Mapping]] = ...) -> None: ...
 
 class JobDescription(_message.Message):
-    __slots__ = ("summary", "spec", "subtasks", "reason", "exceptions", "checkpoint_counts", "standby_slots", "sinks", "generations", "locked", "waits_for", "parallelism_overrides", "totals")
+    __slots__ = ("summary", "spec", "subtasks", "reason", "exceptions", "checkpoint_counts", "standby_slots", "sinks", "generations", "locked", "waits_for", "parallelism_overrides", "totals", "owner", "usage")
     SUMMARY_FIELD_NUMBER: _ClassVar[int]
     SPEC_FIELD_NUMBER: _ClassVar[int]
     SUBTASKS_FIELD_NUMBER: _ClassVar[int]
@@ -820,6 +821,8 @@ class JobDescription(_message.Message):
     WAITS_FOR_FIELD_NUMBER: _ClassVar[int]
     PARALLELISM_OVERRIDES_FIELD_NUMBER: _ClassVar[int]
     TOTALS_FIELD_NUMBER: _ClassVar[int]
+    OWNER_FIELD_NUMBER: _ClassVar[int]
+    USAGE_FIELD_NUMBER: _ClassVar[int]
     summary: JobSummary
     spec: JobSpec
     subtasks: _containers.RepeatedCompositeFieldContainer[SubtaskDescription]
@@ -833,7 +836,9 @@ class JobDescription(_message.Message):
     waits_for: str
     parallelism_overrides: _containers.RepeatedCompositeFieldContainer[ParallelismOverride]
     totals: _containers.RepeatedCompositeFieldContainer[OperatorTotals]
-    def __init__(self, summary: _Optional[_Union[JobSummary, _Mapping]] = ..., spec: _Optional[_Union[JobSpec, _Mapping]] = ..., subtasks: _Optional[_Iterable[_Union[SubtaskDescription, _Mapping]]] = ..., reason: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., exceptions: _Optional[_Iterable[_Union[ExceptionRecord, _Mapping]]] = ..., checkpoint_counts: _Optional[_Union[CheckpointCounts, _Mapping]] = ..., standby_slots: _Optional[int] = ..., sinks: _Optional[_Iterable[_Union[SinkDescription, _Mapping]]] = ..., generations: _Optional[_Iterable[_Union[Generation, _Mapping]]] = ..., locked: _Optional[bool] = ..., waits_for: _Optional[str] = ..., parallelism_overrides: _Optional[_Iterable[_Union[ParallelismOverride, _Mapping]]] = ..., totals: _Optional[_Iterable[_Union[OperatorTotals, _Mapping]]] = ...) -> None: ...
+    owner: str
+    usage: _containers.RepeatedCompositeFieldContainer[_quota_pb2.Usage]
+    def __init__(self, summary: _Optional[_Union[JobSummary, _Mapping]] = ..., spec: _Optional[_Union[JobSpec, _Mapping]] = ..., subtasks: _Optional[_Iterable[_Union[SubtaskDescription, _Mapping]]] = ..., reason: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., exceptions: _Optional[_Iterable[_Union[ExceptionRecord, _Mapping]]] = ..., checkpoint_counts: _Optional[_Union[CheckpointCounts, _Mapping]] = ..., standby_slots: _Optional[int] = ..., sinks: _Optional[_Iterable[_Union[SinkDescription, _Mapping]]] = ..., generations: _Optional[_Iterable[_Union[Generation, _Mapping]]] = ..., locked: _Optional[bool] = ..., waits_for: _Optional[str] = ..., parallelism_overrides: _Optional[_Iterable[_Union[ParallelismOverride, _Mapping]]] = ..., totals: _Optional[_Iterable[_Union[OperatorTotals, _Mapping]]] = ..., owner: _Optional[str] = ..., usage: _Optional[_Iterable[_Union[_quota_pb2.Usage, _Mapping]]] = ...) -> None: ...
 
 class ParallelismOverride(_message.Message):
     __slots__ = ("operator_uid", "parallelism", "declared", "auto")

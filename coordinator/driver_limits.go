@@ -1,0 +1,139 @@
+package coordinator
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/budget"
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// quotaEvery is how often the bytes of jobs are compared with their quotas.
+const quotaEvery = time.Second
+
+// Suspension returns the command that suspends a job because it exceeds a limit, nil if it does not run. The command names an attempt, so
+// one that comes late cannot suspend a job that was resumed meanwhile.
+func (m *Machine) Suspension(jobID string, why *holdfastv1.Error, timeMs int64) (c *internalv1.Command) {
+	if !m.Runs(jobID) {
+		return nil
+	}
+	forSubtasks(m.byID[jobID], func(_ vertexState, st subtaskState) {
+		if c == nil && st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED {
+			c = &internalv1.Command{Command: &internalv1.Command_FailSubtask{FailSubtask: &internalv1.FailSubtask{
+				SubtaskId: st.Id, FencingToken: st.FencingToken, FailureClass: holdfastv1.FailureClass_FAILURE_CLASS_USER, Error: why, TimeMs: timeMs,
+			}}}
+		}
+	})
+	return c
+}
+
+// share is what the jobs of one subject use of a resource.
+type share struct {
+	*holdfastv1.Usage
+	// largest is the running job that uses most, and suspended how many others hold a noticeable part and cannot give it back.
+	largest      jobState
+	largestBytes uint64
+	suspended    int
+}
+
+// enforceQuotas proposes to suspend the largest running job of each quota that is exceeded.
+func (d *Driver) enforceQuotas(now time.Time, m *Machine) []*internalv1.Command {
+	if now.Before(d.quotasAt) {
+		return nil
+	}
+	d.quotasAt = now.Add(quotaEvery)
+	var out []*internalv1.Command
+	for _, r := range []holdfastv1.Resource{logBytes, storageBytes} {
+		var stopped []jobState
+		for _, s := range m.shares(r) {
+			if s.largest == nil || s.Used <= uint64(budget.Ceiling(int64(min(s.Limit, 1<<62)), s.suspended)) {
+				continue
+			}
+			if slices.ContainsFunc(stopped, func(j jobState) bool { return slices.Contains(subjectsOf(j), s.Subject) }) {
+				continue // the next look knows whether that was enough
+			}
+			if c := m.Suspension(s.largest.JobId, s.exceeded(), now.UnixMilli()); c != nil {
+				out, stopped = append(out, c), append(stopped, s.largest)
+			}
+		}
+	}
+	return out
+}
+
+// shares adds up a resource for each subject that has a limit: jobs first, then users, then the cluster.
+func (m *Machine) shares(r holdfastv1.Resource) []*share {
+	var jobs, users, cluster []*share
+	bySubject := map[string]*share{}
+	for j := range m.counted() {
+		used, known := uint64(0), false
+		for i, subject := range subjectsOf(j) {
+			s := bySubject[subject]
+			if s == nil {
+				limit := m.limit(subject, r)
+				if limit == 0 {
+					continue
+				}
+				s = &share{Usage: &holdfastv1.Usage{Subject: subject, Resource: r, Limit: limit}}
+				switch bySubject[subject] = s; {
+				case i == 0:
+					jobs = append(jobs, s)
+				case subject == ClusterSubject:
+					cluster = append(cluster, s)
+				default:
+					users = append(users, s)
+				}
+			}
+			if !known {
+				used, known = m.used(j, r), true
+			}
+			s.add(j, used)
+		}
+	}
+	return slices.Concat(jobs, users, cluster)
+}
+
+func (s *share) add(j jobState, used uint64) {
+	s.Used += used
+	switch runs := assignable(j.Status); {
+	case runs && used > s.largestBytes:
+		s.largest, s.largestBytes = j, used
+	case !runs && used > s.Limit/64:
+		s.suspended++
+	}
+}
+
+// exceeded is what the owner of the largest job is told.
+func (s *share) exceeded() *holdfastv1.Error {
+	what, remedy := "of checkpoints and output in the storage", "Keep less state, or fewer checkpoints"
+	if s.Resource == logBytes {
+		what, remedy = "of state in the Raft log", "Start the program with state.backend.type: rocksdb, and it continues with its state"
+	}
+	text := fmt.Sprintf("the job has %s %s", sizeText(s.largestBytes), what)
+	if s.Subject != JobSubject+s.largest.Spec.Name {
+		text += fmt.Sprintf(", the largest part of the %s that %s have", sizeText(s.Used), subjectText(s.Subject))
+	}
+	return quotaExceeded(s.Usage, fmt.Sprintf("%s, and the quota is %s. Nothing is lost. %s; or ask an administrator for `%s`, then run `holdfast resume`",
+		text, sizeText(s.Limit), remedy, raiseCommand(s.Usage)))
+}
+
+func sizeText(bytes uint64) string {
+	switch {
+	case bytes >= 1<<30:
+		return fmt.Sprintf("%.2f GiB", float64(bytes)/(1<<30))
+	case bytes >= 1<<20:
+		return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20))
+	}
+	return fmt.Sprintf("%d bytes", bytes)
+}
+
+// memoryWarnings lists the nodes whose memory budget is nearly used up, mostly by this job.
+func (d *Driver) memoryWarnings(now time.Time, m *Machine, jobID string) (all []*holdfastv1.Usage) {
+	for _, n := range m.sortedNodes() {
+		if w := d.reports[n.NodeId].memory; w.GetJobId() == jobID && d.fresh(now, n.NodeId) {
+			all = append(all, &holdfastv1.Usage{Subject: "node:" + n.Name, Resource: holdfastv1.Resource_RESOURCE_NODE_MEMORY, Used: w.Used, Limit: w.Limit})
+		}
+	}
+	return all
+}

@@ -1,0 +1,78 @@
+package coordinator
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// A job can kill its host in a way that no budget foresees. It then moves to the next node, starts from the same checkpoint, and kills
+// that one too. The log cannot tell such a death from a power cut, but it can tell that the job gets nowhere in between.
+const (
+	// fatalHosts is how many hosts a job may lose in a row, within fatalWithinMs, before it is suspended.
+	fatalHosts    = 3
+	fatalWithinMs = 10 * 60 * 1000
+)
+
+// countLostHost counts the loss of a subtask's host against its job. The error suspends the job.
+func (m *Machine) countLostHost(index uint64, ref subtaskRef, timeMs int64) *holdfastv1.Error {
+	j := ref.job
+	if !gateOpen(Version8, m.ClusterVersion()) || !checkpointsEnabled(j) || !assignable(j.Status) {
+		return nil
+	}
+	if j.LostHosts == nil {
+		j.LostHosts = &internalv1.LostHosts{}
+	}
+	lost := j.LostHosts
+	if ref.st.FencingToken < lost.Index {
+		return nil // it was there before the last loss, so it has not moved there because of it
+	}
+	for len(lost.TimesMs) > 0 && timeMs-lost.TimesMs[0] > fatalWithinMs {
+		lost.Names, lost.TimesMs = lost.Names[1:], lost.TimesMs[1:]
+	}
+	lost.Names, lost.TimesMs = append(lost.Names, m.nodeName(ref.st.NodeId)), append(lost.TimesMs, timeMs)
+	lost.Index, lost.Checkpointed = index, false
+	if len(lost.Names) < fatalHosts {
+		return nil
+	}
+	j.LostHosts = nil
+	return Failure(holdfastv1.ErrorReason_ERROR_REASON_HOSTS_KEEP_DYING, fmt.Sprintf(
+		"%d nodes in a row (%s) died or fell silent while they hosted this job, and it made no progress in between. It is suspended in case it is the cause. "+
+			"Nothing is lost. Look at the end of their logs, and whether they ran out of memory; `holdfast resume` lets the job continue",
+		fatalHosts, strings.Join(lost.Names, ", ")), "nodes", strings.Join(lost.Names, ","))
+}
+
+// countRestartedHost counts a node that has started again against the jobs whose subtasks still ran there.
+func (m *Machine) countRestartedHost(index uint64, node string, timeMs int64) {
+	for _, j := range m.jobs {
+		forSubtasks(j, func(v vertexState, st subtaskState) {
+			if st.NodeId != node || st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING {
+				return
+			}
+			if e := m.countLostHost(index, subtaskRef{j, v, st}, timeMs); e != nil {
+				m.remember(subtaskRef{j, v, st}, e, holdfastv1.ExceptionClass_EXCEPTION_CLASS_LOST, timeMs)
+				m.suspend(index, j, nil, e)
+			}
+		})
+	}
+}
+
+// forgetLostHosts clears the count when a checkpoint, before it becomes the newest one, shows progress: a source has moved on, or it is the
+// second one since the loss. The first may come before any record.
+func forgetLostHosts(j jobState, p *holdfastv1.Checkpoint) {
+	if j.LostHosts == nil {
+		return
+	}
+	progress := j.LostHosts.Checkpointed
+	forSubtasks(j, func(v vertexState, st subtaskState) {
+		progress = progress || hasSource(v) && slices.ContainsFunc(p.Acks, func(a *holdfastv1.SubtaskAck) bool {
+			return a.SubtaskId == st.Id && moved(startSplits(j, v, st), a.Positions)
+		})
+	})
+	if j.LostHosts.Checkpointed = true; progress {
+		j.LostHosts = nil
+	}
+}

@@ -1,0 +1,206 @@
+package coordinator
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Quotas limit what a job, the jobs of one user, or all jobs may use (docs/limits.md). The machine keeps them and refuses jobs with too many
+// subtasks. Bytes are judged by the driver, which can afford to add up all jobs once a second; Apply could not do that for each flush.
+
+// The subjects of quotas are "cluster", or one of the two prefixes and a name. The name "*" stands for each job, or each user.
+const (
+	ClusterSubject = "cluster"
+	JobSubject     = "job:"
+	UserSubject    = "user:"
+	eachName       = "*"
+)
+
+const (
+	logBytes     = holdfastv1.Resource_RESOURCE_LOG_BYTES
+	storageBytes = holdfastv1.Resource_RESOURCE_STORAGE_BYTES
+	subtaskCount = holdfastv1.Resource_RESOURCE_SUBTASKS
+)
+
+// MaxQuotas bounds the subjects that have a quota, and maxSubjectBytes the length of one.
+const MaxQuotas, maxSubjectBytes = 10_000, 1024
+
+// defaultQuotas hold unless an administrator has set others, in the order of their subjects.
+var defaultQuotas = []*holdfastv1.Quota{
+	{Subject: ClusterSubject, LogBytes: proto.Uint64(1 << 30)},
+	{Subject: JobSubject + eachName, LogBytes: proto.Uint64(256 << 20)},
+}
+
+// CheckSubject refuses what cannot be the subject of a quota.
+func CheckSubject(subject string) error {
+	kind, name, _ := strings.Cut(subject, ":")
+	named := (kind+":" == JobSubject || kind+":" == UserSubject) && name != ""
+	switch {
+	case len(subject) > maxSubjectBytes:
+		return fmt.Errorf("the subject of a quota has at most %d bytes, and this one has %d", maxSubjectBytes, len(subject))
+	case !named && subject != ClusterSubject:
+		return fmt.Errorf("a quota is for job:NAME, user:NAME or cluster, not for %s", Quote(subject))
+	case name != eachName && strings.HasSuffix(name, eachName):
+		return fmt.Errorf("a quota names one %s, or each of them with %s:*; patterns such as %s are not supported", kind, kind, Quote(name))
+	}
+	return nil
+}
+
+func findQuota(quotas []*holdfastv1.Quota, subject string) (index int, found bool) {
+	return slices.BinarySearchFunc(quotas, subject, func(q *holdfastv1.Quota, s string) int { return strings.Compare(q.Subject, s) })
+}
+
+// withQuota returns the quotas with the limits of another one in place of those that its subject had. It changes neither.
+func withQuota(quotas []*holdfastv1.Quota, q *holdfastv1.Quota, clear bool) []*holdfastv1.Quota {
+	next := &holdfastv1.Quota{}
+	quotas = slices.Clone(quotas)
+	i, found := findQuota(quotas, q.Subject)
+	if found {
+		if !clear {
+			proto.Merge(next, quotas[i])
+		}
+		quotas = slices.Delete(quotas, i, i+1)
+	}
+	if proto.Merge(next, q); cmp.Or(next.LogBytes, next.StorageBytes, next.Subtasks) == nil {
+		return quotas
+	}
+	return slices.Insert(quotas, i, next)
+}
+
+func (m *Machine) applySetQuota(c *internalv1.SetQuota) *internalv1.CommandResult {
+	key := requestKey("quota", "", c.RequestId)
+	if r := m.keptResult(key); r != nil {
+		return r
+	}
+	if err := CheckSubject(c.Quota.GetSubject()); err != nil {
+		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, err.Error(), "field", "quota.subject"))
+	}
+	next := withQuota(m.quotas, c.Quota, c.Clear)
+	if len(next) > max(MaxQuotas, len(m.quotas)) {
+		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST,
+			fmt.Sprintf("a cluster keeps at most %d quotas; remove some, or set a default for job:* or user:*", MaxQuotas)))
+	}
+	m.quotas = next
+	res := &internalv1.CommandResult{}
+	m.keepResult(key, "", res)
+	return res
+}
+
+// grantWhatIsInUse keeps the default quotas from suspending jobs that ran before there were any: they may grow to twice their size.
+func (m *Machine) grantWhatIsInUse() {
+	grant := func(subject string, used uint64) {
+		if 2*used > m.limit(subject, logBytes) {
+			m.quotas = withQuota(m.quotas, &holdfastv1.Quota{Subject: subject, LogBytes: proto.Uint64(2 * used)}, false)
+		}
+	}
+	var all uint64
+	for j := range m.counted() {
+		used := m.used(j, logBytes)
+		grant(JobSubject+j.Spec.Name, used)
+		all += used
+	}
+	grant(ClusterSubject, all)
+}
+
+// Quotas lists what administrators have set, and the defaults that they have left. The caller must not change them.
+func (m *Machine) Quotas() []*holdfastv1.Quota {
+	all := defaultQuotas
+	for _, q := range defaultQuotas {
+		if i, found := findQuota(m.quotas, q.Subject); found {
+			all = withQuota(all, m.quotas[i], false)
+		}
+	}
+	rest := slices.DeleteFunc(slices.Clone(m.quotas), func(q *holdfastv1.Quota) bool {
+		_, found := findQuota(defaultQuotas, q.Subject)
+		return found
+	})
+	return slices.SortedFunc(slices.Values(append(rest, all...)), func(a, b *holdfastv1.Quota) int { return strings.Compare(a.Subject, b.Subject) })
+}
+
+// limit is how much of a resource a subject may use, 0 for any amount.
+func (m *Machine) limit(subject string, r holdfastv1.Resource) uint64 {
+	if !gateOpen(Version8, m.ClusterVersion()) {
+		return 0
+	}
+	each := subject
+	if kind, _, named := strings.Cut(subject, ":"); named {
+		each = kind + ":" + eachName
+	}
+	return *cmp.Or(limitIn(m.quotas, subject, r), limitIn(m.quotas, each, r), limitIn(defaultQuotas, each, r), new(uint64))
+}
+
+func limitIn(quotas []*holdfastv1.Quota, subject string, r holdfastv1.Resource) *uint64 {
+	i, found := findQuota(quotas, subject)
+	switch {
+	case !found:
+		return nil
+	case r == logBytes:
+		return quotas[i].LogBytes
+	case r == storageBytes:
+		return quotas[i].StorageBytes
+	}
+	return quotas[i].Subtasks
+}
+
+// admitSubtasks refuses a new job, or the next generation of cur, whose subtasks would exceed a quota. One that has no more subtasks than
+// cur is always admitted, so a lower quota does not keep a job from being fixed.
+func (m *Machine) admitSubtasks(j, cur jobState) *holdfastv1.Error {
+	wanted, had := m.used(j, subtaskCount), uint64(countSubtasks(cmp.Or(cur, &internalv1.Job{})))
+	for _, subject := range subjectsOf(&internalv1.Job{Spec: j.Spec, Owner: cmp.Or(cur.GetOwner(), j.Owner)}) {
+		limit := m.limit(subject, subtaskCount)
+		if limit == 0 || wanted <= had {
+			continue
+		}
+		used := wanted
+		for other := range m.counted() {
+			if other != cur && slices.Contains(subjectsOf(other), subject) {
+				used += m.used(other, subtaskCount)
+			}
+		}
+		if u := (&holdfastv1.Usage{Subject: subject, Resource: subtaskCount, Used: used, Limit: limit}); used > limit {
+			return quotaExceeded(u, fmt.Sprintf("with the %d subtasks of job %q, %s would have %d, and the quota is %d. Lower the parallelism, or ask an administrator for `%s`",
+				wanted, j.Spec.Name, subjectText(subject), used, limit, raiseCommand(u)))
+		}
+	}
+	return nil
+}
+
+func quotaExceeded(u *holdfastv1.Usage, message string) *holdfastv1.Error {
+	return Failure(holdfastv1.ErrorReason_ERROR_REASON_QUOTA_EXCEEDED, message,
+		"subject", u.Subject, "resource", ResourceName(u.Resource), "used", fmt.Sprint(u.Used), "limit", fmt.Sprint(u.Limit))
+}
+
+// ResourceName is the name of a resource in metadata and metrics, such as log_bytes.
+func ResourceName(r holdfastv1.Resource) string {
+	return strings.ToLower(strings.TrimPrefix(r.String(), "RESOURCE_"))
+}
+
+// subjectText names the jobs of a subject in a sentence.
+func subjectText(subject string) string {
+	if user, ok := strings.CutPrefix(subject, UserSubject); ok {
+		return fmt.Sprintf("the jobs of user %q", user)
+	}
+	if subject == ClusterSubject {
+		return "all jobs together"
+	}
+	return "the job"
+}
+
+// raiseCommand is the command line that raises a quota. It has placeholders, so that no name of a user's choice gets into a shell.
+func raiseCommand(u *holdfastv1.Usage) string {
+	subject, value := u.Subject, "SIZE"
+	if kind, _, named := strings.Cut(subject, ":"); named {
+		subject = kind + ":NAME"
+	}
+	if u.Resource == subtaskCount {
+		value = "N"
+	}
+	return fmt.Sprintf("holdfast quota set %s --%s %s", subject, strings.TrimSuffix(ResourceName(u.Resource), "_bytes"), value)
+}

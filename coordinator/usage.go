@@ -1,0 +1,134 @@
+package coordinator
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// resources are those that have quotas.
+var resources = []holdfastv1.Resource{logBytes, storageBytes, subtaskCount}
+
+// counted yields the jobs that count against quotas: the current generation of each job that has not ended.
+func (m *Machine) counted() iter.Seq[jobState] {
+	return func(yield func(jobState) bool) {
+		for _, j := range m.jobs {
+			if !ended(j.Status) && !j.Candidate && !yield(j) {
+				return
+			}
+		}
+	}
+}
+
+// subjectsOf lists the quotas that a job counts against, the narrowest first.
+func subjectsOf(j jobState) []string {
+	if j.Owner == "" {
+		return []string{JobSubject + j.Spec.Name, ClusterSubject}
+	}
+	return []string{JobSubject + j.Spec.Name, UserSubject + j.Owner, ClusterSubject}
+}
+
+// used is how much of a resource a job has.
+func (m *Machine) used(j jobState, r holdfastv1.Resource) (n uint64) {
+	switch {
+	case r == subtaskCount:
+		return uint64(countSubtasks(j))
+	case r == storageBytes:
+		return storedBytes(j)
+	case !onHost(j):
+		forSubtasks(j, func(_ vertexState, st subtaskState) { n += m.keyed.Bytes(st.Id) })
+	}
+	return n
+}
+
+// storedBytes is the size of the files of retained checkpoints, each counted once, and of output that is not published yet.
+func storedBytes(j jobState) (n uint64) {
+	seen := map[string]bool{"": true}
+	for _, c := range j.History {
+		for i := 0; c.Retained && i < len(c.Acks); i++ {
+			for _, h := range c.Acks[i].Handles {
+				if !seen[h.File] {
+					seen[h.File], n = true, n+h.Size
+				}
+			}
+		}
+	}
+	for _, s := range j.Sinks {
+		for _, u := range s.Units {
+			if u.Content.GetFile() != nil {
+				n += u.Size
+			}
+		}
+	}
+	return n
+}
+
+// Usage lists what the cluster, each user and each job use, in the order of subject and resource.
+func (m *Machine) Usage() []*holdfastv1.Usage {
+	var all []*holdfastv1.Usage
+	for _, r := range resources {
+		used := map[string]uint64{ClusterSubject: 0}
+		for j := range m.counted() {
+			n := m.used(j, r)
+			for _, subject := range subjectsOf(j) {
+				used[subject] += n
+			}
+		}
+		for subject, n := range used {
+			all = append(all, &holdfastv1.Usage{Subject: subject, Resource: r, Used: n, Limit: m.limit(subject, r)})
+		}
+	}
+	slices.SortFunc(all, func(a, b *holdfastv1.Usage) int {
+		return cmp.Or(cmp.Compare(a.Subject, b.Subject), cmp.Compare(a.Resource, b.Resource))
+	})
+	return all
+}
+
+// UsageOf lists what a job uses, and of its owner and the cluster what has a quota. Resources that the job does not use are left out.
+func (m *Machine) UsageOf(jobID string) (all []*holdfastv1.Usage) {
+	j := m.byID[jobID]
+	if j == nil || ended(j.Status) || j.Candidate {
+		return nil
+	}
+	for _, r := range resources {
+		own := m.used(j, r)
+		for i, subject := range subjectsOf(j) {
+			u := &holdfastv1.Usage{Subject: subject, Resource: r, Used: own, Limit: m.limit(subject, r)}
+			if own == 0 || i > 0 && u.Limit == 0 {
+				continue
+			}
+			for other := range m.counted() {
+				if i > 0 && other != j && (subject == ClusterSubject || other.Owner == j.Owner) {
+					u.Used += m.used(other, r)
+				}
+			}
+			all = append(all, u)
+		}
+	}
+	return all
+}
+
+// JobsInLog yields the id of each job whose state is in the log, also of one that has ended and keeps it, with the ids of its subtasks.
+func (m *Machine) JobsInLog() iter.Seq2[string, []uint64] {
+	return func(yield func(string, []uint64) bool) {
+		var ids []uint64
+		for _, j := range m.jobs {
+			if onHost(j) {
+				continue
+			}
+			ids = ids[:0]
+			forSubtasks(j, func(_ vertexState, st subtaskState) { ids = append(ids, st.Id) })
+			if !yield(j.JobId, ids) {
+				return
+			}
+		}
+	}
+}
+
+// Runs reports whether the subtasks of a job run, or may be assigned.
+func (m *Machine) Runs(jobID string) bool {
+	j := m.byID[jobID]
+	return j != nil && assignable(j.Status) && !j.Candidate
+}

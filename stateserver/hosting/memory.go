@@ -1,0 +1,46 @@
+package hosting
+
+import (
+	"errors"
+
+	"github.com/holdfast-io/holdfast/internal/budget"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/backend"
+	"github.com/holdfast-io/holdfast/stateserver/failure"
+)
+
+// Within makes the states keep to a budget, of which each backend that has a cache takes cacheBytes. Call it before any state is opened.
+func (m *States) Within(b *budget.Budget, cacheBytes int64) {
+	if m.memory = b; b != nil {
+		m.cacheBytes = min(cacheBytes, b.Limit()/2) // a larger cache was the operator's choice, and must leave room for jobs
+	}
+}
+
+// account charges the memory of a new state to its job. The account is nil for a state that lives in the cache of its backend.
+func (m *States) account(sub *subject, st backend.State) *budget.Account {
+	inMemory, ok := st.(backend.InMemory)
+	if !ok {
+		if _, charged := m.caches.LoadOrStore(sub.view.Backend, true); !charged {
+			m.memory.Open("", budget.BackendCache).Set(m.cacheBytes) // it stays until the node stops
+		}
+		return nil
+	}
+	open := m.memory.Open
+	if !sub.view.CheckpointsEnabled {
+		open = m.memory.OpenKept // the only copy
+	}
+	account := open(sub.view.JobID, budget.State)
+	inMemory.OnResize(func(bytes int64) error {
+		account.Set(bytes)
+		return account.Err()
+	})
+	return account
+}
+
+// noMemory is what suspends the job if err says that it does not fit, else nil.
+func noMemory(err error) *holdfastv1.Error {
+	if e, ok := errors.AsType[*budget.Excess](err); ok {
+		return failure.NoMemory(e)
+	}
+	return nil
+}

@@ -1,0 +1,138 @@
+package stateserver
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/budget"
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/raftstore/keyed"
+	"github.com/holdfast-io/holdfast/stateserver/failure"
+)
+
+const (
+	// memoryEvery is how often the state in the log is measured at most. Measuring takes at most a part in measureShare of the time.
+	memoryEvery, measureShare = 100 * time.Millisecond, 200
+	// suspendWait bounds the proposal that suspends a job.
+	suspendWait = 10 * time.Second
+)
+
+// memoryWatch keeps a node within its memory budget: it accounts for the state in the log, warns when the budget is nearly used up, and
+// suspends the jobs that do not fit. Whatever else holds memory keeps its own account.
+type memoryWatch struct {
+	// inLog has an account for each job on the memory backend, as of the log's entry measured.
+	inLog    map[string]*budget.Account
+	measured uint64
+	// warning is set while the budget is nearly used up.
+	warning atomic.Pointer[internalv1.MemoryWarning]
+}
+
+// watchMemory runs until ctx ends.
+func (s *Server) watchMemory(ctx context.Context) {
+	if s.cfg.Memory == nil {
+		return
+	}
+	s.memory.inLog = map[string]*budget.Account{}
+	for {
+		began := time.Now()
+		s.measureLog()
+		pause := min(max(memoryEvery, measureShare*time.Since(began)), time.Second)
+		s.warnOfMemory()
+		for _, e := range s.cfg.Memory.Excesses() {
+			s.suspend(ctx, e)
+		}
+		select {
+		case <-time.After(pause):
+		case <-s.cfg.Memory.Found():
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// measureLog brings the accounts of the state in the log up to date.
+func (s *Server) measureLog() {
+	w, applied := &s.memory, s.node.AppliedIndex()
+	if applied == w.measured {
+		return
+	}
+	w.measured = applied
+	bytes, runs := map[string]int64{}, map[string]bool{}
+	s.node.Read(func(m *coordinator.Machine, k *keyed.Store) {
+		for job, subtasks := range m.JobsInLog() {
+			if n := k.MemoryOf(subtasks); n > 0 {
+				bytes[job], runs[job] = n, m.Runs(job)
+			}
+		}
+	})
+	for job, account := range w.inLog {
+		if bytes[job] == 0 {
+			account.Close()
+			delete(w.inLog, job)
+		}
+	}
+	for job := range bytes {
+		if w.inLog[job] == nil {
+			w.inLog[job] = s.cfg.Memory.OpenKept(job, budget.LogState)
+		}
+		w.inLog[job].SetRunning(runs[job])
+	}
+	for job, n := range bytes { // now that the budget knows of each job whether it runs
+		w.inLog[job].Set(n)
+	}
+}
+
+// warnOfMemory names the job that holds most while the budget is nearly used up: in the log once, and to the leader for `holdfast describe`.
+func (s *Server) warnOfMemory() {
+	b := s.cfg.Memory
+	if !b.Tight() {
+		s.memory.warning.Store(nil)
+		return
+	}
+	job, bytes := b.Largest()
+	w := &internalv1.MemoryWarning{JobId: job, Used: uint64(b.Needed()), Limit: uint64(b.Limit())}
+	if was := s.memory.warning.Swap(w); was == nil {
+		s.log.Warn("the memory budget of this node is nearly used up; when it is exceeded, the job that holds most is suspended",
+			"job", job, "job_name", s.jobName(job), "job_bytes", bytes, "used_bytes", w.Used, "budget_bytes", w.Limit)
+	}
+}
+
+func (s *Server) jobName(id string) (name string) {
+	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { name, _ = m.NameOf(id) })
+	return name
+}
+
+// suspend suspends a job that does not fit. It tries until the job no longer runs, since the attempt that the command names may end first.
+func (s *Server) suspend(ctx context.Context, e *budget.Excess) {
+	s.log.Warn("a job does not fit into the memory budget of this node and is suspended",
+		"job", e.Job, "job_name", s.jobName(e.Job), "use", e.Use, "job_bytes", e.Bytes, "budget_bytes", e.Limit)
+	for ctx.Err() == nil {
+		var c *internalv1.Command
+		s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
+			if m.ClusterVersion() >= coordinator.Version8 { // before that only state on hosts suspends a job, by the flush that is refused
+				c = m.Suspension(e.Job, failure.NoMemory(e), s.node.Now().UnixMilli())
+			}
+		})
+		if c == nil || s.proposeSuspension(ctx, c) {
+			break
+		}
+		select {
+		case <-time.After(memoryEvery):
+		case <-ctx.Done():
+		}
+	}
+	s.memory.inLog[e.Job].SetRunning(false) // so that it is judged anew if it runs again
+}
+
+func (s *Server) proposeSuspension(ctx context.Context, c *internalv1.Command) (applied bool) {
+	ctx, cancel := context.WithTimeout(ctx, suspendWait)
+	defer cancel()
+	_, index, e := s.node.Do(ctx, c)
+	if e != nil && e.Reason != holdfastv1.ErrorReason_ERROR_REASON_FENCED && ctx.Err() == nil {
+		s.log.Warn("the job could not be suspended yet", "err", e.Message)
+	}
+	return e == nil && s.node.WaitApplied(ctx, index) == nil
+}
