@@ -91,5 +91,5 @@ func (m *Machine) eventTimeOf(t *holdfastv1.SubtaskCheckpointTimes) *holdfastv1.
 	if !gateOpen(Version8, m.ClusterVersion()) || t == nil || t.WatermarkMs == nil {
 		return nil
 	}
-	return &holdfastv1.SubtaskCheckpointTimes{WatermarkMs: t.WatermarkMs, DataTimeMs: t.DataTimeMs}
+	return &holdfastv1.SubtaskCheckpointTimes{WatermarkMs: t.WatermarkMs, DataTimeMs: t.DataTimeMs, PassedWatermarkMs: t.PassedWatermarkMs, PassedDataTimeMs: t.PassedDataTimeMs}
 }

@@ -15,7 +15,7 @@ import (
 
 // restoreOfJob is what a job begins from that continues j: from a completed checkpoint, 0 being the newest. Where there is
 // none it is what j itself began from, else empty state and the starting offsets that are recorded.
-func restoreOfJob(j jobState, checkpoint uint64) (*internalv1.Restore, *holdfastv1.Error) {
+func (m *Machine) restoreOfJob(j jobState, checkpoint uint64) (*internalv1.Restore, *holdfastv1.Error) {
 	c := completedCheckpoint(j)
 	if checkpoint != 0 {
 		c = remembered(j, checkpoint)
@@ -41,7 +41,7 @@ func restoreOfJob(j jobState, checkpoint uint64) (*internalv1.Restore, *holdfast
 	}
 	r.Positions = continuedPositions(j, c)
 	if c != nil {
-		r.Times, r.Totals, r.ClosedWindows = continuedTimes(j, c), totalsAt(j, c), closedWindows(j, c)
+		r.Times, r.Totals, r.ClosedWindows = continuedTimes(j, c, m.ClusterVersion()), totalsAt(j, c), closedWindows(j, c)
 	}
 	return r, nil
 }
@@ -56,7 +56,7 @@ func (m *Machine) ToContinue(jobID string, checkpoint uint64) ([]*Snapshot, *hol
 	if ended(j.Status) && !j.StateKept {
 		return nil, stateDropped(j)
 	}
-	r, e := restoreOfJob(j, checkpoint)
+	r, e := m.restoreOfJob(j, checkpoint)
 	if e != nil {
 		return nil, e
 	}
@@ -216,7 +216,7 @@ func (m *Machine) restoreFor(c *internalv1.SubmitJob, last jobState) (r *interna
 	case !from.StateKept:
 		return nil, nil, stateDropped(from)
 	}
-	if r, e = restoreOfJob(from, said.CheckpointId); e != nil {
+	if r, e = m.restoreOfJob(from, said.CheckpointId); e != nil {
 		return nil, nil, e
 	}
 	r.From.AllowNonRestoredState = said.AllowNonRestoredState

@@ -22,7 +22,7 @@ const (
 
 // keepState keeps what a job that ends has completed.
 func (m *Machine) keepState(j jobState) {
-	if j.StateKept = gateOpen(Version4, m.ClusterVersion()) && leavesAnything(j); !j.StateKept {
+	if j.StateKept = gateOpen(Version4, m.ClusterVersion()) && m.leavesAnything(j); !j.StateKept {
 		return
 	}
 	forSubtasks(j, func(v vertexState, st subtaskState) {
@@ -52,8 +52,8 @@ func (m *Machine) completeEnd(j jobState, timeMs int64) {
 
 // leavesAnything tells whether there is something that another job could continue: a checkpoint, what the job itself began
 // from, or the offsets at which its sources began.
-func leavesAnything(j jobState) bool {
-	r, e := restoreOfJob(j, 0)
+func (m *Machine) leavesAnything(j jobState) bool {
+	r, e := m.restoreOfJob(j, 0)
 	return e == nil && (r.CheckpointId != 0 || len(r.Positions) > 0)
 }
 

@@ -42,7 +42,7 @@ func (m *Machine) settleGenerations(index uint64) {
 // takeOver lets next continue in place of old, from the newest checkpoint of that or what it had itself begun from.
 func (m *Machine) takeOver(index uint64, old, next jobState, timeMs int64) *holdfastv1.Error {
 	m.saveAsItIs(old, timeMs)
-	r, e := restoreOfJob(old, 0)
+	r, e := m.restoreOfJob(old, 0)
 	if cutOnly(old) {
 		e = needsCut(old)
 	}

@@ -74,13 +74,22 @@ func (m *Machine) RestoredTimeOf(subtask uint64) RestoredTime {
 	return out
 }
 
-// restoredTimes returns the least times that the operators of a chain had.
+// restoredTimes returns the least times that the operators of a chain had. A chain that was split off behind timers that were still due
+// begins where those have left it.
 func restoredTimes(r *internalv1.Restore, chain []string) (watermark, data int64) {
 	watermark, data = math.MaxInt64, math.MaxInt64
-	for _, t := range r.Times {
-		if slices.Contains(chain, t.OperatorUid) {
-			watermark, data = min(watermark, t.WatermarkMs), min(data, dataTimeOr(t.DataTimeMs, t.WatermarkMs))
+	first := true
+	for _, uid := range chain {
+		i := slices.IndexFunc(r.Times, func(t *internalv1.RestoredTime) bool { return t.OperatorUid == uid })
+		if i < 0 {
+			continue
 		}
+		t := r.Times[i]
+		watermark, data = min(watermark, t.WatermarkMs), min(data, dataTimeOr(t.DataTimeMs, t.WatermarkMs))
+		if first && t.Reached != nil {
+			watermark, data = min(watermark, t.Reached.WatermarkMs), min(data, t.Reached.DataTimeMs)
+		}
+		first = false
 	}
 	if watermark == math.MaxInt64 {
 		return math.MinInt64, math.MinInt64
@@ -130,12 +139,39 @@ func LeastWatermark(c *holdfastv1.Checkpoint, head string) (least *int64) {
 	return least
 }
 
+// ReachedBy returns how far time had certainly come for an operator of a chain at a checkpoint; nil: as far as for the chain. A watermark
+// counts for a cut as soon as the chain has it, but reaches an operator only when the timers before that have fired.
+func ReachedBy(c *holdfastv1.Checkpoint, spec *holdfastv1.JobSpec, chain []string, uid string) *holdfastv1.ReachedTime {
+	before := chain[:max(slices.Index(chain, uid), 0)]
+	if !slices.ContainsFunc(spec.Operators, func(o *holdfastv1.Operator) bool { return hasTimers(o) && slices.Contains(before, o.Uid) }) {
+		return nil
+	}
+	var least *holdfastv1.ReachedTime
+	for _, a := range c.GetAcks() {
+		t := a.GetTimes()
+		if a.OperatorUid != chain[0] || t == nil || t.PassedWatermarkMs == nil || t.WatermarkMs == nil || *t.PassedWatermarkMs >= *t.WatermarkMs {
+			continue
+		}
+		least = cmp.Or(least, &holdfastv1.ReachedTime{WatermarkMs: math.MaxInt64, DataTimeMs: math.MaxInt64})
+		least.WatermarkMs, least.DataTimeMs = min(least.WatermarkMs, *t.PassedWatermarkMs), min(least.DataTimeMs, dataTimeOr(t.PassedDataTimeMs, *t.PassedWatermarkMs))
+	}
+	return least
+}
+
+func hasTimers(o *holdfastv1.Operator) bool {
+	return slices.ContainsFunc(o.States, func(s *holdfastv1.StateDescriptor) bool { return s.Kind == holdfastv1.StateKind_STATE_KIND_TIMERS })
+}
+
 // continuedTimes are those of the operators of a job in a checkpoint of it.
-func continuedTimes(j jobState, c *holdfastv1.Checkpoint) (out []*internalv1.RestoredTime) {
+func continuedTimes(j jobState, c *holdfastv1.Checkpoint, version uint32) (out []*internalv1.RestoredTime) {
 	for _, v := range j.Vertices {
 		if least := LeastWatermark(c, v.OperatorUid); least != nil {
 			for _, uid := range v.Chain {
-				out = append(out, &internalv1.RestoredTime{OperatorUid: uid, WatermarkMs: *least, DataTimeMs: DataTimeOf(c, v.OperatorUid, hasSource(v))})
+				t := &internalv1.RestoredTime{OperatorUid: uid, WatermarkMs: *least, DataTimeMs: DataTimeOf(c, v.OperatorUid, hasSource(v))}
+				if gateOpen(Version8, version) {
+					t.Reached = ReachedBy(c, j.Spec, v.Chain, uid)
+				}
+				out = append(out, t)
 			}
 		}
 	}
@@ -296,16 +332,17 @@ func describeTime(a *holdfastv1.Assign, j jobState, v vertexState) {
 // closedWindows returns which windows a job has given up at a checkpoint, or had given up when it began. A version with a longer lateness
 // must not open them again: their results would have only the new records.
 func closedWindows(j jobState, c *holdfastv1.Checkpoint) (out []*holdfastv1.ClosedWindows) {
-	times := continuedTimes(j, c)
+	times := continuedTimes(j, c, Version8) // which brought definitions
 	for _, o := range j.Spec.Operators {
-		i := slices.IndexFunc(times, func(t *internalv1.RestoredTime) bool { return t.OperatorUid == o.Uid })
-		if i < 0 || o.Definition.GetWindows() == nil || !closesByEventTime(o) {
+		timed := slices.ContainsFunc(times, func(t *internalv1.RestoredTime) bool { return t.OperatorUid == o.Uid })
+		if !timed || o.Definition.GetWindows() == nil || !closesByEventTime(o) {
 			continue
 		}
-		horizon, lateness := times[i].WatermarkMs, int64(o.Definition.AllowedLatenessMs)
+		horizon, data := restoredTimes(&internalv1.Restore{Times: times}, []string{o.Uid})
 		if !o.Definition.LateOutput {
-			horizon = dataTimeOr(times[i].DataTimeMs, horizon)
+			horizon = data
 		}
+		lateness := int64(o.Definition.AllowedLatenessMs)
 		through := max(horizon, math.MinInt64+lateness) - lateness
 		for _, before := range j.Restore.GetClosedWindows() {
 			if before.OperatorUid == o.Uid {

@@ -3,8 +3,10 @@ package coordinator
 import (
 	"math"
 	"slices"
+	"strings"
 	"testing"
 
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -46,7 +48,7 @@ func TestTime_ContinuesWithTheCheckpoint(t *testing.T) {
 	l.wantsTime(4, 1004)
 
 	// Another job, or another parallelism, begins with the slowest subtask of each operator.
-	r, e := restoreOfJob(l.m.byID["job"], n)
+	r, e := l.m.restoreOfJob(l.m.byID["job"], n)
 	if e != nil {
 		t.Fatal(e)
 	}
@@ -73,5 +75,24 @@ func TestTime_BeginsAnewWhereTheSourceIsMoved(t *testing.T) {
 	}
 	if p := chk.Acks[0].Positions[0]; p.NextOffset != 5 || p.MaxTimestampMs != nil {
 		t.Errorf("the split continues at %v", p)
+	}
+}
+
+// The chain source, first, second is cut when it has the watermark 2000 and has passed on 1000: first may still have timers to fire.
+func TestTime_AChainThatIsSplitBehindDueTimersBeginsEarlier(t *testing.T) {
+	timers := []*holdfastv1.StateDescriptor{{Name: "timers", Kind: holdfastv1.StateKind_STATE_KIND_TIMERS}}
+	j := &internalv1.Job{
+		Spec:     &holdfastv1.JobSpec{Operators: []*holdfastv1.Operator{{Uid: "source"}, {Uid: "first", States: timers}, {Uid: "second", States: timers}}},
+		Vertices: []*internalv1.Vertex{{OperatorUid: "source", Chain: []string{"source", "first", "second"}}},
+	}
+	for passed, second := range map[int64]int64{1000: 1000, math.MinInt64: math.MinInt64, 2000: 2000} {
+		r := &internalv1.Restore{Times: continuedTimes(j, &holdfastv1.Checkpoint{Acks: []*holdfastv1.SubtaskAck{
+			{OperatorUid: "source", Times: &holdfastv1.SubtaskCheckpointTimes{WatermarkMs: new(int64(2000)), PassedWatermarkMs: &passed}},
+		}}, Version8)}
+		for chain, want := range map[string]int64{"source": 2000, "first": 2000, "first second": 2000, "source first second": 2000, "second": second, "new second": second} {
+			if watermark, data := restoredTimes(r, strings.Fields(chain)); watermark != want || data != want {
+				t.Errorf("with %d passed on, the chain %q continues at %d and %d, want %d", passed, chain, watermark, data, want)
+			}
+		}
 	}
 }

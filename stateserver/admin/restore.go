@@ -90,7 +90,7 @@ func restoreProgress(to *internalv1.Restore, o *holdfastv1.OperatorSnapshot, eve
 	if at := o.GetWatermarkMs(); at != 0 && eventTime {
 		t := &internalv1.RestoredTime{OperatorUid: uid, WatermarkMs: at}
 		if cluster >= coordinator.Version8 {
-			t.DataTimeMs = o.DataTimeMs
+			t.DataTimeMs, t.Reached = o.DataTimeMs, o.Reached
 		}
 		to.Times = append(to.Times, t)
 	}

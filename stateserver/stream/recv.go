@@ -59,7 +59,8 @@ func (x *session) handle(m *holdfastv1.OperatorMessage) {
 		x.onSinkOutput(f.SinkOutput)
 	case *holdfastv1.OperatorMessage_BarrierPassed:
 		if x.current(f.BarrierPassed.GetFencingToken(), "BarrierPassed") {
-			x.hold.times.barrierPassed(f.BarrierPassed.GetCheckpointId(), x.node.Now(), x.cutTime(f.BarrierPassed), x.hold.time.cutMark())
+			at := x.cutTime(f.BarrierPassed)
+			x.hold.times.barrierPassed(f.BarrierPassed.GetCheckpointId(), x.node.Now(), at, x.hold.time.cutMark(at))
 			x.cutOutput(f.BarrierPassed)
 			crashpoint.Hit(crashpoint.BarrierPassed)
 		}

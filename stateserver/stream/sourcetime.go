@@ -59,10 +59,11 @@ func (x *session) followSink(f facts) {
 	x.tellTime()
 }
 
-// cutMark is what the ack of a cut says for a source that follows a sink; nil in a job without one. It is idle only if it has been since
-// the cut before: else a writer that has a record now and then would never move time.
-func (t *heldTime) cutMark() *watermark.Mark {
-	if t == nil || !t.followed {
+// cutMark is the watermark that had been passed on at a cut whose time is at; nil where nobody needs it. A source that follows a sink does,
+// and so does a chain that is split while timers are due. It is idle only if it has been since the cut before: else a writer that has a
+// record now and then would never move time.
+func (t *heldTime) cutMark(at *watermark.Mark) *watermark.Mark {
+	if t == nil || !t.followed && (at == nil || t.passed.Time >= at.Time) {
 		return nil
 	}
 	m := t.passed

@@ -3675,7 +3675,9 @@ type RestoredTime struct {
 	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	WatermarkMs int64                  `protobuf:"zigzag64,2,opt,name=watermark_ms,json=watermarkMs,proto3" json:"watermark_ms,omitempty"`
 	// Absent: as watermark_ms.
-	DataTimeMs    *int64 `protobuf:"zigzag64,3,opt,name=data_time_ms,json=dataTimeMs,proto3,oneof" json:"data_time_ms,omitempty"`
+	DataTimeMs *int64 `protobuf:"zigzag64,3,opt,name=data_time_ms,json=dataTimeMs,proto3,oneof" json:"data_time_ms,omitempty"`
+	// As in OperatorSnapshot. From cluster version 8 on.
+	Reached       *v1.ReachedTime `protobuf:"bytes,4,opt,name=reached,proto3" json:"reached,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3729,6 +3731,13 @@ func (x *RestoredTime) GetDataTimeMs() int64 {
 		return *x.DataTimeMs
 	}
 	return 0
+}
+
+func (x *RestoredTime) GetReached() *v1.ReachedTime {
+	if x != nil {
+		return x.Reached
+	}
+	return nil
 }
 
 type RestorePositions struct {
@@ -5145,12 +5154,13 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\tkey_types\x18< \x03(\v2\x14.holdfast.v1.KeyTypeR\bkeyTypes\x128\n" +
 	"\x05times\x18\x14 \x03(\v2\".holdfast.internal.v1.RestoredTimeR\x05times\x123\n" +
 	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\x12A\n" +
-	"\x0eclosed_windows\x18G \x03(\v2\x1a.holdfast.v1.ClosedWindowsR\rclosedWindows\"\x8c\x01\n" +
+	"\x0eclosed_windows\x18G \x03(\v2\x1a.holdfast.v1.ClosedWindowsR\rclosedWindows\"\xc0\x01\n" +
 	"\fRestoredTime\x12!\n" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12!\n" +
 	"\fwatermark_ms\x18\x02 \x01(\x12R\vwatermarkMs\x12%\n" +
 	"\fdata_time_ms\x18\x03 \x01(\x12H\x00R\n" +
-	"dataTimeMs\x88\x01\x01B\x0f\n" +
+	"dataTimeMs\x88\x01\x01\x122\n" +
+	"\areached\x18\x04 \x01(\v2\x18.holdfast.v1.ReachedTimeR\areachedB\x0f\n" +
 	"\r_data_time_ms\"\x89\x01\n" +
 	"\x10RestorePositions\x12!\n" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x123\n" +
@@ -5325,13 +5335,14 @@ var file_holdfast_internal_v1_command_proto_goTypes = []any{
 	(*v1.RestoreFrom)(nil),            // 61: holdfast.v1.RestoreFrom
 	(*v1.SinkSnapshot)(nil),           // 62: holdfast.v1.SinkSnapshot
 	(*v1.ClosedWindows)(nil),          // 63: holdfast.v1.ClosedWindows
-	(*v1.Split)(nil),                  // 64: holdfast.v1.Split
-	(*v1.CreatedTopic)(nil),           // 65: holdfast.v1.CreatedTopic
-	(v1.FailureClass)(0),              // 66: holdfast.v1.FailureClass
-	(*v1.RecordPlace)(nil),            // 67: holdfast.v1.RecordPlace
-	(v1.JobStatus)(0),                 // 68: holdfast.v1.JobStatus
-	(*v1.Rules)(nil),                  // 69: holdfast.v1.Rules
-	(*v1.Quota)(nil),                  // 70: holdfast.v1.Quota
+	(*v1.ReachedTime)(nil),            // 64: holdfast.v1.ReachedTime
+	(*v1.Split)(nil),                  // 65: holdfast.v1.Split
+	(*v1.CreatedTopic)(nil),           // 66: holdfast.v1.CreatedTopic
+	(v1.FailureClass)(0),              // 67: holdfast.v1.FailureClass
+	(*v1.RecordPlace)(nil),            // 68: holdfast.v1.RecordPlace
+	(v1.JobStatus)(0),                 // 69: holdfast.v1.JobStatus
+	(*v1.Rules)(nil),                  // 70: holdfast.v1.Rules
+	(*v1.Quota)(nil),                  // 71: holdfast.v1.Quota
 }
 var file_holdfast_internal_v1_command_proto_depIdxs = []int32{
 	1,  // 0: holdfast.internal.v1.Command.flush:type_name -> holdfast.internal.v1.Flush
@@ -5417,26 +5428,27 @@ var file_holdfast_internal_v1_command_proto_depIdxs = []int32{
 	33, // 80: holdfast.internal.v1.Restore.times:type_name -> holdfast.internal.v1.RestoredTime
 	54, // 81: holdfast.internal.v1.Restore.totals:type_name -> holdfast.v1.OperatorTotals
 	63, // 82: holdfast.internal.v1.Restore.closed_windows:type_name -> holdfast.v1.ClosedWindows
-	49, // 83: holdfast.internal.v1.RestorePositions.positions:type_name -> holdfast.v1.Position
-	64, // 84: holdfast.internal.v1.RecordSplits.splits:type_name -> holdfast.v1.Split
-	52, // 85: holdfast.internal.v1.RecordSplits.error:type_name -> holdfast.v1.Error
-	65, // 86: holdfast.internal.v1.RecordSplits.created_topics:type_name -> holdfast.v1.CreatedTopic
-	66, // 87: holdfast.internal.v1.FailSubtask.failure_class:type_name -> holdfast.v1.FailureClass
-	52, // 88: holdfast.internal.v1.FailSubtask.error:type_name -> holdfast.v1.Error
-	67, // 89: holdfast.internal.v1.FailSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
-	52, // 90: holdfast.internal.v1.LoseSubtask.error:type_name -> holdfast.v1.Error
-	67, // 91: holdfast.internal.v1.LoseSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
-	40, // 92: holdfast.internal.v1.LoseSubtask.others:type_name -> holdfast.internal.v1.LostSubtask
-	67, // 93: holdfast.internal.v1.LostSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
-	52, // 94: holdfast.internal.v1.CommandResult.error:type_name -> holdfast.v1.Error
-	68, // 95: holdfast.internal.v1.CommandResult.job_status:type_name -> holdfast.v1.JobStatus
-	69, // 96: holdfast.internal.v1.SetRules.rules:type_name -> holdfast.v1.Rules
-	70, // 97: holdfast.internal.v1.SetQuota.quota:type_name -> holdfast.v1.Quota
-	98, // [98:98] is the sub-list for method output_type
-	98, // [98:98] is the sub-list for method input_type
-	98, // [98:98] is the sub-list for extension type_name
-	98, // [98:98] is the sub-list for extension extendee
-	0,  // [0:98] is the sub-list for field type_name
+	64, // 83: holdfast.internal.v1.RestoredTime.reached:type_name -> holdfast.v1.ReachedTime
+	49, // 84: holdfast.internal.v1.RestorePositions.positions:type_name -> holdfast.v1.Position
+	65, // 85: holdfast.internal.v1.RecordSplits.splits:type_name -> holdfast.v1.Split
+	52, // 86: holdfast.internal.v1.RecordSplits.error:type_name -> holdfast.v1.Error
+	66, // 87: holdfast.internal.v1.RecordSplits.created_topics:type_name -> holdfast.v1.CreatedTopic
+	67, // 88: holdfast.internal.v1.FailSubtask.failure_class:type_name -> holdfast.v1.FailureClass
+	52, // 89: holdfast.internal.v1.FailSubtask.error:type_name -> holdfast.v1.Error
+	68, // 90: holdfast.internal.v1.FailSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
+	52, // 91: holdfast.internal.v1.LoseSubtask.error:type_name -> holdfast.v1.Error
+	68, // 92: holdfast.internal.v1.LoseSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
+	40, // 93: holdfast.internal.v1.LoseSubtask.others:type_name -> holdfast.internal.v1.LostSubtask
+	68, // 94: holdfast.internal.v1.LostSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
+	52, // 95: holdfast.internal.v1.CommandResult.error:type_name -> holdfast.v1.Error
+	69, // 96: holdfast.internal.v1.CommandResult.job_status:type_name -> holdfast.v1.JobStatus
+	70, // 97: holdfast.internal.v1.SetRules.rules:type_name -> holdfast.v1.Rules
+	71, // 98: holdfast.internal.v1.SetQuota.quota:type_name -> holdfast.v1.Quota
+	99, // [99:99] is the sub-list for method output_type
+	99, // [99:99] is the sub-list for method input_type
+	99, // [99:99] is the sub-list for extension type_name
+	99, // [99:99] is the sub-list for extension extendee
+	0,  // [0:99] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_internal_v1_command_proto_init() }

@@ -7332,7 +7332,7 @@ type SubtaskCheckpointTimes struct {
 	// How far event time had come at the cut, ms since 1970. An attempt that begins from it continues there.
 	WatermarkMs *int64 `protobuf:"zigzag64,40,opt,name=watermark_ms,json=watermarkMs,proto3,oneof" json:"watermark_ms,omitempty"`
 	// The newest watermark that had been passed on at the cut, the lowest number for none, and whether it was idle. Only in jobs with
-	// WatermarkStrategy.follows_sink.
+	// WatermarkStrategy.follows_sink, and where it is behind watermark_ms.
 	PassedWatermarkMs *int64 `protobuf:"zigzag64,41,opt,name=passed_watermark_ms,json=passedWatermarkMs,proto3,oneof" json:"passed_watermark_ms,omitempty"`
 	PassedIdle        bool   `protobuf:"varint,42,opt,name=passed_idle,json=passedIdle,proto3" json:"passed_idle,omitempty"`
 	// Data time at the cut, the lowest number for none. Absent: as watermark_ms. From cluster version 8 on.

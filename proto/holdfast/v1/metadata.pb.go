@@ -592,7 +592,9 @@ type OperatorSnapshot struct {
 	// Of a window, as in ClosedWindows.
 	ClosedThroughMs *int64 `protobuf:"zigzag64,12,opt,name=closed_through_ms,json=closedThroughMs,proto3,oneof" json:"closed_through_ms,omitempty"`
 	// Since the first generation of the job began.
-	Totals        *OperatorTotals `protobuf:"bytes,13,opt,name=totals,proto3" json:"totals,omitempty"`
+	Totals *OperatorTotals `protobuf:"bytes,13,opt,name=totals,proto3" json:"totals,omitempty"`
+	// Set if timers of an earlier operator of its chain were still due: see ReachedTime.
+	Reached       *ReachedTime `protobuf:"bytes,14,opt,name=reached,proto3" json:"reached,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -679,6 +681,13 @@ func (x *OperatorSnapshot) GetClosedThroughMs() int64 {
 func (x *OperatorSnapshot) GetTotals() *OperatorTotals {
 	if x != nil {
 		return x.Totals
+	}
+	return nil
+}
+
+func (x *OperatorSnapshot) GetReached() *ReachedTime {
+	if x != nil {
+		return x.Reached
 	}
 	return nil
 }
@@ -1344,6 +1353,60 @@ func (x *SnapshotState) GetBytes() uint64 {
 	return 0
 }
 
+// ReachedTime is how far time had certainly come for an operator while timers before it in its chain were still due. What they put out is
+// not late, so the operator continues at this time if it gets a chain of its own.
+type ReachedTime struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	WatermarkMs   int64                  `protobuf:"zigzag64,1,opt,name=watermark_ms,json=watermarkMs,proto3" json:"watermark_ms,omitempty"`
+	DataTimeMs    int64                  `protobuf:"zigzag64,2,opt,name=data_time_ms,json=dataTimeMs,proto3" json:"data_time_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReachedTime) Reset() {
+	*x = ReachedTime{}
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReachedTime) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReachedTime) ProtoMessage() {}
+
+func (x *ReachedTime) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReachedTime.ProtoReflect.Descriptor instead.
+func (*ReachedTime) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_metadata_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *ReachedTime) GetWatermarkMs() int64 {
+	if x != nil {
+		return x.WatermarkMs
+	}
+	return 0
+}
+
+func (x *ReachedTime) GetDataTimeMs() int64 {
+	if x != nil {
+		return x.DataTimeMs
+	}
+	return 0
+}
+
 var File_holdfast_v1_metadata_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_metadata_proto_rawDesc = "" +
@@ -1393,7 +1456,7 @@ const file_holdfast_v1_metadata_proto_rawDesc = "" +
 	"\x06sha256\x18\x05 \x01(\fR\x06sha256\x12.\n" +
 	"\acontent\x18\x06 \x01(\v2\x14.holdfast.v1.ContentR\acontent\x12'\n" +
 	"\x0fsequence_sha256\x18\a \x01(\fR\x0esequenceSha256\x12\x1c\n" +
-	"\tdiscarded\x18\b \x03(\x04R\tdiscarded\"\xbc\x03\n" +
+	"\tdiscarded\x18\b \x03(\x04R\tdiscarded\"\xf0\x03\n" +
 	"\x10OperatorSnapshot\x121\n" +
 	"\boperator\x18\x01 \x01(\v2\x15.holdfast.v1.OperatorR\boperator\x123\n" +
 	"\tpositions\x18\x02 \x03(\v2\x15.holdfast.v1.PositionR\tpositions\x128\n" +
@@ -1404,7 +1467,8 @@ const file_holdfast_v1_metadata_proto_rawDesc = "" +
 	"\fdata_time_ms\x18\v \x01(\x12H\x01R\n" +
 	"dataTimeMs\x88\x01\x01\x12/\n" +
 	"\x11closed_through_ms\x18\f \x01(\x12H\x02R\x0fclosedThroughMs\x88\x01\x01\x123\n" +
-	"\x06totals\x18\r \x01(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totalsB\x0f\n" +
+	"\x06totals\x18\r \x01(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\x122\n" +
+	"\areached\x18\x0e \x01(\v2\x18.holdfast.v1.ReachedTimeR\areachedB\x0f\n" +
 	"\r_watermark_msB\x0f\n" +
 	"\r_data_time_msB\x14\n" +
 	"\x12_closed_through_ms\"\x8f\x02\n" +
@@ -1452,7 +1516,11 @@ const file_holdfast_v1_metadata_proto_rawDesc = "" +
 	"\rSnapshotState\x122\n" +
 	"\x05state\x18\x01 \x01(\v2\x1c.holdfast.v1.StateDescriptorR\x05state\x12\x18\n" +
 	"\aentries\x18\x02 \x01(\x04R\aentries\x12\x14\n" +
-	"\x05bytes\x18\x03 \x01(\x04R\x05bytes*h\n" +
+	"\x05bytes\x18\x03 \x01(\x04R\x05bytes\"R\n" +
+	"\vReachedTime\x12!\n" +
+	"\fwatermark_ms\x18\x01 \x01(\x12R\vwatermarkMs\x12 \n" +
+	"\fdata_time_ms\x18\x02 \x01(\x12R\n" +
+	"dataTimeMs*h\n" +
 	"\fSnapshotKind\x12\x1d\n" +
 	"\x19SNAPSHOT_KIND_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18SNAPSHOT_KIND_CHECKPOINT\x10\x01\x12\x1b\n" +
@@ -1471,7 +1539,7 @@ func file_holdfast_v1_metadata_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_metadata_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_holdfast_v1_metadata_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_holdfast_v1_metadata_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_holdfast_v1_metadata_proto_goTypes = []any{
 	(SnapshotKind)(0),               // 0: holdfast.v1.SnapshotKind
 	(*CheckpointMetadata)(nil),      // 1: holdfast.v1.CheckpointMetadata
@@ -1489,13 +1557,14 @@ var file_holdfast_v1_metadata_proto_goTypes = []any{
 	(*FileHandle)(nil),              // 13: holdfast.v1.FileHandle
 	(*SnapshotHeader)(nil),          // 14: holdfast.v1.SnapshotHeader
 	(*SnapshotState)(nil),           // 15: holdfast.v1.SnapshotState
-	(*OutputBatch)(nil),             // 16: holdfast.v1.OutputBatch
-	(*SinkSpec)(nil),                // 17: holdfast.v1.SinkSpec
-	(*Operator)(nil),                // 18: holdfast.v1.Operator
-	(*Position)(nil),                // 19: holdfast.v1.Position
-	(*OperatorTotals)(nil),          // 20: holdfast.v1.OperatorTotals
-	(*OperatorStateDescriptor)(nil), // 21: holdfast.v1.OperatorStateDescriptor
-	(*StateDescriptor)(nil),         // 22: holdfast.v1.StateDescriptor
+	(*ReachedTime)(nil),             // 16: holdfast.v1.ReachedTime
+	(*OutputBatch)(nil),             // 17: holdfast.v1.OutputBatch
+	(*SinkSpec)(nil),                // 18: holdfast.v1.SinkSpec
+	(*Operator)(nil),                // 19: holdfast.v1.Operator
+	(*Position)(nil),                // 20: holdfast.v1.Position
+	(*OperatorTotals)(nil),          // 21: holdfast.v1.OperatorTotals
+	(*OperatorStateDescriptor)(nil), // 22: holdfast.v1.OperatorStateDescriptor
+	(*StateDescriptor)(nil),         // 23: holdfast.v1.StateDescriptor
 }
 var file_holdfast_v1_metadata_proto_depIdxs = []int32{
 	0,  // 0: holdfast.v1.CheckpointMetadata.kind:type_name -> holdfast.v1.SnapshotKind
@@ -1503,28 +1572,29 @@ var file_holdfast_v1_metadata_proto_depIdxs = []int32{
 	4,  // 2: holdfast.v1.CheckpointMetadata.sinks:type_name -> holdfast.v1.SinkSnapshot
 	12, // 3: holdfast.v1.CheckpointMetadata.in_flight:type_name -> holdfast.v1.Content
 	3,  // 4: holdfast.v1.InFlight.records:type_name -> holdfast.v1.InFlightRecords
-	16, // 5: holdfast.v1.InFlightRecords.batch:type_name -> holdfast.v1.OutputBatch
-	17, // 6: holdfast.v1.SinkSnapshot.spec:type_name -> holdfast.v1.SinkSpec
+	17, // 5: holdfast.v1.InFlightRecords.batch:type_name -> holdfast.v1.OutputBatch
+	18, // 6: holdfast.v1.SinkSnapshot.spec:type_name -> holdfast.v1.SinkSpec
 	5,  // 7: holdfast.v1.SinkSnapshot.units:type_name -> holdfast.v1.OutputUnit
 	12, // 8: holdfast.v1.OutputUnit.content:type_name -> holdfast.v1.Content
-	18, // 9: holdfast.v1.OperatorSnapshot.operator:type_name -> holdfast.v1.Operator
-	19, // 10: holdfast.v1.OperatorSnapshot.positions:type_name -> holdfast.v1.Position
+	19, // 9: holdfast.v1.OperatorSnapshot.operator:type_name -> holdfast.v1.Operator
+	20, // 10: holdfast.v1.OperatorSnapshot.positions:type_name -> holdfast.v1.Position
 	7,  // 11: holdfast.v1.OperatorSnapshot.subtasks:type_name -> holdfast.v1.SubtaskSnapshot
-	20, // 12: holdfast.v1.OperatorSnapshot.totals:type_name -> holdfast.v1.OperatorTotals
-	8,  // 13: holdfast.v1.SubtaskSnapshot.snapshots:type_name -> holdfast.v1.StateSnapshot
-	12, // 14: holdfast.v1.SubtaskSnapshot.operator_state:type_name -> holdfast.v1.Content
-	11, // 15: holdfast.v1.StateSnapshot.files:type_name -> holdfast.v1.SnapshotFile
-	10, // 16: holdfast.v1.OperatorStates.states:type_name -> holdfast.v1.OperatorStateContent
-	21, // 17: holdfast.v1.OperatorStateContent.state:type_name -> holdfast.v1.OperatorStateDescriptor
-	12, // 18: holdfast.v1.SnapshotFile.handle:type_name -> holdfast.v1.Content
-	13, // 19: holdfast.v1.Content.file:type_name -> holdfast.v1.FileHandle
-	15, // 20: holdfast.v1.SnapshotHeader.states:type_name -> holdfast.v1.SnapshotState
-	22, // 21: holdfast.v1.SnapshotState.state:type_name -> holdfast.v1.StateDescriptor
-	22, // [22:22] is the sub-list for method output_type
-	22, // [22:22] is the sub-list for method input_type
-	22, // [22:22] is the sub-list for extension type_name
-	22, // [22:22] is the sub-list for extension extendee
-	0,  // [0:22] is the sub-list for field type_name
+	21, // 12: holdfast.v1.OperatorSnapshot.totals:type_name -> holdfast.v1.OperatorTotals
+	16, // 13: holdfast.v1.OperatorSnapshot.reached:type_name -> holdfast.v1.ReachedTime
+	8,  // 14: holdfast.v1.SubtaskSnapshot.snapshots:type_name -> holdfast.v1.StateSnapshot
+	12, // 15: holdfast.v1.SubtaskSnapshot.operator_state:type_name -> holdfast.v1.Content
+	11, // 16: holdfast.v1.StateSnapshot.files:type_name -> holdfast.v1.SnapshotFile
+	10, // 17: holdfast.v1.OperatorStates.states:type_name -> holdfast.v1.OperatorStateContent
+	22, // 18: holdfast.v1.OperatorStateContent.state:type_name -> holdfast.v1.OperatorStateDescriptor
+	12, // 19: holdfast.v1.SnapshotFile.handle:type_name -> holdfast.v1.Content
+	13, // 20: holdfast.v1.Content.file:type_name -> holdfast.v1.FileHandle
+	15, // 21: holdfast.v1.SnapshotHeader.states:type_name -> holdfast.v1.SnapshotState
+	23, // 22: holdfast.v1.SnapshotState.state:type_name -> holdfast.v1.StateDescriptor
+	23, // [23:23] is the sub-list for method output_type
+	23, // [23:23] is the sub-list for method input_type
+	23, // [23:23] is the sub-list for extension type_name
+	23, // [23:23] is the sub-list for extension extendee
+	0,  // [0:23] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_metadata_proto_init() }
@@ -1545,7 +1615,7 @@ func file_holdfast_v1_metadata_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_metadata_proto_rawDesc), len(file_holdfast_v1_metadata_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   15,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
