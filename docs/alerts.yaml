@@ -59,6 +59,14 @@ groups:
         expr: max by (job_name, operator, state) (holdfast_keyed_fill_ratio) > 0.8
         annotations:
           summary: State {{ $labels.state }} of job {{ $labels.job_name }} has reached {{ $value | humanizePercentage }} of state.memory.max-size.
+      - alert: HoldfastMemoryNearlyFull
+        expr: holdfast_stateserver_memory_needed_bytes / holdfast_stateserver_memory_budget_bytes > 0.8
+        annotations:
+          summary: Jobs use {{ $value | humanizePercentage }} of the memory budget of {{ $labels.instance }}. Above it the largest one is suspended.
+      - alert: HoldfastQuotaNearlyUsed
+        expr: max by (subject, resource) (holdfast_stateserver_quota_used{resource!="subtasks"} / holdfast_stateserver_quota_limit) > 0.8
+        annotations:
+          summary: The subject {{ $labels.subject }} uses {{ $value | humanizePercentage }} of its quota of {{ $labels.resource }}.
       - alert: HoldfastSinkNeedsDecision
         expr: max by (job_name) (holdfast_coordinator_sinks_with_problem) > 0
         annotations:

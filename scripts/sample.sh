@@ -1,14 +1,19 @@
 #!/usr/bin/env bash
 # sample.sh PARTS [DAY] - one part of what `make test` leaves out, chosen by the date: PARTS days in a row meet all of it.
 #
-# Each list is sorted and dealt out: packages of the race detector, planted bugs, packages with all of their random
-# cases, scenarios in process, and scenarios with real processes. DAY (days since 1970) repeats the part of another day.
+# Each list is dealt out by a checksum of the names, so a new test moves no other one to another day: packages of the race
+# detector, planted bugs, packages with all of their random cases, scenarios in process, and scenarios with real processes.
+# DAY (days since 1970) repeats the part of another day.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 parts=${1:?usage: sample.sh PARTS [DAY]} day=${2:-$(($(date +%s) / 86400))}
 echo "== part $((day % parts + 1)) of $parts; repeat it with: scripts/sample.sh $parts $day"
 
-todays() { LC_ALL=C sort -u | awk -v parts="$parts" -v day="$day" 'NR % parts == day % parts'; }
+todays() {
+  LC_ALL=C sort -u | while read -r name; do
+    [ $(($(cksum <<<"$name" | cut -d' ' -f1) % parts)) -ne $((day % parts)) ] || echo "$name"
+  done
+}
 tests_in() { grep -hoE '^func Test[A-Z][A-Za-z0-9_]*\(t ' "$@" | sed 's/^func //; s/(t $//'; }
 # Directories of packages with tests, as gotest.sh wants them.
 packages_in() { go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' "$@" | sed "s|^$(go list -m)|.|"; }

@@ -36,6 +36,12 @@ tests:
       - {series: 'holdfast_coordinator_sinks_with_problem{job="holdfast",instance="n1",job_name="clicks"}', values: '1x80'}
       - {series: 'holdfast_keyed_fill_ratio{job="holdfast",instance="n1",job_name="payments",operator="count",state="n"}', values: '0.2x80'}
       - {series: 'holdfast_keyed_fill_ratio{job="holdfast",instance="n1",job_name="clicks",operator="count",state="n"}', values: '0.9x80'}
+      - {series: 'holdfast_stateserver_memory_needed_bytes{job="holdfast",instance="n1"}', values: '90x80'}
+      - {series: 'holdfast_stateserver_memory_budget_bytes{job="holdfast",instance="n1"}', values: '100x80'}
+      - {series: 'holdfast_stateserver_quota_used{job="holdfast",instance="n1",subject="user:alice",resource="log_bytes"}', values: '85x80'}
+      - {series: 'holdfast_stateserver_quota_limit{job="holdfast",instance="n1",subject="user:alice",resource="log_bytes"}', values: '100x80'}
+      - {series: 'holdfast_stateserver_quota_used{job="holdfast",instance="n1",subject="user:alice",resource="subtasks"}', values: '4x80'}
+      - {series: 'holdfast_stateserver_quota_limit{job="holdfast",instance="n1",subject="user:alice",resource="subtasks"}', values: '4x80'}
     alert_rule_test:
       - {alertname: HoldfastNoLeader, eval_time: 20m, exp_alerts: []}
       - {alertname: HoldfastJobNotRunning, eval_time: 20m, exp_alerts: []}
@@ -77,6 +83,16 @@ tests:
         exp_alerts:
           - exp_labels: {job_name: clicks, operator: count, state: n}
             exp_annotations: {summary: State n of job clicks has reached 90% of state.memory.max-size.}
+      - alertname: HoldfastMemoryNearlyFull
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job: holdfast, instance: n1}
+            exp_annotations: {summary: Jobs use 90% of the memory budget of n1. Above it the largest one is suspended.}
+      - alertname: HoldfastQuotaNearlyUsed
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {subject: 'user:alice', resource: log_bytes}
+            exp_annotations: {summary: 'The subject user:alice uses 85% of its quota of log_bytes.'}
       - alertname: HoldfastSinkNeedsDecision
         eval_time: 20m
         exp_alerts:

@@ -111,7 +111,7 @@ class OutputUnit(_message.Message):
     def __init__(self, checkpoint_id: _Optional[int] = ..., prev: _Optional[int] = ..., records: _Optional[int] = ..., size: _Optional[int] = ..., sha256: _Optional[bytes] = ..., content: _Optional[_Union[Content, _Mapping]] = ..., sequence_sha256: _Optional[bytes] = ..., discarded: _Optional[_Iterable[int]] = ...) -> None: ...
 
 class OperatorSnapshot(_message.Message):
-    __slots__ = ("operator", "positions", "subtasks", "key_type", "watermark_ms", "data_time_ms", "closed_through_ms", "totals")
+    __slots__ = ("operator", "positions", "subtasks", "key_type", "watermark_ms", "data_time_ms", "closed_through_ms", "totals", "reached")
     OPERATOR_FIELD_NUMBER: _ClassVar[int]
     POSITIONS_FIELD_NUMBER: _ClassVar[int]
     SUBTASKS_FIELD_NUMBER: _ClassVar[int]
@@ -120,6 +120,7 @@ class OperatorSnapshot(_message.Message):
     DATA_TIME_MS_FIELD_NUMBER: _ClassVar[int]
     CLOSED_THROUGH_MS_FIELD_NUMBER: _ClassVar[int]
     TOTALS_FIELD_NUMBER: _ClassVar[int]
+    REACHED_FIELD_NUMBER: _ClassVar[int]
     operator: _job_pb2.Operator
     positions: _containers.RepeatedCompositeFieldContainer[_job_pb2.Position]
     subtasks: _containers.RepeatedCompositeFieldContainer[SubtaskSnapshot]
@@ -128,7 +129,8 @@ class OperatorSnapshot(_message.Message):
     data_time_ms: int
     closed_through_ms: int
     totals: _job_pb2.OperatorTotals
-    def __init__(self, operator: _Optional[_Union[_job_pb2.Operator, _Mapping]] = ..., positions: _Optional[_Iterable[_Union[_job_pb2.Position, _Mapping]]] = ..., subtasks: _Optional[_Iterable[_Union[SubtaskSnapshot, _Mapping]]] = ..., key_type: _Optional[str] = ..., watermark_ms: _Optional[int] = ..., data_time_ms: _Optional[int] = ..., closed_through_ms: _Optional[int] = ..., totals: _Optional[_Union[_job_pb2.OperatorTotals, _Mapping]] = ...) -> None: ...
+    reached: ReachedTime
+    def __init__(self, operator: _Optional[_Union[_job_pb2.Operator, _Mapping]] = ..., positions: _Optional[_Iterable[_Union[_job_pb2.Position, _Mapping]]] = ..., subtasks: _Optional[_Iterable[_Union[SubtaskSnapshot, _Mapping]]] = ..., key_type: _Optional[str] = ..., watermark_ms: _Optional[int] = ..., data_time_ms: _Optional[int] = ..., closed_through_ms: _Optional[int] = ..., totals: _Optional[_Union[_job_pb2.OperatorTotals, _Mapping]] = ..., reached: _Optional[_Union[ReachedTime, _Mapping]] = ...) -> None: ...
 
 class SubtaskSnapshot(_message.Message):
     __slots__ = ("index", "key_group_start", "key_group_end", "fencing_token", "snapshots", "operator_state")
@@ -233,3 +235,11 @@ class SnapshotState(_message.Message):
     entries: int
     bytes: int
     def __init__(self, state: _Optional[_Union[_job_pb2.StateDescriptor, _Mapping]] = ..., entries: _Optional[int] = ..., bytes: _Optional[int] = ...) -> None: ...
+
+class ReachedTime(_message.Message):
+    __slots__ = ("watermark_ms", "data_time_ms")
+    WATERMARK_MS_FIELD_NUMBER: _ClassVar[int]
+    DATA_TIME_MS_FIELD_NUMBER: _ClassVar[int]
+    watermark_ms: int
+    data_time_ms: int
+    def __init__(self, watermark_ms: _Optional[int] = ..., data_time_ms: _Optional[int] = ...) -> None: ...
