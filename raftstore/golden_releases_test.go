@@ -106,3 +106,20 @@ func (g *goldenLog) ruling() {
 		g.t.Fatalf("a new version without the right to take over: %v", r)
 	}
 }
+
+// rationing sets quotas, by which one job is refused and another one suspended.
+func (g *goldenLog) rationing() {
+	g.must(&internalv1.Command{Command: &internalv1.Command_SetQuota{SetQuota: &internalv1.SetQuota{
+		RequestId: "quota", Quota: &holdfastv1.Quota{Subject: "user:alice", Subtasks: new(uint64(1)), LogBytes: new(uint64(0))},
+	}}})
+	submit := func(name string) *internalv1.Command {
+		c := goldenSubmit(goldenSpec(name, 10_000), nil)
+		c.GetSubmitJob().User = "alice"
+		return c
+	}
+	id := g.must(submit("rationed")).JobId
+	if r := g.add(submit("one-too-many")); r.GetError().GetReason() != holdfastv1.ErrorReason_ERROR_REASON_QUOTA_EXCEEDED {
+		g.t.Fatalf("a job beyond the quota of its user: %v", r)
+	}
+	g.must(g.f.machine.Suspension(id, coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_QUOTA_EXCEEDED, "too large"), 1))
+}

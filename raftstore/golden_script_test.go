@@ -84,6 +84,7 @@ func (g *goldenLog) script() {
 	g.exchanging()
 	g.rescaling()
 	g.ruling()
+	g.rationing()
 	g.must(&internalv1.Command{Command: &internalv1.Command_MarkHash{MarkHash: &internalv1.MarkHash{}}})
 }
 
