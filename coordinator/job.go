@@ -167,6 +167,9 @@ func (m *Machine) applyCancel(index uint64, c *internalv1.CancelJob) *internalv1
 		return r
 	}
 	j := m.byID[c.JobId]
+	if c.ByName && gateOpen(Version8, m.ClusterVersion()) {
+		j = m.successor(j)
+	}
 	switch {
 	case j == nil:
 		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND, fmt.Sprintf("no job %q", c.JobId)))
@@ -184,8 +187,24 @@ func (m *Machine) applyCancel(index uint64, c *internalv1.CancelJob) *internalv1
 		m.purge(j)
 	}
 	res := &internalv1.CommandResult{JobStatus: j.Status}
+	if j.JobId != c.JobId { // a caller that asks again finds the successor by the name
+		res.JobId = j.JobId
+		m.keepResult(requestKey("cancel", j.JobId, c.RequestId), j.JobId, res)
+	}
 	m.keepResult(requestKey("cancel", c.JobId, c.RequestId), j.JobId, res)
 	return res
+}
+
+// successor returns the job that has taken over from j, directly or through others, and j itself if none has.
+func (m *Machine) successor(j jobState) jobState {
+	for range m.jobs {
+		next := m.byID[j.GetReplacedByJobId()]
+		if next == nil {
+			break
+		}
+		j = next
+	}
+	return j
 }
 
 // applyResumeJob lets a suspended job go on. With accept_gap reading continues after

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -271,11 +272,12 @@ func (j *jobService) Cancel(ctx context.Context, r *holdfastv1.CancelRequest) (*
 	}
 	res, err := j.propose(ctx, &internalv1.Command{Command: &internalv1.Command_CancelJob{CancelJob: &internalv1.CancelJob{
 		JobId: id, RequestId: request, TimeMs: j.s.node.Now().UnixMilli(), Purge: r.Purge || j.s.cfg.KeepState <= 0,
+		ByName: id != r.Job && j.s.node.ClusterVersion() >= coordinator.Version8,
 	}}})
 	if err != nil {
 		return nil, err
 	}
-	return &holdfastv1.CancelResponse{Status: res.JobStatus, StateKeptUntilMs: j.s.keptUntil(id)}, nil
+	return &holdfastv1.CancelResponse{Status: res.JobStatus, StateKeptUntilMs: j.s.keptUntil(cmp.Or(res.JobId, id))}, nil
 }
 
 // Resume implements holdfastv1.JobService.
