@@ -109,6 +109,8 @@ type Deletion struct {
 	All bool
 	// Restored is the directory of a snapshot that the job claimed, "" for none.
 	Restored string
+	// RestoredSHA256 is the hash of the manifest that the snapshot had when the job claimed it.
+	RestoredSHA256 []byte
 }
 
 // Deletions lists what is to be deleted, by job.
@@ -120,7 +122,7 @@ func (m *Machine) Deletions() []Deletion {
 		d.All = j.DeleteDirectory && !slices.ContainsFunc(j.History, pinned) &&
 			(j.OutputHeir == "" || m.unpublishedIn(d.Directory+"/"+j.JobId, "") == nil)
 		if j.DeleteRestored && m.unpublishedIn(j.Restore.GetFrom().GetPath(), j.Restore.GetOwnerJobId()) == nil {
-			d.Restored = j.Restore.GetFrom().GetPath()
+			d.Restored, d.RestoredSHA256 = j.Restore.GetFrom().GetPath(), j.Restore.GetMetadataSha256()
 		}
 		if d.All || len(d.Files) > 0 || d.Restored != "" {
 			out = append(out, d)

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"bytes"
 	"slices"
 	"testing"
 
@@ -97,4 +98,55 @@ func TestManagedTopics_StayForWhoNeedsThem(t *testing.T) {
 	l.topicDeletions() // what the first version has put out is still written
 	l.published("two")
 	l.topicDeletions("two")
+}
+
+func created(job, topic string, id byte) *internalv1.Command {
+	c := splits(job, 100)
+	c.GetRecordSplits().CreatedTopics = []*holdfastv1.CreatedTopic{{Topic: topic, TopicId: bytes.Repeat([]byte{id}, 16)}}
+	return c
+}
+
+// wantCreated compares the first byte of each id that a job has recorded.
+func (l *log) wantCreated(job string, want ...byte) {
+	l.t.Helper()
+	var got []byte
+	for _, id := range createdTopicIDs(l.m.byID[job]) {
+		got = append(got, id[0])
+	}
+	if !bytes.Equal(got, want) {
+		l.t.Errorf("job %s has created the topics %v, want %v", job, got, want)
+	}
+}
+
+func TestManagedTopics_CreationIsRecorded(t *testing.T) {
+	l, _ := writing(t)
+	l.must(created("one", "out", 1))
+	l.wantCreated("one") // nodes of an earlier release would not record it
+	l.m.clusterVersion = Version8
+	l.must(created("one", "orders", 1)) // not a managed topic of the job
+	l.must(created("one", "out", 0))    // a broker without ids
+	l.wantCreated("one")
+	for _, id := range []byte{1, 2, 2, 3, 4, 5} { // each after another stream's answer about the splits
+		l.must(created("one", "out", id))
+	}
+	l.wantCreated("one", 2, 3, 4, 5)
+}
+
+func TestManagedTopics_OnlySuccessorsInheritThem(t *testing.T) {
+	l, _ := writing(t)
+	l.m.clusterVersion = Version8
+	l.must(created("one", "out", 7))
+	other := topicSpec()
+	other.Name = "other"
+	l.must(l.deploy(other, "v1", "other"))
+	l.wantCreated("other")
+	l.must(cancel("other"))
+	l.must(l.deploy(topicSpec(), "v2", "two"))
+	l.must(takeOver("one", "two", l.m.byID["one"].LatestCompleted))
+	l.wantCreated("two", 7)
+	l.must(cancel("two"))
+	l.published("two")
+	if d := l.m.TopicDeletions(); len(d) != 1 || len(d[0].Created) != 1 {
+		t.Errorf("the deletions are %v", d)
+	}
 }

@@ -23,6 +23,10 @@ func (m *Machine) applyRecordSplits(index uint64, c *internalv1.RecordSplits) *i
 	if j == nil || ended(j.Status) {
 		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND, "no such running job"))
 	}
+	if len(c.CreatedTopics) > 0 {
+		m.noteCreated(j, c.CreatedTopics)
+		m.touch(j)
+	}
 	v := vertexOf(j, c.OperatorUid)
 	switch {
 	case v == nil:

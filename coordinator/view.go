@@ -39,6 +39,10 @@ type SubtaskView struct {
 	Resumable bool
 	// LeavesAtCheckpoint: if its node stops, the leader ends the attempt with a checkpoint.
 	LeavesAtCheckpoint bool
+	// Moved says that the last attempt ended at a checkpoint, because the subtask moves to another node or process.
+	Moved bool
+	// CreatedTopicIDs are those of the topics that the job created.
+	CreatedTopicIDs [][]byte
 	// OutputPending is the pending checkpoint that waits for the output of this subtask,
 	// 0 for none.
 	OutputPending uint64
@@ -101,7 +105,7 @@ func (m *Machine) Subtask(id uint64) (SubtaskView, bool) {
 		CheckpointsEnabled: checkpointsEnabled(j), AtLeastOnce: atLeastOnce(j), LatestCompleted: j.LatestCompleted, LastAborted: st.LastAborted,
 		Backend: j.Spec.StateBackend.GetName(), OnHost: onHost(j), RestoredCheckpoint: st.RestoredCheckpoint,
 		Loading: st.Loading, LoadedChunks: st.LoadedChunks, Resumable: resumable(ref), LeavesAtCheckpoint: m.leavesAtCheckpoint(ref),
-		Home: Home{NodeID: st.HomeNodeId, Incarnation: st.HomeIncarnation, Origin: st.HomeOrigin, Lost: st.HomeLost},
+		Home: Home{NodeID: st.HomeNodeId, Incarnation: st.HomeIncarnation, Origin: st.HomeOrigin, Lost: st.HomeLost}, CreatedTopicIDs: createdTopicIDs(j), Moved: st.Moved,
 	}
 	if p := j.Pending; p != nil && !acked(p, st.Id) {
 		v.Pending = &PendingView{ID: p.Id, Base: j.LatestCompleted, TriggeredMs: p.TriggeredMs, Kind: p.Kind, Then: thenOf(j, st), InFlight: m.inFlightLimit(ref)}

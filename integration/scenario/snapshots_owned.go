@@ -275,7 +275,7 @@ func Orphans(t *testing.T, c *harness.Cluster, backend string) {
 	f := harness.StartFlusher(c, cfg)
 	c.WaitCheckpoint(f.JobID, 2)
 	dir := filepath.Join(harness.LocalDir(cfg.Directory), f.JobID)
-	gone := []string{"shared/1-1-1-lost", "chk-1/1-1-1-lost", "chk-1/.tmp-0011223344556677-lost"}
+	gone := []string{"shared/1-1-1-lost", "chk-1/1-1-1-lost", "chk-1/.tmp-ABCDEF234567-lost"}
 	stays := []string{"shared/9-1000000000-1-early", "chk-1000000000/9-1000000000-1-early", "shared/note.txt"}
 	old := time.Now().Add(-time.Hour)
 	for _, name := range append(append([]string{}, gone...), stays...) {

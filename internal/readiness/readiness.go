@@ -57,7 +57,7 @@ func Open(file, address string, ready func() bool) (*Probe, error) {
 }
 
 func (p *Probe) checkFile() error {
-	if err := os.Remove(p.file); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := p.write(false); err != nil {
 		return err
 	}
 	_, err := os.Stat(filepath.Dir(p.file))
@@ -88,9 +88,20 @@ func (p *Probe) keepFile() {
 	}
 }
 
+// write creates the file or removes it. The file is always empty, so anything else at its path is somebody else's and is left alone.
 func (p *Probe) write(ready bool) error {
-	if ready {
+	info, err := os.Lstat(p.file)
+	switch gone := errors.Is(err, fs.ErrNotExist); {
+	case gone && ready:
 		return os.WriteFile(p.file, nil, 0o644)
+	case gone:
+		return nil
+	case err != nil:
+		return err
+	case !info.Mode().IsRegular() || info.Size() > 0:
+		return fmt.Errorf("%s exists and is not an empty file, so Holdfast did not create it; name another path", p.file)
+	case ready:
+		return nil
 	}
 	return os.Remove(p.file)
 }

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -77,5 +78,23 @@ func TestProbe_AnswersOverHTTP(t *testing.T) {
 func TestProbe_DirectoryMustExist(t *testing.T) {
 	if _, err := readiness.Open(filepath.Join(t.TempDir(), "no", "ready"), "", nil); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestProbe_LeavesFilesOfOthers(t *testing.T) {
+	dir := t.TempDir()
+	notes, link, empty := filepath.Join(dir, "notes"), filepath.Join(dir, "link"), filepath.Join(dir, "directory")
+	if err := errors.Join(os.WriteFile(notes, []byte("mine"), 0o600), os.Symlink(notes, link), os.Mkdir(empty, 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range []string{notes, link, empty} {
+		p, err := readiness.Open(path, "", func() bool { return true })
+		p.Close()
+		if err == nil || !strings.Contains(err.Error(), "name another path") || !exists(path) {
+			t.Errorf("%s: the error is %v, and it exists: %t", path, err, exists(path))
+		}
+	}
+	if left, _ := os.ReadFile(notes); string(left) != "mine" {
+		t.Errorf("the file has %q", left)
 	}
 }

@@ -59,7 +59,7 @@ func TestRegistry_Names(t *testing.T) {
 // process left of any backend goes before the first one is needed.
 func TestSet_MakesEachBackendOnce(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "state")
-	for _, name := range []string{"mine", "of another release"} {
+	for _, name := range []string{"mine", "of somebody else"} {
 		left := filepath.Join(dir, name, "left")
 		if err := errors.Join(os.MkdirAll(filepath.Dir(left), 0o700), os.WriteFile(left, nil, 0o600)); err != nil {
 			t.Fatal(err)
@@ -81,7 +81,10 @@ func TestSet_MakesEachBackendOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
+	if _, err := os.Stat(filepath.Join(dir, "of somebody else", "left")); err != nil {
+		t.Errorf("a directory of no backend: %v", err)
+	}
+	if _, err := os.Stat(filepath.Join(dir, "mine")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the working state of an earlier process is there: %v", err)
 	}
 	for range 2 {

@@ -19,9 +19,9 @@ type Set struct {
 	closed bool
 }
 
-// NewSet makes the set of a node and removes env.Dir, where each backend gets a
-// directory of its own: what an earlier process left there is of no use, though none
-// of its backends is ever needed again. The rest of env a backend gets as it is.
+// NewSet makes the set of a node. Each backend gets a directory of its own in env.Dir, and
+// the rest of env as it is. NewSet removes these directories, because what an earlier
+// process left there is of no use. It leaves anything else in env.Dir alone.
 func NewSet(registry *Registry, env Env) (*Set, error) {
 	if env.Option == nil {
 		env.Option = func(string) string { return "" }
@@ -29,8 +29,11 @@ func NewSet(registry *Registry, env Env) (*Set, error) {
 	if env.Logger == nil {
 		env.Logger = slog.New(slog.DiscardHandler)
 	}
-	if err := os.RemoveAll(env.Dir); err != nil {
-		return nil, fmt.Errorf("remove the working state that an earlier process left in %s: %w", env.Dir, err)
+	for _, name := range registry.Names() {
+		dir := filepath.Join(env.Dir, name)
+		if err := os.RemoveAll(dir); err != nil {
+			return nil, fmt.Errorf("remove the working state that an earlier process left in %s: %w", dir, err)
+		}
 	}
 	return &Set{registry: registry, env: env, made: map[string]Backend{}}, nil
 }

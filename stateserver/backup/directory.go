@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
+	"github.com/holdfast-io/holdfast/stateserver/snapshots"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
@@ -81,7 +82,7 @@ func (d directory) list(ctx context.Context) ([]*backup, error) {
 		}
 		name, file, _ := strings.Cut(f.Name, "/")
 		began, err := time.Parse(nameLayout, name)
-		if err != nil || file == "" {
+		if err != nil || !isBackupFile(file) {
 			continue
 		}
 		if found[name] == nil {
@@ -131,5 +132,15 @@ func (d directory) remove(ctx context.Context, b *backup) error {
 	if err := d.Delete(ctx, b.name+"/"+manifestFile); err != nil {
 		return err
 	}
-	return d.DeleteAll(ctx, b.name)
+	return d.removeFiles(ctx, b.name)
+}
+
+// removeFiles deletes the files of a backup, and leaves those that somebody else has put beside them.
+func (d directory) removeFiles(ctx context.Context, name string) error {
+	_, _, err := storage.DeleteOwn(ctx, storage.Sub(d, name), "", isBackupFile)
+	return err
+}
+
+func isBackupFile(name string) bool {
+	return name == snapshotFile || name == manifestFile || snapshots.IsSavepointFile(name)
 }

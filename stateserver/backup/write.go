@@ -25,7 +25,7 @@ const savepointsAtOnce = 4
 func (s *Schedule) write(ctx context.Context, dir directory, began time.Time) (b *backup, err error) {
 	b = &backup{name: began.UTC().Format(nameLayout), began: began, complete: true, Savepoints: []savepoint{}}
 	if b.Bytes, err = s.writeSnapshot(ctx, dir, b.name+"/"+snapshotFile); err != nil {
-		_ = dir.DeleteAll(ctx, b.name) // at most an empty directory, and the storage has just failed
+		_ = dir.removeFiles(ctx, b.name) // at most an empty directory, and the storage has just failed
 		return nil, err
 	}
 	jobs := s.jobsOnHosts()

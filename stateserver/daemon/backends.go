@@ -45,7 +45,7 @@ func (c Config) stateSettings() config.State {
 }
 
 // stateDir is where the backends have their directories. In a directory of the user
-// it is one with a name that nobody else has: it is removed when the node starts.
+// it is one with a name that nobody else has: the node empties it when it starts.
 func (c Config) stateDir() string {
 	if c.StateDir != "" {
 		return filepath.Join(c.StateDir, "holdfast-state")

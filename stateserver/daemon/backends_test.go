@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -31,5 +32,32 @@ func TestStart_EmptiesStateDirectory(t *testing.T) {
 	}
 	if _, err := os.Stat(theirs); err != nil {
 		t.Errorf("what was not the node's: %v", err)
+	}
+}
+
+// A node deletes only the directories of its backends and its spool, and not through a symbolic link.
+func TestStart_LeavesFilesOfOthersInStateDirectory(t *testing.T) {
+	dir, elsewhere := t.TempDir(), t.TempDir()
+	state := filepath.Join(dir, "holdfast-state")
+	theirs := []string{filepath.Join(state, "checkpoints", "file"), filepath.Join(state, "notes"), filepath.Join(elsewhere, "rocksdb", "file")}
+	for _, f := range theirs {
+		if err := errors.Join(os.MkdirAll(filepath.Dir(f), 0o700), os.WriteFile(f, nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	linked := filepath.Join(dir, "linked")
+	if err := errors.Join(os.Symlink(elsewhere, filepath.Join(state, "rocksdb")), os.Symlink(elsewhere, filepath.Join(state, "sink.spool")), os.Symlink(elsewhere, linked)); err != nil {
+		t.Fatal(err)
+	}
+	startNode(t, func(c *Config) { c.StateDir = dir })
+	for _, f := range theirs {
+		if _, err := os.Stat(f); err != nil {
+			t.Errorf("a file of somebody else: %v", err)
+		}
+	}
+	for path, want := range map[string]string{state: "another node keeps its working state", linked: "is a symbolic link"} {
+		if _, err := lockStateDir(path); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("a second node in %s: %v", path, err)
+		}
 	}
 }

@@ -35,6 +35,8 @@ type Daemon struct {
 	metrics  *httpPort
 	registry *prometheus.Registry
 	web      *webPorts
+	// stateLock keeps other nodes out of the directory for working state.
+	stateLock *os.File
 }
 
 // daemonFile tells tools what runs on a data directory. It is not node.json, the
@@ -113,6 +115,9 @@ func start(ctx context.Context, cfg Config, clients []net.Listener, web *webPort
 		}
 	}
 	memory := budget.New(cfg.Name, cfg.memoryBudget())
+	if d.stateLock, err = lockStateDir(cfg.stateDir()); err != nil {
+		return nil, errors.Join(err, store.Close())
+	}
 	d.server, err = stateserver.New(store, stateserver.Config{
 		Memory:        memory,
 		ClientAddress: d.ClientAddress(), Credentials: creds, HeartbeatInterval: cfg.HeartbeatInterval, SessionTimeout: cfg.SessionTimeout,
@@ -126,7 +131,7 @@ func start(ctx context.Context, cfg Config, clients []net.Listener, web *webPort
 		}),
 	})
 	if err != nil {
-		return nil, errors.Join(err, store.Close())
+		return nil, errors.Join(err, d.stateLock.Close(), store.Close())
 	}
 	d.server.Serve(clients...)
 	if metrics != nil {
@@ -183,6 +188,7 @@ func (d *Daemon) Close() error {
 	}
 	d.web.close()
 	d.server.Close()
+	_ = d.stateLock.Close()
 	d.metrics.close()
 	return d.store.Close()
 }
@@ -192,6 +198,7 @@ func (d *Daemon) Kill() {
 	d.store.Kill()
 	d.web.close()
 	d.server.Close()
+	_ = d.stateLock.Close()
 	d.metrics.close()
 }
 

@@ -20,13 +20,21 @@ const (
 func DeleteProbes(ctx context.Context, dir storage.Storage, now time.Time) error {
 	before := now.Add(-probeAge)
 	probes := storage.Sub(dir, ProbesDir)
+	shared := false // with somebody else's files
 	for info, err := range probes.List(ctx, "") {
-		if err == nil && info.Modified.Before(before) {
-			err = probes.Delete(ctx, info.Name)
-		}
-		if err != nil {
+		switch {
+		case err != nil:
 			return err
+		case !storage.IsProbe(info.Name):
+			shared = true
+		case info.Modified.Before(before):
+			if err := probes.Delete(ctx, info.Name); err != nil {
+				return err
+			}
 		}
+	}
+	if shared {
+		return nil // an unfinished upload to S3 does not say whose it is
 	}
 	_, err := probes.DeleteUnfinished(ctx, "", before)
 	return err

@@ -30,7 +30,7 @@ func TestDeleteProbes_ByAge(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	gone := []string{"probes/mark-0011223344556677", "probes/probe-0011223344556677", "probes/.tmp-0011223344556677-mark-00"}
+	gone := []string{"probes/mark-0011223344556677", "probes/probe-0011223344556677", "probes/.tmp-ABCDEF234567-mark-00"}
 	stays := []string{"probes/" + mark, "job/chk-1/_metadata", "job/shared/mark-1"}
 	old := time.Now().Add(-2 * probeAge)
 	for _, name := range slices.Concat(gone, stays[1:]) {

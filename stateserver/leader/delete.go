@@ -63,12 +63,15 @@ func (x *Exporter) seesNewest(ctx context.Context, job, directory string) error 
 
 // deleteRestored deletes the snapshot that a job claimed.
 func (x *Exporter) deleteRestored(ctx context.Context, d coordinator.Deletion) error {
-	n, err := snapshots.Delete(ctx, x.directories.Registry, d.Restored)
-	if err != nil {
+	switch n, err := snapshots.DeleteClaimed(ctx, x.directories.Registry, d.Restored, d.RestoredSHA256); {
+	case errors.Is(err, snapshots.ErrReplaced):
+		x.log.Warn("the snapshot that a job claimed has been replaced by another one, which is not deleted", "job", d.JobID, "path", d.Restored)
+	case err != nil:
 		return err
+	default:
+		x.metrics.deleted.WithLabelValues("claimed").Add(float64(n))
+		x.log.Info("the snapshot that a job claimed is deleted", "job", d.JobID, "path", d.Restored)
 	}
-	x.metrics.deleted.WithLabelValues("claimed").Add(float64(n))
-	x.log.Info("the snapshot that a job claimed is deleted", "job", d.JobID, "path", d.Restored)
 	return x.deleted(ctx, &internalv1.FilesDeleted{JobId: d.JobID, Restored: true})
 }
 
@@ -82,7 +85,7 @@ func (x *Exporter) deleteNamed(ctx context.Context, d coordinator.Deletion) erro
 	for files := range slices.Chunk(d.Files, deletionBatch) {
 		for _, f := range files {
 			if below, whole := strings.CutSuffix(f, "/"); whole {
-				err = s.DeleteAll(ctx, below)
+				_, _, err = storage.DeleteOwn(ctx, s, below, snapshots.IsJobFile)
 			} else {
 				err = s.Delete(ctx, f)
 			}
@@ -107,16 +110,17 @@ func (x *Exporter) deleteJob(ctx context.Context, t *exportTask, d coordinator.D
 		return err
 	}
 	s := storage.Sub(dir, d.JobID)
-	left, err := storage.ListAll(ctx, s, "")
+	n, others, err := storage.DeleteOwn(ctx, s, "", snapshots.IsJobFile)
 	if err != nil {
 		return err
 	}
-	if len(left) > 0 || t.empty.IsZero() {
-		if err := s.DeleteAll(ctx, ""); err != nil {
-			return err
-		}
-		x.metrics.deleted.WithLabelValues("job_ended").Add(float64(len(left)))
-		x.log.Info("the checkpoint directory of a job that has ended is deleted", "job", d.JobID, "path", s.URL(), "files", len(left))
+	if len(others) > 0 && t.empty.IsZero() {
+		x.log.Warn("the checkpoint directory of a job that has ended has files that Holdfast did not write; they stay", "job", d.JobID, "path", s.URL(),
+			"files", len(others), "first", others[0])
+	}
+	if n > 0 || t.empty.IsZero() {
+		x.metrics.deleted.WithLabelValues("job_ended").Add(float64(n))
+		x.log.Info("the checkpoint directory of a job that has ended is deleted", "job", d.JobID, "path", s.URL(), "files", n)
 		t.empty = time.Now()
 	}
 	var age time.Duration
@@ -130,14 +134,15 @@ func (x *Exporter) deleteJob(ctx context.Context, t *exportTask, d coordinator.D
 	return x.deleted(ctx, &internalv1.FilesDeleted{JobId: d.JobID, Directory: true})
 }
 
-// deleteTopics deletes the managed topics of a job of which nothing is left. One that the brokers do not let go is a person's affair.
+// deleteTopics deletes the managed topics of a job of which nothing is left. A topic that the job did not create, or that the brokers
+// refuse to delete, stays with a warning.
 func (x *Exporter) deleteTopics(ctx context.Context, d coordinator.TopicDeletion) error {
 	for _, s := range d.Sinks {
-		switch stays, err := x.topics(ctx, s); {
+		switch stays, err := x.topics(ctx, s, d.Created); {
 		case err != nil:
 			return err
 		case stays != nil:
-			x.log.Warn("the topic between two parts of a job is of no use any more, and cannot be deleted; delete it yourself", "job", d.JobID, "topics", s.Topics, "err", stays)
+			x.log.Warn("the job no longer needs its managed topic, but the topic is not deleted; delete it yourself if nothing else uses it", "job", d.JobID, "topics", s.Topics, "err", stays)
 		default:
 			x.log.Info("the topic between two parts of a job is deleted", "job", d.JobID, "topics", s.Topics)
 		}

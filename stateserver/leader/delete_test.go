@@ -2,9 +2,11 @@ package leader
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -61,10 +63,10 @@ func TestDelete_NothingBeforeTheNewestIsSeen(t *testing.T) {
 	defer d.Close()
 	x := NewExporter(records{m: m}, nil, d, nil, nil, slog.New(slog.DiscardHandler))
 	there := func() bool {
-		_, err := os.Stat(filepath.Join(root, "job", coordinator.CheckpointDir(1), "before"))
+		_, err := os.Stat(filepath.Join(root, "job", coordinator.CheckpointDir(1), "5-1-1-state"))
 		return err == nil
 	}
-	put(coordinator.CheckpointDir(1) + "before")
+	put(coordinator.CheckpointDir(1) + "5-1-1-state")
 	if err := x.delete(t.Context(), &exportTask{}, m.Deletions()[0]); err == nil || !there() {
 		t.Errorf("the newest checkpoint is not to be seen, and the one before is deleted: %v", err)
 	}
@@ -74,5 +76,59 @@ func TestDelete_NothingBeforeTheNewestIsSeen(t *testing.T) {
 	put(written)
 	if err := x.delete(t.Context(), &exportTask{}, m.Deletions()[0]); err != nil || there() {
 		t.Errorf("the newest checkpoint is to be seen, and the one before is left: %v", err)
+	}
+}
+
+// Each deletion in the directory of a job leaves the files that somebody else has put there, and follows no symbolic link.
+func TestDelete_LeavesFilesOfOthers(t *testing.T) {
+	theirs := []string{"job/notes.txt", "job/chk-1/my notes", "job/chk-1/report.csv", "job/chk-1/.git/config", "job/shared/table.sst", "job/shared/.tmp-mine",
+		"job/savepoint-abcdef-0123456789ab/_metadata", "other/chk-2/_metadata", "other/chk-2/5-2-1-state", "probes/results.csv"}
+	own := []string{"job/chk-1/_metadata", "job/chk-1/5-1-1-state", "job/chk-1/0-0-counter", "job/chk-1/0.in-flight", "job/chk-1/output/0123456789ab-1"}
+	for name, run := range map[string]func(*Exporter, coordinator.Deletion) error{
+		"old checkpoints": func(x *Exporter, d coordinator.Deletion) error {
+			d.Files = []string{"chk-1/", "chk-2/"}
+			return x.delete(t.Context(), &exportTask{}, d)
+		},
+		"orphans": func(x *Exporter, d coordinator.Deletion) error {
+			return x.collect(t.Context(), &exportTask{}, coordinator.JobDirectory{JobID: d.JobID, Directory: d.Directory})
+		},
+		"the job has ended": func(x *Exporter, d coordinator.Deletion) error {
+			d.All = true
+			if err := x.delete(t.Context(), &exportTask{}, d); err != nil {
+				return err
+			}
+			d.JobID = "linked"
+			return x.delete(t.Context(), &exportTask{}, d)
+		},
+	} {
+		root := t.TempDir()
+		for _, f := range slices.Concat(theirs, own) {
+			f, old := filepath.Join(root, f), time.Now().Add(-24*time.Hour)
+			if err := errors.Join(os.MkdirAll(filepath.Dir(f), 0o700), os.WriteFile(f, nil, 0o600), os.Chtimes(f, old, old)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := errors.Join(os.Symlink("../other/chk-2", filepath.Join(root, "job/chk-2")), os.Symlink("other", filepath.Join(root, "linked"))); err != nil {
+			t.Fatal(err)
+		}
+		m, err := coordinator.RestoreMachine(nil, []*internalv1.Record{{Record: &internalv1.Record_Job{Job: &internalv1.Job{
+			JobId: "job", Status: holdfastv1.JobStatus_JOB_STATUS_RUNNING, NextCheckpointId: 3,
+			Spec:   &holdfastv1.JobSpec{Name: "job", Checkpoint: &holdfastv1.CheckpointConfig{Directory: "file://" + root}},
+			Counts: &holdfastv1.CheckpointCounts{}, Restart: &internalv1.RestartState{},
+		}}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		d := jobfiles.NewDirectories(storage.NewRegistry(storage.AnyRoot(), map[string]storage.Scheme{"file": file.Scheme{NoFsync: true}}))
+		x := NewExporter(records{m: m}, nil, d, nil, nil, slog.New(slog.DiscardHandler))
+		if err := run(x, coordinator.Deletion{JobID: "job", Directory: "file://" + root}); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+		d.Close()
+		for _, f := range slices.Concat(theirs, own, []string{"job/chk-2", "linked"}) {
+			if _, err := os.Lstat(filepath.Join(root, f)); (err != nil) != slices.Contains(own, f) {
+				t.Errorf("%s: %s is deleted: %t", name, f, err != nil)
+			}
+		}
 	}
 }

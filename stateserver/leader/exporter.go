@@ -120,8 +120,9 @@ func newPauses() *backoff.ExponentialBackOff {
 	return &backoff.ExponentialBackOff{InitialInterval: exportRetryFirst, MaxInterval: exportRetryMax, Multiplier: 2, RandomizationFactor: 0.5}
 }
 
-// DeleteTopicsFunc deletes the topics of a sink. stays says why the brokers never do that; after err it is tried again.
-type DeleteTopicsFunc func(ctx context.Context, sink *holdfastv1.SinkSpec) (stays, err error)
+// DeleteTopicsFunc deletes those topics of a sink that are among created. stays says why a topic is left for good; after err the
+// deletion is tried again.
+type DeleteTopicsFunc func(ctx context.Context, sink *holdfastv1.SinkSpec, created []*holdfastv1.CreatedTopic) (stays, err error)
 
 // NewExporter makes the exporter of a node. source is what a completed checkpoint has.
 func NewExporter(node Node, leads *Leadership, directories *jobfiles.Directories, source func(*coordinator.Snapshot) snapshots.Source, topics DeleteTopicsFunc, log *slog.Logger) *Exporter {

@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/jobfiles"
+	"github.com/holdfast-io/holdfast/stateserver/snapshots"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
@@ -72,7 +73,7 @@ func (x *Exporter) collect(ctx context.Context, t *exportTask, d coordinator.Job
 			young = true
 			continue
 		}
-		if storage.CheckName(info.Name) != nil {
+		if storage.CheckName(info.Name) != nil || !snapshots.IsJobFile(info.Name) {
 			continue // somebody else's
 		}
 		if names = append(names, info.Name); len(names) == orphanBatch {

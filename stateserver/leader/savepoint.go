@@ -93,5 +93,6 @@ func deleteCut(ctx context.Context, base storage.Storage, snap *coordinator.Snap
 	if snap.Spec.Checkpoint.GetDirectory() != "" || len(coordinator.WrittenFiles(snap.Checkpoint)) == 0 {
 		return nil
 	}
-	return storage.Sub(base, snap.JobID).DeleteAll(ctx, storage.CheckpointDir(snap.Checkpoint.Id))
+	_, _, err := storage.DeleteOwn(ctx, storage.Sub(base, snap.JobID), storage.CheckpointDir(snap.Checkpoint.Id), snapshots.IsJobFile)
+	return err
 }

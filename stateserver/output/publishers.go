@@ -206,15 +206,21 @@ func (p *Publishers) client(spec *holdfastv1.SinkSpec) (client *kafkaClient, key
 	return client, key, release, err
 }
 
-// DeleteTopics deletes the topics of a sink. stays says why the brokers never do that; after err it may be tried again.
-func (p *Publishers) DeleteTopics(ctx context.Context, spec *holdfastv1.SinkSpec) (stays, err error) {
+// DeleteTopics deletes those topics of a sink that are among created. stays says why a topic is left for good; after err, try again.
+func (p *Publishers) DeleteTopics(ctx context.Context, spec *holdfastv1.SinkSpec, created []*holdfastv1.CreatedTopic) (stays, err error) {
 	client, _, release, err := p.client(spec)
 	if err != nil {
 		return nil, err
 	}
 	defer release()
 	for _, name := range spec.GetTopics() {
-		if err := client.DeleteTopic(ctx, name); errors.Is(err, publish.ErrTopicStays) {
+		var ids [][16]byte
+		for _, t := range created {
+			if t.Topic == name {
+				ids = append(ids, [16]byte(t.TopicId))
+			}
+		}
+		if err := client.DeleteTopic(ctx, name, ids); errors.Is(err, publish.ErrTopicStays) {
 			stays = err
 		} else if err != nil {
 			return nil, err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -131,31 +132,53 @@ func (t *topicCache) forget(topics []string) {
 	}
 }
 
-// ErrTopicStays says that the brokers do not let a topic be deleted.
+// ErrTopicStays says that a topic is not deleted, and that trying again is of no use.
 var ErrTopicStays = errors.New("the topic stays")
 
-// DeleteTopic deletes a topic. One that is not there is no error. Errors: [ErrTopicStays]; after another one it may be tried again.
-func (c *Client) DeleteTopic(ctx context.Context, name string) error {
+// DeleteTopic deletes a topic if its id is one of created. The request names the id, so it cannot hit a topic that somebody creates
+// under that name meanwhile. A topic that does not exist is no error. Errors: [ErrTopicStays]; after any other one, try again.
+func (c *Client) DeleteTopic(ctx context.Context, name string, created [][16]byte) error {
+	if len(created) == 0 {
+		return fmt.Errorf("%w: there is no record that the job created %q: it existed before the job, or an earlier release of Holdfast created it", ErrTopicStays, name)
+	}
 	ctx, cancel := context.WithTimeout(ctx, c.settings.RequestTimeout)
 	defer cancel()
-	req := kmsg.NewPtrDeleteTopicsRequest()
-	req.TimeoutMillis = int32(c.settings.RequestTimeout.Milliseconds())
-	req.TopicNames = []string{name} // of older brokers
-	t := kmsg.NewDeleteTopicsRequestTopic()
-	t.Topic = kmsg.StringPtr(name)
-	req.Topics = append(req.Topics, t)
-	resp, err := req.RequestWith(ctx, c.kafka)
+	lookUp := kmsg.NewPtrMetadataRequest()
+	lookUp.Topics = []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr(name)}}
+	found, err := lookUp.RequestWith(ctx, c.kafka)
 	if err != nil {
-		return &stepError{step: "DeleteTopics", topic: name, err: err}
+		return &stepError{step: "Metadata", topic: name, err: err}
 	}
-	for _, t := range resp.Topics {
-		switch err := kerr.ErrorForCode(t.ErrorCode); {
-		case err == nil, errors.Is(err, kerr.UnknownTopicOrPartition):
-		case kerr.IsRetriable(err):
-			return &stepError{step: "DeleteTopics", topic: name, err: err}
-		default:
-			return fmt.Errorf("%w: %w", ErrTopicStays, &stepError{step: "DeleteTopics", topic: name, err: err})
+	for _, t := range found.Topics {
+		switch {
+		case t.ErrorCode != 0:
+			return deletionError("Metadata", name, t.ErrorCode)
+		case !slices.Contains(created, t.TopicID):
+			return fmt.Errorf("%w: %q is not the topic that the job created: somebody has deleted it and created it again", ErrTopicStays, name)
 		}
+		req := kmsg.NewPtrDeleteTopicsRequest()
+		req.TimeoutMillis = int32(c.settings.RequestTimeout.Milliseconds())
+		req.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: t.TopicID}}
+		resp, err := req.RequestWith(ctx, c.kafka)
+		if err != nil {
+			return &stepError{step: "DeleteTopics", topic: name, err: err}
+		}
+		if len(resp.Topics) == 0 {
+			return fmt.Errorf("%w: the brokers cannot delete %q by its id, which takes Kafka 2.8 or later", ErrTopicStays, name)
+		}
+		return deletionError("DeleteTopics", name, resp.Topics[0].ErrorCode)
 	}
 	return nil
+}
+
+// deletionError turns a broker's answer into an error of DeleteTopic.
+func deletionError(step, topic string, code int16) error {
+	switch err := kerr.ErrorForCode(code); {
+	case err == nil, errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.UnknownTopicID):
+		return nil
+	case kerr.IsRetriable(err):
+		return &stepError{step: step, topic: topic, err: err}
+	default:
+		return fmt.Errorf("%w: %w", ErrTopicStays, &stepError{step: step, topic: topic, err: err})
+	}
 }

@@ -1,6 +1,7 @@
 package snapshots
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -16,8 +17,17 @@ import (
 // that is gone is no error. Of a checkpoint the files that others beside it name stay.
 // The manifest goes last, behind everything that is found by it: whoever is killed in
 // the middle leaves a snapshot that the next deletion finds and finishes, and that no
-// job begins from, because a file that it names is missing (CheckFiles).
+// job begins from, because a file that it names is missing (CheckFiles). Files that
+// somebody else has put into the directory stay.
 func Delete(ctx context.Context, registry *storage.Registry, url string) (files int, err error) {
+	return DeleteClaimed(ctx, registry, url, nil)
+}
+
+// ErrReplaced says that a directory has another snapshot than the one that was to be deleted.
+var ErrReplaced = errors.New("the directory has another snapshot now")
+
+// DeleteClaimed is [Delete] for the snapshot whose manifest has the given SHA-256, if that is not empty. Errors: [ErrReplaced].
+func DeleteClaimed(ctx context.Context, registry *storage.Registry, url string, sum []byte) (files int, err error) {
 	if registry == nil {
 		return 0, fmt.Errorf("%w: directory %s: this node has no checkpoint storage", storage.ErrRefused, url)
 	}
@@ -29,9 +39,16 @@ func Delete(ctx context.Context, registry *storage.Registry, url string) (files 
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, snap.Close()) }()
+	if len(sum) > 0 && !bytes.Equal(sum, snap.SHA256[:]) {
+		return 0, ErrReplaced
+	}
 	named := metadata.Files(snap.Metadata)
 	if snap.Metadata.Kind == holdfastv1.SnapshotKind_SNAPSHOT_KIND_SAVEPOINT {
-		return len(named) + 1, deleteDir(ctx, snap.Files)
+		own := map[string]bool{}
+		for _, f := range named {
+			own[f.Handle.Path] = true
+		}
+		return len(named) + 1, deleteDir(ctx, snap.Files, func(name string) bool { return own[name] })
 	}
 	others, err := namedBeside(ctx, snap)
 	if err != nil {
@@ -46,31 +63,17 @@ func Delete(ctx context.Context, registry *storage.Registry, url string) (files 
 		}
 		files++
 	}
-	return files + 1, deleteDir(ctx, storage.Sub(snap.Files, snap.Dir))
+	return files + 1, deleteDir(ctx, storage.Sub(snap.Files, snap.Dir), IsSnapshotFile)
 }
 
-// deleteDir deletes a directory, what a manifest names and what it does not, and the
-// manifest behind that. DeleteAll alone promises no order.
-func deleteDir(ctx context.Context, dir storage.Storage) error {
-	all, err := storage.ListAll(ctx, dir, "")
-	if err != nil {
+// deleteDir deletes the files of a snapshot for which own reports true, then its manifest, and then the directory unless it has
+// other files. DeleteAll alone promises no order.
+func deleteDir(ctx context.Context, dir storage.Storage, own func(name string) bool) error {
+	if _, _, err := storage.DeleteOwn(ctx, dir, "", func(name string) bool { return name != storage.MetadataName && own(name) }); err != nil {
 		return err
 	}
-	for _, f := range all {
-		if f.Name == storage.MetadataName {
-			continue
-		}
-		if err := dir.Delete(ctx, f.Name); err != nil {
-			return err
-		}
-	}
-	if _, err := dir.DeleteUnfinished(ctx, "", farFuture); err != nil {
-		return err
-	}
-	if err := dir.Delete(ctx, storage.MetadataName); err != nil {
-		return err
-	}
-	return dir.DeleteAll(ctx, "") // the directories
+	_, _, err := storage.DeleteOwn(ctx, dir, "", func(name string) bool { return name == storage.MetadataName })
+	return err
 }
 
 // farFuture is behind whatever was written.
@@ -84,7 +87,7 @@ func namedBeside(ctx context.Context, snap *metadata.Snapshot) (map[string]bool,
 			return nil, err
 		}
 		dir, manifest := strings.CutSuffix(info.Name, "/"+storage.MetadataName)
-		if !manifest || dir == snap.Dir {
+		if !manifest || dir == snap.Dir || !IsJobFile(info.Name) {
 			continue
 		}
 		m, err := metadata.Read(ctx, snap.Files, dir)

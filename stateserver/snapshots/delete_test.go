@@ -3,6 +3,7 @@ package snapshots
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -151,5 +152,63 @@ func TestDelete_CheckpointIsDoneAgain(t *testing.T) {
 			}
 			return
 		}
+	}
+}
+
+// Somebody has copied a savepoint into a directory that has other things, too. Only what its manifest names is deleted.
+func TestDelete_LeavesFilesOfOthers(t *testing.T) {
+	for _, theirs := range [][]string{{"notes.txt", "2026-12-26-report", "photos/my cat.jpg", "older/_metadata"}, {".git/config", ".tmp-mine"}, {}} {
+		w := newWorld(t, rand.New(rand.NewPCG(5, 6)), "memory", 3)
+		w.writeCanonical(t, "savepoint", w.memory(t), 0)
+		dir := filepath.Join(w.root, "savepoint")
+		for _, f := range append([]string{"../beside/file"}, theirs...) {
+			f = filepath.Join(dir, f)
+			if err := errors.Join(os.MkdirAll(filepath.Dir(f), 0o700), os.WriteFile(f, nil, 0o600)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := os.Symlink("../beside", filepath.Join(dir, "link")); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Delete(t.Context(), w.reg, "file://"+dir); err != nil {
+			t.Fatal(err)
+		}
+		var left []string
+		err := fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
+			if err == nil && !e.IsDir() {
+				left = append(left, name)
+			}
+			return err
+		})
+		if want := slices.Sorted(slices.Values(append(theirs, "link"))); err != nil || !slices.Equal(left, want) {
+			t.Errorf("%q are left (%v), want %q", left, err, want)
+		}
+		if _, err := os.Stat(filepath.Join(dir, "link", "file")); err != nil {
+			t.Errorf("the file behind the link: %v", err)
+		}
+	}
+}
+
+// A job deletes the snapshot that it claimed, and not another one that has come to its path since.
+func TestDeleteClaimed_LeavesAnotherSnapshot(t *testing.T) {
+	w := newWorld(t, rand.New(rand.NewPCG(5, 6)), "memory", 3)
+	w.writeCanonical(t, "savepoint", w.memory(t), 0)
+	url := "file://" + w.root + "/savepoint"
+	if _, err := DeleteClaimed(t.Context(), w.reg, url, make([]byte, 32)); !errors.Is(err, ErrReplaced) {
+		t.Fatalf("with the hash of another manifest: %v", err)
+	}
+	r, err := Open(t.Context(), w.reg, nil, url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	if err := r.CheckFiles(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := DeleteClaimed(t.Context(), w.reg, url, r.SHA256()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(filepath.Join(w.root, "savepoint")); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("with its own hash the directory stays: %v", err)
 	}
 }

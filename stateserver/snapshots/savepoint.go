@@ -71,7 +71,7 @@ func (s Savepoint) Tidy(ctx context.Context, o Outcome, before uint64) error {
 		}
 		err := dir.Delete(ctx, storage.MetadataName)
 		if err == nil {
-			err = dir.DeleteAll(ctx, "")
+			_, _, err = storage.DeleteOwn(ctx, dir, "", IsSnapshotFile)
 		}
 		if err != nil {
 			errs = append(errs, fmt.Errorf("what is left of a savepoint at %s: %w", dir.URL(), err))

@@ -261,7 +261,7 @@ func TestSavepoint_UnfinishedFilesGo(t *testing.T) {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		t.Fatal(err)
 	}
-	left := filepath.Join(dir, ".tmp-0011223344556677-1-0-a_b")
+	left := filepath.Join(dir, ".tmp-ABCDEF234567-1-0-a_b")
 	if err := os.WriteFile(left, []byte("left"), 0o600); err != nil {
 		t.Fatal(err)
 	}

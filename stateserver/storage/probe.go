@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"regexp"
 )
 
 // probeSize is how many bytes Probe writes.
@@ -33,6 +34,11 @@ func Probe(ctx context.Context, s Storage) error {
 	}
 	return nil
 }
+
+var probeName = regexp.MustCompile(`^(probe|mark)-[0-9a-f]{16}$`)
+
+// IsProbe reports whether a file has a name that [Probe] or [PlantMark] gives.
+func IsProbe(name string) bool { return probeName.MatchString(name) }
 
 // markText is the contents of a mark.
 const markText = "Holdfast looks whether every node sees this directory. The file may be deleted when no job starts.\n"

@@ -52,9 +52,10 @@ type Storage interface {
 	// Delete removes a file. One that does not exist is no error.
 	Delete(ctx context.Context, name string) error
 
-	// DeleteAll removes everything below dir, unfinished files too, and dir itself
-	// where directories exist. A directory that does not exist is no error. Nobody
-	// may write below dir meanwhile.
+	// DeleteAll removes the files that List yields for dir, unfinished files, and the
+	// directories that are empty then, dir included. A directory that does not exist is
+	// no error. Nobody may write below dir meanwhile. Use [DeleteOwn] where somebody else
+	// may have put files there.
 	DeleteAll(ctx context.Context, dir string) error
 
 	// DeleteUnfinished removes what writers that are gone left below dir: unfinished

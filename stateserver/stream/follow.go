@@ -244,6 +244,10 @@ func (x *session) revoke(f facts) {
 			FencingToken: x.hold.token, Seq: v.LastSeq + 1, Error: v.Refusal}}})
 	case x.finished(v):
 		x.ackThrough(x.hold.state.lastSeq(v))
+	case v.Moved:
+		why := coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_UNSPECIFIED,
+			fmt.Sprintf("the job is rebalanced, and the subtask continues from checkpoint %d", v.LatestCompleted), "moved", "true")
+		x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Revoke{Revoke: &holdfastv1.Revoke{FencingToken: x.hold.token, Reason: why}}})
 	default:
 		x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Revoke{Revoke: &holdfastv1.Revoke{FencingToken: x.hold.token, Reason: f.jobReason}}})
 	}
@@ -316,7 +320,7 @@ func (x *session) tellOutcomes(v coordinator.SubtaskView) {
 		x.outputCompleted(v.LatestCompleted)
 		crashpoint.Hit(crashpoint.CompleteApplied)
 		x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_CheckpointComplete{CheckpointComplete: &holdfastv1.CheckpointComplete{
-			FencingToken: h.token, CheckpointId: v.LatestCompleted}}})
+			FencingToken: h.token, CheckpointId: v.LatestCompleted, CreatedTopicIds: v.CreatedTopicIDs}}})
 	}
 	if h.edges != nil {
 		h.edges.port.Decided(max(h.aborted, h.completed))

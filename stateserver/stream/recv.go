@@ -232,8 +232,11 @@ func (x *session) onSplitsFound(f *holdfastv1.SplitsFound) {
 		f = &holdfastv1.SplitsFound{OperatorUid: f.OperatorUid, Error: failure.TooLarge(fmt.Sprintf(
 			"the splits of source %q take %d bytes, at most %d are allowed; read fewer partitions", f.OperatorUid, n, raftstore.MaxPayload-link.CommandOverheadBytes))}
 	}
+	if x.node.ClusterVersion() < coordinator.Version8 {
+		f.CreatedTopics = nil
+	}
 	x.submit(&internalv1.Command{Command: &internalv1.Command_RecordSplits{RecordSplits: &internalv1.RecordSplits{
-		JobId: x.jobID, OperatorUid: f.OperatorUid, Splits: f.Splits, Error: failure.Clip(f.Error), TimeMs: x.node.Now().UnixMilli(),
+		JobId: x.jobID, OperatorUid: f.OperatorUid, Splits: f.Splits, CreatedTopics: f.CreatedTopics, Error: failure.Clip(f.Error), TimeMs: x.node.Now().UnixMilli(),
 	}}})
 }
 

@@ -55,6 +55,20 @@ var streams = slices.Concat([]scenario{
 		r.heartbeat(&simplev1.Heartbeat{})
 		r.await("the file to go", func() bool { return !there() })
 	}},
+	{"S3", "somebody else's file at the path of the file of readiness is left alone", func(r *rig) {
+		path := filepath.Join(r.t.TempDir(), "notes")
+		if err := os.WriteFile(path, []byte("mine"), 0o600); err != nil {
+			r.t.Fatal(err)
+		}
+		r.launch([]string{"HOLDFAST_READY_FILE=" + path})
+		r.connect(r.node)
+		r.logs("is not an empty file")
+		r.heartbeat(&simplev1.Heartbeat{Ready: true})
+		r.end(&simplev1.End{ExitStatus: 1, Reason: "STOPPED", Message: "stopped"})
+		r.exits(1)
+		left, _ := os.ReadFile(path)
+		r.want("the contents of the file", string(left), "mine")
+	}},
 	{"S4", "SIGTERM sends Stop, and calls are answered until End", func(r *rig) {
 		r.run()
 		r.op.Terminate()

@@ -1,10 +1,12 @@
 package kafka
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -16,7 +18,8 @@ import (
 )
 
 // prepare creates the topic where that is the job's affair, and looks whether it can be between two parts of a job.
-func (s *topicSource) prepare(ctx context.Context, log *slog.Logger) error {
+func (s *topicSource) prepare(ctx context.Context, options source.DiscoverOptions) error {
+	log := options.Logger
 	c, err := s.newClient(log)
 	if err != nil {
 		return err
@@ -30,6 +33,10 @@ func (s *topicSource) prepare(ctx context.Context, log *slog.Logger) error {
 	if s.topic.managed {
 		if err := s.create(ctx, c, admin); err != nil {
 			return err
+		}
+		// Also one that an earlier call created: its answer may have been lost with its stream.
+		if id := s.created.Load(); id != nil && options.Created != nil {
+			options.Created(s.topic.name, *id)
 		}
 	}
 	found, err := c.topics(ctx, s.topic.name)
@@ -60,10 +67,11 @@ func (s *topicSource) create(ctx context.Context, c *client, admin *kadm.Client)
 	}
 	keep, policy := "-1", "delete"
 	why, err := ask(ctx, c, "create the topic "+s.topic.name, func(ctx context.Context) (why error, _ error) {
-		_, err := admin.CreateTopic(ctx, int32(partitions), -1, map[string]*string{"retention.ms": &keep, "retention.bytes": &keep, "cleanup.policy": &policy}, s.topic.name)
+		made, err := admin.CreateTopic(ctx, int32(partitions), -1, map[string]*string{"retention.ms": &keep, "retention.bytes": &keep, "cleanup.policy": &policy}, s.topic.name)
 		var code *kerr.Error
 		switch {
 		case err == nil:
+			s.created.Store((*[16]byte)(&made.ID))
 			c.log.Info("created the topic between two parts of the job", "topic", s.topic.name, "partitions", partitions)
 		case errors.Is(err, kerr.TopicAlreadyExists):
 		case errors.As(err, &code) && !code.Retriable:
@@ -132,8 +140,20 @@ func (r *readRecords) note(now time.Time, positions []source.Position) (before [
 	return before
 }
 
-// delete deletes the records before some positions. What cannot be deleted now is the next time.
-func (r *topicReader) delete(splits []source.Split, before []source.Position) {
+// isCreated reports whether the job created the topic with this id.
+func isCreated(created [][]byte, id [16]byte) bool {
+	return slices.ContainsFunc(created, func(x []byte) bool { return bytes.Equal(x, id[:]) })
+}
+
+// warnNotCreated tells the user that records pile up in a managed topic.
+func (r *topicReader) warnNotCreated() {
+	warnOnce(r.log, fmt.Sprintf("Holdfast deletes neither the managed topic %s nor its records, because it has no record that this job created the topic. "+
+		"If the name is right, limit the topic's size with retention.ms, and delete the topic when the job is gone", r.source.topic.name))
+}
+
+// delete deletes the records before some positions, if these are of the topic that the job created. What cannot be deleted now is
+// the next time.
+func (r *topicReader) delete(splits []source.Split, before []source.Position, created [][]byte) {
 	ctx, cancel := context.WithTimeout(context.Background(), commitTimeout)
 	defer cancel()
 	admin, err := r.source.admin(r.log)
@@ -141,9 +161,15 @@ func (r *topicReader) delete(splits []source.Split, before []source.Position) {
 		return
 	}
 	defer admin.Close()
+	// Kafka deletes records by the name of their topic, which may have passed to another one since they were read.
+	topics, err := admin.ListTopics(ctx, r.source.topic.name)
+	id := [16]byte(topics[r.source.topic.name].ID)
+	if err != nil || !isCreated(created, id) {
+		return
+	}
 	offsets := kadm.Offsets{}
 	for i, p := range before {
-		if splits[i].Topic == r.source.topic.name && p.NextOffset > 0 {
+		if p.Origin.TopicID == id && p.NextOffset > 0 {
 			offsets.Add(kadm.Offset{Topic: splits[i].Topic, Partition: int32(splits[i].Partition), At: p.NextOffset})
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/sink"
@@ -42,7 +43,7 @@ func (t *Topic) WithPublisherProperties(p Properties) *Topic {
 // Managed returns the topic as one that the job looks after. It creates the topic if that does not exist, with as many partitions,
 // or with four for each subtask behind it if partitions is 0. Records stay until they have been read, and for an hour more
 // (WithRetention). The cluster deletes the topic with the state of the job, unless the job is at least once, or a savepoint of it may
-// need the topic.
+// need the topic. If the topic existed before the job, neither the topic nor its records are ever deleted.
 func (t *Topic) Managed(partitions int) *Topic {
 	c := *t
 	c.managed, c.partitions = true, partitions
@@ -105,12 +106,14 @@ type topicSource struct {
 	topic       *Topic
 	parallelism func() int
 	ended       func() bool
+	// created is the id that Kafka gave the topic when this process created it.
+	created atomic.Pointer[[16]byte]
 }
 
 // DiscoverSplits implements source.Source.
 func (s *topicSource) DiscoverSplits(ctx context.Context, options source.DiscoverOptions) ([]source.Split, error) {
 	if first := !options.NewAtFirstOffset || options.Restored; first {
-		if err := s.prepare(ctx, options.Logger); err != nil {
+		if err := s.prepare(ctx, options); err != nil {
 			return nil, err
 		}
 	}
@@ -138,6 +141,9 @@ type topicReader struct {
 	ends   map[TopicPartition]int64
 	// read is nil where the topic is not the job's to look after.
 	read *readRecords
+	// created are the ids of the topics that the job created, once told is set.
+	created [][]byte
+	told    bool
 }
 
 // Poll implements source.Reader.
@@ -164,13 +170,21 @@ func (r *topicReader) Poll(ctx context.Context, b *source.Batch, max int) error 
 	return io.EOF
 }
 
+// SetCreatedTopics implements source.TopicKeeper.
+func (r *topicReader) SetCreatedTopics(ids [][]byte) { r.created, r.told = ids, true }
+
 // CommitForDisplay implements source.Reader. What a completed checkpoint has read is not needed for long.
 func (r *topicReader) CommitForDisplay(positions []source.Position) {
 	r.reader.CommitForDisplay(positions)
 	if r.read == nil {
 		return
 	}
-	if before := r.read.note(time.Now(), positions); before != nil {
-		go r.delete(r.assigned(), before)
+	before := r.read.note(time.Now(), positions)
+	switch {
+	case len(positions) == 0 || !r.told:
+	case !isCreated(r.created, positions[0].Origin.TopicID):
+		r.warnNotCreated()
+	case before != nil:
+		go r.delete(r.assigned(), before, r.created)
 	}
 }

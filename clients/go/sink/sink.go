@@ -52,7 +52,8 @@ type Spec struct {
 	// Properties are for display and for telling two jobs apart. With ExactlyOnce they are
 	// those of the producer on the host.
 	Properties map[string]string
-	// Managed: the topics are there for this job alone. With ExactlyOnce the cluster deletes them together with its state.
+	// Managed: the topics are there for this job alone. With ExactlyOnce the cluster deletes those that the job created
+	// together with its state.
 	Managed bool
 }
 

@@ -155,7 +155,10 @@ type DiscoverOptions struct {
 	// WithoutGroup: the job leaves the state of an earlier one behind. What its consumer group has committed is that one's,
 	// and the source begins where it would without any.
 	WithoutGroup bool
-	Logger       *slog.Logger
+	// Created, if not nil, is called before DiscoverSplits returns, for each topic that the source has created for the job.
+	// The cluster records the id: see [TopicKeeper].
+	Created func(topic string, id [16]byte)
+	Logger  *slog.Logger
 }
 
 // OpenOptions tell a source what to read.
@@ -201,6 +204,13 @@ type SplitAdder interface {
 	//
 	// As of Open.
 	AddSplits(ctx context.Context, splits []Split) error
+}
+
+// TopicKeeper is a Reader that deletes records which were read, in topics that its job created and in no others.
+type TopicKeeper interface {
+	// SetCreatedTopics gives the ids that the cluster has recorded for the job. It is called whenever a checkpoint completes, by
+	// the goroutine of CommitForDisplay and before that.
+	SetCreatedTopics(ids [][]byte)
 }
 
 // HighWatermarker is a Reader that knows where its splits end.

@@ -483,6 +483,8 @@ class Attempt:
         elif kind == "barrier" and self.state is State.RUNNING:
             self.checkpoints.barrier(body)
         elif kind == "checkpoint_complete":
+            if isinstance(self.poller, Poller):
+                self.poller.set_created_topics(body.created_topic_ids)
             self.checkpoints.complete(body.checkpoint_id)
             self._covered = True
             if time.monotonic() - self._began >= REPORTS_FOR:

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import copy
 import threading
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from typing import Any
 
 from confluent_kafka import Consumer
@@ -148,6 +148,13 @@ class KafkaSource:
             return splits
         except Gone:
             return None
+
+    def created_topics(self) -> list[pb.CreatedTopic]:
+        """The topics that `discover` has created (4.12)."""
+        return []
+
+    def set_created_topics(self, ids: Collection[bytes]) -> None:
+        """Takes the ids of the topics whose records may be deleted. A plain source deletes none."""
 
     def open(
         self, uid: str, splits: list[pb.Split], checkpoints: bool, stopped: threading.Event, accept_gap: bool = False

@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import threading
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from typing import Any
 
 from ._proto import job_pb2 as job
@@ -131,6 +131,9 @@ class Poller(threading.Thread):
     def add(self, splits: list[pb.Split]) -> None:
         """Takes splits that were found later (4.7)."""
         self._added.extend(self.positions.add(splits))
+
+    def set_created_topics(self, ids: Collection[bytes]) -> None:
+        self._source.set_created_topics(ids)
 
     def commit(self, positions: list[job.Position]) -> None:
         """Commits for display. Before the reader is open there is nothing to commit with."""

@@ -6,6 +6,7 @@ import contextlib
 import math
 import os
 import socket
+import stat
 import threading
 import time
 from typing import Any
@@ -93,7 +94,7 @@ class Probe:
                 continue
             try:
                 if ready:
-                    open(self._file, "wb").close()
+                    open(self._file, "ab").close()
                 else:
                     self._remove()
             except OSError:
@@ -103,7 +104,11 @@ class Probe:
             self._remove()
 
     def _remove(self) -> None:
+        """Removes the file. It is always empty, so anything else at its path is somebody else's."""
         with contextlib.suppress(FileNotFoundError):
+            found = os.lstat(self._file)
+            if not stat.S_ISREG(found.st_mode) or found.st_size:
+                raise OSError(f"{self._file} exists and is not an empty file, so Holdfast did not create it; name another path")
             os.remove(self._file)
 
 

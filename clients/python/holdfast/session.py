@@ -362,6 +362,7 @@ class Session:
             self.log.error("the partitions of the source %s were not found: %s", ask.operator_uid, error)
             reason = getattr(error, "reason", errors.ERROR_REASON_EXTERNAL)
             found.error.CopyFrom(errors.Error(reason=reason, message=str(error), metadata=getattr(error, "metadata", {})))
+        found.created_topics.extend(source.created_topics())
         stream.send(pb.OperatorMessage(splits_found=found))
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import threading
 import time
 from collections import deque
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any
 
 from confluent_kafka import KafkaError, KafkaException, TopicPartition
@@ -15,7 +15,7 @@ from ._proto import job_pb2 as job
 from ._proto import operator_pb2 as pb
 from .errors import Failure
 from .kafka import KafkaSource
-from .kafkaclient import Client
+from .kafkaclient import Client, topic_id
 from .kafkaoutage import Gone
 from .kafkareader import Reader
 from .kafkasink import DeliveryGuarantee, KafkaSink
@@ -25,6 +25,7 @@ from .recorderrors import CONNECTION
 
 COMPRESSION = "compression.type"
 STEPS = 16  # positions that are remembered until their records may go
+ID_TRIES = 20
 REFUSED = (KafkaError.TOPIC_AUTHORIZATION_FAILED, KafkaError.CLUSTER_AUTHORIZATION_FAILED)
 WRONG = (
     *REFUSED, KafkaError.INVALID_PARTITIONS, KafkaError.INVALID_REPLICATION_FACTOR, KafkaError.INVALID_CONFIG,
@@ -41,7 +42,8 @@ class KafkaTopic:
     The topic has to exist, unless it is `managed`: then the job creates it, with as many `partitions`, or with four for each
     subtask behind it. Records stay until they have been read, and for `retention_ms` more: for as long a savepoint can be
     restored, and a copy of the job can be behind. The cluster deletes the topic with the state of the job, unless the job is
-    AT_LEAST_ONCE, or a savepoint of it may need the topic."""
+    AT_LEAST_ONCE, or a savepoint of it may need the topic. If the topic existed before the job, neither the topic nor its
+    records are ever deleted."""
 
     def __init__(
         self, name: str, properties: Mapping[str, Any], publisher_properties: Mapping[str, Any] | None = None, *,
@@ -72,14 +74,22 @@ class TopicSource(KafkaSource):
     def __init__(self, topic: KafkaTopic, properties: Mapping[str, Any]) -> None:
         super().__init__(topic.name, properties, starting_offsets=KafkaOffsetsInitializer.earliest())
         self.topic = topic
+        self.created_id = b""  # of the topic, if this process created it
+        self.recorded_ids: Collection[bytes] | None = None  # of the topics that the job created, once the cluster has told
 
     def discover(self, ask: pb.DiscoverSplits, stopped: threading.Event) -> list[pb.Split] | None:
         if not ask.request_id:  # else it is only asked again
             try:
-                TopicClient(self, stopped, ask.operator_uid).prepare(self.topic, self.parallelism)
+                TopicClient(self, stopped, ask.operator_uid).prepare(self)
             except Gone:
                 return None
         return super().discover(ask, stopped)
+
+    def created_topics(self) -> list[pb.CreatedTopic]:
+        return [pb.CreatedTopic(topic=self.topic.name, topic_id=self.created_id)] if self.created_id else []
+
+    def set_created_topics(self, ids: Collection[bytes]) -> None:
+        self.recorded_ids = tuple(ids)
 
     def open(
         self, uid: str, splits: list[pb.Split], checkpoints: bool, stopped: threading.Event, accept_gap: bool = False
@@ -90,11 +100,13 @@ class TopicSource(KafkaSource):
 class TopicClient(Client):
     """Looks after a topic."""
 
-    def prepare(self, topic: KafkaTopic, parallelism: int) -> None:
+    def prepare(self, source: TopicSource) -> None:
         """Creates the topic if that is the job's affair, and looks whether it can be between two parts of a job."""
-        if topic.managed:
-            self.ask(self._create, topic, topic.partitions or 4 * parallelism)
+        topic, parallelism = source.topic, source.parallelism
+        created = topic.managed and self.ask(self._create, topic, topic.partitions or 4 * parallelism)
         (found,) = self.look_at([topic.name]).values()
+        if created:
+            source.created_id = found.id or self._wait_for_id(topic.name)  # librdkafka drops the id that CreateTopics returned
         if found.partitions < parallelism:
             self.log.warning(
                 "the topic %s between two parts of the job has %d partitions, and %d subtasks read it: some of these have "
@@ -102,11 +114,13 @@ class TopicClient(Client):
             )
         self._check_config(topic.name)
 
-    def _create(self, topic: KafkaTopic, partitions: int) -> None:
+    def _create(self, topic: KafkaTopic, partitions: int) -> bool:
+        """Creates the topic; returns False if it exists."""
         config = {"retention.ms": "-1", "retention.bytes": "-1", "cleanup.policy": "delete"}
         try:
             self.results(self._admin.create_topics([NewTopic(topic.name, partitions, -1, config=config)]))
             self.log.info("created the topic %s between two parts of the job, with %d partitions", topic.name, partitions)
+            return True
         except KafkaException as error:
             code = error.args[0].code()
             if code in REFUSED:
@@ -116,6 +130,15 @@ class TopicClient(Client):
                 raise Failure(f"create the topic {topic.name!r}: {error.args[0].str()}") from None
             if code != KafkaError.TOPIC_ALREADY_EXISTS:
                 raise
+            return False
+
+    def _wait_for_id(self, name: str) -> bytes:
+        """The id of a topic so new that not all brokers know it yet; empty where Kafka tells none."""
+        for _ in range(ID_TRIES):
+            time.sleep(0.1)
+            if found := self._ids([name]).get(name):
+                return found
+        return b""
 
     def _check_config(self, name: str) -> None:
         """Refuses a topic that loses records silently. A program that may not look at the configuration is not told."""
@@ -137,10 +160,18 @@ class TopicClient(Client):
             )
 
     def delete(self, positions: list[job.Position]) -> None:
-        """Deletes the records before positions, without waiting. What cannot be deleted now is the next time."""
-        before = [TopicPartition(p.topic, p.partition, p.next_offset) for p in positions if p.next_offset > 0]
-        for future in self._admin.delete_records(before).values() if before else ():
-            future.add_done_callback(lambda done: self._refused(done.exception()))
+        """Deletes the records before positions of one topic, without waiting. What cannot be deleted now is the next time."""
+        name, read_id = positions[0].topic, positions[0].topic_id
+        before = [TopicPartition(name, p.partition, p.next_offset) for p in positions if p.next_offset > 0]
+
+        def delete_if_same(described: Any) -> None:
+            # Kafka deletes records by the name of their topic, which may have passed to another one since they were read.
+            if described.exception() is None and topic_id(described.result()) == read_id:
+                for future in self._admin.delete_records(before).values():
+                    future.add_done_callback(lambda done: self._refused(done.exception()))
+
+        for answer in self.describe([name] if before else []).values():
+            answer.add_done_callback(delete_if_same)
 
     def _refused(self, error: BaseException | None) -> None:
         if isinstance(error, KafkaException) and error.args[0].code() in REFUSED:
@@ -152,6 +183,7 @@ class TopicReader(Reader):
 
     def __init__(self, source: TopicSource, client: TopicClient, splits: list[pb.Split], commits: bool, accept_gap: bool) -> None:
         self._source, self._looks_after, self._at_end = source, client, False
+        self._warned = False
         self._read: deque[tuple[float, list[job.Position]]] = deque()
         super().__init__(client, splits, commits, accept_gap)
 
@@ -165,7 +197,16 @@ class TopicReader(Reader):
     def commit(self, positions: list[job.Position]) -> None:
         super().commit(positions)
         topic, now, before = self._source.topic, time.monotonic(), None
-        if not topic.managed:
+        if not topic.managed or not positions or self._source.recorded_ids is None:
+            return
+        if positions[0].topic_id not in self._source.recorded_ids:
+            if not self._warned:
+                self._looks_after.log.warning(
+                    "Holdfast deletes neither the managed topic %s nor its records, because it has no record that this job "
+                    "created the topic. If the name is right, limit the topic's size with retention.ms, and delete the topic "
+                    "when the job is gone", topic.name,
+                )
+            self._warned = True
             return
         if not self._read or now - self._read[-1][0] >= topic.retention / STEPS:
             self._read.append((now, positions))

@@ -177,3 +177,14 @@ def test_probes_over_http(monkeypatch):
         assert urllib.request.urlopen(f"http://{address}/", timeout=5).status == 200
     finally:
         probe.close()
+
+
+def test_ready_file_of_somebody_else_is_left_alone(tmp_path, monkeypatch):
+    notes, link = tmp_path / "notes", tmp_path / "link"
+    notes.write_text("mine")
+    link.symlink_to(notes)
+    for path in (notes, link):
+        monkeypatch.setenv("HOLDFAST_READY_FILE", str(path))
+        with pytest.raises(hf.ExecutionError, match="is not an empty file"):
+            readiness.Probe(readiness.Readiness())
+        assert path.read_text() == "mine"

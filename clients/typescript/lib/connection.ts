@@ -1,6 +1,6 @@
 // The thread that has the stream. It answers heartbeats and probes and finds another node, whatever user code does meanwhile.
 import { once } from "node:events"
-import { readFileSync, rmSync, writeFileSync } from "node:fs"
+import { lstatSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { createServer } from "node:http"
 import * as http2 from "node:http2"
 import * as net from "node:net"
@@ -35,8 +35,14 @@ let send: ((message: Uint8Array) => void) | undefined
 
 function setReady(now: boolean): void {
   ready = now
-  if (readyFile && now) writeFileSync(readyFile, "")
-  else if (readyFile) rmSync(readyFile, { force: true })
+  if (!readyFile) return
+  // The file is always empty, so anything else at its path is somebody else's.
+  const found = lstatSync(readyFile, { throwIfNoEntry: false })
+  if (found && (!found.isFile() || found.size > 0)) {
+    const text = `HOLDFAST_READY_FILE: ${readyFile} exists and is not an empty file, so Holdfast did not create it; name another path`
+    tell({ log: { level: "WARN", text } })
+  } else if (now) writeFileSync(readyFile, "")
+  else rmSync(readyFile, { force: true })
 }
 
 function finish(end: End): never {

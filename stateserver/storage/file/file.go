@@ -16,9 +16,6 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// tempPrefix begins the name of a file that is not finished.
-const tempPrefix = ".tmp-"
-
 // Scheme is file://.
 type Scheme struct {
 	// NoFsync leaves out waiting for the disk. For tests and benchmarks.

@@ -9,9 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// A directory with deleted files that an NFS client keeps for their readers counts as
-// deleted, and with any other file as what it is.
-func TestOnlyOpenOnes(t *testing.T) {
+// A deleted file that an NFS client keeps for its readers stays, and is no error.
+func TestDeleteAll_LeavesOpenOnes(t *testing.T) {
 	dir := t.TempDir()
 	root, err := os.OpenRoot(dir)
 	if err != nil {
@@ -28,16 +27,13 @@ func TestOnlyOpenOnes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if f.onlyOpenOnes("chk-1") {
-		t.Error("a directory that is not there has open files")
-	}
 	add("chk-1/output/.nfs0001")
-	if !f.onlyOpenOnes("chk-1") {
-		t.Error("a deleted file that is open keeps its directory")
-	}
 	add("chk-1/1-1-1-a")
-	if f.onlyOpenOnes("chk-1") {
-		t.Error("a file that could not be deleted is taken for a deleted one")
+	if err := f.DeleteAll(t.Context(), "chk-1"); err != nil {
+		t.Fatal(err)
+	}
+	if left, err := filepath.Glob(filepath.Join(dir, "chk-1", "*")); err != nil || len(left) != 1 || filepath.Base(left[0]) != "output" {
+		t.Errorf("%v are left (%v)", left, err)
 	}
 }
 

@@ -2,14 +2,12 @@ package file
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"io"
 	"io/fs"
 	"iter"
 	"os"
 	"path"
-	"strings"
 	"syscall"
 	"time"
 
@@ -103,11 +101,14 @@ func (f *files) List(ctx context.Context, dir string) iter.Seq2[storage.FileInfo
 }
 
 // walk visits the regular files below dir until visit says false. What vanishes
-// meanwhile is left out, and so are other files with a dot before their name than
-// unfinished ones: those of the file system, like .nfs0001, which nobody may delete.
+// meanwhile is left out, and so are symbolic links and hidden files like .nfs0001:
+// Holdfast did not create them.
 func (f *files) walk(ctx context.Context, op, dir string, visit func(info storage.FileInfo, temporary bool) (bool, error)) error {
 	if err := f.checkSub(op, dir); err != nil {
 		return err
+	}
+	if dir != "" && f.isLink(f.at(dir)) {
+		return nil
 	}
 	dirs := []string{dir}
 	for len(dirs) > 0 {
@@ -121,8 +122,8 @@ func (f *files) walk(ctx context.Context, op, dir string, visit func(info storag
 			return f.wrap(op, d, err)
 		}
 		for _, e := range entries {
-			name, temporary := path.Join(d, e.Name()), strings.HasPrefix(e.Name(), tempPrefix)
-			if !temporary && strings.HasPrefix(e.Name(), ".") {
+			name, temporary := path.Join(d, e.Name()), storage.IsUnfinished(e.Name())
+			if storage.IsHidden(e.Name()) {
 				continue
 			}
 			if e.IsDir() {
@@ -186,61 +187,67 @@ func (f *files) DeleteAll(ctx context.Context, dir string) error {
 	}
 	at := f.at(dir)
 	defer f.forget(at)
-	if at == "." {
-		return f.wrap("delete", dir, f.removeEntries())
-	}
 	if err := f.removeAll(at); err != nil {
 		return f.wrap("delete", dir, err)
 	}
-	err := f.syncDir(path.Dir(at))
-	if errors.Is(err, fs.ErrNotExist) {
-		err = nil
-	}
-	return f.wrap("delete", dir, err)
+	return f.wrap("delete", dir, unlessGone(f.syncDir(path.Dir(at))))
 }
 
-// removeAll removes a directory although a writer that has not heard yet that it is
-// replaced may add files meanwhile. What an NFS client keeps of a deleted file that
-// somebody has open is left: it goes with the last reader.
-func (f *files) removeAll(name string) error {
-	var err error
+// removeAll removes a directory, although a writer that has not heard yet that it is
+// replaced may add files meanwhile.
+func (f *files) removeAll(dir string) (err error) {
+	if f.isLink(dir) {
+		return nil
+	}
 	for range 10 {
-		if err = f.root.RemoveAll(name); !errors.Is(err, syscall.ENOTEMPTY) {
+		if _, err = f.removeTree(dir); !errors.Is(err, syscall.ENOTEMPTY) {
 			break
 		}
 	}
-	if err != nil && f.onlyOpenOnes(name) {
+	return err
+}
+
+// removeTree removes a directory with its files, and reports whether it stays. Symbolic
+// links and hidden files stay, with the directories above them. So does the root, which
+// is the operator's.
+func (f *files) removeTree(dir string) (stays bool, err error) {
+	entries, err := fs.ReadDir(f.root.FS(), dir)
+	if err != nil {
+		return false, unlessGone(err)
+	}
+	stays = dir == "."
+	for _, e := range entries {
+		name, kept := path.Join(dir, e.Name()), false
+		switch {
+		case storage.IsHidden(e.Name()), !e.IsDir() && !e.Type().IsRegular():
+			kept = true
+		case e.IsDir():
+			kept, err = f.removeTree(name)
+		default:
+			err = unlessGone(f.root.Remove(name))
+		}
+		if err != nil {
+			return false, err
+		}
+		stays = stays || kept
+	}
+	if stays {
+		return true, unlessGone(f.syncDir(dir))
+	}
+	return false, unlessGone(f.root.Remove(dir))
+}
+
+func unlessGone(err error) error {
+	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	return err
 }
 
-// onlyOpenOnes tells whether all files below a directory are deleted ones that an NFS
-// client keeps as .nfs and a number, and there is one.
-func (f *files) onlyOpenOnes(dir string) bool {
-	found := false
-	err := fs.WalkDir(f.root.FS(), dir, func(_ string, e fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return err
-		case e.IsDir():
-			return nil
-		case !strings.HasPrefix(e.Name(), ".nfs"):
-			return fs.ErrExist
-		}
-		found = true
-		return nil
-	})
-	return err == nil && found
-}
-
-// removeEntries empties the root, which itself stays: it is the operator's.
-func (f *files) removeEntries() error {
-	entries, err := f.readDir("")
-	for _, e := range entries {
-		err = errors.Join(err, f.removeAll(e.Name()))
-	}
-	return errors.Join(err, f.syncDir("."))
+// isLink reports whether a path below the root is a symbolic link.
+func (f *files) isLink(at string) bool {
+	info, err := f.root.Lstat(at)
+	return err == nil && info.Mode()&fs.ModeSymlink != 0
 }
 
 // DeleteUnfinished removes files of writers that are gone.
@@ -260,10 +267,4 @@ func (f *files) DeleteUnfinished(ctx context.Context, dir string, before time.Ti
 		return true, f.wrap("delete", info.Name, err)
 	})
 	return deleted, err
-}
-
-// unfinished is where a file is written until it is committed: beside its place, so
-// that a rename is all that is left, under a name that nobody lists.
-func unfinished(dest string) string {
-	return path.Join(path.Dir(dest), tempPrefix+rand.Text()[:12]+"-"+path.Base(dest))
 }

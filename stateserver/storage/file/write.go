@@ -31,7 +31,7 @@ func (f *files) Create(ctx context.Context, name string) (storage.Writer, error)
 		return nil, f.wrap("write", name, err)
 	}
 	dest := f.at(name)
-	temp := unfinished(dest)
+	temp := storage.UnfinishedPath(dest)
 	file, err := f.createIn(path.Dir(dest), temp)
 	if err != nil {
 		return nil, f.wrap("write", name, err)

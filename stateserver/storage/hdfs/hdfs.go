@@ -19,9 +19,6 @@ import (
 )
 
 const (
-	// tempPrefix begins the name of a file that is not finished.
-	tempPrefix = ".tmp-"
-
 	defaultPort = "8020"
 
 	dirMode, fileMode = 0o750, 0o644

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"iter"
 	"path"
-	"strings"
 	"time"
 
 	"github.com/colinmarc/hdfs/v2"
@@ -122,8 +121,8 @@ func (t *tree) walk(ctx context.Context, op, dir string, visit func(info storage
 			return t.wrap(op, d, err)
 		}
 		for _, e := range entries {
-			name, temporary := path.Join(d, e.Name()), strings.HasPrefix(e.Name(), tempPrefix)
-			if !temporary && strings.HasPrefix(e.Name(), ".") {
+			name, temporary := path.Join(d, e.Name()), storage.IsUnfinished(e.Name())
+			if storage.IsHidden(e.Name()) {
 				continue // no name of ours, and nobody could delete it by it
 			}
 			if e.IsDir() {
@@ -163,16 +162,43 @@ func (t *tree) DeleteAll(ctx context.Context, dir string) error {
 	if err := ctx.Err(); err != nil {
 		return t.wrap("delete", dir, err)
 	}
-	at := t.at(dir)
-	if at != "/" {
-		return t.wrap("delete", dir, t.client.RemoveAll(at))
-	}
-	// The root of the file system cannot be removed; its entries can.
-	entries, err := t.client.ReadDir(at)
-	for _, e := range entries {
-		err = errors.Join(err, t.client.RemoveAll(path.Join(at, e.Name())))
-	}
+	_, err := t.removeTree(t.at(dir))
 	return t.wrap("delete", dir, err)
+}
+
+// removeTree removes a directory with its files, and reports whether it stays. Hidden files stay, with the directories above them.
+// So does the root of the file system.
+func (t *tree) removeTree(dir string) (stays bool, err error) {
+	entries, err := t.client.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	stays = dir == "/"
+	var files []string
+	for _, e := range entries {
+		name, kept := path.Join(dir, e.Name()), false
+		switch {
+		case storage.IsHidden(e.Name()):
+			kept = true
+		case e.IsDir():
+			if kept, err = t.removeTree(name); err != nil {
+				return false, err
+			}
+		default:
+			files = append(files, name)
+		}
+		stays = stays || kept
+	}
+	if !stays {
+		return false, t.client.RemoveAll(dir) // one call for all of its files
+	}
+	for _, name := range files {
+		err = errors.Join(err, t.client.RemoveAll(name))
+	}
+	return true, err
 }
 
 // DeleteUnfinished removes files of writers that are gone. The name node tells of an

@@ -2,7 +2,6 @@ package hdfs
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"io/fs"
 	"os"
@@ -40,7 +39,7 @@ func (t *tree) Create(ctx context.Context, name string) (storage.Writer, error) 
 		return nil, t.wrap("write", name, err)
 	}
 	dest := t.at(name)
-	temp := path.Join(path.Dir(dest), tempPrefix+rand.Text()[:12]+"-"+path.Base(dest))
+	temp := storage.UnfinishedPath(dest)
 	if err := t.client.MkdirAll(path.Dir(dest), dirMode); err != nil {
 		return nil, t.wrap("write", name, err)
 	}

@@ -50,6 +50,7 @@ func Run(t *testing.T, c Config) {
 		{"List", list},
 		{"Delete", deletes},
 		{"DeleteAll", deleteAll},
+		{"DeleteOwn", deleteOwn},
 		{"DeleteUnfinished", deleteUnfinished},
 		{"Names", names},
 		{"Cancel", cancels},
@@ -342,6 +343,19 @@ func deleteAll(t *testing.T, _ Config, s storage.Storage) {
 	wantListed(t, s, "")
 	Write(t, s, "new/f", nil)
 	wantListed(t, s, "", "new/f")
+}
+
+func deleteOwn(t *testing.T, _ Config, s storage.Storage) {
+	for _, name := range []string{"a/own", "a/b/own", "a/b/theirs", "ab/own", "c/own"} {
+		Write(t, s, name, nil)
+	}
+	for dir, want := range map[string][2]int{"a": {2, 1}, "c": {1, 0}} {
+		deleted, others, err := storage.DeleteOwn(t.Context(), s, dir, func(name string) bool { return strings.HasSuffix(name, "/own") })
+		if err != nil || [2]int{deleted, len(others)} != want {
+			t.Errorf("in %s %d files are deleted and %q stay (%v), want %v", dir, deleted, others, err, want)
+		}
+	}
+	wantListed(t, s, "", "a/b/theirs", "ab/own")
 }
 
 func deleteUnfinished(t *testing.T, c Config, s storage.Storage) {

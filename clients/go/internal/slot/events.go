@@ -117,6 +117,7 @@ func (a *attempt) handleCurrent(msg *holdfastv1.HostMessage) error {
 		return a.outputKept(m.SinkAck.GetThroughOutputSeq())
 	case *holdfastv1.HostMessage_CheckpointComplete:
 		crashpoint.Hit(crashpoint.CompleteReceived)
+		a.poller.setCreatedTopics(m.CheckpointComplete.GetCreatedTopicIds())
 		a.decided(m.CheckpointComplete.GetCheckpointId())
 	case *holdfastv1.HostMessage_CheckpointAborted:
 		a.aborted(m.CheckpointAborted.GetCheckpointId())
@@ -125,7 +126,11 @@ func (a *attempt) handleCurrent(msg *holdfastv1.HostMessage) error {
 	case *holdfastv1.HostMessage_Watermark:
 		a.watermarkCame(m.Watermark)
 	case *holdfastv1.HostMessage_Revoke:
-		a.log.Warn("revoked", "reason", m.Revoke.GetReason().GetMessage())
+		if why := m.Revoke.GetReason(); why.GetMetadata()["moved"] != "" {
+			a.log.Info(why.GetMessage())
+		} else {
+			a.log.Warn("revoked", "reason", why.GetMessage())
+		}
 		return a.end()
 	case *holdfastv1.HostMessage_Refused:
 		if m.Refused.GetError().GetReason() == holdfastv1.ErrorReason_ERROR_REASON_VALUE_TOO_LARGE {

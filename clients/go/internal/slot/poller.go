@@ -154,6 +154,16 @@ func (p *poller) giveBack(b *polled) {
 	}
 }
 
+// setCreatedTopics tells a reader that deletes records which topics the job created.
+func (p *poller) setCreatedTopics(ids [][]byte) {
+	if !p.usable {
+		return
+	}
+	if keeper, ok := p.reader.(source.TopicKeeper); ok {
+		keeper.SetCreatedTopics(ids)
+	}
+}
+
 // commitForDisplay does nothing before the reader is open. Of splits that it was not given yet
 // nothing is read, and a later checkpoint has them too.
 func (p *poller) commitForDisplay(positions []source.Position) {

@@ -7,6 +7,7 @@ import io.holdfast.simple.v1.*;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
@@ -130,11 +131,22 @@ public final class Session {
 
     private void showReady(boolean ready) {
         String file = variable("HOLDFAST_READY_FILE");
+        if (file.isEmpty()) {
+            return;
+        }
+        Path path = Path.of(file);
         try {
-            if (!file.isEmpty() && ready) {
-                Files.writeString(Path.of(file), "");
-            } else if (!file.isEmpty()) {
-                Files.deleteIfExists(Path.of(file));
+            // The file is always empty, so anything else at its path is somebody else's.
+            if (Files.exists(path, LinkOption.NOFOLLOW_LINKS)
+                    && (!Files.isRegularFile(path, LinkOption.NOFOLLOW_LINKS) || Files.size(path) > 0)) {
+                LOG.warn(
+                        "HOLDFAST_READY_FILE: {} exists and is not an empty file, so Holdfast did not create it;"
+                                + " name another path",
+                        file);
+            } else if (ready) {
+                Files.writeString(path, "");
+            } else {
+                Files.deleteIfExists(path);
             }
         } catch (IOException e) {
             LOG.warn("HOLDFAST_READY_FILE cannot be changed: {}", e.toString());

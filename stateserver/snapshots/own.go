@@ -1,0 +1,33 @@
+package snapshots
+
+import (
+	"regexp"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/stateserver/storage"
+)
+
+// Holdfast names its directories by the id of their job or cluster. People may still put files there, so a deletion that no manifest
+// guides takes only files with the names that Holdfast gives.
+
+const (
+	number = `(0|[1-9][0-9]*)`
+	// snapshotFile matches the manifest, state, records in flight and copied output.
+	snapshotFile = `(` + storage.MetadataName + `|` + number + `-` + number + `-[^/]+|` + number + `\.` + coordinator.InFlightFormat + `|` +
+		outputDir + `/[0-9a-f]{12}-` + number + `)`
+)
+
+var (
+	snapshotFiles  = regexp.MustCompile(`^` + snapshotFile + `$`)
+	jobFiles       = regexp.MustCompile(`^(chk-` + number + `/` + snapshotFile + `|` + coordinator.SharedDir + `(` + number + `-){3}[^/]+)$`)
+	savepointFiles = regexp.MustCompile(`^savepoint-[^/]+-[0-9a-f]{12}/` + snapshotFile + `$`)
+)
+
+// IsSnapshotFile reports whether Holdfast writes files of this name into the directory of a checkpoint or savepoint.
+func IsSnapshotFile(name string) bool { return snapshotFiles.MatchString(name) }
+
+// IsJobFile reports whether Holdfast writes files of this name below the checkpoint directory of a job.
+func IsJobFile(name string) bool { return jobFiles.MatchString(name) }
+
+// IsSavepointFile reports whether Holdfast writes files of this name below a directory for savepoints.
+func IsSavepointFile(name string) bool { return savepointFiles.MatchString(name) }

@@ -1,0 +1,50 @@
+package storage
+
+import (
+	"context"
+	"crypto/rand"
+	"path"
+	"regexp"
+	"strings"
+)
+
+// DeleteOwn deletes the files below dir for which own reports true, and returns their number. If there are no others, it also
+// removes unfinished files and the directories. Otherwise it returns the names of the others, which stay. Names are relative to s.
+func DeleteOwn(ctx context.Context, s Storage, dir string, own func(name string) bool) (deleted int, others []string, err error) {
+	all, err := ListAll(ctx, s, dir)
+	if err != nil {
+		return 0, nil, err
+	}
+	var names []string
+	for _, f := range all {
+		if CheckName(f.Name) == nil && own(f.Name) {
+			names = append(names, f.Name)
+		} else {
+			others = append(others, f.Name)
+		}
+	}
+	if len(others) == 0 {
+		return len(names), nil, s.DeleteAll(ctx, dir)
+	}
+	for _, name := range names {
+		if err := s.Delete(ctx, name); err != nil {
+			return deleted, others, err
+		}
+		deleted++
+	}
+	return deleted, others, nil
+}
+
+var unfinishedName = regexp.MustCompile(`^\.tmp-[A-Z2-7]{12}-.`)
+
+// UnfinishedPath returns a new path at which a file system keeps a file until it is committed. The path is beside dest, so that a
+// rename commits the file, and is hidden from listings.
+func UnfinishedPath(dest string) string {
+	return path.Join(path.Dir(dest), ".tmp-"+rand.Text()[:12]+"-"+path.Base(dest))
+}
+
+// IsUnfinished reports whether the last element of a path was made by [UnfinishedPath].
+func IsUnfinished(element string) bool { return unfinishedName.MatchString(element) }
+
+// IsHidden reports whether the last element of a path is that of a hidden file or directory which Holdfast did not create.
+func IsHidden(element string) bool { return strings.HasPrefix(element, ".") && !IsUnfinished(element) }
