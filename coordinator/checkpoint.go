@@ -45,7 +45,7 @@ func (m *Machine) begin(index uint64, j jobState, c *internalv1.BeginCheckpoint,
 	absent := m.absentFrom(j, c)
 	id := m.beginPending(j, &holdfastv1.Checkpoint{Trigger: c.Trigger, TriggeredMs: c.TimeMs, Kind: c.Kind, Then: c.Then, SavepointDirectory: directory})
 	j.Stopping, j.StopCancels = stops(j.Pending), stops(j.Pending) && c.Cancel
-	m.markLeaving(j, c.StoppingNodeIds)
+	m.markLeaving(j, c)
 	m.touch(j)
 	forSubtasks(j, func(v vertexState, st subtaskState) {
 		if st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED {
@@ -192,7 +192,7 @@ func (m *Machine) complete(j jobState, timeMs int64) {
 	if isCut(p) || seeks {
 		m.handsOver = append(m.handsOver, j)
 	}
-	if p.Trigger == holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_NODE_STOPS {
+	if p.Trigger == holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_NODE_STOPS || anyLeavesAt(j, p.Id) {
 		m.drained = append(m.drained, j)
 	}
 	if first {

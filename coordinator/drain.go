@@ -10,6 +10,7 @@ import (
 
 // An attempt that ends with its stream leaves a node that stops at a checkpoint: it stands still at the cut, with its region, and the entry
 // that completes the checkpoint ends it. So the next attempt processes no record again. It came with cluster version 7.
+// From version 8 on subtasks that the driver moves to another node or process leave in the same way.
 
 // drainRetry is the least time between two such checkpoints of a job.
 const drainRetry = time.Second
@@ -22,14 +23,23 @@ func (m *Machine) leavesAtCheckpoint(ref subtaskRef) bool {
 }
 
 // markLeaving notes which attempts end with the checkpoint that has just begun.
-func (m *Machine) markLeaving(j jobState, nodes []string) {
+func (m *Machine) markLeaving(j jobState, c *internalv1.BeginCheckpoint) {
+	mayMove := gateOpen(Version8, m.ClusterVersion()) && j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING
 	forSubtasks(j, func(v vertexState, st subtaskState) {
-		if st.LeavesAt == j.Pending.Id || !slices.Contains(nodes, st.NodeId) || !m.leavesAtCheckpoint(subtaskRef{j, v, st}) {
+		stops := slices.Contains(c.StoppingNodeIds, st.NodeId) && m.leavesAtCheckpoint(subtaskRef{j, v, st})
+		moves := mayMove && slices.Contains(c.MovingSubtaskIds, st.Id) && st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING
+		if st.LeavesAt == j.Pending.Id || !stops && !moves {
 			return
 		}
 		st.LeavesAt = j.Pending.Id
 		forRegion(j, v, func(_ vertexState, other subtaskState) { other.LeavesAt = j.Pending.Id })
 	})
+}
+
+// anyLeavesAt reports whether an attempt ends with a checkpoint.
+func anyLeavesAt(j jobState, checkpoint uint64) (found bool) {
+	forSubtasks(j, func(_ vertexState, st subtaskState) { found = found || st.LeavesAt == checkpoint })
+	return found
 }
 
 // thenOf is what a subtask does after its cut of the pending checkpoint.
@@ -47,9 +57,11 @@ func (m *Machine) endLeaving(index uint64) {
 			continue
 		}
 		done := finishedForGood(j)
+		moved := completedCheckpoint(j).GetTrigger() == holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_PERIODIC
 		forSubtasks(j, func(v vertexState, st subtaskState) {
 			if st.LeavesAt == j.LatestCompleted && st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_FAILED && !done(v, st) {
 				m.fence(index, st, holdfastv1.SubtaskStatus_SUBTASK_STATUS_WAITING)
+				st.Moved = moved
 			}
 		})
 		m.settleStatus(j)

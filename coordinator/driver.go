@@ -104,6 +104,7 @@ type jobTimers struct {
 	drainBegin   time.Time // and for a node that stops
 	mayScale     bool      // the parallelism of an operator is left to the cluster
 	fits         fit
+	balance      balance
 	waitsSince   time.Time // since when not every subtask runs; zero: all do
 	// progress has that of restores and uploads, by subtask.
 	progress map[uint64]progress
@@ -116,7 +117,7 @@ func NewDriver(cfg DriverConfig, now time.Time) *Driver {
 	cfg.AgentTimeout = max(cfg.AgentTimeout, cfg.SessionTimeout)
 	return &Driver{
 		cfg: cfg, since: now, reports: map[string]report{}, missing: map[string]time.Time{},
-		jobs: map[string]*jobTimers{}, there: map[string]*presence{}, agents: agentWatch{beside: map[string]beside{}, back: map[string]time.Time{}}, spread: spread{asked: map[string]asked{}, looked: map[string]time.Time{}},
+		jobs: map[string]*jobTimers{}, there: map[string]*presence{}, agents: agentWatch{beside: map[string]beside{}, back: map[string]time.Time{}}, spread: spread{asked: map[string]asked{}, looked: map[string]time.Time{}, excess: map[string]int{}},
 	}
 }
 
@@ -176,6 +177,8 @@ func (d *Driver) Step(now time.Time, m *Machine) []*internalv1.Command {
 			t = &jobTimers{lastBegin: now, mayScale: slices.ContainsFunc(j.Spec.Operators, (*holdfastv1.Operator).GetAutoParallelism)}
 			d.jobs[j.JobId] = t
 		}
+		t.balance.followPlan(now, j)
+		d.watchProcesses(now, j, &t.balance)
 		var moved []*internalv1.Command
 		if look {
 			moved = d.findLost(now, j)
@@ -241,7 +244,7 @@ func (d *Driver) findLost(now time.Time, j jobState) []*internalv1.Command {
 		case st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING && d.leftSilentHost(now, subtaskRef{j, v, st}):
 			why = fmt.Sprintf("its host %s is silent, and its process has come to another node", st.NodeId)
 		case st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING:
-			why = d.lost(now, st)
+			why = d.lost(now, subtaskRef{j, v, st})
 		case st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED && v.Region != 0 && d.silent(now, st.NodeId) && !finishedForGood(j)(v, st):
 			why = fmt.Sprintf("nothing was heard for the session timeout of %s from the host %s, where it has finished and which may not have sent all that it put out", d.cfg.SessionTimeout, st.NodeId)
 		}
@@ -253,8 +256,6 @@ func (d *Driver) findLost(now time.Time, j jobState) []*internalv1.Command {
 		}
 		if slices.Contains(d.reports[st.NodeId].stopped, st.SessionId) {
 			lose.Error = Failure(lose.Error.Reason, "the operator process was stopped: it closed its stream", "stopped", "true")
-		} else if d.moved(now, j, st) {
-			lose.Error = Failure(lose.Error.Reason, "it was moved to another node, and begins there from the newest checkpoint", "stopped", "true")
 		} else if d.fresh(now, st.NodeId) && !d.isBack(now, j, st) {
 			lose.Died, lose.InHand = true, d.inHand(st).GetRecord()
 		}
@@ -312,7 +313,8 @@ func (d *Driver) findBack(now time.Time, j jobState) []*internalv1.Command {
 func (d *Driver) reported(now time.Time, st subtaskState) bool { return d.streamOf(now, st) != nil }
 
 // lost tells why a running subtask counts as lost now, or nothing.
-func (d *Driver) lost(now time.Time, st subtaskState) string {
+func (d *Driver) lost(now time.Time, ref subtaskRef) string {
+	st := ref.st
 	r, fresh := d.reports[st.NodeId], d.fresh(now, st.NodeId)
 	// Which record it had in hand is certain when its host has seen its stream end.
 	if seen := fresh && r.bySession[st.SessionId] != nil; d.exited(st.ProcessId) && (!seen || !reportsRecords(st)) {
@@ -333,7 +335,7 @@ func (d *Driver) lost(now time.Time, st subtaskState) string {
 		d.missing[st.SessionId] = now
 		return ""
 	}
-	if now.Sub(first) >= d.cfg.ReconnectGrace {
+	if now.Sub(first) >= d.graceOf(now, ref) {
 		return fmt.Sprintf("its stream ended and did not come back in %s", d.cfg.ReconnectGrace)
 	}
 	return ""
@@ -375,7 +377,10 @@ func (d *Driver) assign(now time.Time, m *Machine, j jobState, t *jobTimers) *in
 	if first := j.Status == holdfastv1.JobStatus_JOB_STATUS_CREATED; first && (outputFirst(j) || !d.enough(now, m, j)) {
 		return nil
 	}
-	free := newSlots(d.standbys(now, m, j.JobId))
+	free := d.slotsFor(now, m, j, &t.balance)
+	if free == nil {
+		return nil
+	}
 	var targets []*internalv1.AssignTarget
 	for _, region := range regions { // they come first: not every stream can have a part of one
 		before := free.copy()
@@ -402,7 +407,7 @@ func (d *Driver) waiting(now time.Time, j jobState, t *jobTimers) (regions [][]s
 	due := func(v vertexState, st subtaskState) bool {
 		waiting := st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_WAITING
 		failed := st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FAILED && d.restartDue(now, j, t)
-		return v.SplitsRecorded && (waiting || failed) && !d.moving(now, st)
+		return v.SplitsRecorded && (waiting || failed)
 	}
 	done := finishedForGood(j)
 	for _, v := range j.Vertices {

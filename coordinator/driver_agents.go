@@ -86,6 +86,7 @@ func (d *Driver) forgetNodes(now time.Time, m *Machine) {
 		if m.node(id) == nil && now.Sub(r.at) >= d.cfg.SessionTimeout {
 			delete(d.reports, id)
 			delete(d.spread.looked, id)
+			delete(d.spread.excess, id)
 		}
 	}
 }
@@ -102,7 +103,8 @@ type beside struct {
 	at, left time.Time
 }
 
-// Returns returns the streams of a node whose agent is back. A client that does not reach it stays.
+// Returns returns the streams of a node whose agent is back. A client that does not reach it stays. Streams whose attempts
+// would end with them return at a checkpoint: see returnToAgents.
 func (d *Driver) Returns(now time.Time, m *Machine, node string) (out []*internalv1.StreamMove) {
 	n := m.node(node)
 	if n == nil {
@@ -119,7 +121,9 @@ func (d *Driver) Returns(now time.Time, m *Machine, node string) (out []*interna
 	for _, s := range d.reports[node].streams {
 		if n.Agent {
 			d.agents.beside[s.InstanceId] = beside{name: n.Name, at: now}
-			delete(d.spread.asked, s.InstanceId)
+			if now.Sub(d.spread.asked[s.InstanceId].at) >= moveTime { // until then its old node may still report it
+				delete(d.spread.asked, s.InstanceId)
+			}
 			continue
 		}
 		was, known := d.agents.beside[s.InstanceId]
@@ -134,9 +138,8 @@ func (d *Driver) Returns(now time.Time, m *Machine, node string) (out []*interna
 		}
 		d.agents.beside[s.InstanceId] = was
 		to := d.agentNamed(now, m, was)
-		if to != nil && len(out) < maxMoves && (d.movable(now, m, node, s, false) || d.movable(now, m, node, s, true) && d.allBack(now, m, s.JobId)) {
-			d.spread.asked[s.InstanceId] = asked{now, to.NodeId}
-			out = append(out, &internalv1.StreamMove{SessionId: s.SessionId, Address: to.ClientAddress})
+		if to != nil && len(out) < maxMoves && d.movable(m, node, s) {
+			out = append(out, d.ask(now, s, to))
 		}
 	}
 	return out

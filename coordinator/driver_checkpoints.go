@@ -42,7 +42,7 @@ func (d *Driver) checkpoint(now time.Time, m *Machine, j jobState, t *jobTimers)
 	}
 	t.lastBegin = now
 	return &internalv1.Command{Command: &internalv1.Command_BeginCheckpoint{BeginCheckpoint: &internalv1.BeginCheckpoint{
-		JobId: j.JobId, Trigger: holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_PERIODIC, TimeMs: now.UnixMilli(),
+		JobId: j.JobId, Trigger: holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_PERIODIC, TimeMs: now.UnixMilli(), MovingSubtaskIds: d.planMoves(now, m, j, t),
 	}}}
 }
 

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -14,14 +15,10 @@ const (
 	// time, so that their new hosts are not asked for all states at once.
 	movesEvery = 500 * time.Millisecond
 	maxMoves   = 16
-	// moveTime is how long a stream that was asked counts as gone. One that is not where it should go later could not reach
-	// that node, and is left alone for stayTime, or until the nodes change.
-	moveTime = 5 * time.Second
+	// moveTime is how long a stream that was asked counts as gone; clients try the other node for five seconds. One that is not where
+	// it should go later could not reach that node, and is left alone for stayTime, or until the nodes change.
+	moveTime = 7 * time.Second
 	stayTime = 10 * time.Minute
-	// afterCheckpoint is when an attempt that ends with its stream may be moved: little is processed again.
-	afterCheckpoint = time.Second
-	// restartSlack is how many more streams a node may have than another one before an attempt is ended only to spread its output.
-	restartSlack = 8
 )
 
 // asked is a stream, by its slot, that was asked to go to another node.
@@ -34,6 +31,8 @@ type asked struct {
 type spread struct {
 	asked  map[string]asked     // by instance id
 	looked map[string]time.Time // by node
+	// excess is how many more streams with a subtask each node had than the emptiest one, if that was too many.
+	excess map[string]int
 	// hosts are the processes that streams may go to, unchanged since then.
 	hosts string
 	since time.Time
@@ -43,9 +42,10 @@ type spread struct {
 // about as many standbys. It waits until the same nodes have been there for the session timeout: in a rolling restart
 // streams would move again and again.
 func (d *Driver) Moves(now time.Time, m *Machine, node string) (out []*internalv1.StreamMove) {
+	out = d.plannedMoves(now, m, node)
 	hosts := d.settledHosts(now, m)
-	if !slices.ContainsFunc(hosts, func(n *internalv1.Node) bool { return n.NodeId == node }) || now.Sub(d.spread.looked[node]) < movesEvery {
-		return nil
+	if !hasNode(hosts, node) || now.Sub(d.spread.looked[node]) < movesEvery {
+		return out
 	}
 	d.spread.looked[node] = now
 	running, standby := d.loads(now, m, hosts)
@@ -55,22 +55,28 @@ func (d *Driver) Moves(now time.Time, m *Machine, node string) (out []*internalv
 			load = running
 		}
 		to := leastLoaded(hosts, load)
-		allowed := slack(load, len(hosts))
-		if id, holds := m.bySession[s.SessionId]; holds && !resumable(m.bySubtask[id]) && !onHost(m.bySubtask[id].job) {
-			allowed = max(allowed, restartSlack)
-		}
-		if load[node]-load[to.NodeId] <= allowed || !d.movable(now, m, node, s, false) {
+		if len(out) >= maxMoves || load[node]-load[to.NodeId] <= slack(load, len(hosts)) || !d.movable(m, node, s) {
 			continue
 		}
 		load[node]--
 		load[to.NodeId]++
-		d.spread.asked[s.InstanceId] = asked{now, to.NodeId}
-		out = append(out, &internalv1.StreamMove{SessionId: s.SessionId, Address: to.ClientAddress})
-		if len(out) == maxMoves {
-			break
-		}
+		out = append(out, d.ask(now, s, to))
+	}
+	delete(d.spread.excess, node)
+	if n := running[node] - running[leastLoaded(hosts, running).NodeId]; n > slack(running, len(hosts)) {
+		d.spread.excess[node] = n
 	}
 	return out
+}
+
+// ask notes that a stream is asked to go to a node, and returns the request.
+func (d *Driver) ask(now time.Time, s *internalv1.OperatorStream, to *internalv1.Node) *internalv1.StreamMove {
+	d.spread.asked[s.InstanceId] = asked{now, to.NodeId}
+	return &internalv1.StreamMove{SessionId: s.SessionId, Address: to.ClientAddress}
+}
+
+func hasNode(nodes []*internalv1.Node, id string) bool {
+	return slices.ContainsFunc(nodes, func(n *internalv1.Node) bool { return n.NodeId == id })
 }
 
 // settledHosts lists the nodes that streams may go to; none while they have changed lately. The streams of agents stay: who
@@ -85,7 +91,7 @@ func (d *Driver) settledHosts(now time.Time, m *Machine) []*internalv1.Node {
 	}
 	if names.String() != d.spread.hosts {
 		d.spread.hosts, d.spread.since = names.String(), now
-		clear(d.spread.asked)
+		maps.DeleteFunc(d.spread.asked, func(_ string, a asked) bool { return now.Sub(a.at) >= moveTime })
 	}
 	if now.Sub(d.spread.since) < d.cfg.SessionTimeout {
 		return nil
@@ -94,7 +100,7 @@ func (d *Driver) settledHosts(now time.Time, m *Machine) []*internalv1.Node {
 }
 
 // loads counts the streams of each node that run a subtask, and those that do not, as if those that were just asked to
-// go had gone.
+// go, or are planned to, had gone.
 func (d *Driver) loads(now time.Time, m *Machine, hosts []*internalv1.Node) (running, standby map[string]int) {
 	for id, a := range d.spread.asked {
 		if now.Sub(a.at) > stayTime {
@@ -105,10 +111,19 @@ func (d *Driver) loads(now time.Time, m *Machine, hosts []*internalv1.Node) (run
 	for _, n := range hosts {
 		for _, s := range d.reports[n.NodeId].streams {
 			at := n.NodeId
+			_, holds := m.bySession[s.SessionId]
 			if a, ok := d.spread.asked[s.InstanceId]; ok && now.Sub(a.at) < moveTime {
 				at = a.to
 			}
-			if _, holds := m.bySession[s.SessionId]; holds {
+			if p := d.planOf(s.JobId); p != nil {
+				if to := p.to[s.InstanceId]; to != nil {
+					at = to.NodeId
+				}
+				if busy, planned := p.busy[s.InstanceId]; planned {
+					holds = busy
+				}
+			}
+			if holds {
 				running[at]++
 			} else {
 				standby[at]++
@@ -132,35 +147,32 @@ func slack(load map[string]int, hosts int) int {
 	return max(1, all/hosts/4)
 }
 
-// moving tells whether the stream that had a subtask is on its way to another node. The subtask waits for it: given to a
-// standby at once, it would often be on the node that it was to leave, and be moved again after the next checkpoint.
-func (d *Driver) moving(now time.Time, st subtaskState) bool {
-	a, ok := d.spread.asked[st.InstanceId]
-	return ok && now.Sub(a.at) < moveTime && !d.exited(st.ProcessId) &&
-		!slices.ContainsFunc(d.reports[a.to].streams, func(s *internalv1.OperatorStream) bool { return s.InstanceId == st.InstanceId })
+// onItsWay reports whether a stream at a node was asked to go to another one, and may still do so.
+func (d *Driver) onItsWay(now time.Time, s *internalv1.OperatorStream, node string) bool {
+	a, ok := d.spread.asked[s.InstanceId]
+	return ok && a.to != node && now.Sub(a.at) < moveTime
 }
 
-// moved reports whether a subtask's stream was asked to move to another node and has reconnected.
-func (d *Driver) moved(now time.Time, j jobState, st subtaskState) bool {
-	a, ok := d.spread.asked[st.InstanceId]
-	return ok && a.to != st.NodeId && now.Sub(a.at) < moveTime+d.cfg.ReconnectGrace && d.isBack(now, j, st)
+// staying leaves out the streams that are about to end because they move. An attempt that began on one could be lost with it.
+func (d *Driver) staying(now time.Time, free []standby) []standby {
+	return slices.DeleteFunc(free, func(s standby) bool { return d.onItsWay(now, s.OperatorStream, s.node) })
 }
 
-// movable tells whether a stream may be asked to go now. For one with a subtask of a region all others of that begin again: only
-// together they may.
-func (d *Driver) movable(now time.Time, m *Machine, node string, s *internalv1.OperatorStream, together bool) bool {
+// graceOf is how long the stream of a subtask may be missing. One that moves because it was asked to gets more time than one that broke.
+func (d *Driver) graceOf(now time.Time, ref subtaskRef) time.Duration {
+	if a, ok := d.spread.asked[ref.st.InstanceId]; ok && now.Sub(a.at) < moveTime && resumable(ref) {
+		return max(moveTime, d.cfg.ReconnectGrace)
+	}
+	return d.cfg.ReconnectGrace
+}
+
+// movable reports whether a stream may be asked to go at any time: it has no attempt, or one that its next stream resumes.
+func (d *Driver) movable(m *Machine, node string, s *internalv1.OperatorStream) bool {
 	j := m.byID[s.JobId]
 	if a, before := d.spread.asked[s.InstanceId]; before && a.to != node || !s.AcceptsMoves || s.EndOfInputToken != 0 ||
-		j == nil || j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING || j.Stopping || hasHome(j) {
+		j == nil || j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING || j.Stopping || hasHome(j) || d.planOf(j.JobId) != nil {
 		return false
 	}
 	id, holds := m.bySession[s.SessionId]
-	if !holds || resumable(m.bySubtask[id]) {
-		return true
-	}
-	if m.bySubtask[id].vertex.Region != 0 && !together {
-		return false
-	}
-	t := d.jobs[j.JobId]
-	return t != nil && j.Pending == nil && j.LatestCompleted != 0 && t.completed == j.LatestCompleted && now.Sub(t.completedAt) < afterCheckpoint
+	return !holds || resumable(m.bySubtask[id])
 }

@@ -16,6 +16,8 @@ type crowd struct {
 	asked int
 	// behind is a node that clients cannot reach.
 	behind string
+	// deaf, if not nil, has the streams whose first request to move was lost.
+	deaf map[string]bool
 }
 
 func newCrowd(t testing.TB, jobs int, change func(*holdfastv1.JobSpec) *holdfastv1.JobSpec) *crowd {
@@ -62,7 +64,9 @@ func (c *crowd) passMoving(d time.Duration) {
 			}
 			for _, m := range moves {
 				c.asked++
-				if m.Address != c.behind {
+				if c.deaf != nil && !c.deaf[m.SessionId] {
+					c.deaf[m.SessionId] = true
+				} else if m.Address != c.behind {
 					c.move(node, m)
 				}
 			}
@@ -156,24 +160,19 @@ func TestMoves_WhoCannotGoIsLeftAlone(t *testing.T) {
 	}
 }
 
-// State on a host moves with a checkpoint, right after it; without checkpoints it stays.
+// State on a host moves at a checkpoint; without checkpoints it stays.
 func TestMoves_StateOnHosts(t *testing.T) {
 	c := newCrowd(t, 6, onDisk)
+	c.m.clusterVersion = Version8
 	c.passMoving(20 * time.Second)
 	if c.asked != 0 {
 		t.Fatalf("%d attempts were moved without a checkpoint", c.asked)
 	}
-	for range 2 { // the second one begins at once, as the first one took so long
-		for i := range 6 {
-			v, _ := c.m.SubtaskOfSession(fmt.Sprintf("s-job-%d", i))
-			c.must(ackOnHost(hostAck(v.ID, v.Token, v.Pending.ID, v.Pending.Base)))
-		}
-		c.pass(100 * time.Millisecond)
-	}
-	c.passMoving(600 * time.Millisecond)
+	c.work(10 * time.Second)
 	if c.asked != 4 {
 		t.Errorf("%d of 6 attempts were moved after a checkpoint, want 4", c.asked)
 	}
+	c.unharmed()
 	home := newCrowd(t, 6, func(s *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 		return onDisk(withoutCheckpoints(s))
 	})
@@ -193,24 +192,13 @@ func TestMoves_StateOnHostsFollowsTheStream(t *testing.T) {
 		s := c.streams["n1"][jobs+i]
 		s.JobId, s.AcceptsMoves = fmt.Sprint("job-", i%jobs), true
 	}
-	for range 600 {
-		c.passMoving(100 * time.Millisecond)
-		for _, j := range c.m.jobs {
-			if v, _ := c.m.Subtask(j.Vertices[0].Subtasks[0].Id); v.Pending != nil {
-				c.do(ackOnHost(hostAck(v.ID, v.Token, v.Pending.ID, v.Pending.Base)))
-			}
-		}
-	}
-	running := map[string]int{}
-	for _, j := range c.m.jobs {
-		running[j.Vertices[0].Subtasks[0].NodeId]++
-		if n := j.Restart.Restarts; n > 1 {
-			t.Errorf("%s was restarted %d times", j.JobId, n)
-		}
-	}
-	if running["n1"] > 2 {
+	c.m.clusterVersion = Version8
+	c.work(time.Minute)
+	c.unharmed()
+	if running := c.subtasksBy(byNode); running["n1"] > 2 {
 		t.Errorf("the subtasks are on %v", running)
 	}
+	c.staysPut(time.Minute)
 }
 
 // What the leader does each time that anything has changed, with nothing to do.
@@ -225,9 +213,10 @@ func BenchmarkDriver_StepOf500Jobs(b *testing.B) {
 	}
 }
 
-// A move would restart a healthy job for little gain.
+// A move would pause a healthy job for little gain.
 func TestMoves_AFewJobsWithOutputOnTheirHostStay(t *testing.T) {
 	c := newCrowd(t, 4, withSink)
+	c.m.clusterVersion = Version8
 	for _, s := range c.streams["n1"] {
 		s.OperatorUids = append(s.OperatorUids, "sink")
 	}

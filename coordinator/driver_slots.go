@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -64,11 +65,13 @@ func compareStrings(a1, b1, a2, b2 string) int {
 type slots struct {
 	free []standby
 	load map[string]int
+	// planned has the instance id of the slot that a subtask is to move to.
+	planned map[uint64]string
 }
 
-func newSlots(free []standby) *slots { return &slots{free, map[string]int{}} }
+func newSlots(free []standby) *slots { return &slots{free: free, load: map[string]int{}} }
 
-func (s *slots) copy() *slots { return &slots{slices.Clone(s.free), maps.Clone(s.load)} }
+func (s *slots) copy() *slots { return &slots{slices.Clone(s.free), maps.Clone(s.load), s.planned} }
 
 // before tells whether x is the better choice: the newer release, then who has the code of fewer operators, for others need those that have more, then
 // whose process was given fewer subtasks.
@@ -82,7 +85,7 @@ func (s *slots) before(x, y standby) bool {
 	return s.load[x.ProcessId] < s.load[y.ProcessId]
 }
 
-// pick matches subtasks with streams: first the slot that had it, then the best one. missing are those that find none.
+// pick matches subtasks with streams: first the slot that had it or is planned for it, then the best one. missing are those that find none.
 func (s *slots) pick(m *Machine, want []subtaskRef) (out []*internalv1.AssignTarget, missing []subtaskRef) {
 	for _, w := range want {
 		best := -1
@@ -90,7 +93,7 @@ func (s *slots) pick(m *Machine, want []subtaskRef) (out []*internalv1.AssignTar
 			if !runs(x, w) || !m.mayHost(w, x) {
 				continue
 			}
-			if x.InstanceId == w.st.InstanceId && !x.outdated {
+			if x.InstanceId == cmp.Or(w.st.InstanceId, s.planned[w.st.Id]) && !x.outdated {
 				best = i
 				break
 			}

@@ -110,7 +110,7 @@ type Machine struct {
 	// handsOver are jobs that ended, or came to their cut, with the entry that is being applied: a candidate may follow, or
 	// the job continues from the cut. Empty between entries.
 	handsOver []jobState
-	// drained are the jobs of which the entry in hand has completed a checkpoint for a node that stops.
+	// drained are the jobs of which the entry in hand has completed a checkpoint at which attempts end.
 	drained []jobState
 
 	// touched names the jobs that a command other than Flush changed since the

@@ -174,7 +174,7 @@ func (d *Driver) waitForOthers(now time.Time, j jobState) map[string]bool {
 		if v.Region == 0 || st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING {
 			return
 		}
-		if d.lost(now, st) != "" {
+		if d.lost(now, subtaskRef{j, v, st}) != "" {
 			gone[st.ProcessId] = true
 		} else {
 			there[st.ProcessId] = true

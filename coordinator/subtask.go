@@ -212,7 +212,7 @@ func (m *Machine) assignOne(index uint64, ref subtaskRef, t *internalv1.AssignTa
 	st.LastSeq = 0 // the client of a new attempt counts from 1 (invariant 6)
 	st.NodeId, st.InstanceId, st.ProcessId = t.NodeId, t.InstanceId, t.ProcessId
 	m.setSession(st, t.SessionId)
-	st.Status, st.GivenUp = holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING, false
+	st.Status, st.GivenUp, st.Moved = holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING, false, false
 	st.LastAborted, st.FlushedBytes = 0, 0
 	st.FinishedPositions, st.FinishedHandles, st.FinishedBytes = nil, nil, 0
 	dropParts(j, func(p *internalv1.AckParts) bool { return p.SubtaskId == st.Id })
@@ -231,12 +231,12 @@ func (m *Machine) assignOne(index uint64, ref subtaskRef, t *internalv1.AssignTa
 	return nil
 }
 
-// countRestarts counts the subtasks that had an attempt before, and a region once.
+// countRestarts counts the subtasks that had an attempt before, and a region once. A planned move is no restart.
 func countRestarts(m *Machine, j jobState, targets []*internalv1.AssignTarget) {
 	counted := map[uint32]bool{}
 	for _, t := range targets {
 		ref := m.bySubtask[t.SubtaskId]
-		if st := ref.st; (st.NodeId != "" || st.RestoredCheckpoint != 0 || st.Attempt != 0) && !counted[ref.vertex.Region] {
+		if st := ref.st; (st.NodeId != "" || st.RestoredCheckpoint != 0 || st.Attempt != 0) && !st.Moved && !counted[ref.vertex.Region] {
 			counted[ref.vertex.Region] = ref.vertex.Region != 0
 			j.Restart.Restarts++
 		}

@@ -229,7 +229,7 @@ func (b *SinkBroker) read(ctx context.Context, topics int, s publish.Sink, u pub
 		}
 		keys, values := batch.Keys, batch.Values
 		for i := range batch.KeyLengths {
-			k, v := batch.KeyLengths[i]-1, batch.ValueLengths[i]-1
+			k, v := max(batch.KeyLengths[i], 1)-1, max(batch.ValueLengths[i], 1)-1 // 0 is null
 			r := topicOutput{Output: Output{Key: string(keys[:k]), Value: string(values[:v])}}
 			if len(batch.Topics) > 0 {
 				r.topic = batch.Topics[i]

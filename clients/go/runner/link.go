@@ -83,6 +83,9 @@ func (s *hostStream) SendMsg(m any) error {
 	if s.session.ctx.Err() != nil {
 		return errGone
 	}
+	if up, _ := m.(*holdfastv1.OperatorMessage); up.GetHello() != nil {
+		up.GetHello().AcceptsMoves = false // the slot stays at the node of its program, so the leader must not pause the job to move it
+	}
 	return s.ClientStream.SendMsg(m)
 }
 

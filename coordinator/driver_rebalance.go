@@ -1,0 +1,296 @@
+package coordinator
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// A subtask that changes its process begins a new attempt, and so does one that changes its node if its attempt is bound to its stream.
+// The driver plans such moves for a periodic checkpoint. The subtasks stand still at its cut and end when it completes (drain.go). Then
+// their streams change nodes, and the subtasks are assigned as planned. So no attempt is lost and no record is processed again.
+
+const (
+	// watchEvery is how often the driver looks for new processes of a job.
+	watchEvery = time.Second
+	// askAgain is when a stream that has not moved is asked a second time: the answer to its host's report may have been lost.
+	askAgain = time.Second
+	// pauseSlack is how many more streams a node may have than another one before a job pauses only to spread its output or its exchange.
+	pauseSlack = 8
+)
+
+// balance is what the driver remembers to balance one job.
+type balance struct {
+	// processes had streams when the driver last looked, which was at watched. The newest of them was first seen at joined.
+	processes       map[string]bool
+	watched, joined time.Time
+	// unreachable are the processes of nodes at which a stream of the job did not arrive, by node id and incarnation.
+	unreachable map[string]bool
+	plan        *plan
+	// ended is when the last plan was over.
+	ended time.Time
+}
+
+// plan says where subtasks continue after a checkpoint.
+type plan struct {
+	checkpoint uint64
+	// slots has the instance id of the slot for each subtask, and to has the node for each slot that moves.
+	slots map[uint64]string
+	to    map[string]*internalv1.Node
+	// busy says of these slots, and of those that lose their subtask, whether they will have one.
+	busy map[string]bool
+	// asked counts how often each slot was asked to move.
+	asked map[string]int
+	// since is when the checkpoint completed or a stream was last asked to move; zero while the checkpoint is pending.
+	since time.Time
+}
+
+// place is a running subtask with the stream that is to have it.
+type place struct {
+	subtaskRef
+	stream standby
+	moves  bool
+}
+
+// followPlan notes that the checkpoint of a plan has completed, and drops a plan that was carried out or whose checkpoint failed.
+func (b *balance) followPlan(now time.Time, j jobState) {
+	switch p := b.plan; {
+	case p == nil || j.Pending.GetId() == p.checkpoint:
+	case j.LatestCompleted != p.checkpoint || j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING:
+		b.plan, b.ended = nil, now
+	case p.since.IsZero():
+		p.since = now
+	}
+}
+
+// watchProcesses notes when a process joins a job.
+func (d *Driver) watchProcesses(now time.Time, j jobState, b *balance) {
+	if now.Sub(b.watched) < watchEvery || countSubtasks(j) < 2 {
+		return
+	}
+	before := b.processes
+	b.processes, b.watched = map[string]bool{}, now
+	for node, r := range d.reports {
+		if !d.fresh(now, node) {
+			continue
+		}
+		for _, s := range r.byJob[j.JobId] {
+			if b.processes[s.ProcessId] = true; !before[s.ProcessId] {
+				b.joined = now
+			}
+		}
+	}
+}
+
+// planMoves plans moves for the checkpoint that is about to begin, and returns the subtasks that move.
+func (d *Driver) planMoves(now time.Time, m *Machine, j jobState, t *jobTimers) (moving []uint64) {
+	b := &t.balance
+	if !gateOpen(Version8, m.ClusterVersion()) || j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING || j.OnTrial || t.fits.parallelism != 0 ||
+		d.some.draining || now.Sub(b.ended) < d.cfg.SessionTimeout || m.candidateOf(j) != nil {
+		return nil
+	}
+	places := d.places(now, j)
+	if len(b.processes) > 1 && now.Sub(b.joined) >= d.cfg.ScaleUp {
+		shareAmongProcesses(m, j, places, d.staying(now, d.standbys(now, m, j.JobId)))
+	}
+	p := &plan{checkpoint: j.NextCheckpointId, slots: map[uint64]string{}, to: map[string]*internalv1.Node{}, busy: map[string]bool{}, asked: map[string]int{}}
+	d.returnToAgents(now, m, b, places, p)
+	d.spreadOverNodes(now, m, b, places, p)
+	for _, x := range places {
+		p.busy[x.st.InstanceId] = false
+		p.slots[x.st.Id], p.busy[x.stream.InstanceId] = x.stream.InstanceId, true
+		if x.moves {
+			moving = append(moving, x.st.Id)
+		}
+	}
+	if len(moving) > 0 {
+		b.plan = p
+	}
+	return moving
+}
+
+// places lists the subtasks that may move. A region is left out unless all of it runs and has more input to read.
+func (d *Driver) places(now time.Time, j jobState) (out []place) {
+	fixed := map[uint32]bool{}
+	forSubtasks(j, func(v vertexState, st subtaskState) {
+		s := d.streamOf(now, st)
+		if s == nil || s.EndOfInputToken != 0 || st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING || d.onItsWay(now, s, st.NodeId) {
+			fixed[v.Region] = v.Region != 0
+			return
+		}
+		out = append(out, place{subtaskRef: subtaskRef{j, v, st}, stream: standby{st.NodeId, d.reports[st.NodeId].incarnation, s, false}})
+	})
+	return slices.DeleteFunc(out, func(x place) bool { return fixed[x.vertex.Region] })
+}
+
+// shareAmongProcesses gives subtasks to free streams, until no process has two more than one that could take them. It evens out the
+// subtasks of each vertex first, because these have similar amounts of work.
+func shareAmongProcesses(m *Machine, j jobState, places []place, standbys []standby) {
+	type share struct {
+		process string
+		vertex  uint32
+	}
+	load, shares, free := map[string]int{}, map[share]int{}, map[string][]standby{}
+	forSubtasks(j, func(v vertexState, st subtaskState) {
+		if st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING {
+			load[st.ProcessId]++
+			shares[share{st.ProcessId, v.Id}]++
+		}
+	})
+	for _, s := range standbys {
+		free[s.ProcessId] = append(free[s.ProcessId], s)
+	}
+	takers := slices.Sorted(maps.Keys(free))
+	for {
+		var best *place
+		var taker string
+		var slot, bestGap, bestShareGap int
+		for i := range places {
+			x := &places[i]
+			for _, to := range takers {
+				from := x.stream.ProcessId
+				gap, shareGap := load[from]-load[to], shares[share{from, x.vertex.Id}]-shares[share{to, x.vertex.Id}]
+				if gap < 2 || best != nil && cmp.Or(gap-bestGap, shareGap-bestShareGap) <= 0 {
+					continue
+				}
+				if k := slices.IndexFunc(free[to], func(s standby) bool {
+					return s.Release == x.stream.Release && runs(s, x.subtaskRef) && m.mayHost(x.subtaskRef, s)
+				}); k >= 0 {
+					best, taker, slot, bestGap, bestShareGap = x, to, k, gap, shareGap
+				}
+			}
+		}
+		if best == nil {
+			return
+		}
+		load[best.stream.ProcessId]--
+		shares[share{best.stream.ProcessId, best.vertex.Id}]--
+		load[taker]++
+		shares[share{taker, best.vertex.Id}]++
+		best.stream, best.moves = free[taker][slot], true
+		free[taker] = slices.Delete(free[taker], slot, slot+1)
+	}
+}
+
+// mayGo reports whether a plan may send the stream of a subtask to a node. A stream whose attempt can be resumed needs no plan.
+func (b *balance) mayGo(m *Machine, x place, to *internalv1.Node) bool {
+	return x.stream.AcceptsMoves && !resumable(x.subtaskRef) && !b.unreachable[to.NodeId+to.Incarnation] &&
+		m.mayHost(x.subtaskRef, standby{node: to.NodeId, incarnation: to.Incarnation})
+}
+
+// returnToAgents plans that streams go back to their agents.
+func (d *Driver) returnToAgents(now time.Time, m *Machine, b *balance, places []place, p *plan) {
+	allBack := sync.OnceValue(func() bool { return d.allBack(now, m, places[0].job.JobId) })
+	for i, x := range places {
+		was := d.agents.beside[x.stream.InstanceId]
+		if was.left.IsZero() {
+			continue
+		}
+		if to := d.agentNamed(now, m, was); to != nil && b.mayGo(m, x, to) && (x.vertex.Region == 0 || allBack()) {
+			p.to[x.stream.InstanceId], places[i].moves = to, true
+		}
+	}
+}
+
+// spreadOverNodes plans that streams leave nodes that have too many. Once a region pauses for one of its streams, the others move
+// for any gain, so that fewer jobs have to pause.
+func (d *Driver) spreadOverNodes(now time.Time, m *Machine, b *balance, places []place, p *plan) {
+	if !slices.ContainsFunc(places, func(x place) bool {
+		return d.spread.excess[x.stream.node] > ownSlack(x) && x.stream.AcceptsMoves && !resumable(x.subtaskRef)
+	}) {
+		return // the usual case, for which the streams of all jobs need not be counted
+	}
+	hosts, room := d.settledHosts(now, m), maxMoves
+	load, _ := d.loads(now, m, hosts)
+	for _, t := range d.jobs {
+		if t.balance.plan != nil {
+			room -= len(t.balance.plan.to)
+		}
+	}
+	for _, x := range places {
+		load[x.st.NodeId]--
+		load[x.stream.node]++
+	}
+	pauses := map[uint32]bool{}
+	for i, x := range places {
+		open := slices.DeleteFunc(slices.Clone(hosts), func(n *internalv1.Node) bool { return !b.mayGo(m, x, n) })
+		if len(open) == 0 || p.to[x.stream.InstanceId] != nil || !hasNode(hosts, x.stream.node) {
+			continue
+		}
+		to := leastLoaded(open, load)
+		gap := load[x.stream.node] - load[to.NodeId]
+		if pauses[x.vertex.Region] && gap > 1 || room > 0 && gap > max(slack(load, len(hosts)), ownSlack(x)) {
+			load[x.stream.node]--
+			load[to.NodeId]++
+			room--
+			p.to[x.stream.InstanceId], places[i].moves, pauses[x.vertex.Region] = to, true, x.vertex.Region != 0
+		}
+	}
+}
+
+// ownSlack is the imbalance that is not worth a pause of this subtask. State on a host weighs more than output does, unless a whole
+// region would pause for it.
+func ownSlack(x place) int {
+	if onHost(x.job) && x.vertex.Region == 0 {
+		return 1
+	}
+	return pauseSlack
+}
+
+// planOf returns the plan of a job, or nil.
+func (d *Driver) planOf(job string) *plan {
+	if t := d.jobs[job]; t != nil {
+		return t.balance.plan
+	}
+	return nil
+}
+
+// plannedMoves asks the streams of a node to move whose subtasks have ended for that.
+func (d *Driver) plannedMoves(now time.Time, m *Machine, node string) (out []*internalv1.StreamMove) {
+	for _, s := range d.reports[node].streams {
+		p := d.planOf(s.JobId)
+		if p == nil || m.byID[s.JobId].GetLatestCompleted() != p.checkpoint {
+			continue
+		}
+		_, holds := m.bySession[s.SessionId]
+		to := p.to[s.InstanceId]
+		if to == nil || to.NodeId == node || holds {
+			continue
+		}
+		if n := p.asked[s.InstanceId]; n == 0 || n == 1 && now.Sub(d.spread.asked[s.InstanceId].at) >= askAgain {
+			p.asked[s.InstanceId], p.since = n+1, now
+			out = append(out, d.ask(now, s, to))
+		}
+	}
+	return out
+}
+
+// slotsFor returns the streams that may be given subtasks of a job now, or nil while the job waits for streams to reach their nodes.
+// A node that a stream does not reach in time is not tried again for the job.
+func (d *Driver) slotsFor(now time.Time, m *Machine, j jobState, b *balance) *slots {
+	free := d.staying(now, d.standbys(now, m, j.JobId))
+	p := b.plan
+	if p == nil || p.since.IsZero() {
+		return newSlots(free)
+	}
+	for instance, to := range p.to {
+		switch {
+		case slices.ContainsFunc(free, func(s standby) bool { return s.InstanceId == instance && s.node == to.NodeId }):
+		case now.Sub(p.since) < moveTime:
+			return nil
+		case b.unreachable == nil:
+			b.unreachable = map[string]bool{to.NodeId + to.Incarnation: true}
+		default:
+			b.unreachable[to.NodeId+to.Incarnation] = true
+		}
+	}
+	p.to = nil
+	s := newSlots(free)
+	s.planned = p.slots
+	return s
+}
