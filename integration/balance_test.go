@@ -81,7 +81,7 @@ func (b *balanced) start(job, process string, backend holdfast.StateBackend) {
 	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- env.Execute(ctx, job) }()
-	b.t.Cleanup(func() { stop(); <-ended })
+	b.t.Cleanup(func() { stop(); b.t.Log(job, "stopped:", <-ended) })
 }
 
 // numbering puts out the key of each record and how many the key has had.

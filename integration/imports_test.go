@@ -57,7 +57,7 @@ var serverRooms = map[string][]string{
 	"failure":   {"storage", "backend"},
 	"link":      {"failure"},
 	"access":    {"failure", "link"},
-	"backup":    {"failure", "link", "storage"},
+	"backup":    {"failure", "link", "storage", "snapshots"},
 	"jobfiles":  {"failure", "link", "storage", "backend"},
 	"hosting":   {"failure", "link", "jobfiles", "storage", "backend", "snapshots"},
 	"output":    {"failure", "link", "jobfiles", "storage", "spool", "publish"},

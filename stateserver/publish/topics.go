@@ -149,26 +149,25 @@ func (c *Client) DeleteTopic(ctx context.Context, name string, created [][16]byt
 	if err != nil {
 		return &stepError{step: "Metadata", topic: name, err: err}
 	}
-	for _, t := range found.Topics {
-		switch {
-		case t.ErrorCode != 0:
-			return deletionError("Metadata", name, t.ErrorCode)
-		case !slices.Contains(created, t.TopicID):
-			return fmt.Errorf("%w: %q is not the topic that the job created: somebody has deleted it and created it again", ErrTopicStays, name)
-		}
-		req := kmsg.NewPtrDeleteTopicsRequest()
-		req.TimeoutMillis = int32(c.settings.RequestTimeout.Milliseconds())
-		req.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: t.TopicID}}
-		resp, err := req.RequestWith(ctx, c.kafka)
-		if err != nil {
-			return &stepError{step: "DeleteTopics", topic: name, err: err}
-		}
-		if len(resp.Topics) == 0 {
-			return fmt.Errorf("%w: the brokers cannot delete %q by its id, which takes Kafka 2.8 or later", ErrTopicStays, name)
-		}
-		return deletionError("DeleteTopics", name, resp.Topics[0].ErrorCode)
+	switch {
+	case len(found.Topics) == 0:
+		return nil
+	case found.Topics[0].ErrorCode != 0:
+		return deletionError("Metadata", name, found.Topics[0].ErrorCode)
+	case !slices.Contains(created, found.Topics[0].TopicID):
+		return fmt.Errorf("%w: %q is not the topic that the job created: somebody has deleted it and created it again", ErrTopicStays, name)
 	}
-	return nil
+	req := kmsg.NewPtrDeleteTopicsRequest()
+	req.TimeoutMillis = int32(c.settings.RequestTimeout.Milliseconds())
+	req.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: found.Topics[0].TopicID}}
+	resp, err := req.RequestWith(ctx, c.kafka)
+	if err != nil {
+		return &stepError{step: "DeleteTopics", topic: name, err: err}
+	}
+	if len(resp.Topics) == 0 {
+		return fmt.Errorf("%w: the brokers cannot delete %q by its id, which takes Kafka 2.8 or later", ErrTopicStays, name)
+	}
+	return deletionError("DeleteTopics", name, resp.Topics[0].ErrorCode)
 }
 
 // deletionError turns a broker's answer into an error of DeleteTopic.
