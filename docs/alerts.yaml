@@ -63,6 +63,10 @@ groups:
         expr: holdfast_stateserver_memory_needed_bytes / holdfast_stateserver_memory_budget_bytes > 0.8
         annotations:
           summary: Jobs use {{ $value | humanizePercentage }} of the memory budget of {{ $labels.instance }}. Above it the largest one is suspended.
+      - alert: HoldfastDiskNearlyFull
+        expr: holdfast_stateserver_disk_used_bytes / holdfast_stateserver_disk_allowed_bytes > 0.8
+        annotations:
+          summary: Jobs use {{ $value | humanizePercentage }} of their disk space on {{ $labels.instance }}. At 95% the largest one is suspended.
       - alert: HoldfastQuotaNearlyUsed
         expr: max by (subject, resource) (holdfast_stateserver_quota_used{resource!="subtasks"} / holdfast_stateserver_quota_limit) > 0.8
         annotations:

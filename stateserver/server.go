@@ -83,6 +83,8 @@ type Config struct {
 	// each. It is theirs alone, and removed first. StateCacheBytes bounds what each may take of memory, 0: no bound.
 	StateDir        string
 	StateCacheBytes int64
+	// StateDiskBytes bounds the files in StateDir. 0: only the reserve for the Raft log does.
+	StateDiskBytes int64
 	// Memory is what all jobs together may use here. nil: there is no limit.
 	Memory *budget.Budget
 	// SpoolBytes is what a subtask may have put out after the newest completed
@@ -130,6 +132,7 @@ type Server struct {
 	metrics  *metrics
 	progress progress
 	memory   memoryWatch
+	disk     diskWatch
 	// tracer is nil where there are no traces.
 	tracer *tracing.Tracer
 
@@ -163,19 +166,21 @@ func New(store *raftstore.Store, cfg Config) (*Server, error) {
 	s.node = link.NewNode(ctx, store, link.Config{
 		Clock: cfg.Clock, Resent: s.metrics.resent, Refused: func(e *holdfastv1.Error) { s.lead.Refused(e) },
 	})
+	s.disk.guard = s.newDiskGuard()
 	var backends *backend.Set
 	if cfg.Backends != nil {
 		var err error
-		if backends, err = backend.NewSet(cfg.Backends, backend.Env{Dir: cfg.StateDir, CacheBytes: cfg.StateCacheBytes, Option: cfg.StateOption, Logger: cfg.Logger}); err != nil {
+		if backends, err = backend.NewSet(cfg.Backends, backend.Env{Dir: cfg.StateDir, CacheBytes: cfg.StateCacheBytes, Option: cfg.StateOption, Logger: cfg.Logger, Room: s.disk.guard.TakeTemporary}); err != nil {
 			cancel()
 			return nil, err
 		}
 	}
 	s.directories = jobfiles.NewDirectories(cfg.Storages)
-	s.states = hosting.New(s.node, s.incarnation, backends, s.directories, s.log)
+	s.disk.backends = backends
+	s.states = hosting.New(s.node, s.incarnation, backends, s.directories, s.disk.guard, s.log)
 	s.states.Within(cfg.Memory, cfg.StateCacheBytes)
 	var err error
-	if s.spools, err = output.NewSpools(s.node, s.directories, s.log, output.SpoolConfig{StateDir: cfg.StateDir, Bytes: cfg.SpoolBytes, Changed: s.sessions.Notify}); err != nil {
+	if s.spools, err = output.NewSpools(s.node, s.directories, s.log, output.SpoolConfig{StateDir: cfg.StateDir, Bytes: cfg.SpoolBytes, Changed: s.sessions.Notify, Disk: s.disk.guard}); err != nil {
 		cancel()
 		return nil, err
 	}
@@ -219,7 +224,7 @@ func (s *Server) registerMetrics() error {
 	if s.cfg.Metrics == nil {
 		return nil
 	}
-	for _, c := range slices.Concat(s.metrics.all, s.operators.Collectors(), s.exporter.Collectors(), s.publishers.Collectors(), s.backups.Collectors(), []prometheus.Collector{serverCollector{s}, flowCollector{s}, totalsCollector{s}, limitsCollector{s}, s.exchange}) {
+	for _, c := range slices.Concat(s.metrics.all, s.operators.Collectors(), s.exporter.Collectors(), s.publishers.Collectors(), s.backups.Collectors(), s.diskCollectors(), []prometheus.Collector{serverCollector{s}, flowCollector{s}, totalsCollector{s}, limitsCollector{s}, s.exchange}) {
 		if err := s.cfg.Metrics.Register(c); err != nil {
 			return fmt.Errorf("register metrics: %w", err)
 		}
@@ -248,6 +253,7 @@ func (s *Server) Serve(clients ...net.Listener) {
 	s.node.Go(func() { s.states.Sweep(s.ctx) })
 	s.node.Go(func() { s.sweepExchange(s.ctx) })
 	s.node.Go(func() { s.watchMemory(s.ctx) })
+	s.node.Go(func() { s.watchDisk(s.ctx) })
 	s.node.Go(func() { s.exporter.Run(s.ctx) })
 	s.node.Go(func() { s.publishers.Run(s.ctx) })
 	s.node.Go(func() { s.tracer.Follow(s.ctx, s.node) })

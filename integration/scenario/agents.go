@@ -31,7 +31,7 @@ func AgentKills(t *testing.T, c *harness.Cluster, h Hosted) {
 	if st := c.MustDescribe("counter").Subtasks[0]; st.Attempt != before.Attempt {
 		t.Errorf("attempt %d ended with the leader, which is another node than its host", before.Attempt)
 	}
-	c.Completed("counter")
+	c.WaitCheckpoint("counter", 0)
 	c.Kill(agent)
 	waitAttempt(c, "counter", before.Attempt)
 	after := c.MustDescribe("counter").Subtasks[0]

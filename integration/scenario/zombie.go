@@ -109,6 +109,9 @@ func waitAttempt(c *harness.Cluster, job string, after uint64) uint64 {
 		if st := d.Subtasks[0]; st.Attempt <= after || st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING {
 			return errorf("attempt %d is %s", st.Attempt, st.Status)
 		}
+		if s := d.Summary; s.Status == holdfastv1.JobStatus_JOB_STATUS_RESTARTING && s.SubtasksRunning == s.Subtasks {
+			return errorf("attempt %d is restoring its state", d.Subtasks[0].Attempt)
+		}
 		return nil
 	})
 	return d.Subtasks[0].Attempt

@@ -62,7 +62,7 @@ func (t *stateService) beginDraft(ctx context.Context, b *holdfastv1.BeginSnapsh
 		return nil, nil, failure.Status(e)
 	}
 	cfg := snapshots.DraftConfig{
-		Registry: t.s.cfg.Storages, Cluster: t.s.node.ClusterID(), JobName: b.JobName, NowMs: t.s.node.Now().UnixMilli(),
+		Registry: t.s.cfg.Storages, Cluster: t.s.node.ClusterID(), JobName: b.JobName, NowMs: t.s.node.Now().UnixMilli(), Disk: t.s.states.Disk(),
 		MaxKeyBytes: int(t.s.cfg.Limits.GetKeyBytes()), MaxValueBytes: int(t.s.cfg.Limits.GetValueBytes()),
 	}
 	if cfg.Scratch, err = t.s.states.Scratch(); err != nil {

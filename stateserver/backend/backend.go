@@ -22,6 +22,9 @@ type Env struct {
 	// Option returns a configuration value of the node, "" where none is set.
 	Option func(key string) string
 	Logger *slog.Logger
+	// Room is called before ReadSnapshot writes n bytes to Dir, and fails if the disk has no room for them.
+	// It may be nil.
+	Room func(ctx context.Context, n int) error
 }
 
 // Factory makes the backend of a node. It runs once for each name, when the first
@@ -42,6 +45,12 @@ type Backend interface {
 	Close() error
 }
 
+// Evicter is a Backend that keeps copies of checkpoint files on the node's disk.
+type Evicter interface {
+	// Evict removes the copies that no State needs, because the disk is nearly full.
+	Evict()
+}
+
 // Spec describes the keyed state of one subtask.
 type Spec struct {
 	// Name tells the attempt apart on this node: letters, digits and dashes.
@@ -49,6 +58,10 @@ type Spec struct {
 	// Space has the key groups of the subtask, its limits, and each state with its
 	// number, kind and type.
 	Space keyedstate.SpaceConfig
+	// Room is called before the State writes n bytes to the disk. It waits while the node has no room, and
+	// fails if the State is to be closed meanwhile. It may be nil. Files count for the job if they are in a
+	// directory of Env.Dir whose name begins with Name.
+	Room func(n int) error
 }
 
 // State is the working state of one attempt of a subtask, or of a subtask without

@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 )
 
@@ -76,6 +78,18 @@ func (s *Set) Scratch() (string, error) {
 		return "", fmt.Errorf("make the directory for working state: %w", err)
 	}
 	return s.env.Dir, nil
+}
+
+// Evict asks the backends to remove the copies that they keep on the disk.
+func (s *Set) Evict() {
+	s.mu.Lock()
+	made := slices.Collect(maps.Values(s.made))
+	s.mu.Unlock()
+	for _, b := range made {
+		if e, ok := b.(Evicter); ok {
+			e.Evict()
+		}
+	}
 }
 
 // Close closes every backend that was made. Every State is closed by then.

@@ -94,6 +94,8 @@ type Config struct {
 	KeepState time.Duration
 	// StateCacheBytes bounds the memory that each backend takes for its caches.
 	StateCacheBytes int64
+	// StateDiskBytes bounds the files of all jobs on this node. 0: only the reserve for the Raft log does.
+	StateDiskBytes int64
 	// MemoryBudget is the memory that all jobs together may use on this node. 0: two thirds of the heap.
 	MemoryBudget int64
 	// SpoolBytes is what a subtask may have put out behind its newest completed
@@ -156,7 +158,7 @@ func FromSettings(n config.Node) Config {
 		RESTListen: n.RESTListen, ConsoleListen: n.ConsoleListen, Tracing: n.Tracing,
 		HeartbeatInterval: n.HeartbeatInterval, SessionTimeout: n.SessionTimeout,
 		ReconnectGrace: n.ReconnectGrace, TakeOverTimeout: n.TakeOverTimeout, StandByTime: n.StandByTime, DrainTimeout: n.DrainTimeout, ScaleUpDelay: n.ScaleUpDelay, ScaleDownDelay: n.ScaleDownDelay, StatusInterval: 500 * time.Millisecond,
-		StateDir: n.State.Directory, StateCacheBytes: int64(n.State.CacheSize), MemoryBudget: int64(n.State.MemoryBudget), StateOption: stateOptions(n.State), KeepState: n.State.KeepEnded,
+		StateDir: n.State.Directory, StateCacheBytes: int64(n.State.CacheSize), StateDiskBytes: int64(n.State.DiskMaxSize), MemoryBudget: int64(n.State.MemoryBudget), StateOption: stateOptions(n.State), KeepState: n.State.KeepEnded,
 		SpoolBytes: int64(n.Sink.SpoolMaxSize), SecretsDir: n.Sink.SecretsDirectory,
 		MaxClusterVersion: n.MaxClusterVersion,
 		MaxStreams:        n.MaxStreams,

@@ -123,7 +123,7 @@ func start(ctx context.Context, cfg Config, clients []net.Listener, web *webPort
 		ClientAddress: d.ClientAddress(), Credentials: creds, HeartbeatInterval: cfg.HeartbeatInterval, SessionTimeout: cfg.SessionTimeout,
 		ReconnectGrace: cfg.ReconnectGrace, TakeOverTimeout: cfg.TakeOverTimeout, StandByTime: cfg.StandByTime, ScaleUpDelay: cfg.ScaleUpDelay, ScaleDownDelay: cfg.ScaleDownDelay, AgentTimeout: cfg.AgentTimeout, JoinAddresses: cfg.JoinAddresses, Clock: cfg.Clock, StatusInterval: cfg.StatusInterval, MaxStreams: cfg.MaxStreams, Logger: cfg.Logger,
 		MetricsAddress: d.MetricsAddress(), Metrics: registry, Tracing: cfg.Tracing,
-		Backends: cfg.Backends, StateDir: cfg.stateDir(), StateCacheBytes: cfg.StateCacheBytes, StateOption: cfg.StateOption, Storages: storages, KeepState: cfg.KeepState,
+		Backends: cfg.Backends, StateDir: cfg.stateDir(), StateCacheBytes: cfg.StateCacheBytes, StateDiskBytes: cfg.StateDiskBytes, StateOption: cfg.StateOption, Storages: storages, KeepState: cfg.KeepState,
 		Backup: cfg.Backup, Access: cfg.Access, ClientCertificates: cfg.TLS.Client.CAFile != "",
 		SpoolBytes: cfg.SpoolBytes, SecretsDir: cfg.SecretsDir, Publish: cfg.Publish,
 		Simple: runner.New(runner.Config{

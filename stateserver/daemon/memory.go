@@ -31,8 +31,8 @@ func fitMemory(log *slog.Logger, cfg *Config, cacheSet bool) {
 	if limit.bytes != math.MaxInt64 && os.Getenv(goMemoryVariable) == "" {
 		debug.SetMemoryLimit(heapWithin(limit.bytes))
 	}
-	if heap := debug.SetMemoryLimit(-1); heap != math.MaxInt64 && !cacheSet {
-		cfg.StateCacheBytes = min(cfg.StateCacheBytes, cacheWithin(heap))
+	if !cacheSet {
+		cfg.StateCacheBytes = defaultCache(cfg.StateCacheBytes, cfg.memoryBudget(), debug.SetMemoryLimit(-1))
 	}
 	log.Info("memory", "limit", mebibytes(limit.bytes), "limited_by", limit.by, "go_limit", mebibytes(debug.SetMemoryLimit(-1)), "budget", mebibytes(cfg.memoryBudget()), "state_cache", mebibytes(cfg.StateCacheBytes))
 }
@@ -52,6 +52,16 @@ func (c Config) memoryBudget() int64 {
 		heap = min(heap, heapWithin(machine))
 	}
 	return heap / 3 * 2
+}
+
+// defaultCache is the cache of a node whose user has set none: the usual size, or a fifth of the budget if that is more, as far as the
+// heap allows. The filters and indexes of about 13 GB of state fill 256 MiB by themselves.
+func defaultCache(usual, budget, heap int64) int64 {
+	const unknown = math.MaxInt64 / 2 // a budget this large says that the memory of the machine is not known
+	if budget < unknown {
+		usual = max(usual, budget/5)
+	}
+	return min(usual, cacheWithin(heap))
 }
 
 // cacheWithin is a quarter of the heap: the cache is in it, and what is read and written too.

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"math"
 	"os"
 	"path/filepath"
 	"testing"
@@ -40,6 +41,20 @@ func TestMemory_Shares(t *testing.T) {
 		heap := heapWithin(limit<<20) >> 20
 		if cache := cacheWithin(heap<<20) >> 20; heap != want[0] || cache != want[1] {
 			t.Errorf("of %d MiB: %d for Go, %d for the cache, want %v", limit, heap, cache, want)
+		}
+	}
+}
+
+func TestDefaultCache_FollowsTheMachine(t *testing.T) {
+	const mib, none = 1 << 20, math.MaxInt64
+	for _, c := range []struct{ budget, heap, want int64 }{
+		{100 * mib, 160 * mib, 40 * mib},
+		{1000 * mib, none, 256 * mib},
+		{40_000 * mib, none, 8000 * mib},
+		{none / 3 * 2, none, 256 * mib},
+	} {
+		if got := defaultCache(256*mib, c.budget, c.heap); got != c.want {
+			t.Errorf("a budget of %d MiB: %d MiB of cache, want %d", c.budget/mib, got/mib, c.want/mib)
 		}
 	}
 }

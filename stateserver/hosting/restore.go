@@ -12,6 +12,7 @@ import (
 	"github.com/cenkalti/backoff/v5"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/diskspace"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 	"github.com/holdfast-io/holdfast/stateserver/jobfiles"
@@ -92,7 +93,7 @@ func (m *States) tryRestore(ctx context.Context, sub *subject) (backend.State, e
 	if err != nil {
 		return nil, err
 	}
-	st, err := b.Open(ctx, backend.Spec{Name: fmt.Sprintf("%d-%d", sub.view.ID, sub.view.Token), Space: sub.space})
+	st, err := b.Open(ctx, backend.Spec{Name: fmt.Sprintf("%d-%d", sub.view.ID, sub.view.Token), Space: sub.space, Room: sub.room})
 	if err != nil {
 		return nil, fmt.Errorf("open the state of subtask %d: %w", sub.view.ID, err)
 	}
@@ -158,6 +159,7 @@ func (m *States) readSnapshot(ctx context.Context, sub *subject, take func(backe
 		return err
 	}
 	defer r.Close()
+	r.Disk = m.disk
 	var wanted []snapshots.Wanted
 	for _, id := range sub.states {
 		if slices.ContainsFunc(sub.spec.GetOperators(), func(o *holdfastv1.Operator) bool { return o.Uid == id.OperatorUid && r.CheckDefinition(o) != nil }) {
@@ -228,6 +230,8 @@ func FailureOf(err error) *holdfastv1.Error {
 		return r.e
 	case no.e != nil:
 		return no.e
+	case errors.Is(err, diskspace.ErrFull):
+		return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE, "the state cannot be restored: "+err.Error()+", then resume the job")
 	}
 	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INTERNAL, "the working state could not be opened: "+err.Error())
 }

@@ -68,6 +68,7 @@ type task struct {
 
 func newState(m *States, sub *subject, st backend.State) *State {
 	ctx, stop := context.WithCancel(m.node.Context())
+	context.AfterFunc(ctx, sub.stopWaiting) // or close would wait for a write that waits for room
 	h := &State{
 		m: m, jobID: sub.view.JobID, subtask: sub.view.ID, token: sub.view.Token, checkpoints: sub.view.CheckpointsEnabled,
 		config: sub.spec.Checkpoint, space: sub.space, names: map[uint32]string{}, timers: map[uint32]*timers.Index{}, tasks: make(chan task, queueSize), asks: make(chan func(backend.State)), ctx: ctx, stop: stop, ended: make(chan struct{}),

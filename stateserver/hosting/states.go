@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/budget"
+	"github.com/holdfast-io/holdfast/internal/diskspace"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -45,6 +46,7 @@ type States struct {
 	log         *slog.Logger
 	backends    *backend.Set
 	directories *jobfiles.Directories
+	disk        *diskspace.Guard
 	// incarnation is that of this process.
 	incarnation string
 
@@ -64,9 +66,9 @@ type slot struct {
 }
 
 // New makes the states of a process. backends may be nil: then this node has none but memory.
-func New(node Node, incarnation string, backends *backend.Set, directories *jobfiles.Directories, log *slog.Logger) *States {
+func New(node Node, incarnation string, backends *backend.Set, directories *jobfiles.Directories, disk *diskspace.Guard, log *slog.Logger) *States {
 	return &States{
-		node: node, log: log, backends: backends, directories: directories, incarnation: incarnation, bySubtask: map[uint64]*slot{},
+		node: node, log: log, backends: backends, directories: directories, disk: disk, incarnation: incarnation, bySubtask: map[uint64]*slot{},
 	}
 }
 
@@ -85,6 +87,9 @@ func (m *States) Scratch() (string, error) {
 	}
 	return m.backends.Scratch()
 }
+
+// Disk returns the guard of the node's disk, which may be nil.
+func (m *States) Disk() *diskspace.Guard { return m.disk }
 
 func (m *States) slot(subtask uint64) *slot {
 	m.mu.Lock()
@@ -112,6 +117,9 @@ type subject struct {
 	// index of parallelism, and the operator states of its chain.
 	index, parallelism uint32
 	operatorStates     []coordinator.DeclaredOperatorState
+	// room is backend.Spec.Room of its state, and stopWaiting makes that fail where it would wait.
+	room        func(n int) error
+	stopWaiting context.CancelFunc
 	// seenBy is States.seenBy; nil: nobody is asked.
 	seenBy func(ctx context.Context, sub *subject) (address string)
 	// account has the memory of the state that was opened last.
@@ -148,8 +156,17 @@ func (m *States) openSubject(ctx context.Context, sub *subject) (*State, error) 
 		sl.h.close()
 		sl.h = nil
 	}
+	// The state may outlive the attempt, but its restore does not.
+	waits, stop := context.WithCancel(m.node.Context())
+	sub.room, sub.stopWaiting = func(n int) error { return m.disk.Take(waits, sub.view.JobID, n) }, stop
+	keepWaiting := context.AfterFunc(ctx, stop)
 	st, err := m.restored(ctx, sub)
+	if !keepWaiting() && err == nil {
+		err = errors.Join(ctx.Err(), st.Close())
+		sub.account.Close()
+	}
 	if err != nil {
+		stop()
 		return nil, err
 	}
 	sl.h = newState(m, sub, st)

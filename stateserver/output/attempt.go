@@ -165,6 +165,10 @@ func (o *Attempt) Append(seq uint64, sink, bytes int, b *holdfastv1.OutputBatch)
 		if o.broken {
 			return
 		}
+		if o.spools.disk.Take(o.ctx, o.JobID, bytes) != nil {
+			o.broken = true // the attempt has ended while it waited for room
+			return
+		}
 		if err := o.spool.Append(sink, b); err != nil {
 			o.fail(spoolError(err))
 			return

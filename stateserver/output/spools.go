@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/diskspace"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
@@ -39,6 +40,8 @@ type SpoolConfig struct {
 	Bytes int64
 	// Changed is called when a spool has become half full, or no longer is: the leader begins a checkpoint early.
 	Changed func()
+	// Disk is asked for room before each write; it may be nil.
+	Disk *diskspace.Guard
 }
 
 // Spools are the spools of this node.
@@ -49,6 +52,7 @@ type Spools struct {
 	dir         string
 	limit       int64
 	changed     func()
+	disk        *diskspace.Guard
 
 	mu  sync.Mutex
 	all map[*Attempt]bool
@@ -57,7 +61,7 @@ type Spools struct {
 // NewSpools removes what an earlier process left.
 func NewSpools(node Node, directories *jobfiles.Directories, log *slog.Logger, cfg SpoolConfig) (*Spools, error) {
 	p := &Spools{
-		node: node, directories: directories, log: log, dir: filepath.Join(cfg.StateDir, "sink.spool"), limit: cfg.Bytes, changed: cfg.Changed,
+		node: node, directories: directories, log: log, dir: filepath.Join(cfg.StateDir, "sink.spool"), limit: cfg.Bytes, changed: cfg.Changed, disk: cfg.Disk,
 		all: map[*Attempt]bool{},
 	}
 	if p.limit <= 0 {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
+	"github.com/holdfast-io/holdfast/internal/diskspace"
 	"github.com/holdfast-io/holdfast/internal/version"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -48,6 +49,8 @@ type DraftConfig struct {
 	JobName   string // "": that of Base
 	Scratch   string // for what does not fit into memory; "": the directory for temporary files
 	NowMs     int64
+	// Disk is asked for room in Scratch; it may be nil.
+	Disk *diskspace.Guard
 	// MaxKeyBytes and MaxValueBytes bound what jobs can have.
 	MaxKeyBytes, MaxValueBytes int
 }
@@ -86,7 +89,7 @@ const stateBits = 12
 
 // NewDraft begins a savepoint. The caller closes the draft, and Base after it.
 func NewDraft(cfg DraftConfig) *Draft {
-	d := &Draft{cfg: cfg, sorted: sorter{dir: cfg.Scratch, room: draftBytes}}
+	d := &Draft{cfg: cfg, sorted: sorter{dir: cfg.Scratch, room: draftBytes, disk: cfg.Disk}}
 	d.m = &holdfastv1.CheckpointMetadata{JobId: newJobID(), JobName: cfg.JobName, ClusterId: cfg.Cluster, CheckpointId: 1, TimestampMs: cfg.NowMs}
 	d.m.Lineage = d.m.JobId
 	if cfg.Base != nil {
@@ -352,7 +355,7 @@ func (d *Draft) move() error {
 		return nil
 	}
 	all := d.sorted
-	d.sorted = sorter{dir: all.dir, room: all.room}
+	d.sorted = sorter{dir: all.dir, room: all.room, disk: all.disk}
 	err := all.restart()
 	for err == nil {
 		r, more, e := all.next()

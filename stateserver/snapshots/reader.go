@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/diskspace"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
@@ -24,6 +25,9 @@ type Backends interface {
 
 // Reader reads one checkpoint or savepoint, from its directory or from the job that has it. It may be used by several goroutines.
 type Reader struct {
+	// Disk is asked for room for temporary files; it may be nil.
+	Disk *diskspace.Guard
+
 	snap     *metadata.Snapshot
 	files    storage.Storage
 	backends Backends

@@ -28,7 +28,7 @@ func (r *Reader) EntriesFor(ctx context.Context, wanted []Wanted, space *keyedst
 		return r.EntriesAs(ctx, wanted, space.Start, space.End), nil
 	}
 	es := r.EntriesAs(ctx, wanted, 0, coordinator.MaxParallelism)
-	k := &rekeyed{space: space, wanted: wanted, takenMs: r.snap.Metadata.TimestampMs, sorted: sorter{dir: scratch, room: sortBytes}}
+	k := &rekeyed{space: space, wanted: wanted, takenMs: r.snap.Metadata.TimestampMs, sorted: sorter{dir: scratch, room: sortBytes, disk: r.Disk}}
 	err := k.sort(es, moved)
 	if err = errors.Join(err, es.Close()); err != nil {
 		return nil, errors.Join(err, k.Close())

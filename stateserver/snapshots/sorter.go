@@ -5,12 +5,15 @@ import (
 	"bytes"
 	"cmp"
 	"container/heap"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/diskspace"
 )
 
 // sortBytes is how much of a state is sorted in memory; the rest waits in files.
@@ -38,6 +41,9 @@ type sorter struct {
 	bytes  int
 	runs   runs
 	opened []*os.File
+	// disk is asked for room for the files, which have spilled bytes at most.
+	disk    *diskspace.Guard
+	spilled int64
 }
 
 // add takes a copy of a record.
@@ -55,6 +61,11 @@ func (s *sorter) add(r record) error {
 // spill writes the run in memory to a file that nobody else finds.
 func (s *sorter) spill() error {
 	slices.SortFunc(s.run, func(a, b record) int { return compareRecords(&a, &b) })
+	if err := s.disk.TakeTemporary(context.Background(), s.bytes); err != nil {
+		return fmt.Errorf("sort a state by key: %w", err)
+	}
+	s.spilled += int64(s.bytes)
+	s.disk.Unlinked(int64(s.bytes))
 	f, err := os.CreateTemp(s.dir, "holdfast-sort-")
 	if err != nil {
 		return fmt.Errorf("sort a state by key: %w", err)
@@ -137,7 +148,8 @@ func (s *sorter) close() error {
 	for _, f := range s.opened {
 		errs = append(errs, f.Close())
 	}
-	s.opened, s.run, s.runs = nil, nil, nil
+	s.disk.Unlinked(-s.spilled)
+	s.opened, s.run, s.runs, s.spilled = nil, nil, nil, 0
 	return errors.Join(errs...)
 }
 

@@ -5,10 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
+	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -29,8 +32,16 @@ const TransferThreadsOption = "state.backend.rocksdb.checkpoint.transfer.thread.
 // defaultTransferThreads is Flink's default for TransferThreadsOption.
 const defaultTransferThreads = 4
 
-// maxOpenFiles bounds the tables that all states of a node have open.
-const maxOpenFiles = 1 << 10
+// openTables returns how many tables all states of a node may have open: half of the files that the process
+// may open, so that connections and the log have the rest.
+func openTables() int {
+	const least, unknown, most = 64, 1 << 10, 1 << 16
+	var limit syscall.Rlimit
+	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) != nil {
+		return unknown
+	}
+	return int(min(max(limit.Cur/2, least), most))
+}
 
 // Backend is the rocksdb backend of one node.
 type Backend struct {
@@ -38,20 +49,24 @@ type Backend struct {
 	memory    int64
 	transfers int
 	log       *slog.Logger
+	room      func(ctx context.Context, n int) error // Env.Room
 
 	cache *pebble.Cache
 	files *pebble.FileCache
 	local *localFiles
 
 	mu     sync.Mutex
-	open   int    // states
+	open   map[*State]bool
 	dirs   uint64 // made so far
 	closed bool
 }
 
 // New is the factory: it makes the backend of a node.
 func New(env backend.Env) (backend.Backend, error) {
-	b := &Backend{dir: env.Dir, memory: env.CacheBytes, transfers: defaultTransferThreads, log: env.Logger}
+	b := &Backend{dir: env.Dir, memory: env.CacheBytes, transfers: defaultTransferThreads, log: env.Logger, room: env.Room, open: map[*State]bool{}}
+	if b.room == nil {
+		b.room = func(context.Context, int) error { return nil }
+	}
 	if b.memory <= 0 {
 		b.memory = DefaultCacheBytes
 	}
@@ -71,7 +86,7 @@ func New(env backend.Env) (backend.Backend, error) {
 		return nil, fmt.Errorf("make the directory of the rocksdb backend: %w", err)
 	}
 	b.cache = pebble.NewCache(b.memory)
-	b.files = pebble.NewFileCache(1, maxOpenFiles)
+	b.files = pebble.NewFileCache(1, openTables())
 	b.local = newLocalFiles(filepath.Join(b.dir, keptDir), keepFor)
 	return b, nil
 }
@@ -87,12 +102,15 @@ func (b *Backend) Open(_ context.Context, spec backend.Spec) (backend.State, err
 	if b.closed {
 		return nil, fmt.Errorf("open state %s: the backend is closed", spec.Name)
 	}
-	s := &State{b: b, cfg: cfg, name: spec.Name, dir: b.newDir(spec.Name)}
+	s := &State{b: b, cfg: cfg, name: spec.Name, dir: b.newDir(spec.Name), takeDisk: spec.Room}
+	if s.takeDisk == nil {
+		s.takeDisk = func(int) error { return nil }
+	}
 	s.log = b.log.With("state", spec.Name)
-	b.open++
+	b.open[s] = true
 	s.memTable = b.memTableSize()
 	if err := s.create(); err != nil {
-		b.open--
+		delete(b.open, s)
 		return nil, err
 	}
 	return s, nil
@@ -110,7 +128,7 @@ const (
 // the sum stays within the memory.
 func (b *Backend) memTableSize() uint64 {
 	size := uint64(maxMemTable)
-	for size > minMemTable && size > uint64(b.memory)/8/uint64(b.open) {
+	for size > minMemTable && size > uint64(b.memory)/8/uint64(len(b.open)) {
 		size /= 2
 	}
 	return size
@@ -128,10 +146,21 @@ func (b *Backend) newDir(name string) string {
 }
 
 // closedState is called by a state that is gone.
-func (b *Backend) closedState() {
+func (b *Backend) closedState(s *State) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.open--
+	delete(b.open, s)
+}
+
+// Evict implements backend.Evicter. It removes the local copies of checkpoints, so the next restore downloads.
+func (b *Backend) Evict() {
+	b.local.evict()
+	b.mu.Lock()
+	open := slices.Collect(maps.Keys(b.open))
+	b.mu.Unlock()
+	for _, s := range open {
+		s.evict()
+	}
 }
 
 // Close implements backend.Backend.

@@ -50,6 +50,7 @@ func (s *State) Cut(checkpoint uint64) (backend.Snapshot, error) {
 		return nil, err
 	}
 	s.taking, s.room.sinceCut = c, 0
+	s.unreleased.Add(1)
 	go s.capture(c, flushed)
 	return &snapshot{s: s, c: c}, nil
 }

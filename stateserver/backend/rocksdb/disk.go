@@ -20,6 +20,8 @@ import (
 type disk struct {
 	vfs.FS
 	root string
+	// take waits until the node has room for n bytes of a table; nil: the tree is only read.
+	take func(n int) error
 
 	mu   sync.Mutex
 	lost error
@@ -128,8 +130,13 @@ type file struct {
 }
 
 // Write implements vfs.File.
-func (f *file) Write(p []byte) (int, error) {
-	n, err := f.File.Write(p)
+func (f *file) Write(p []byte) (n int, err error) {
+	if f.d.take != nil && strings.HasSuffix(f.name, ".sst") { // Pebble holds its locks while it writes other files
+		err = f.d.take(len(p))
+	}
+	if err == nil {
+		n, err = f.File.Write(p)
+	}
 	if err != nil {
 		if err = f.d.swallow(f.name, err); err == nil {
 			n = len(p)

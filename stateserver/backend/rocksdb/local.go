@@ -149,6 +149,16 @@ func (l *localFiles) expire() {
 	}
 }
 
+// evict drops the sets of all closed states.
+func (l *localFiles) evict() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, set := range l.left {
+		l.dropLocked(set)
+	}
+	l.left = nil
+}
+
 // tidy drops what waited too long.
 func (l *localFiles) tidy() {
 	l.mu.Lock()

@@ -29,7 +29,7 @@ func (b *Backend) ReadSnapshot(ctx context.Context, spec backend.Spec, files bac
 }
 
 func (b *Backend) openSnapshot(ctx context.Context, e *entries, files backend.Files, handles []*holdfastv1.StateHandle) error {
-	if err := b.fetch(ctx, files, handles, e.dir, true); err != nil {
+	if err := b.fetch(ctx, files, handles, e.dir, func(n int) error { return b.room(ctx, n) }); err != nil {
 		return err
 	}
 	cfg, err := unpackMeta(e.dir)

@@ -36,7 +36,7 @@ func (s *State) restore(ctx context.Context, files backend.Files, handles []*hol
 	if err := os.RemoveAll(s.dbDir()); err != nil {
 		return err
 	}
-	if err := s.b.fetch(ctx, files, handles, s.dbDir(), true); err != nil {
+	if err := s.b.fetch(ctx, files, handles, s.dbDir(), s.takeDisk); err != nil {
 		return err
 	}
 	cfg, err := unpackMeta(s.dbDir())
@@ -83,7 +83,7 @@ func (s *State) keepRestored(handles []*holdfastv1.StateHandle) error {
 }
 
 // fetch brings the files of a snapshot into a directory that it makes.
-func (b *Backend) fetch(ctx context.Context, files backend.Files, handles []*holdfastv1.StateHandle, dir string, local bool) error {
+func (b *Backend) fetch(ctx context.Context, files backend.Files, handles []*holdfastv1.StateHandle, dir string, room func(n int) error) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
@@ -101,16 +101,16 @@ func (b *Backend) fetch(ctx context.Context, files backend.Files, handles []*hol
 		}
 		names[name] = true
 		path := filepath.Join(dir, name)
-		if local && table && b.local.link(h, path) {
+		if table && b.local.link(h, path) {
 			continue
 		}
-		g.Go(func() error { return download(ctx, files, h, path) })
+		g.Go(func() error { return download(ctx, files, h, path, room) })
 	}
 	return g.Wait()
 }
 
 // download copies one file. Files checks size and hash.
-func download(ctx context.Context, files backend.Files, h *holdfastv1.StateHandle, path string) error {
+func download(ctx context.Context, files backend.Files, h *holdfastv1.StateHandle, path string, room func(n int) error) error {
 	r, err := files.Open(ctx, h)
 	if err != nil {
 		return err
@@ -120,6 +120,19 @@ func download(ctx context.Context, files backend.Files, h *holdfastv1.StateHandl
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(f, &reader{ctx, r})
+	_, err = io.Copy(askingWriter{f, room}, &reader{ctx, r})
 	return errors.Join(err, f.Close())
+}
+
+// askingWriter asks for room on the disk before each write.
+type askingWriter struct {
+	w    io.Writer
+	room func(n int) error
+}
+
+func (a askingWriter) Write(p []byte) (int, error) {
+	if err := a.room(len(p)); err != nil {
+		return 0, err
+	}
+	return a.w.Write(p)
 }

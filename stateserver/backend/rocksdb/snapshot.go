@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/protobuf/proto"
@@ -21,6 +22,7 @@ type snapshot struct {
 	s       *State
 	c       *capture
 	written bool
+	release sync.Once
 }
 
 // Write implements backend.Snapshot.
@@ -71,6 +73,7 @@ func (sn *snapshot) Bytes() int64 { return sn.c.bytes }
 
 // Release implements backend.Snapshot. What was written stays as the local copy.
 func (sn *snapshot) Release() {
+	sn.release.Do(func() { sn.s.unreleased.Add(-1) })
 	if sn.written {
 		return
 	}
@@ -164,6 +167,21 @@ func (s *State) remember(checkpoint uint64, dir string, handles []*holdfastv1.St
 	}
 	s.kept = append(s.kept, set)
 	s.b.local.add(set)
+}
+
+// evict drops all local copies of the state, unless a snapshot is being written.
+func (s *State) evict() {
+	if !s.upload.TryLock() {
+		return
+	}
+	defer s.upload.Unlock()
+	if s.unreleased.Load() > 0 {
+		return
+	}
+	for _, k := range s.kept {
+		s.b.local.drop(k)
+	}
+	s.kept = nil
 }
 
 // keepSets is how many local copies a state has at most: that of the newest

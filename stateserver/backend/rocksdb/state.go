@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
@@ -22,6 +23,8 @@ type State struct {
 	name string
 	dir  string // of this state alone
 	log  *slog.Logger
+	// takeDisk is Spec.Room.
+	takeDisk func(n int) error
 
 	fs       *disk
 	db       *pebble.DB
@@ -50,6 +53,8 @@ type State struct {
 	upload sync.Mutex
 	shared map[string]*holdfastv1.StateHandle // tables that are in a checkpoint of this state, by name
 	kept   []keptSet                          // local copies of checkpoints, oldest first
+	// unreleased counts the snapshots that may still be written.
+	unreleased atomic.Int32
 
 	tables        tableCache
 	readerOptions sstable.ReaderOptions
@@ -85,6 +90,7 @@ func (s *State) create() error {
 // start opens the tree in the directory.
 func (s *State) start() error {
 	s.fs = newDisk(s.dbDir())
+	s.fs.take = s.takeDisk
 	o := options(&s.cfg, s.fs, s.log)
 	o.Cache, o.FileCache, o.MemTableSize, o.LBaseMaxBytes = s.b.cache, s.b.files, s.memTable, baseLevel(s.memTable)
 	s.tables.tables, s.readerOptions = nil, readerOptions(o)
@@ -150,9 +156,10 @@ func (s *State) Close() error {
 	s.upload.Lock() // a snapshot may still be read
 	defer s.upload.Unlock()
 	s.b.local.leave(s.kept)
+	s.kept = nil
 	err := s.stop()
 	err = errors.Join(err, os.RemoveAll(s.dir))
-	s.b.closedState()
+	s.b.closedState(s)
 	if err != nil {
 		return fmt.Errorf("close state %s: %w", s.name, err)
 	}

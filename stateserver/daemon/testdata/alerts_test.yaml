@@ -38,6 +38,8 @@ tests:
       - {series: 'holdfast_keyed_fill_ratio{job="holdfast",instance="n1",job_name="clicks",operator="count",state="n"}', values: '0.9x80'}
       - {series: 'holdfast_stateserver_memory_needed_bytes{job="holdfast",instance="n1"}', values: '90x80'}
       - {series: 'holdfast_stateserver_memory_budget_bytes{job="holdfast",instance="n1"}', values: '100x80'}
+      - {series: 'holdfast_stateserver_disk_used_bytes{job="holdfast",instance="n1"}', values: '90x80'}
+      - {series: 'holdfast_stateserver_disk_allowed_bytes{job="holdfast",instance="n1"}', values: '100x80'}
       - {series: 'holdfast_stateserver_quota_used{job="holdfast",instance="n1",subject="user:alice",resource="log_bytes"}', values: '85x80'}
       - {series: 'holdfast_stateserver_quota_limit{job="holdfast",instance="n1",subject="user:alice",resource="log_bytes"}', values: '100x80'}
       - {series: 'holdfast_stateserver_quota_used{job="holdfast",instance="n1",subject="user:alice",resource="subtasks"}', values: '4x80'}
@@ -88,6 +90,11 @@ tests:
         exp_alerts:
           - exp_labels: {job: holdfast, instance: n1}
             exp_annotations: {summary: Jobs use 90% of the memory budget of n1. Above it the largest one is suspended.}
+      - alertname: HoldfastDiskNearlyFull
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job: holdfast, instance: n1}
+            exp_annotations: {summary: Jobs use 90% of their disk space on n1. At 95% the largest one is suspended.}
       - alertname: HoldfastQuotaNearlyUsed
         eval_time: 20m
         exp_alerts:

@@ -1,0 +1,191 @@
+// Package diskspace keeps the files of jobs from filling the disk of a node, on which the Raft log depends.
+//
+// A [Guard] knows how much jobs may use and how much each of them does use. Writers ask it before they write, and wait
+// if there is no room. Its owner calls [Guard.Measure] regularly and suspends the job that the result names.
+package diskspace
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"sync"
+)
+
+const (
+	// warnPercent of the allowance is where copies are evicted, and a warning follows if that is not enough.
+	warnPercent = 80
+	// stopPercent is where the largest job is stopped. The rest lets the others work until its files are gone.
+	stopPercent = 95
+)
+
+// ErrFull says that there is no room for a file.
+var ErrFull = errors.New("the disk space for jobs on this node is used up")
+
+// Config describes the directory that a Guard watches.
+type Config struct {
+	// Dir has the files of jobs. A file or directory two levels below it whose name begins with the id of a subtask
+	// and a dash belongs to the job of that subtask.
+	Dir string
+	// Limit bounds all files below Dir; 0 leaves only the bound of the file system.
+	Limit int64
+	// JobOf returns the job of a subtask, or "". Runs reports whether a job is neither suspended nor ended.
+	JobOf func(subtask uint64) string
+	Runs  func(job string) bool
+	// Evict removes files that are only kept to save downloads.
+	Evict func()
+	// Stopped is closed when Measure is no longer called. From then on writes fail where they would wait.
+	Stopped <-chan struct{}
+	// Space returns the size of the file system and its free bytes. nil asks the operating system.
+	Space func() (total, free int64, err error)
+}
+
+// Guard shares out the disk space of one node. Its methods may be called concurrently, except Measure.
+// Those for writers do nothing on a nil Guard.
+type Guard struct {
+	cfg Config
+	// Due receives when a writer wants Measure to be called soon.
+	Due chan struct{}
+
+	mu        sync.Mutex
+	allowance int64
+	// byJob has the bytes of each job, and under "" those of temporary files and copies. It is what was
+	// measured last plus what was written since, which since has by itself.
+	byJob, since map[string]int64
+	used         int64            // the sum of byJob
+	unlinked     int64            // bytes of open files without a name
+	waiting      map[*waiter]bool // writers that wait for room
+	measured     chan struct{}    // closed by the next measurement
+}
+
+// waiter is a write that waits for room.
+type waiter struct {
+	job   string
+	bytes int64
+}
+
+// New returns a guard that allows everything until it has measured.
+func New(cfg Config) *Guard {
+	if cfg.Space == nil {
+		cfg.Space = func() (int64, int64, error) { return space(cfg.Dir) }
+	}
+	return &Guard{
+		cfg: cfg, Due: make(chan struct{}, 1), allowance: math.MaxInt64,
+		byJob: map[string]int64{}, since: map[string]int64{}, waiting: map[*waiter]bool{}, measured: make(chan struct{}),
+	}
+}
+
+// share returns a percentage of the allowance. The caller holds mu.
+func (g *Guard) share(percent int64) int64 { return g.allowance / 100 * percent }
+
+// add counts bytes that are about to be written. The caller holds mu.
+func (g *Guard) add(job string, n int64) {
+	before := g.used
+	g.byJob[job] += n
+	g.since[job] += n
+	g.used += n
+	if warn := g.share(warnPercent); before <= warn && g.used > warn || g.used > g.share(stopPercent) {
+		g.poke()
+	}
+}
+
+func (g *Guard) stopped() bool {
+	select {
+	case <-g.cfg.Stopped:
+		return true
+	default:
+		return false
+	}
+}
+
+func (g *Guard) poke() {
+	select {
+	case g.Due <- struct{}{}:
+	default:
+	}
+}
+
+// largest returns the job with the most bytes among those that match, or "". The caller holds mu.
+func (g *Guard) largest(match func(job string) bool) (largest string) {
+	for job, n := range g.byJob {
+		if job != "" && match(job) && (largest == "" || n > g.byJob[largest] || n == g.byJob[largest] && job < largest) {
+			largest = job
+		}
+	}
+	return largest
+}
+
+func anyJob(string) bool { return true }
+
+// tooMuch reports whether the files of jobs, without temporary ones, pass the mark at which the largest job is
+// stopped once n bytes are added. The caller holds mu.
+func (g *Guard) tooMuch(n int64) bool { return g.used-g.byJob[""]+n > g.share(stopPercent) }
+
+// fits reports whether a job may write n bytes now. The caller holds mu.
+func (g *Guard) fits(job string, n int64) bool {
+	return g.used+n <= g.allowance && (!g.tooMuch(n) || g.largest(anyJob) != job)
+}
+
+// await asks for a measurement and waits for it, or until ctx ends. The caller holds mu, which is released meanwhile.
+func (g *Guard) await(ctx context.Context, w *waiter) {
+	measured := g.measured
+	g.waiting[w] = true
+	g.poke()
+	g.mu.Unlock()
+	select {
+	case <-measured:
+	case <-g.cfg.Stopped:
+	case <-ctx.Done():
+	}
+	g.mu.Lock()
+	delete(g.waiting, w)
+}
+
+// Take waits until a job may write n bytes, and counts them. It returns ErrFull if ctx ends first.
+func (g *Guard) Take(ctx context.Context, job string, n int) error {
+	if g == nil {
+		return nil
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for !g.fits(job, int64(n)) {
+		if ctx.Err() != nil || g.stopped() {
+			return ErrFull
+		}
+		g.await(ctx, &waiter{job, int64(n)})
+	}
+	g.add(job, int64(n))
+	return nil
+}
+
+// TakeTemporary counts n bytes of a file that belongs to no job, such as a download for a savepoint. Nobody
+// could be suspended to make room for it, so it returns ErrFull if a fresh measurement shows none.
+func (g *Guard) TakeTemporary(ctx context.Context, n int) error {
+	if g == nil {
+		return nil
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	// The first measurement may have begun before this call, and so without evicting anything.
+	for tries := 0; g.used+int64(n) > g.share(stopPercent); tries++ {
+		if tries == 2 {
+			return fmt.Errorf("%w: %d MiB of %d MiB in %s; free some space there, or raise state.disk.max-size", ErrFull, g.used>>20, g.allowance>>20, g.cfg.Dir)
+		}
+		g.await(ctx, &waiter{"", int64(n)})
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+	}
+	g.add("", int64(n))
+	return nil
+}
+
+// Unlinked notes that open files without a name, which no measurement finds, have grown by n bytes, or shrunk.
+func (g *Guard) Unlinked(n int64) {
+	if g == nil {
+		return
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.unlinked += n
+}

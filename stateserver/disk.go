@@ -1,0 +1,148 @@
+package stateserver
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/diskspace"
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/raftstore/keyed"
+	"github.com/holdfast-io/holdfast/stateserver/backend"
+)
+
+const (
+	// diskEvery is how often the files of jobs are measured while no writer asks for it, and diskPause the least
+	// time between two measurements.
+	diskEvery, diskPause = 5 * time.Second, 50 * time.Millisecond
+	// diskWarnEvery is how often the warning is repeated for the same job.
+	diskWarnEvery = time.Minute
+)
+
+// diskWatch keeps the files of jobs from taking the space that the Raft log needs.
+type diskWatch struct {
+	guard *diskspace.Guard
+	// backends is nil if the node has none.
+	backends *backend.Set
+	// usage is the newest measurement, nil before the first.
+	usage atomic.Pointer[diskspace.Usage]
+
+	warned   string // the job that the last warning named
+	warnedAt time.Time
+}
+
+// newDiskGuard returns the guard of the state directory, or nil if there is none.
+func (s *Server) newDiskGuard() *diskspace.Guard {
+	if s.cfg.StateDir == "" {
+		return nil
+	}
+	return diskspace.New(diskspace.Config{
+		Dir: s.cfg.StateDir, Limit: s.cfg.StateDiskBytes, Stopped: s.ctx.Done(),
+		JobOf: func(subtask uint64) (job string) {
+			s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
+				v, _ := m.Subtask(subtask)
+				job = v.JobID
+			})
+			return job
+		},
+		Runs: s.jobRuns,
+		Evict: func() {
+			if s.disk.backends != nil {
+				s.disk.backends.Evict()
+			}
+		},
+	})
+}
+
+func (s *Server) jobRuns(job string) (runs bool) {
+	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { runs = m.Runs(job) })
+	return runs
+}
+
+// watchDisk measures the files of jobs, warns when they near their allowance, and suspends the job that does not fit.
+// It runs until ctx ends.
+func (s *Server) watchDisk(ctx context.Context) {
+	if s.disk.guard == nil {
+		return
+	}
+	for failed := false; ctx.Err() == nil; {
+		began := time.Now()
+		u, err := s.disk.guard.Measure()
+		pause := max(diskPause, 4*time.Since(began))
+		if u.Largest != "" && !s.jobRuns(u.Largest) {
+			pause = max(pause, time.Second) // a suspended job without checkpoints may wait for room for days
+		}
+		if err == nil {
+			s.disk.usage.Store(&u)
+			s.warnOfDisk(u)
+			s.suspendForDisk(ctx, u)
+		} else if !failed {
+			s.log.Warn("the disk space of jobs cannot be measured", "err", err)
+		}
+		failed = err != nil
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+		}
+		select {
+		case <-s.disk.guard.Due:
+		case <-time.After(diskEvery):
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (s *Server) warnOfDisk(u diskspace.Usage) {
+	w := &s.disk
+	if u.Largest == "" || u.Largest == w.warned && time.Since(w.warnedAt) < diskWarnEvery {
+		return
+	}
+	w.warned, w.warnedAt = u.Largest, time.Now()
+	s.log.Warn("the disk space for jobs on this node is nearly used up; when it is, the job with the largest files is suspended",
+		"job", u.Largest, "job_name", s.jobName(u.Largest), "job_bytes", u.ByJob[u.Largest], "used_bytes", u.Used, "allowed_bytes", u.Allowance)
+}
+
+// suspendForDisk suspends the job that a measurement names. If that fails, the next measurement names it again.
+func (s *Server) suspendForDisk(ctx context.Context, u diskspace.Usage) {
+	if u.Suspend == "" {
+		return
+	}
+	name := s.jobName(u.Suspend)
+	limit, remedy := "the rest of the disk is kept for the Raft log", "free space on that disk or enlarge it"
+	if u.Limited {
+		limit, remedy = "state.disk.max-size", "raise that limit"
+	}
+	why := coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE, fmt.Sprintf(
+		"job %q does not fit on the disk of node %s: it has %d MiB there, and all jobs together may have %d MiB (%s). Nothing is lost: %s, "+
+			"or spread the job over more nodes; then run `holdfast resume %s`", name, s.node.Name(), u.ByJob[u.Suspend]>>20, u.Allowance>>20, limit, remedy, name),
+		"node", s.node.ID(), "bytes", fmt.Sprint(u.ByJob[u.Suspend]), "limit", fmt.Sprint(u.Allowance))
+	var c *internalv1.Command
+	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
+		c = m.Suspension(u.Suspend, why, s.node.Now().UnixMilli())
+	})
+	if c != nil && s.proposeSuspension(ctx, c) {
+		s.log.Warn("a job does not fit on the disk of this node and is suspended",
+			"job", u.Suspend, "job_name", name, "job_bytes", u.ByJob[u.Suspend], "allowed_bytes", u.Allowance)
+	}
+}
+
+// diskCollectors returns the metrics of the disk.
+func (s *Server) diskCollectors() []prometheus.Collector {
+	gauge := func(name, help string, value func(*diskspace.Usage) int64) prometheus.Collector {
+		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "holdfast_stateserver_" + name, Help: help}, func() float64 {
+			if u := s.disk.usage.Load(); u != nil {
+				return float64(value(u))
+			}
+			return 0
+		})
+	}
+	return []prometheus.Collector{
+		gauge("disk_used_bytes", "Size of the files that jobs have in the state directory of this node.", func(u *diskspace.Usage) int64 { return u.Used }),
+		gauge("disk_allowed_bytes", "Size that the files of jobs may have on this node before the largest job is suspended.", func(u *diskspace.Usage) int64 { return u.Allowance }),
+	}
+}
