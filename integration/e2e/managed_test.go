@@ -48,7 +48,7 @@ func TestThrough_ManagedTopicOfOthers(t *testing.T) {
 		})
 		t.Run(name+"/it was created again", func(t *testing.T) {
 			b := sharedBroker(t)
-			p := start(t, b, "created-again-"+name)
+			p := start(t, b, harness.RandomName("created-again"))
 			p.c.WaitCheckpoint(throughJob, 2)
 			p.c.CommandLine().Must("cancel", "--yes", throughJob)
 			admin := kadm.NewClient(b.client)

@@ -248,7 +248,7 @@ func TestThrough_ManagedTopic(t *testing.T) {
 	for name, program := range throughPrograms {
 		t.Run(name, func(t *testing.T) {
 			b, c := sharedBroker(t), harness.Processes(t, harness.Options{Size: 1, SessionTimeout: hostedSession})
-			topics := throughTopics{b.address, b.topic(1), "managed-" + name, b.topic(1)}
+			topics := throughTopics{b.address, b.topic(1), harness.RandomName("managed"), b.topic(1)}
 			p := startThrough(t, c, throughJob, topics, program, "MANAGED=1")
 			stop := b.flow(topics.in, 40, 200)
 			admin := kadm.NewClient(b.client)
