@@ -141,3 +141,28 @@ securityContext:
 - {name: {{ index . 0 }}_KEY_FILE, value: /etc/holdfast/{{ index . 1 }}/tls.key}
 - {name: {{ index . 0 }}_CA_FILE, value: /etc/holdfast/{{ index . 1 }}/ca.crt}
 {{- end }}
+
+{{/*
+The pods that keep an upgrade from restarting any node, separated by spaces. Kubernetes restarts the pods from the last to the first, and
+looks at no pod before its turn. So the last pod may be down, since nothing else is stopped until it is ready. If no pod is ready, there is
+nothing to protect. Empty without access to Kubernetes, as in `helm template`.
+*/}}
+{{- define "holdfast.nodesDown" -}}
+{{- $name := include "holdfast.name" . -}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
+{{- $down := list }}{{ $up := 0 -}}
+{{- range $i := until (int (min .spec.replicas $.Values.nodes.replicas)) -}}
+{{- $pod := lookup "v1" "Pod" $.Release.Namespace (printf "%s-%d" $name $i) -}}
+{{- $ready := false -}}
+{{- range dig "status" "conditions" list $pod -}}
+{{- if and (eq .type "Ready") (eq .status "True") (not $pod.metadata.deletionTimestamp) }}{{ $ready = true }}{{ end -}}
+{{- end -}}
+{{- if $ready -}}
+{{- $up = add1 $up -}}
+{{- else if lt (add1 $i) (int64 $.Values.nodes.replicas) -}}
+{{- $down = append $down (printf "%s-%d" $name $i) -}}
+{{- end -}}
+{{- end -}}
+{{- if $up }}{{ join " " $down }}{{ end -}}
+{{- end -}}
+{{- end }}

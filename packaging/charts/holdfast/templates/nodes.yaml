@@ -11,12 +11,17 @@ metadata:
 spec:
   serviceName: {{ $name }}-nodes
   replicas: {{ .Values.nodes.replicas }}
-  # A new cluster starts when all its first members are up.
+  # A node is ready only with a majority, so no pod may wait for another one to be ready. The field cannot be changed later.
   podManagementPolicy: Parallel
   minReadySeconds: {{ .Values.nodes.minReadySeconds }}
   updateStrategy:
+    {{- if include "holdfast.nodesDown" . }}
+    # A node is down, and Kubernetes would stop another one all the same. The next upgrade continues.
+    type: OnDelete
+    {{- else }}
     type: RollingUpdate
     rollingUpdate: {partition: {{ .Values.nodes.partition }}}
+    {{- end }}
   selector:
     matchLabels:
       {{- include "holdfast.selector" . | nindent 6 }}
