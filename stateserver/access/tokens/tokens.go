@@ -51,9 +51,15 @@ func Parse(file []byte) ([]Entry, error) {
 	var entries []Entry
 	d := yaml.NewDecoder(bytes.NewReader(file))
 	d.KnownFields(true)
-	if err := d.Decode(&entries); err != nil && !errors.Is(err, io.EOF) {
-		why := strings.Join(strings.Fields(quoted.ReplaceAllString(err.Error(), "")), " ")
-		return nil, fmt.Errorf("it is no YAML list of entries with name, groups, sha256 or token, and expires (%s)", why)
+	for { // files that were joined have several documents, separated by ---
+		var more []Entry
+		if err := d.Decode(&more); errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			why := strings.Join(strings.Fields(quoted.ReplaceAllString(err.Error(), "")), " ")
+			return nil, fmt.Errorf("it is no YAML list of entries with name, groups, sha256 or token, and expires (%s)", why)
+		}
+		entries = append(entries, more...)
 	}
 	seen := map[string]int{}
 	for i := range entries {

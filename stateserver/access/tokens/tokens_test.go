@@ -30,6 +30,13 @@ func TestParse_NamesWhatIsWrongAndNoToken(t *testing.T) {
 	}
 }
 
+func TestParse_ReadsEveryDocument(t *testing.T) {
+	entries, err := Parse([]byte("---\n- {name: a, token: a" + secret + "}\n---\n- {name: b, token: b" + secret + "}\n---\n"))
+	if err != nil || len(entries) != 2 || entries[1].Name != "b" {
+		t.Errorf("got %v, %v; want the entries a and b", entries, err)
+	}
+}
+
 func FuzzParse(f *testing.F) {
 	f.Add([]byte("- {name: a, groups: [b], expires: 2030-01-01, token: " + secret + "}"))
 	f.Fuzz(func(t *testing.T, file []byte) {
