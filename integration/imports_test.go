@@ -69,7 +69,8 @@ var serverRooms = map[string][]string{
 	"exchange":  {"failure", "link", "watermark"},
 	"stream":    {"failure", "link", "hosting", "output", "exchange", "watermark", "backend", "spool", "storage"},
 	"tracing":   {},
-	"rest":      {"access", "failure"},
+	"intake":    {"failure", "link"},
+	"rest":      {"access", "failure", "intake"},
 	"daemon":    {"", "rest", "console", "output", "storage", "backend"},
 }
 

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/stats"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/holdfast-io/holdfast/coordinator"
@@ -171,6 +172,13 @@ type statsHandler struct {
 	methods map[string]string
 }
 
+// received counts a message that a client has sent.
+func (m *metrics) received(message proto.Message, size int) {
+	if frame, ok := message.(*holdfastv1.OperatorMessage); ok {
+		m.up.count(frame, size)
+	}
+}
+
 type methodKey struct{}
 
 func newStatsHandler(m *metrics) statsHandler {
@@ -198,10 +206,6 @@ func (h statsHandler) TagRPC(ctx context.Context, info *stats.RPCTagInfo) contex
 // HandleRPC implements stats.Handler.
 func (h statsHandler) HandleRPC(ctx context.Context, s stats.RPCStats) {
 	switch x := s.(type) {
-	case *stats.InPayload:
-		if m, ok := x.Payload.(*holdfastv1.OperatorMessage); ok {
-			h.m.up.count(m, x.Length)
-		}
 	case *stats.OutPayload:
 		if m, ok := x.Payload.(*holdfastv1.HostMessage); ok {
 			h.m.down.count(m, x.Length)

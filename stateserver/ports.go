@@ -2,6 +2,7 @@ package stateserver
 
 import (
 	"context"
+	"runtime/debug"
 	"slices"
 
 	"google.golang.org/grpc"
@@ -14,6 +15,7 @@ import (
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/access"
+	"github.com/holdfast-io/holdfast/stateserver/intake"
 	"github.com/holdfast-io/holdfast/stateserver/link"
 	"github.com/holdfast-io/holdfast/stateserver/output"
 )
@@ -28,6 +30,18 @@ func (s *Server) Access() *access.Guard { return s.access }
 // Memory is the budget of this node, nil if it has none.
 func (s *Server) Memory() *budget.Budget { return s.cfg.Memory }
 
+// Gate is the room that this node has for requests.
+func (s *Server) Gate() *intake.Gate { return s.gate }
+
+// ScreenREST returns an error unless the caller of a REST request is known. It counts a refusal as the services count theirs.
+func (s *Server) ScreenREST(ctx context.Context, c access.Credentials) error {
+	_, err := s.access.Identify(ctx, c)
+	if err != nil {
+		s.metrics.calls.WithLabelValues("REST", codeOf(err)).Inc()
+	}
+	return err
+}
+
 // makePorts makes the gRPC servers: for clients, for this process, and for other nodes.
 func (s *Server) makePorts() (err error) {
 	s.access, err = access.New(s.node, access.Config{
@@ -41,32 +55,33 @@ func (s *Server) makePorts() (err error) {
 	if s.localConn, err = access.NewLocal(); err != nil {
 		return err
 	}
-	var secured []grpc.ServerOption
-	if s.cfg.Credentials != nil {
-		secured = append(secured, grpc.Creds(s.cfg.Credentials))
-	}
-	s.public, s.local = s.newPublic(access.FromConnection, secured...), s.newPublic(access.FromLocal)
+	s.gate = intake.NewGate(s.Memory(), debug.SetMemoryLimit(-1))
+	clients := &intake.Port{Gate: s.gate, Identify: s.access.Screen, IsOpen: access.IsOpen, Received: s.metrics.received,
+		LaterLimits: map[string]int{simplev1.SimpleService_Run_FullMethodName: maxAnswerBytes}}
+	s.public = s.newPublic(clients, access.FromConnection, intake.Throttle(s.cfg.Credentials)...)
+	s.local = s.newPublic(&intake.Port{Gate: s.gate, Paid: true, Received: s.metrics.received}, access.FromLocal)
 	if s.cfg.Simple != nil {
 		simplev1.RegisterSimpleServiceServer(s.public, s.cfg.Simple)
 	}
 	s.internal = grpc.NewServer(grpc.MaxSendMsgSize(link.MaxMessageBytes), grpc.MaxRecvMsgSize(link.MaxMessageBytes),
 		grpc.StaticStreamWindowSize(link.WindowBytes), grpc.StaticConnWindowSize(link.WindowBytes), grpc.WriteBufferSize(link.WriteBytes),
 		grpc.ForceServerCodecV2(grpccodec.Codec{}), grpc.ChainUnaryInterceptor(s.node.ToLeader(false), s.access.Forwarded))
-	s.admin.Register(s.internal)
-	holdfastv1.RegisterOperatorServiceServer(s.internal, s.operators) // for what other nodes run in the simple mode
+	s.admin.Register((&intake.Port{Gate: s.gate}).Registrar(s.internal)) // for the calls of clients that other nodes pass on
+	holdfastv1.RegisterOperatorServiceServer(s.internal, s.operators)    // for what other nodes run in the simple mode
 	internalv1.RegisterPeerServiceServer(s.internal, &peerService{link.PeerService{Node: s.node}, s})
 	return nil
 }
 
 // newPublic makes a server for clients. It forwards to the leader what only the leader may answer.
-func (s *Server) newPublic(credentials func(context.Context) access.Credentials, opts ...grpc.ServerOption) *grpc.Server {
-	opts = slices.Concat(opts, s.guard(), []grpc.ServerOption{grpc.ChainUnaryInterceptor(s.membersOnly)}, s.access.Intercept(credentials))
-	g := grpc.NewServer(append(opts, grpc.MaxSendMsgSize(maxSendBytes), grpc.StatsHandler(newStatsHandler(s.metrics)),
+func (s *Server) newPublic(port *intake.Port, credentials func(context.Context) access.Credentials, opts ...grpc.ServerOption) *grpc.Server {
+	opts = slices.Concat(opts, s.guard(port), []grpc.ServerOption{grpc.ChainUnaryInterceptor(s.membersOnly)}, s.access.Intercept(credentials))
+	server := grpc.NewServer(append(opts, grpc.MaxSendMsgSize(maxSendBytes), grpc.StatsHandler(newStatsHandler(s.metrics)),
 		grpc.ChainUnaryInterceptor(s.node.ToLeader(true)))...)
+	g := port.Registrar(server)
 	s.admin.Register(g)
 	s.access.Register(g)
 	holdfastv1.RegisterOperatorServiceServer(g, s.operators)
 	healthv1.RegisterHealthServer(g, s.health)
 	reflection.Register(g)
-	return g
+	return server
 }

@@ -27,6 +27,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backup"
 	"github.com/holdfast-io/holdfast/stateserver/exchange"
 	"github.com/holdfast-io/holdfast/stateserver/hosting"
+	"github.com/holdfast-io/holdfast/stateserver/intake"
 	"github.com/holdfast-io/holdfast/stateserver/jobfiles"
 	"github.com/holdfast-io/holdfast/stateserver/leader"
 	"github.com/holdfast-io/holdfast/stateserver/link"
@@ -139,6 +140,7 @@ type Server struct {
 	// local serves what public does, to localConn.
 	public, internal, local *grpc.Server
 	localConn               *access.Local
+	gate                    *intake.Gate
 	health                  *health.Server
 	ctx                     context.Context
 	cancel                  context.CancelFunc

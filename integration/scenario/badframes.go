@@ -157,10 +157,8 @@ func badSizes() []badFrame {
 		badGet("a Get of 5,000 sections", violates("5.2", "Get 1 has 5000 sections, at most 4096 are allowed"), func(g *holdfastv1.Get, k *holdfastv1.KeySection) {
 			g.Sections = slices.Repeat([]*holdfastv1.KeySection{k}, 5000)
 		}),
-		// The transport refuses it before anybody could read what it is.
-		{name: "a message of 9 MiB", send: func(s *rawSlot) { s.sendRaw(make([]byte, 9<<20)) }, want: failure{
-			code: codes.ResourceExhausted, message: "grpc: received message larger than max (9437184 vs. 8388608)",
-		}},
+		{name: "a message of 9 MiB", send: func(s *rawSlot) { s.sendRaw(make([]byte, 9<<20)) },
+			want: exceeds("a message OperatorMessage has 9437184 bytes, at most 4194304 are allowed; send several")},
 	}
 }
 

@@ -79,11 +79,27 @@ func (b *Budget) Take(ctx context.Context, n int64) (release func(), err error) 
 	if err := b.requests.Acquire(ctx, weight); err != nil {
 		return nil, err
 	}
+	return b.took(n, weight), nil
+}
+
+// TryTake is like Take, but reports false at once if there is no room.
+func (b *Budget) TryTake(n int64) (release func(), ok bool) {
+	if b == nil {
+		return func() {}, true
+	}
+	weight := min(n, b.quarter())
+	if !b.requests.TryAcquire(weight) {
+		return nil, false
+	}
+	return b.took(n, weight), true
+}
+
+func (b *Budget) took(n, weight int64) (release func()) {
 	b.taken.Add(n)
 	return func() {
 		b.taken.Add(-n)
 		b.requests.Release(weight)
-	}, nil
+	}
 }
 
 // Holding is the memory that one job has for one use. Job is empty for what all jobs share.

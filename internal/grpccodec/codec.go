@@ -47,10 +47,13 @@ func (Codec) Unmarshal(data mem.BufferSlice, v any) error {
 	if !ok {
 		return fmt.Errorf("unmarshal: %T is no protocol buffer", v)
 	}
-	b := data.MaterializeToBuffer(buffers)
+	b := Join(data)
 	defer b.Free()
 	return protobuf.Unmarshal(b.ReadOnlyData(), m)
 }
+
+// Join returns the pieces of a message as one buffer, which the caller must free.
+func Join(data mem.BufferSlice) mem.Buffer { return data.MaterializeToBuffer(buffers) }
 
 // buffers are those of all connections.
 var buffers = new(pool)

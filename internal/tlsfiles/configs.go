@@ -12,6 +12,20 @@ func (s *Source) Server(protocols ...string) *tls.Config {
 	return c
 }
 
+// WebServer is like Server, for HTTP. It also accepts TLS 1.2, the highest version that proxies such as Envoy speak to a backend by
+// default, but only with forward secrecy and authenticated encryption.
+func (s *Source) WebServer() *tls.Config {
+	current := func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		c := s.server([]string{"h2", "http/1.1"})
+		c.MinVersion, c.CipherSuites = tls.VersionTLS12, []uint16{
+			tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384, tls.TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256,
+			tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384, tls.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256,
+		}
+		return c, nil
+	}
+	return &tls.Config{MinVersion: tls.VersionTLS12, SessionTicketsDisabled: true, GetConfigForClient: current}
+}
+
 func (s *Source) server(protocols []string) *tls.Config {
 	m := s.Current()
 	c := &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: protocols, SessionTicketsDisabled: true, Certificates: []tls.Certificate{*m.Cert}}

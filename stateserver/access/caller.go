@@ -196,9 +196,11 @@ func denied(id Identity, n need) *holdfastv1.Error {
 	case job == "":
 		what, jobs = " for all jobs, since no job is named", " --jobs '*'"
 	}
-	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_PERMISSION_DENIED,
-		fmt.Sprintf("%s needs the role %s%s; an administrator gives it with `holdfast rules grant --user %s --role %s%s`", id, role, what, shellWord(id.Name), role, jobs),
-		"role", role, "job", job)
+	text := fmt.Sprintf("%s needs the role %s%s; an administrator gives it with `holdfast rules grant --user %s --role %s%s`", id, role, what, shellWord(id.Name), role, jobs)
+	if id.Remark != "" {
+		text += ". " + id.Remark
+	}
+	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_PERMISSION_DENIED, text, "role", role, "job", job)
 }
 
 var plainWord = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.:@/-]*$`)

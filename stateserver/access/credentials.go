@@ -23,7 +23,7 @@ type Credentials struct {
 
 	// socket: the caller could open the node's Unix socket.
 	socket bool
-	// known is who has opened the stream for which this node makes the call.
+	// known is set if the caller has been identified already: by Screen, or on the stream for which this node makes the call.
 	known *Identity
 }
 
@@ -48,6 +48,8 @@ type Identity struct {
 	Expires time.Time
 	// Source is one of the By constants; empty if Anonymous.
 	Source string
+	// Remark is a sentence that a refusal adds, about why the caller may lack a role; mostly empty.
+	Remark string
 }
 
 // String names the caller in a sentence.
@@ -88,6 +90,7 @@ func FromConnection(ctx context.Context) (c Credentials) {
 	if scheme, token, _ := strings.Cut(header(ctx, "authorization"), " "); strings.EqualFold(scheme, "bearer") {
 		c.Token = token
 	}
+	c.known, _ = ctx.Value(screenedKey{}).(*Identity)
 	p, ok := peer.FromContext(ctx)
 	if !ok {
 		return c

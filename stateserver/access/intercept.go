@@ -18,13 +18,13 @@ import (
 func (g *Guard) Intercept(credentials func(context.Context) Credentials) []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.ChainUnaryInterceptor(func(ctx context.Context, request any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
-			if isOpen(info.FullMethod) {
+			if IsOpen(info.FullMethod) {
 				return handler(ctx, request)
 			}
 			return g.unary(ctx, credentials(ctx), request, info.FullMethod, handler)
 		}),
 		grpc.ChainStreamInterceptor(func(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
-			if isOpen(info.FullMethod) || server == nil { // a method that this node does not have is only told so
+			if IsOpen(info.FullMethod) || server == nil { // a method that this node does not have is only told so
 				return handler(server, stream)
 			}
 			return g.stream(server, credentials(stream.Context()), stream, info.FullMethod, handler)
@@ -47,8 +47,7 @@ func (g *Guard) unary(ctx context.Context, credentials Credentials, request any,
 		return nil, failure.Status(e)
 	}
 	response, err = handler(ctx, request)
-	c.hide(response)
-	return response, err
+	return c.shown(m, request, response), err
 }
 
 // begin identifies the caller. The context has it for the handler, and for other nodes that the handler asks.
@@ -133,6 +132,5 @@ func (g *Guard) Forwarded(ctx context.Context, request any, info *grpc.UnaryServ
 		return nil, failure.Status(e)
 	}
 	response, err := handler(ctx, request)
-	c.hide(response)
-	return response, err
+	return c.shown(m, request, response), err
 }

@@ -9,7 +9,6 @@ import (
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
-	"github.com/holdfast-io/holdfast/stateserver/access/rules"
 )
 
 // method says what a call needs.
@@ -86,11 +85,6 @@ var methods = map[string]method{
 	holdfastv1.AccessService_WhoAmI_FullMethodName:   {alone: always},
 	holdfastv1.AccessService_GetRules_FullMethodName: {role: Administer},
 	holdfastv1.AccessService_SetRules_FullMethodName: {role: Administer, audited: true},
-}
-
-// isOpen tells whether anybody may make a call: probes of health have no credentials, and reflection shows only the published protos.
-func isOpen(name string) bool {
-	return strings.HasPrefix(name, "/grpc.health.") || strings.HasPrefix(name, "/grpc.reflection.")
 }
 
 // isWorker tells whether a call is the stream of a process that works for a job.
@@ -178,12 +172,4 @@ func processExit(ctx context.Context, c *caller, request any) *holdfastv1.Error 
 		}
 	}
 	return nil
-}
-
-// hide takes out of an answer what the caller may not look at.
-func (c *caller) hide(response any) {
-	if list, ok := response.(*holdfastv1.ListResponse); ok && list != nil {
-		own := c.grants()
-		list.Jobs = slices.DeleteFunc(list.Jobs, func(j *holdfastv1.JobSummary) bool { return !rules.Give(own, Look, j.Name) })
-	}
 }

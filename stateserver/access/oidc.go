@@ -104,6 +104,9 @@ func (i *issuer) refresh(ctx context.Context) error {
 
 func (i *issuer) fetch(ctx context.Context) error {
 	provider, err := oidc.NewProvider(oidc.ClientContext(ctx, i.client), i.cfg.Issuer)
+	if err != nil && (strings.HasPrefix(err.Error(), "401 ") || strings.HasPrefix(err.Error(), "403 ")) { // the library's error is only a text
+		return fmt.Errorf("it answers %s to a request without credentials; in Kubernetes, bind the role system:service-account-issuer-discovery to system:unauthenticated", err.Error()[:3])
+	}
 	if err != nil {
 		return err
 	}
@@ -182,7 +185,7 @@ func (i *issuer) identify(ctx context.Context, raw string) (Identity, *holdfastv
 	switch {
 	case s.outage != nil:
 		e := coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_ISSUER_UNAVAILABLE,
-			fmt.Sprintf("the token cannot be checked, because this node does not get the keys of %s: %s", i.cfg.Issuer, failure.Cut(s.outage.Error(), failure.MaxShownBytes)))
+			fmt.Sprintf("the token cannot be checked, because this node does not get the keys of %s: %s", i.cfg.Issuer, failure.Cut(s.outage.Error(), 4*failure.MaxShownBytes)))
 		e.Outcome = holdfastv1.Outcome_OUTCOME_NOT_APPLIED
 		return Identity{}, e
 	case s.forged:
@@ -192,13 +195,17 @@ func (i *issuer) identify(ctx context.Context, raw string) (Identity, *holdfastv
 	case err != nil:
 		return Identity{}, unauthenticated("the token is not valid: %s", failure.Cut(strings.TrimPrefix(err.Error(), "oidc: "), failure.MaxShownBytes))
 	}
-	accepted := append(words(i.cfg.Audiences), i.cfg.ClientID)
-	if !slices.ContainsFunc(token.Audience, func(a string) bool { return slices.Contains(accepted, a) }) {
-		return Identity{}, unauthenticated("the token is for the audience %.64q, and this cluster accepts %q", token.Audience, accepted)
-	}
 	var claims map[string]any
 	if err := token.Claims(&claims); err != nil {
 		return Identity{}, unauthenticated("the claims of the token cannot be read")
+	}
+	accepted := append(words(i.cfg.Audiences), i.cfg.ClientID)
+	if !slices.ContainsFunc(token.Audience, func(a string) bool { return slices.Contains(accepted, a) }) {
+		remedy := ""
+		if claims["azp"] == i.cfg.ClientID {
+			remedy = "; it was issued to this client, so have the issuer add the client to the audience (in Keycloak: an audience mapper)"
+		}
+		return Identity{}, unauthenticated("the token is for the audience %.64q, and this cluster accepts %q%s", token.Audience, accepted, remedy)
 	}
 	return i.ofClaims(claims, token.Expiry)
 }
@@ -228,17 +235,34 @@ func (i *issuer) ofClaims(claims map[string]any, expires time.Time) (Identity, *
 			id.Groups = append(id.Groups, OIDCPrefix+name)
 		}
 	}
+	id.Remark = i.missingGroups(claims)
 	return id, nil
 }
 
-// claim is the one of this name, else that within others, as in realm_access.roles.
+// missingGroups explains why a token has no claim with groups. It returns "" if the token has one.
+func (i *issuer) missingGroups(claims map[string]any) string {
+	switch name := i.cfg.GroupsClaim; {
+	case name == "" || claim(claims, name) != nil:
+		return ""
+	case claim(claims, "_claim_names."+name) != nil || claims["hasgroups"] != nil:
+		return "The user has no groups here, because the issuer has left them out of the token, as Entra does above 200; " +
+			"use app roles (access.oidc.groups-claim: roles), or have it send only the groups that are assigned to the application"
+	default:
+		return fmt.Sprintf("The user has no groups here, because the token has no claim %q (access.oidc.groups-claim); "+
+			"docs/security.md has the settings for each issuer", name)
+	}
+}
+
+// claim returns the claim of this name, else one within others, as in realm_access.roles. The outer name may have dots itself, as in
+// kubernetes.io.namespace.
 func claim(claims map[string]any, name string) any {
 	if v, ok := claims[name]; ok {
 		return v
 	}
-	outer, inner, _ := strings.Cut(name, ".")
-	if within, ok := claims[outer].(map[string]any); ok {
-		return claim(within, inner)
+	for i, c := range name {
+		if within, ok := claims[name[:i]].(map[string]any); ok && c == '.' {
+			return claim(within, name[i+1:])
+		}
 	}
 	return nil
 }

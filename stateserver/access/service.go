@@ -28,7 +28,7 @@ type service struct {
 }
 
 // Register adds AccessService to a server that has the options of Intercept.
-func (g *Guard) Register(server *grpc.Server) {
+func (g *Guard) Register(server grpc.ServiceRegistrar) {
 	holdfastv1.RegisterAccessServiceServer(server, &service{g: g})
 }
 

@@ -81,6 +81,9 @@ func (s *stream) SendMsg(m any) error {
 	if s.method.audited {
 		s.answer = m
 	}
+	if first := s.first.Load(); first != nil {
+		m = s.caller.shown(s.method, *first, m)
+	}
 	return s.ServerStream.SendMsg(m)
 }
 

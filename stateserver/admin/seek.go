@@ -9,6 +9,7 @@ import (
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
+	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
@@ -77,7 +78,8 @@ func (j *jobService) sought(ctx context.Context, job string, checkpoint uint64, 
 		}
 	})
 	if c.GetStatus() == holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_ABORTED {
-		return nil, failure.Status(coordinator.Failure(c.Reason.GetReason(), "the source was not moved: "+c.Reason.GetMessage()))
+		why := access.AbortReason(ctx, job, c)
+		return nil, failure.Status(coordinator.Failure(why.GetReason(), "the source was not moved: "+why.GetMessage()))
 	}
 	return &holdfastv1.SeekResponse{Splits: soughtSplits(from, to)}, nil
 }

@@ -63,7 +63,7 @@ func New(node *link.Node, cfg Config) *Services {
 }
 
 // Register adds the services to a server.
-func (s *Services) Register(g *grpc.Server) {
+func (s *Services) Register(g grpc.ServiceRegistrar) {
 	holdfastv1.RegisterJobServiceServer(g, &jobService{s: s})
 	holdfastv1.RegisterStateServiceServer(g, &stateService{s: s})
 	holdfastv1.RegisterClusterServiceServer(g, &clusterService{s: s})

@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -14,12 +15,15 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 
+	"github.com/holdfast-io/holdfast/internal/config"
 	"github.com/holdfast-io/holdfast/stateserver/access"
 )
 
 const (
 	// callbackPath is where the issuer sends the browser back to.
 	callbackPath = "/sign-in/callback"
+	// google refuses the scope offline_access. It gives a refresh token for access_type=offline, and only when it has asked for consent.
+	google = "https://accounts.google.com"
 	// issuerWait bounds an exchange with the issuer.
 	issuerWait = 10 * time.Second
 )
@@ -29,13 +33,17 @@ const (
 func beginOIDC(v *visit) (*page, error) {
 	ctx, cancel := toIssuer(v.ctx, v.cfg.Guard)
 	defer cancel()
-	client, err := v.oauthClient(ctx)
+	client, _, err := v.oauthClient(ctx)
 	if err != nil {
 		return v.signInFailed(v.query("next"), err)
 	}
 	attempt := rand.Text() + "." + base64.RawURLEncoding.EncodeToString([]byte(ownPath(v.query("next"))))
 	state := v.sessions.sign("state", v.browser+"."+attempt) + "." + attempt
-	return v.redirect(client.AuthCodeURL(state, oauth2.S256ChallengeOption(v.sessions.sign("verifier", state))))
+	options := []oauth2.AuthCodeOption{oauth2.S256ChallengeOption(v.sessions.sign("verifier", state))}
+	if issuer, _ := v.cfg.Guard.OIDC(); issuer.Issuer == google {
+		options = append(options, oauth2.AccessTypeOffline, oauth2.ApprovalForce)
+	}
+	return v.redirect(client.AuthCodeURL(state, options...))
 }
 
 // finishOIDC takes the answer of the issuer. The guard judges the ID token, as it does any token.
@@ -53,7 +61,7 @@ func finishOIDC(v *visit) (*page, error) {
 	}
 	ctx, cancel := toIssuer(v.ctx, v.cfg.Guard)
 	defer cancel()
-	client, err := v.oauthClient(ctx)
+	client, signOutURL, err := v.oauthClient(ctx)
 	if err != nil {
 		return v.signInFailed(next, err)
 	}
@@ -62,7 +70,7 @@ func finishOIDC(v *visit) (*page, error) {
 	if err != nil {
 		return v.signInFailed(next, refusal(http.StatusBadGateway, "The issuer gave no token: %s.", lines(cut(strings.TrimSpace(err.Error()), 500))))
 	}
-	s := &session{token: token}
+	s := &session{token: token, signOutURL: signOutURL}
 	if answer.RefreshToken != "" {
 		s.renew = renewal(client, answer.RefreshToken, v.cfg.Guard)
 	}
@@ -103,15 +111,15 @@ func toIssuer(ctx context.Context, guard Guard) (context.Context, context.Cancel
 	return context.WithTimeout(ctx, issuerWait)
 }
 
-// oauthClient is the console as a client of the issuer.
-func (v *visit) oauthClient(ctx context.Context) (*oauth2.Config, error) {
+// oauthClient returns the console as a client of the issuer, and the URL at which people sign out there, if the issuer has one.
+func (v *visit) oauthClient(ctx context.Context) (client *oauth2.Config, signOutURL *url.URL, err error) {
 	issuer, ok := v.cfg.Guard.OIDC()
 	if !ok {
-		return nil, refusal(http.StatusNotFound, "This node has no OIDC issuer.")
+		return nil, nil, refusal(http.StatusNotFound, "This node has no OIDC issuer.")
 	}
 	provider, err := oidc.NewProvider(ctx, issuer.Issuer)
 	if err != nil {
-		return nil, refusal(http.StatusBadGateway, "The issuer %s cannot be asked: %s.", issuer.Issuer, lines(cut(strings.TrimSpace(err.Error()), 500)))
+		return nil, nil, refusal(http.StatusBadGateway, "The issuer %s cannot be asked: %s.", issuer.Issuer, lines(cut(strings.TrimSpace(err.Error()), 500)))
 	}
 	scheme, scopes := "http://", issuer.Scopes
 	if v.secure() {
@@ -120,5 +128,14 @@ func (v *visit) oauthClient(ctx context.Context) (*oauth2.Config, error) {
 	if !slices.Contains(scopes, "openid") {
 		scopes = append([]string{"openid"}, scopes...)
 	}
-	return &oauth2.Config{ClientID: issuer.ClientID, ClientSecret: issuer.ClientSecret, Endpoint: provider.Endpoint(), Scopes: scopes, RedirectURL: scheme + v.r.Host + callbackPath}, nil
+	if issuer.Issuer == google {
+		scopes = slices.DeleteFunc(slices.Clone(scopes), func(scope string) bool { return scope == oidc.ScopeOfflineAccess })
+	}
+	var endpoints struct {
+		SignOut string `json:"end_session_endpoint"`
+	}
+	if provider.Claims(&endpoints) == nil && config.SafeURL(endpoints.SignOut) {
+		signOutURL, _ = url.Parse(endpoints.SignOut) // SafeURL has parsed it
+	}
+	return &oauth2.Config{ClientID: issuer.ClientID, ClientSecret: issuer.ClientSecret, Endpoint: provider.Endpoint(), Scopes: scopes, RedirectURL: scheme + v.r.Host + callbackPath}, signOutURL, nil
 }

@@ -9,6 +9,7 @@ import (
 	"encoding/hex"
 	"maps"
 	"net/http"
+	"net/url"
 	"sync"
 	"time"
 )
@@ -27,6 +28,8 @@ const (
 // session is a sign-in. The token stays on the node: cookies go to every port of a host.
 type session struct {
 	began time.Time
+	// signOutURL is where the issuer ends its own session; nil if there is no such place.
+	signOutURL *url.URL
 
 	mu    sync.Mutex
 	token string

@@ -77,7 +77,23 @@ func (v *visit) signInFailed(next string, err error) (*page, error) {
 	return p, nil
 }
 
+// signOut ends the session, and sends the browser on to end the one at the issuer, which would otherwise sign it in again without asking.
 func signOut(v *visit) (*page, error) {
+	s := v.sessions.find(v.browser)
 	v.sessions.remove(v.browser)
-	return v.redirect("/sign-in")
+	if s == nil || s.signOutURL == nil {
+		return v.redirect("/sign-in")
+	}
+	issuer, _ := v.cfg.Guard.OIDC()
+	to, query := *s.signOutURL, s.signOutURL.Query()
+	query.Set("client_id", issuer.ClientID)
+	s.mu.Lock()
+	query.Set("id_token_hint", s.token)
+	s.mu.Unlock()
+	to.RawQuery = query.Encode()
+	// A redirect would count as the target of the form, and the content policy allows no other site there.
+	v.w.Header().Set("Refresh", "0; url="+to.String())
+	return &page{Title: "Signed out", Narrow: true, Notices: []notice{
+		{Tone: warn, Text: "You are signed out of the console, and not yet at the issuer.", Link: link{Text: "Sign out at " + to.Host, Path: to.String()}},
+	}}, nil
 }

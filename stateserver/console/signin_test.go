@@ -94,7 +94,8 @@ func (r *rig) startIssuer() {
 		_ = json.NewEncoder(w).Encode(fields) // the console says what it lacks
 	}
 	mux.HandleFunc("/.well-known/openid-configuration", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, map[string]string{"issuer": server.URL, "authorization_endpoint": server.URL + "/authorize", "token_endpoint": server.URL + "/token"})
+		answer(w, map[string]string{"issuer": server.URL, "authorization_endpoint": server.URL + "/authorize", "token_endpoint": server.URL + "/token",
+			"end_session_endpoint": server.URL + "/logout?tenant=t"})
 	})
 	mux.HandleFunc("/authorize", func(w http.ResponseWriter, q *http.Request) {
 		r.change(func() { challenge = q.FormValue("code_challenge") })
@@ -119,7 +120,14 @@ func TestSignIn_WithOIDC(t *testing.T) {
 	r.startIssuer()
 	r.want(r.get("/nodes"), 200, "Sign in at 127.0.0.1")
 
-	var callback string
+	var callback, refresh string
+	r.client.Transport = roundTripper(func(q *http.Request) (*http.Response, error) {
+		answer, err := http.DefaultTransport.RoundTrip(q)
+		if err == nil {
+			refresh = answer.Header.Get("Refresh")
+		}
+		return answer, err
+	})
 	r.client.CheckRedirect = func(q *http.Request, _ []*http.Request) error {
 		if q.URL.Path == callbackPath {
 			callback = q.URL.RequestURI()
@@ -132,6 +140,36 @@ func TestSignIn_WithOIDC(t *testing.T) {
 	}
 	r.want(r.anotherBrowser().get(callback), 400, "not begun in this browser")
 
+	r.want(r.post("/sign-out", d.form()), 200, "Sign out at 127.0.0.1")
+	if want := "0; url=" + r.issuer.Issuer + "/logout?client_id=holdfast&id_token_hint=second&tenant=t"; refresh != want {
+		t.Errorf("signing out leads to %q, want %q", refresh, want)
+	}
+	r.want(r.get("/nodes"), 200, "Sign in at 127.0.0.1")
+
 	r.issuer.Issuer += "/misspelt"
 	r.want(r.anotherBrowser().get("/sign-in/oidc"), 502, "404 Not Found")
+}
+
+type roundTripper func(*http.Request) (*http.Response, error)
+
+func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
+
+func TestSignIn_AsksEachIssuerForARefreshTokenInItsWay(t *testing.T) {
+	for issuer, want := range map[string]string{google: "openid email|offline|consent", "https://issuer.invalid": "openid email offline_access||"} {
+		r := startRig(t)
+		discovery := roundTripper(func(*http.Request) (*http.Response, error) { // nothing leaves this process
+			w := httptest.NewRecorder()
+			err := json.NewEncoder(w).Encode(map[string]string{"issuer": issuer, "authorization_endpoint": "https://issuer.invalid/authorize"})
+			return w.Result(), err
+		})
+		r.issuer = access.OIDC{Issuer: issuer, ClientID: "holdfast", Scopes: []string{"email", "offline_access"}, Client: &http.Client{Transport: discovery}}
+		var got string
+		r.client.CheckRedirect = func(q *http.Request, _ []*http.Request) error {
+			got = q.FormValue("scope") + "|" + q.FormValue("access_type") + "|" + q.FormValue("prompt")
+			return http.ErrUseLastResponse
+		}
+		if r.get("/sign-in/oidc"); got != want {
+			t.Errorf("%s is asked for %q, want %q", issuer, got, want)
+		}
+	}
 }

@@ -40,10 +40,13 @@ type visit struct {
 type loader func(*visit) (*page, error)
 
 // public serves a page to everybody.
-func (c *Console) public(load loader) http.HandlerFunc {
+func (c *Console) public(load loader) http.HandlerFunc { return c.serve(load, false) }
+
+// serve serves a page. If private is set, it reads a form only from a visitor who is known.
+func (c *Console) serve(load loader, private bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		v := &visit{Console: c, w: w, r: r, ctx: r.Context(), who: access.Identity{Anonymous: true}}
-		if err := v.admit(); err != nil {
+		if err := v.admit(private); err != nil {
 			v.show(nil, err)
 			return
 		}
@@ -59,7 +62,7 @@ func (c *Console) signedIn(load loader) http.HandlerFunc {
 		}
 		return load(v)
 	}
-	return c.public(func(v *visit) (*page, error) {
+	return c.serve(func(v *visit) (*page, error) {
 		if v.r.Method == http.MethodGet && v.r.Header.Get("Accept") == eventStream {
 			v.follow(known)
 			return nil, nil
@@ -69,15 +72,21 @@ func (c *Console) signedIn(load loader) http.HandlerFunc {
 			return v.redirect(v.signInPath())
 		}
 		return p, err
-	})
+	}, true)
 }
 
 // admit refuses a form that the console has not made.
-func (v *visit) admit() error {
+func (v *visit) admit(private bool) error {
 	v.recognize()
 	if v.r.Method != http.MethodPost {
 		return nil
 	}
+	if private {
+		if err := v.identify(); err != nil {
+			return err
+		}
+	}
+	_ = http.NewResponseController(v.w).SetReadDeadline(time.Now().Add(longWait)) // every server of a node supports deadlines
 	v.r.Body = http.MaxBytesReader(v.w, v.r.Body, maxFormBytes)
 	if err := v.r.ParseForm(); err != nil {
 		return refusal(http.StatusBadRequest, "The form cannot be read, or is larger than %s. Nothing was done.", size(maxFormBytes))

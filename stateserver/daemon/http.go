@@ -24,6 +24,8 @@ const (
 	httpWriteTimeout  = 2 * time.Minute
 	scrapeTimeout     = 10 * time.Second
 	maxScrapes        = 8
+	// httpBodyBytes is for /debug/pprof/symbol, the only route that reads a body.
+	httpBodyBytes = 64 << 10
 )
 
 // newRegistry makes the registry of one node, with what the process and the Go
@@ -57,7 +59,8 @@ func listenHTTP(cfg Config, registry *prometheus.Registry) (*httpPort, error) {
 	}
 	p := &httpPort{lis: lis, done: make(chan struct{})}
 	p.server = &http.Server{
-		Handler: p.routes(cfg, registry), ReadHeaderTimeout: httpHeaderTimeout, WriteTimeout: httpWriteTimeout,
+		Handler: http.MaxBytesHandler(p.routes(cfg, registry), httpBodyBytes), MaxHeaderBytes: webHeaderBytes,
+		ReadHeaderTimeout: httpHeaderTimeout, WriteTimeout: httpWriteTimeout, IdleTimeout: webIdleTimeout,
 		ErrorLog: slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelDebug),
 	}
 	go func() {

@@ -21,6 +21,9 @@ import (
 const (
 	webIdleTimeout = 2 * time.Minute
 	webHeaderBytes = 64 << 10
+	// webStreamBytes is what HTTP/2 buffers of a body that its handler does not read yet. webConnBytes is the same for a connection;
+	// it has room for all requests that may wait, so that they cannot block the one that is being read.
+	webStreamBytes, webConnBytes = 128 << 10, 16 << 20
 	// webGrace is how long a closing node lets requests finish.
 	webGrace = 100 * time.Millisecond
 )
@@ -46,7 +49,7 @@ func listenWeb(cfg Config) (*webPorts, error) {
 
 func (w *webPorts) serve(cfg Config, s *stateserver.Server) error {
 	if w.rest != nil {
-		api, err := rest.New(s.Local())
+		api, err := rest.New(s)
 		if err != nil {
 			return err
 		}
@@ -113,7 +116,7 @@ func listenWebPort(key, address string, files tlsfiles.Files, log *slog.Logger) 
 		if err != nil {
 			return nil, err
 		}
-		p.tls = source.Server("h2", "http/1.1")
+		p.tls = source.WebServer()
 	}
 	var err error
 	if p.lis, err = net.Listen("tcp", address); err != nil {
@@ -131,6 +134,7 @@ func (p *webPort) serve(h http.Handler) {
 	}
 	p.server = &http.Server{
 		Handler: h, ReadHeaderTimeout: httpHeaderTimeout, IdleTimeout: webIdleTimeout, MaxHeaderBytes: webHeaderBytes,
+		HTTP2:    &http.HTTP2Config{MaxReceiveBufferPerStream: webStreamBytes, MaxReceiveBufferPerConnection: webConnBytes, MaxReadFrameSize: 16 << 10},
 		ErrorLog: slog.NewLogLogger(p.log.Handler(), slog.LevelInfo),
 	}
 	go func() {

@@ -92,6 +92,18 @@ func TestWeb_CertificatesOfClients(t *testing.T) {
 	if _, _, err := fetch(t, client(nil), "https://"+d.ConsoleAddress()+"/", ""); err != nil {
 		t.Errorf("the console without a certificate: %v", err)
 	}
+
+	proxy := client(ca)
+	proxy.MaxVersion = tls.VersionTLS12
+	for _, url := range []string{cluster, "https://" + d.ConsoleAddress() + "/sign-in"} {
+		if code, _, err := fetch(t, proxy, url, ""); code != http.StatusOK {
+			t.Errorf("%s with TLS 1.2: %d %v", url, code, err)
+		}
+	}
+	if conn, err := tls.Dial("tcp", d.ClientAddress(), proxy); err == nil {
+		conn.Close()
+		t.Error("the port for clients accepts TLS 1.2")
+	}
 }
 
 func TestWeb_RefusedAddresses(t *testing.T) {

@@ -6,6 +6,9 @@ import (
 
 	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
 	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-io/holdfast/stateserver/intake"
 )
 
 const (
@@ -17,8 +20,6 @@ const (
 // maxJSONBytes bounds one message of a request. It has room for the largest that a node takes, in base64.
 const maxJSONBytes = 8 << 20
 
-var errTooLarge = fmt.Errorf("a message has more than %d MiB of JSON; send several", maxJSONBytes>>20)
-
 // codec is the JSON of the API: the names of the protos, and zero values written out. An unknown field is an error.
 type codec struct{ *runtime.JSONPb }
 
@@ -29,16 +30,19 @@ func newCodec() codec {
 // StreamContentType implements [runtime.StreamContentType].
 func (codec) StreamContentType(any) string { return streamType }
 
-// NewDecoder implements [runtime.Marshaler]. The bound is for each message, so a stream may be of any length.
+// NewDecoder implements [runtime.Marshaler]. The gateway passes the body of the request, which the port has made an [intake.Body]. The
+// bound is for each message, so a stream may be of any length.
 func (c codec) NewDecoder(r io.Reader) runtime.Decoder {
-	bounded := &io.LimitedReader{R: r}
-	d := c.JSONPb.NewDecoder(bounded)
 	return runtime.DecoderFunc(func(v any) error {
-		bounded.N = maxJSONBytes
-		err := d.Decode(v)
-		if err != nil && bounded.N == 0 {
-			return errTooLarge
+		body, isBody := r.(*intake.Body)
+		m, isMessage := v.(proto.Message)
+		if !isBody || !isMessage {
+			return fmt.Errorf("cannot decode a %T from a %T", v, r)
 		}
-		return err
+		message, err := body.Next(maxJSONBytes, intake.ElementBytes(m))
+		if err != nil {
+			return err
+		}
+		return c.UnmarshalOptions.Unmarshal(message, m)
 	})
 }

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/holdfast-io/holdfast/stateserver/failure"
+	"github.com/holdfast-io/holdfast/stateserver/intake"
 )
 
 // checkedConn is the gateway's connection. It sees each request as a message, which generated handlers show nobody else.
@@ -26,6 +27,11 @@ type checkedConn struct{ grpc.ClientConnInterface }
 func (c checkedConn) Invoke(ctx context.Context, method string, in, out any, opts ...grpc.CallOption) error {
 	if err := checkQuery(ctx, in); err != nil {
 		return err
+	}
+	if m, ok := in.(proto.Message); ok {
+		if err := intake.CheckSize(m); err != nil {
+			return err
+		}
 	}
 	return c.ClientConnInterface.Invoke(ctx, method, in, out, opts...)
 }

@@ -25,6 +25,9 @@ func (*ownAPI) Refuse(w http.ResponseWriter, httpStatus int, message string) {
 	writeStatus(w, httpStatus, status.New(code, message))
 }
 
+// Fail implements api.
+func (*ownAPI) Fail(w http.ResponseWriter, err error) { writeError(w, err) }
+
 // writeError answers with the error of a call.
 func writeError(w http.ResponseWriter, err error) {
 	st := status.Convert(err)

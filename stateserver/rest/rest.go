@@ -3,6 +3,7 @@
 package rest
 
 import (
+	"context"
 	"mime"
 	"net/http"
 	"net/url"
@@ -12,16 +13,27 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/holdfast-io/holdfast/stateserver/access"
+	"github.com/holdfast-io/holdfast/stateserver/intake"
 	"github.com/holdfast-io/holdfast/stateserver/rest/flink"
 )
 
-// New makes the handler of the port. conn must make its calls for the caller of [access.WithCredentials].
-func New(conn grpc.ClientConnInterface) (http.Handler, error) {
-	own, err := newAPI(conn)
+// Node is what the port needs of its node.
+type Node interface {
+	// Local must make its calls for the caller of [access.WithCredentials].
+	Local() grpc.ClientConnInterface
+	// ScreenREST returns a status unless the caller is known.
+	ScreenREST(ctx context.Context, c access.Credentials) error
+	// Gate is the room that the node has for requests.
+	Gate() *intake.Gate
+}
+
+// New makes the handler of the port.
+func New(node Node) (http.Handler, error) {
+	own, err := newAPI(node.Local())
 	if err != nil {
 		return nil, err
 	}
-	return &port{own: own, flink: flink.New(conn)}, nil
+	return &port{node: node, own: own, flink: flink.New(node.Local())}, nil
 }
 
 // api is one of the APIs of the port.
@@ -29,9 +41,32 @@ type api interface {
 	http.Handler
 	// Refuse answers with an error in the form that clients of this API read.
 	Refuse(w http.ResponseWriter, httpStatus int, message string)
+	// Fail answers with the status of a call, in the same form.
+	Fail(w http.ResponseWriter, err error)
 }
 
-type port struct{ own, flink api }
+type port struct {
+	node       Node
+	own, flink api
+}
+
+// draining drops the rest of the body before it answers with an error, so that the client gets to read the answer.
+type draining struct {
+	http.ResponseWriter
+	body *intake.Body
+}
+
+// WriteHeader implements [http.ResponseWriter].
+func (w draining) WriteHeader(code int) {
+	if code >= http.StatusBadRequest {
+		_ = w.body.Close() // it cannot fail
+		w.body.Discard()
+	}
+	w.ResponseWriter.WriteHeader(code)
+}
+
+// Unwrap is for [http.ResponseController].
+func (w draining) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // ServeHTTP implements [http.Handler].
 func (p *port) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -44,6 +79,9 @@ func (p *port) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if flink.RefuseJAR(w, r) { // which is no JSON, and has a better reason than that
 		return
 	}
+	body := p.node.Gate().NewBody(w, r)
+	defer body.Close()
+	w = draining{w, body}
 	if code, why := refusal(r); code != 0 {
 		to.Refuse(w, code, why)
 		return
@@ -53,7 +91,15 @@ func (p *port) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		to.Refuse(w, http.StatusUnauthorized, "the header Authorization takes a token, as in: Authorization: Bearer TOKEN")
 		return
 	}
-	to.ServeHTTP(w, r.WithContext(access.WithCredentials(r.Context(), caller)))
+	if r.ContentLength != 0 { // without a body there is nothing to decode before the services judge the call
+		if err := p.node.ScreenREST(r.Context(), caller); err != nil {
+			to.Fail(w, err)
+			return
+		}
+	}
+	r = r.WithContext(access.WithCredentials(r.Context(), caller))
+	r.Body = body
+	to.ServeHTTP(w, r)
 }
 
 // refusal is the status and the reason of a request that no API gets; 0 if there is none. A browser shows the user's

@@ -8,8 +8,8 @@ import (
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 )
 
-// mostUp is the size of a message up, by rule S1.
-const mostUp = 4 << 20
+// mostUp is the size of a message up, by rule S1. mostUpWithState is that of an answer that changes state.
+const mostUp, mostUpWithState = 4 << 20, 20 << 20
 
 // caller is what the node knows of calls and instances.
 type caller struct {
@@ -45,7 +45,7 @@ func (r *rig) receive(m *simplev1.RunRequest) {
 	part := m.GetAnswer()
 	a := r.answers[part.GetId()]
 	switch {
-	case size > mostUp:
+	case size > mostUpWithState, size > mostUp && len(part.GetChanges()) == 0:
 		r.fail("S1", "a message has %d bytes, and at most %d are allowed", size, mostUp)
 	case part == nil:
 		r.fail("S1", "after the plan a stream has Answer, Heartbeat and Stop, and this is %.300v", m)

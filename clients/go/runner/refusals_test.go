@@ -151,7 +151,7 @@ func TestAnswers_ThatBreakARuleEndTheProgram(t *testing.T) {
 		{`changes { state: 1 key_indexes: 0 values { data: "abc" lengths: 3 } }`, "S9", "ends within an element"},
 		{`changes { state: 2 key_indexes: 0 values { data: "\0\0\0\0" lengths: 4 } }`, "S9", "a key without a value"},
 		{`timers { key_indexes: 0 }`, "S11", "1 keys, 0 times"},
-		{`operator_states: "` + strings.Repeat("x", 5<<20) + `"`, "S1", "at most 4194304 are allowed"},
+		{`operator_states: "` + strings.Repeat("x", 21<<20) + `"`, "S1", "at most 20971520 are allowed"},
 	} {
 		wait := answering(t, fmt.Sprint("answer-", i), answerOf(t, v[0])).start(c.Addresses()...)
 		waits = append(waits, func() {

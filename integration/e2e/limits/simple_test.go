@@ -166,6 +166,7 @@ func TestLimits_SimpleMode(t *testing.T) {
 		}{
 			{&program{valueBytes: 100}, []string{"FINISHED"}},
 			{&program{valueBytes: 3 << 20}, []string{"FINISHED"}},
+			{&program{valueBytes: 16 << 20}, []string{"FINISHED"}},
 			{&program{steps: 5000}, []string{"INVALID_JOB_SPEC", "steps"}},
 			{&program{states: 5000}, []string{"INVALID_JOB_SPEC", "states"}},
 			{&program{keyBytes: 5000, valueBytes: 1}, []string{"VALUE_TOO_LARGE", "4096"}},

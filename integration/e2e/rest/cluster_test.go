@@ -73,20 +73,29 @@ func startCluster(t *testing.T, o harness.Options) *harness.Cluster {
 	return harness.Processes(t, o)
 }
 
-// restAddress is that of a node.
-func restAddress(t *testing.T, c *harness.Cluster, i int) string {
+// webAddresses are the HTTP ports of a node.
+type webAddresses struct {
+	REST    string `json:"rest_address"`
+	Console string `json:"console_address"`
+	Metrics string `json:"metrics_address"`
+}
+
+func addressesOf(t *testing.T, c *harness.Cluster, i int) (a webAddresses) {
 	t.Helper()
-	var f struct {
-		Address string `json:"rest_address"`
-	}
 	c.Until("daemon.json", func() error {
 		raw, err := os.ReadFile(filepath.Join(c.Node(i).DataDir, "daemon.json"))
 		if err != nil {
 			return err
 		}
-		return json.Unmarshal(raw, &f)
+		return json.Unmarshal(raw, &a)
 	})
-	return f.Address
+	return a
+}
+
+// restAddress is that of a node.
+func restAddress(t *testing.T, c *harness.Cluster, i int) string {
+	t.Helper()
+	return addressesOf(t, c, i).REST
 }
 
 // call makes a request that must be answered with the status, and reads the answer into to, if that is not nil.

@@ -3,9 +3,9 @@
 package flink
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -17,6 +17,7 @@ import (
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
+	"github.com/holdfast-io/holdfast/stateserver/intake"
 	"github.com/holdfast-io/holdfast/stateserver/rest/httpstatus"
 )
 
@@ -26,6 +27,8 @@ const flinkVersion = "2.2.1"
 const (
 	// maxBodyBytes bounds a request.
 	maxBodyBytes = 1 << 20
+	// objectBytes is about what one JSON object of a request takes in memory.
+	objectBytes = 64
 	// maxJARBytes is how much of an upload is read and dropped, so that its sender gets to read the answer.
 	maxJARBytes = 256 << 20
 )
@@ -36,7 +39,7 @@ const unknown = -1
 // object is a JSON object.
 type object = map[string]any
 
-// API is an [http.Handler]. It is safe for concurrent use.
+// API is an [http.Handler] for requests whose body is an [intake.Body]. It is safe for concurrent use.
 type API struct {
 	jobs     holdfastv1.JobServiceClient
 	cluster  holdfastv1.ClusterServiceClient
@@ -105,8 +108,7 @@ func (a *API) handle(pattern string, code int, h handler) {
 			body, err = json.Marshal(answer)
 		}
 		if err != nil {
-			st := status.Convert(err)
-			refuse(w, httpstatus.Of(st), st.Message())
+			a.Fail(w, err)
 			return
 		}
 		httpstatus.Write(w, code, body)
@@ -117,7 +119,6 @@ func (a *API) handle(pattern string, code int, h handler) {
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	r = r.Clone(r.Context())
 	r.URL.Path, r.URL.RawPath = unversioned(r.URL.Path), ""
-	r.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
 	a.mux.ServeHTTP(w, r)
 }
 
@@ -132,6 +133,12 @@ func unversioned(path string) string {
 // Refuse answers with an error as Flink does.
 func (*API) Refuse(w http.ResponseWriter, httpStatus int, message string) {
 	refuse(w, httpStatus, message)
+}
+
+// Fail answers with the status of a call as Flink does.
+func (*API) Fail(w http.ResponseWriter, err error) {
+	st := status.Convert(err)
+	refuse(w, httpstatus.Of(st), st.Message())
 }
 
 func refuse(w http.ResponseWriter, httpStatus int, message string) {
@@ -167,13 +174,19 @@ func shown(text string) string { return failure.Cut(text, failure.MaxShownBytes)
 
 // readBody decodes a request, which may be empty. As in Flink, an unknown field is an error.
 func readBody(r *http.Request, to any) error {
-	d := json.NewDecoder(r.Body)
-	d.DisallowUnknownFields()
-	err := d.Decode(to)
-	if tooLarge := (*http.MaxBytesError)(nil); errors.As(err, &tooLarge) {
-		return status.Error(codes.ResourceExhausted, fmt.Sprintf("the body has more than %d MiB", maxBodyBytes>>20))
+	body, ok := r.Body.(*intake.Body)
+	if !ok {
+		return status.Errorf(codes.Internal, "the body of the request is a %T", r.Body)
 	}
-	if err != nil && !errors.Is(err, io.EOF) {
+	message, err := body.Next(maxBodyBytes, objectBytes)
+	if errors.Is(err, io.EOF) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	d := json.NewDecoder(bytes.NewReader(message))
+	d.DisallowUnknownFields()
+	if err := d.Decode(to); err != nil {
 		return invalid("the body cannot be read: %s", shown(err.Error()))
 	}
 	return nil

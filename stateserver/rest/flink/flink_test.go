@@ -13,6 +13,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/encoding/prototext"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-io/holdfast/stateserver/intake"
 )
 
 // jobID is that of the job of these tests. Flink's own tools and real nodes are in integration/e2e/rest.
@@ -72,7 +74,9 @@ func ask(a *API, request, body string) (int, string) {
 	ids := strings.NewReplacer("IN", hexID("in"), "COUNT", hexID("count"))
 	method, path, _ := strings.Cut(ids.Replace(request), " ")
 	w := httptest.NewRecorder()
-	a.ServeHTTP(w, httptest.NewRequest(method, path, strings.NewReader(ids.Replace(body))))
+	r := httptest.NewRequest(method, path, strings.NewReader(ids.Replace(body)))
+	r.Body = intake.NewGate(nil, 1<<30).NewBody(w, r)
+	a.ServeHTTP(w, r)
 	return w.Code, w.Body.String()
 }
 

@@ -114,8 +114,8 @@ func (c *Writer) check(state int, keyGroup uint32, key, value []byte) error {
 		return nil
 	}
 	if uint32(state) < c.open.state || keyGroup < c.open.last || keyGroup == c.open.last && bytes.Compare(key, c.lastKey) <= 0 {
-		return fmt.Errorf("%w: state %d, key group %d, key %.64q behind state %d, key group %d, key %.64q",
-			ErrOrder, state, keyGroup, key, c.open.state, c.open.last, c.lastKey)
+		// The keys are not quoted: the role look sees why a checkpoint has failed.
+		return fmt.Errorf("%w: a key of state %d, key group %d came after one of state %d, key group %d", ErrOrder, state, keyGroup, c.open.state, c.open.last)
 	}
 	return nil
 }

@@ -1,0 +1,81 @@
+package access
+
+import (
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// publicFields lists, for each message, the texts and bytes that a caller without the role read-state sees. List a field only if
+// no key and no value of a record or of state can ever be in it, also not quoted in a sentence. Numbers are always shown.
+var publicFields = map[protoreflect.Name]string{
+	// The specification of a job.
+	"JobSpec":                 "name",
+	"Operator":                "uid name",
+	"OperatorDefinition":      "wrapped_states",
+	"WindowDefinition":        "time_zone",
+	"AggregateDefinition":     "name kind",
+	"WatermarkStrategy":       "alignment_group follows_sink",
+	"Elsewhere":               "input_type output_type",
+	"OperatorInput":           "operator_uid key_type",
+	"KeyType":                 "operator_uid type",
+	"StateDescriptor":         "name type map_key_type",
+	"OperatorStateDescriptor": "name type map_key_type",
+	"MigratedType":            "type",
+	"SourceSpec":              "connector topics properties topic_pattern",
+	"SinkSpec":                "connector topics properties",
+	"CheckpointConfig":        "directory savepoint_directory",
+	"StateBackend":            "name options",
+
+	// A job that runs. The problem of a sink names a record by its number; checkpoints_held quotes that problem.
+	"JobSummary":          "job_id name submission_id checkpoints_held release",
+	"JobDescription":      "waits_for owner",
+	"Usage":               "subject",
+	"ParallelismOverride": "operator_uid",
+	"Generation":          "job_id release difference",
+	"SinkDescription":     "id operator_uid node_id node_name topics bootstrap_servers problem",
+	"SubtaskDescription":  "operator_uid node_id instance_id process_id node_name",
+	"SubtaskFlow":         "held_back_by",
+	"StateSize":           "name",
+	"OperatorTotals":      "operator_uid",
+	"Notice":              "kind",
+	"ExceptionRecord":     "operator_uid node_id node_name process_id",
+	"Position":            "topic topic_id cluster_id",
+
+	// Checkpoints and savepoints.
+	"Checkpoint":                 "external_path savepoint_directory savepoint_path earlier_savepoint_paths",
+	"SubtaskAck":                 "operator_uid",
+	"SubtaskName":                "operator_uid",
+	"SnapshotDescription":        "path holdfast_version job_id job_name",
+	"SnapshotSubtaskDescription": "formats",
+
+	// Answers to the role operate.
+	"GetOperationResponse":      "operation_id",
+	"TriggerCheckpointResponse": "operation_id",
+	"TriggerSavepointResponse":  "operation_id",
+	"StopResponse":              "operation_id",
+	"RollbackResponse":          "job_id",
+	"RescaleResponse":           "job_id",
+	"ParallelismChange":         "operator_uid",
+	"SeekSplit":                 "topic",
+}
+
+// publicReasons are those whose text is about processes, topics, files or sizes. The text of any other reason is hidden.
+var publicReasons = []holdfastv1.ErrorReason{
+	holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST,
+	holdfastv1.ErrorReason_ERROR_REASON_OVERLOADED,
+	holdfastv1.ErrorReason_ERROR_REASON_NOT_ENOUGH_SLOTS,
+	holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE,
+	holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED,
+	holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE,
+	holdfastv1.ErrorReason_ERROR_REASON_QUOTA_EXCEEDED,
+	holdfastv1.ErrorReason_ERROR_REASON_HOSTS_KEEP_DYING,
+	holdfastv1.ErrorReason_ERROR_REASON_OFFSET_OUT_OF_RANGE,
+	holdfastv1.ErrorReason_ERROR_REASON_SOURCE_NOT_FOUND,
+	holdfastv1.ErrorReason_ERROR_REASON_STORAGE_UNAVAILABLE,
+	holdfastv1.ErrorReason_ERROR_REASON_PATH_NOT_ALLOWED,
+	holdfastv1.ErrorReason_ERROR_REASON_SAVEPOINT_FAILED,
+}
+
+// publicDetails are the names in the metadata of an error that say where or how much, and never what.
+var publicDetails = []string{"stopped", "checkpoint", "sink", "topic", "partition", "offset", "bytes", "limit", "job_id", "generation", "release", "node", "subject", "resource", "used"}

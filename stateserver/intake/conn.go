@@ -1,0 +1,204 @@
+package intake
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/tap"
+)
+
+const (
+	// aheadBytes is how much a connection reads while it has calls that are neither admitted nor ended. It is more than the headers
+	// of a call and a small message.
+	aheadBytes = 128 << 10
+	// strangerPause is how long a connection without a known caller then waits before it is closed. Fetching the keys of an OIDC
+	// issuer takes less.
+	strangerPause = 20 * time.Second
+	// knownPause is how long the connection of a known caller waits before it reads on. Its other streams wait as long.
+	knownPause = 250 * time.Millisecond
+)
+
+// Throttle returns the options that keep a server from reading far ahead of its decision about a call. gRPC buffers a whole window
+// for each call as fast as the bytes come, whether or not its handler has begun. secure is nil for a port without TLS.
+func Throttle(secure credentials.TransportCredentials) []grpc.ServerOption {
+	if secure == nil {
+		secure = insecure.NewCredentials()
+	}
+	return []grpc.ServerOption{
+		grpc.Creds(throttling{secure}),
+		// A tap runs on the goroutine that reads the connection, before it reads the next frame.
+		grpc.InTapHandle(func(ctx context.Context, _ *tap.Info) (context.Context, error) {
+			if p, ok := peer.FromContext(ctx); ok {
+				if a, ok := p.LocalAddr.(connAddr); ok {
+					return context.WithValue(ctx, arrivalKey{}, a.conn.arrive(ctx)), nil
+				}
+			}
+			return ctx, nil
+		}),
+	}
+}
+
+type throttling struct {
+	credentials.TransportCredentials
+}
+
+// ServerHandshake implements credentials.TransportCredentials.
+func (t throttling) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	c, info, err := t.TransportCredentials.ServerHandshake(raw)
+	if err != nil {
+		return nil, nil, err
+	}
+	return newConn(c), info, nil
+}
+
+// Clone implements credentials.TransportCredentials.
+func (t throttling) Clone() credentials.TransportCredentials {
+	return throttling{t.TransportCredentials.Clone()}
+}
+
+// conn is a connection that pauses its reading while calls wait for a decision.
+type conn struct {
+	net.Conn
+	// changed wakes a paused Read.
+	changed chan struct{}
+	// known is set once a call on the connection has had a known caller.
+	known, closed atomic.Bool
+
+	mu sync.Mutex
+	// undecided has the calls that are neither admitted nor ended. ahead counts the bytes that were read since it was last empty.
+	undecided []*arrival
+	ahead     int
+}
+
+func newConn(c net.Conn) *conn {
+	return &conn{Conn: c, changed: make(chan struct{}, 1)}
+}
+
+// connAddr leads from a call to its connection, which gRPC shows in no other way.
+type connAddr struct {
+	net.Addr
+	conn *conn
+}
+
+// LocalAddr implements net.Conn.
+func (c *conn) LocalAddr() net.Addr { return connAddr{c.Conn.LocalAddr(), c} }
+
+// Read implements net.Conn.
+func (c *conn) Read(b []byte) (int, error) {
+	if c.isAhead(0) {
+		if err := c.pause(); err != nil {
+			return 0, err
+		}
+	}
+	n, err := c.Conn.Read(b)
+	c.isAhead(n)
+	return n, err
+}
+
+// isAhead counts bytes that were read, and reports whether the connection must pause.
+func (c *conn) isAhead(read int) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.undecided) > 0 {
+		c.ahead += read
+	}
+	return c.ahead >= aheadBytes
+}
+
+var errStranger = errors.New("the connection has sent much, and none of its callers is known")
+
+func (c *conn) pause() error {
+	tick := time.NewTicker(knownPause)
+	defer tick.Stop()
+	for giveUp := time.Now().Add(strangerPause); c.isAhead(0) && !c.closed.Load(); {
+		select {
+		case <-c.changed:
+		case now := <-tick.C:
+			// The stream of a known caller may stay silent for long, and must not hold up the others.
+			known := c.known.Load()
+			c.forget(func(a *arrival) bool { return known || a.ended() })
+			if now.After(giveUp) && c.isAhead(0) {
+				return errStranger
+			}
+		}
+	}
+	return nil
+}
+
+// Write implements net.Conn. gRPC goes on buffering a call that has ended until it has written its status, so the call counts until then.
+func (c *conn) Write(b []byte) (int, error) {
+	c.forget((*arrival).ended)
+	return c.Conn.Write(b)
+}
+
+// forget stops counting some calls as undecided.
+func (c *conn) forget(which func(*arrival) bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.undecided) == 0 {
+		return
+	}
+	if c.undecided = slices.DeleteFunc(c.undecided, which); len(c.undecided) == 0 {
+		c.ahead = 0
+		c.wake()
+	}
+}
+
+func (c *conn) wake() {
+	select {
+	case c.changed <- struct{}{}:
+	default:
+	}
+}
+
+// Close implements net.Conn.
+func (c *conn) Close() error {
+	c.closed.Store(true)
+	c.wake()
+	return c.Conn.Close()
+}
+
+// arrival is a call on a throttled connection. A call on another connection has a nil one, which may be identified and decided.
+type arrival struct {
+	conn *conn
+	call context.Context
+}
+
+type arrivalKey struct{}
+
+func arrivalOf(ctx context.Context) *arrival {
+	a, _ := ctx.Value(arrivalKey{}).(*arrival)
+	return a
+}
+
+// arrive counts a call as undecided until it is admitted, or has ended.
+func (c *conn) arrive(ctx context.Context) *arrival {
+	a := &arrival{c, ctx}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.undecided = append(c.undecided, a)
+	return a
+}
+
+func (a *arrival) identified() {
+	if a != nil {
+		a.conn.known.Store(true)
+	}
+}
+
+func (a *arrival) decided() {
+	if a != nil {
+		a.conn.forget(func(other *arrival) bool { return other == a })
+	}
+}
+
+func (a *arrival) ended() bool { return a.call.Err() != nil }

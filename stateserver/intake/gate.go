@@ -1,0 +1,184 @@
+// Package intake reads the requests of clients within a bounded amount of memory. It learns the size of a message before it reads
+// the message, and estimates the decoded size before it decodes it. DESIGN.md explains the bounds.
+package intake
+
+import (
+	"context"
+	"fmt"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/holdfast-io/holdfast/internal/budget"
+	"github.com/holdfast-io/holdfast/stateserver/failure"
+)
+
+const (
+	// smallBytes is the size up to which a message needs no room, so that a flood of large requests cannot keep out `holdfast cancel`.
+	smallBytes = 16 << 10
+	// copies is how often the bytes of a message are in memory at once: as received, in one piece, and in the decoded fields.
+	copies = 3
+	// maxDepth bounds the nesting of a message. The deepest message of the API has fewer than ten levels.
+	maxDepth = 32
+	// maxWaiting bounds the requests that wait for room.
+	maxWaiting = 64
+	// waitLimit bounds how long a request waits for room.
+	waitLimit = 20 * time.Second
+	// readLimit bounds how long a message may take to arrive, so that a slow sender cannot keep its room.
+	readLimit = 2 * time.Minute
+	// largeHeap is the heap from which on the bounds no longer grow.
+	largeHeap = 2 << 30
+)
+
+// Gate holds the room that a node has for requests. It is safe for concurrent use.
+type Gate struct {
+	// bodies is room for the bytes of messages: the node's budget. expansions is room for what their decoded form needs beyond these
+	// bytes, up to maxExpansion. A request always takes from bodies first, so two requests never wait for each other.
+	bodies, expansions pool
+	maxExpansion       int64
+	// uploads counts the streams on which a client sends a savepoint. gRPC buffers a whole window for each of them.
+	uploads    *semaphore.Weighted
+	maxUploads int64
+	waiting    atomic.Int32
+	// garbage counts the room that was given back since the gate last ran the collector, which it does at maxGarbage.
+	garbage    atomic.Int64
+	maxGarbage int64
+	// waitLimit and readLimit are the constants of these names, except in tests.
+	waitLimit, readLimit time.Duration
+}
+
+// pool is room that requests share. A *budget.Budget is one.
+type pool interface {
+	Take(ctx context.Context, n int64) (release func(), err error)
+	TryTake(n int64) (release func(), ok bool)
+}
+
+// fixedPool is a pool of a fixed size.
+type fixedPool struct{ *semaphore.Weighted }
+
+// Take implements pool.
+func (p fixedPool) Take(ctx context.Context, n int64) (release func(), err error) {
+	return func() { p.Release(n) }, p.Acquire(ctx, n)
+}
+
+// TryTake implements pool.
+func (p fixedPool) TryTake(n int64) (release func(), ok bool) {
+	return func() { p.Release(n) }, p.TryAcquire(n)
+}
+
+// NewGate returns a gate for a node with a budget, whose heap may have heapBytes.
+func NewGate(memory *budget.Budget, heapBytes int64) *Gate {
+	maxGarbage := heapBytes / 8
+	heapBytes = min(heapBytes, largeHeap)
+	uploads, maxExpansion := max(heapBytes/(32<<20), 2), min(max(heapBytes/4, 32<<20), 128<<20)
+	return &Gate{
+		bodies: memory, expansions: fixedPool{semaphore.NewWeighted(maxExpansion)}, maxExpansion: maxExpansion,
+		uploads: semaphore.NewWeighted(uploads), maxUploads: uploads,
+		maxGarbage: maxGarbage, waitLimit: waitLimit, readLimit: readLimit,
+	}
+}
+
+// checkDecoded refuses a message that would never fit once it is decoded.
+func (g *Gate) checkDecoded(size, decoded int64) error {
+	if decoded-size <= g.maxExpansion {
+		return nil
+	}
+	return failure.Status(failure.TooLarge(fmt.Sprintf(
+		"a message of %d bytes has so many elements that it would take about %d MiB of memory, and this node allows %d MiB; send fewer elements in each message",
+		size, decoded>>20, g.maxExpansion>>20)))
+}
+
+func overloaded() error {
+	return failure.Status(failure.Overloaded("this node is reading as many large requests as its memory allows; try again, or go to another node"))
+}
+
+// claim is the room that one call holds for its current message. It is safe for concurrent use.
+type claim struct {
+	gate *Gate
+
+	mu sync.Mutex
+	// held is the room in bytes, and releases give it back.
+	held     int64
+	releases []func()
+	// closed is set when the call has ended. A goroutine of the call may still be reading then.
+	closed bool
+}
+
+// takeBody takes room for a message of size bytes. Unless wait is set, it fails at once if there is none.
+func (c *claim) takeBody(ctx context.Context, size int64, wait bool) error {
+	if size <= smallBytes {
+		return nil
+	}
+	return c.take(ctx, c.gate.bodies, copies*size, wait)
+}
+
+// takeExpansion waits for room for the decoded form of a message that has passed checkDecoded.
+func (c *claim) takeExpansion(ctx context.Context, size, decoded int64) error {
+	if decoded-size <= copies*smallBytes {
+		return nil
+	}
+	return c.take(ctx, c.gate.expansions, decoded-size, true)
+}
+
+func (c *claim) take(ctx context.Context, from pool, n int64, wait bool) error {
+	release, ok := from.TryTake(n)
+	if !ok && wait {
+		release, ok = c.gate.await(ctx, from, n)
+	}
+	if !ok {
+		return overloaded()
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closed {
+		release()
+		return overloaded()
+	}
+	c.held, c.releases = c.held+n, append(c.releases, release)
+	return nil
+}
+
+func (g *Gate) await(ctx context.Context, from pool, n int64) (release func(), ok bool) {
+	defer g.waiting.Add(-1)
+	if g.waiting.Add(1) > maxWaiting {
+		return nil, false
+	}
+	ctx, cancel := context.WithTimeout(ctx, g.waitLimit)
+	defer cancel()
+	release, err := from.Take(ctx, n)
+	return release, err == nil
+}
+
+// collect frees the memory of past requests before their room is used again. Large requests leave garbage faster than a concurrent
+// collection removes it, and the limit of the heap is a soft one.
+func (g *Gate) collect(released int64) {
+	if g.garbage.Add(released) >= g.maxGarbage {
+		g.garbage.Store(0)
+		runtime.GC()
+	}
+}
+
+// release gives back the room of the current message.
+func (c *claim) release() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.held == 0 {
+		return
+	}
+	c.gate.collect(c.held)
+	for _, release := range c.releases {
+		release()
+	}
+	c.held, c.releases = 0, nil
+}
+
+// close releases the room, and keeps the claim from taking more.
+func (c *claim) close() {
+	c.mu.Lock()
+	c.closed = true
+	c.mu.Unlock()
+	c.release()
+}
