@@ -16,6 +16,8 @@ type TimerChange = { key: number; operation: TimerOperation; time: bigint; name:
 
 /** A node takes messages of 4 MiB. The rest is room for the frames of 256 outputs and 256 states. */
 const MESSAGE_BYTES = 4 * 1024 * 1024 - 64 * 1024
+/** The largest value of state, which travels in a larger message. The node checks the lower limits of some backends. */
+export const STATE_BYTES = 16 * 1024 * 1024
 /** More than the lengths, indexes and times of a row take. */
 const ROW_BYTES = 48
 
@@ -36,7 +38,7 @@ export class Reply {
   }
 
   change(state: number, change: Change): void {
-    this.#reserve(mostBytes(change.value) + mostBytes(change.mapKey))
+    this.#reserve(mostBytes(change.value) + mostBytes(change.mapKey), STATE_BYTES)
     this.#changes[state] ??= []
     this.#changes[state].push(change)
   }
@@ -50,9 +52,9 @@ export class Reply {
     return [...this.#messages, { ...this.#take(), operatorStates }]
   }
 
-  #reserve(bytes: number): void {
-    checkSize(bytes)
-    if (this.#size + bytes + ROW_BYTES > MESSAGE_BYTES) this.#messages.push({ ...this.#take(), more: true })
+  #reserve(bytes: number, limit = MESSAGE_BYTES): void {
+    checkSize(bytes, limit)
+    if (this.#size && this.#size + bytes + ROW_BYTES > MESSAGE_BYTES) this.#messages.push({ ...this.#take(), more: true })
     this.#size += bytes + ROW_BYTES
   }
 
@@ -94,6 +96,6 @@ export class Reply {
 }
 
 /** Refuses what no message could carry. */
-export function checkSize(bytes: number): void {
-  if (bytes > MESSAGE_BYTES) throw new RangeError(`${bytes} bytes are too many for one value: at most ${MESSAGE_BYTES}`)
+export function checkSize(bytes: number, limit = MESSAGE_BYTES): void {
+  if (bytes > limit) throw new RangeError(`${bytes} bytes are too many for one value: at most ${limit}`)
 }

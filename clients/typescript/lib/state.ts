@@ -1,7 +1,7 @@
 import { duration, refuse } from "./codecs.js"
 import { Cells, type Codec, decode, pairs, toBuffer, unpack } from "./columns.js"
 import { type Column, StateKind as Kind, Operation, State } from "./generated/simple.js"
-import { type Change, checkSize } from "./reply.js"
+import { type Change, checkSize, STATE_BYTES } from "./reply.js"
 
 /** One value. `get` gives a copy: a change counts once it is `set`. */
 export interface ValueState<T> {
@@ -126,7 +126,7 @@ function declare<T, S>(kind: Kind, codec: Codec<T>, options: StateOptions<T>, op
   prefix?.writeUInt32LE(version)
   const write = (value: T) => {
     const data = toBuffer(codec.encode(value))
-    checkSize(data.length)
+    checkSize(data.length, STATE_BYTES)
     return prefix ? Buffer.concat([prefix, data]) : data
   }
   const read = (data: Buffer) => {

@@ -88,6 +88,20 @@ test("a job that fails rejects with the error of the function", async () => {
   await assert.rejects(results(stream, { settings: { "restart-strategy.type": "none" } }), failed)
 })
 
+test("a value of state may have 16 MiB", async () => {
+  const stream = hf
+    .fromValues([1, 5 << 20, 16 << 20])
+    .keyBy(() => "k")
+    .process({ large: hf.value(hf.bytes) }, (size, { large }) => {
+      const before = large.get()?.length ?? 0
+      large.set(Buffer.alloc(size))
+      return before
+    })
+  const directory = process.env.HOLDFAST_TEST_CHECKPOINTS ?? assert.fail("HOLDFAST_TEST_CHECKPOINTS names a directory")
+  const settings = { "state.backend.type": "rocksdb", "execution.checkpointing.dir": directory, "restart-strategy.type": "none" }
+  assert.deepEqual(await results(stream, { settings }), [0, 1, 5 << 20])
+})
+
 test("a job that is refused rejects with the reason", async () => {
   const sink = hf
     .fromValues(["a"])

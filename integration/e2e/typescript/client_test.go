@@ -75,7 +75,7 @@ func TestTypeScript_Features(t *testing.T) {
 	for i := range emptyTopics {
 		args = append(args, k.Topic(fmt.Sprintf("empty-%d", i), 1))
 	}
-	wantExit(t, start(t, harness.Command{Path: "node", Args: args, Env: c.ClientEnv()}), 0)
+	wantExit(t, start(t, harness.Command{Path: "node", Args: args, Env: append(c.ClientEnv(), "HOLDFAST_TEST_CHECKPOINTS="+c.CheckpointDir("large"))}), 0)
 }
 
 // orders is a job of test/kafka.ts.

@@ -49,6 +49,27 @@ class ClusterJobsTest extends FlinkJobs {
         onCluster(env).execute(job);
     }
 
+    /** Puts out the size of its value, and then keeps one of the size that it is given. */
+    static class LargeValue extends RichFlatMapFunction<Integer, Integer> {
+        private final ValueStateDescriptor<byte[]> descriptor = new ValueStateDescriptor<>("large", byte[].class);
+
+        @Override
+        public void flatMap(Integer size, Collector<Integer> out) throws IOException {
+            ValueState<byte[]> state = getRuntimeContext().getState(descriptor);
+            out.collect(state.value() == null ? 0 : state.value().length);
+            state.update(new byte[size]);
+        }
+    }
+
+    @Test
+    void aValueOfStateMayHave16MiB() throws Exception {
+        env.enableCheckpointing(200);
+        List<Integer> before = test.output(env.fromData(1, 5 << 20, 16 << 20).keyBy(any -> "k").flatMap(new LargeValue()));
+        onCluster(env).variables.put("HOLDFAST_STATE_BACKEND_TYPE", "rocksdb");
+        env.execute(job);
+        assertEquals(List.of(0, 1, 5 << 20), before);
+    }
+
     private interface Execution {
         void run() throws Exception;
     }

@@ -9,6 +9,7 @@ import io.holdfast.types.Tuple2;
 import io.holdfast.types.Types;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.ZoneId;
 import java.util.*;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -60,6 +61,22 @@ abstract class Jobs {
                 .returns(Types.TUPLE(Types.STRING, Types.INT)).filter(pair -> !pair.f0.isEmpty()).keyBy(pair -> pair.f0).sum(1));
         run();
         has(counts, "(to,1)", "(be,1)", "(or,1)", "(not,1)", "(to,2)", "(be,2)");
+    }
+
+    @Test
+    void windowsInFixedZones() throws Exception {
+        long hour = 3_600_000;
+        KeyedStream<Event, String> events = events("a " + 15 * hour + " 1", "a " + 17 * hour + " 2", "a " + 25 * hour + " 4")
+                .keyBy(Event::key);
+        WindowAssigner days = TumblingEventTimeWindows.of(Duration.ofDays(1));
+        List<List<?>> sums = new ArrayList<>();
+        for (String zone : List.of("Z", "+08:00", "GMT+8", "-16:00")) {
+            sums.add(test.output(events.window(days.in(ZoneId.of("+01:00")).in(ZoneId.of(zone)))
+                    .reduce((a, b) -> new Event(a.key, 0, a.number + b.number)).map(Event::number)));
+        }
+        run();
+        has(sums.get(0), "3", "4");
+        sums.subList(1, 4).forEach(sum -> has(sum, "1", "6")); // their days begin at 16:00 UTC
     }
 
     @Test

@@ -41,6 +41,15 @@ final class Endpoint {
         }
         Map.of("CERT_FILE", "KEY_FILE", "KEY_FILE", "CERT_FILE").forEach(this::needs);
         List.of("CERT_FILE", "SERVER_NAME").forEach(name -> needs(name, "CA_FILE"));
+        addresses.forEach(this::checkToken);
+    }
+
+    /** Refuses to use an address at which others could read the token. */
+    private void checkToken(String address) {
+        boolean hasToken = variables.containsKey("HOLDFAST_TOKEN_FILE") || variables.containsKey("HOLDFAST_TOKEN");
+        if (hasToken && !variables.containsKey(TLS + "CA_FILE") && !isLoopback(address) && !address.startsWith("unix:")) {
+            throw new IllegalArgumentException("a token is not sent to " + address + " without TLS: set " + TLS + "CA_FILE");
+        }
     }
 
     private void needs(String one, String other) {
@@ -88,15 +97,19 @@ final class Endpoint {
         if (channel instanceof NettyChannelBuilder netty) {
             netty.flowControlWindow(WINDOW_BYTES);
         }
+        if (!unix) {
+            channel.proxyDetector(node -> null); // a web proxy of the JVM is not the way to the nodes
+        }
         return channel.directExecutor().disableRetry().maxInboundMessageSize(64 << 20).build();
     }
 
     /** The token, which is never sent where others could read it. */
     Metadata headers(String address) throws IOException {
+        checkToken(address); // the nodes may have named further addresses
         Metadata headers = new Metadata();
         String token = variables.containsKey("HOLDFAST_TOKEN_FILE") ? new String(read("HOLDFAST_TOKEN_FILE"), UTF_8)
                 : variables.get("HOLDFAST_TOKEN");
-        if (token != null && (variables.containsKey(TLS + "CA_FILE") || isLoopback(address) || address.startsWith("unix:"))) {
+        if (token != null) {
             headers.put(Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER), "Bearer " + token.strip());
         }
         return headers;

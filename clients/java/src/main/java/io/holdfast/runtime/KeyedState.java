@@ -31,7 +31,7 @@ abstract class KeyedState {
     }
 
     final void change(int key, Operation operation, byte[] mapKey, byte[] value) {
-        Task.checkSize(Task.size(mapKey) + Task.size(value));
+        Task.checkSize(Task.size(mapKey) + Task.size(value), Task.STATE_BYTES);
         changes.addKeyIndexes(key);
         if (this instanceof KeyedValue<?>) { // all are SET
             task.grew(values.add(value));

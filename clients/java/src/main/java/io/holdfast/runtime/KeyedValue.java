@@ -49,7 +49,7 @@ final class KeyedValue<T> extends KeyedState implements ValueState<T> {
     @Override
     public void update(T value) throws IOException {
         byte[] bytes = value instanceof byte[] ? type.encode(value).clone() : type.encode(value);
-        Task.checkSize(Task.size(bytes));
+        Task.checkSize(Task.size(bytes), Task.STATE_BYTES);
         written[task.batch.key()] = bytes == null ? CLEARED : bytes;
     }
 

@@ -65,7 +65,7 @@ final class Port {
             watch.see(key, keyBytes);
         }
         long size = (kept ? task.batch.values.length(task.batch.index) : Task.size(bytes)) + Task.size(keyBytes);
-        Task.checkSize(size);
+        Task.checkSize(size, Task.ROW_BYTES);
         if (partitioner != null) {
             int subtasks = task.open.getCustomParallelismOrDefault(output, 1);
             records.addPartitions(Objects.checkIndex(partitioner.partition(key, subtasks), subtasks));
@@ -96,7 +96,7 @@ final class Port {
         }
         byte[] headerBytes = parts.isEmpty() ? null : BYTES_LIST.encode(parts);
         byte[] topic = Types.STRING.encode(record.topic());
-        Task.checkSize(Task.size((byte[]) record.value()) + Task.size((byte[]) record.key()) + Task.size(headerBytes));
+        Task.checkSize(Task.size((byte[]) record.value()) + Task.size((byte[]) record.key()) + Task.size(headerBytes), Task.ROW_BYTES);
         ownTimestamps |= record.timestamp() != null;
         long inherited = task.batch.timestamp != Long.MIN_VALUE ? task.batch.timestamp : System.currentTimeMillis();
         records.addTimestamps(record.timestamp() != null ? record.timestamp() : inherited);

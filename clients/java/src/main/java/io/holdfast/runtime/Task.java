@@ -13,9 +13,11 @@ import java.util.stream.Stream;
 
 /** One instance of a step's functions, from OPEN to CLOSE. It takes one call at a time. */
 final class Task {
-    /** An answer goes on in another message from this size on. With one more row it stays below the 4 MiB of a message. */
+    /** An answer goes on in another message from this size on. With one more row or value it stays within the limits of rule S1. */
     private static final int PART_BYTES = 960 << 10;
     static final int ROW_BYTES = 3 << 20;
+    /** The largest value of state. The node checks the lower limits of some backends and kinds of state. */
+    static final int STATE_BYTES = 16 << 20;
     /** More than the numbers of a row take. */
     private static final int ROW_OVERHEAD = 40;
 
@@ -61,9 +63,9 @@ final class Task {
         return bytes == null ? 0 : bytes.length;
     }
 
-    static void checkSize(long bytes) {
-        if (bytes > ROW_BYTES) {
-            throw new IllegalArgumentException("a value has " + bytes + " bytes, and may have " + ROW_BYTES);
+    static void checkSize(long bytes, int limit) {
+        if (bytes > limit) {
+            throw new IllegalArgumentException("a value has " + bytes + " bytes, and may have " + limit);
         }
     }
 

@@ -2,6 +2,7 @@ package io.holdfast.time;
 
 import io.holdfast.runtime.Durations;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.ZoneId;
 
 /** Says which windows of time there are. {@link TumblingEventTimeWindows} and its siblings make one. */
@@ -17,8 +18,20 @@ public record WindowAssigner(io.holdfast.simple.v1.WindowAssigner toProto) {
                 .setGapMs(Durations.positive("the gap between sessions", gap)).build());
     }
 
-    /** Windows that begin by the clock of a zone, such as Europe/Berlin, and not by UTC. */
+    /** Windows that begin by the clock of a zone, such as Europe/Berlin or +08:00, and not by UTC. */
     public WindowAssigner in(ZoneId zone) {
         return new WindowAssigner(toProto.toBuilder().setTimeZone(zone.getId()).build());
+    }
+
+    /** Returns the windows as nodes take them. Nodes know only the zones of the IANA database, so a fixed zone becomes an offset. */
+    @Override
+    public io.holdfast.simple.v1.WindowAssigner toProto() {
+        String zone = toProto.getTimeZone();
+        long slide = toProto.getSlideMs() > 0 ? toProto.getSlideMs() : toProto.getSizeMs();
+        if (slide == 0 || !zone.matches("Z|UT|(UTC?|GMT)?[+-].*")) {
+            return toProto;
+        }
+        long ahead = ZoneId.of(zone).getRules().getOffset(Instant.EPOCH).getTotalSeconds() * 1000L;
+        return toProto.toBuilder().clearTimeZone().setOffsetMs(Math.floorMod(toProto.getOffsetMs() - ahead, slide)).build();
     }
 }

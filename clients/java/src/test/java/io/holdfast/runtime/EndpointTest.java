@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.*;
 
 import java.io.File;
 import java.io.IOException;
+import java.net.*;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.*;
@@ -32,10 +33,33 @@ class EndpointTest {
     }
 
     @Test
-    void keepsTheTokenOffPlainConnectionsToOtherMachines() throws IOException {
-        Endpoint endpoint = new Endpoint(Map.of("HOLDFAST_ADDRESS", "node.invalid:1", "HOLDFAST_TOKEN", "t"));
-        assertEquals(Set.of(), endpoint.headers("node.invalid:1").keys());
+    void refusesATokenOnPlainConnectionsToOtherMachines() throws IOException {
+        assertTrue(assertThrows(IllegalArgumentException.class,
+                () -> new Endpoint(Map.of("HOLDFAST_ADDRESS", "node.invalid:1", "HOLDFAST_TOKEN", "t")))
+                .getMessage().contains("not sent to node.invalid:1 without TLS"));
+        Endpoint endpoint = new Endpoint(Map.of("HOLDFAST_ADDRESS", "localhost:1", "HOLDFAST_TOKEN", "t"));
         assertEquals(Set.of("authorization"), endpoint.headers("localhost:1").keys());
+        assertThrows(IllegalArgumentException.class, () -> endpoint.headers("node.invalid:1"));
+    }
+
+    @Test
+    void connectsPastTheWebProxyOfTheJvm() throws Exception {
+        ProxySelector before = ProxySelector.getDefault();
+        InetAddress loopback = InetAddress.getByName("127.0.0.1");
+        try (ServerSocket node = new ServerSocket(0, 1, loopback); ServerSocket proxy = new ServerSocket(0, 1, loopback)) {
+            ProxySelector.setDefault(ProxySelector.of(new InetSocketAddress(loopback, proxy.getLocalPort())));
+            String address = "127.0.0.1:" + node.getLocalPort();
+            io.grpc.ManagedChannel channel = new Endpoint(Map.of("HOLDFAST_ADDRESS", address)).connect(address);
+            channel.getState(true);
+            node.setSoTimeout(60_000);
+            try (Socket connection = node.accept()) {
+                assertArrayEquals(new byte[] {'P', 'R', 'I'}, connection.getInputStream().readNBytes(3));
+            } finally {
+                channel.shutdownNow();
+            }
+        } finally {
+            ProxySelector.setDefault(before);
+        }
     }
 
     @Test
