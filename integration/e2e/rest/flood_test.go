@@ -9,6 +9,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -46,12 +47,14 @@ type target struct {
 	// tls is nil if the node has none.
 	tls   *tls.Config
 	token string
+	// requests is the number of requests in a flood.
+	requests int
 }
 
 func newTarget(t *testing.T, o harness.Options) target {
 	o.Size, o.DataLimit, o.Flags = 1, smallNode, append(o.Flags, "--console-listen", "127.0.0.1:0")
 	c := startCluster(t, o)
-	n := target{Cluster: c, t: t, web: addressesOf(t, c, 0)}
+	n := target{Cluster: c, t: t, web: addressesOf(t, c, 0), requests: concurrent}
 	if o.TLS {
 		n.tls = &tls.Config{RootCAs: x509.NewCertPool()}
 		n.tls.RootCAs.AppendCertsFromPEM(c.Security().CA.PEM)
@@ -118,7 +121,7 @@ func (n target) call(method string, wire []byte, options ...grpc.CallOption) req
 // flood makes concurrent requests. Each answer must contain one of the texts, and at least one answer the first text.
 func (n target) flood(name string, r request, want ...string) {
 	n.t.Helper()
-	answers := make([]string, concurrent)
+	answers := make([]string, n.requests)
 	var wg sync.WaitGroup
 	for i := range answers {
 		wg.Go(func() { answers[i] = r() })
@@ -147,7 +150,9 @@ func field(number protowire.Number, content []byte) []byte {
 }
 
 // emptyOperators is a submission with n operators, in the wire format. As a message of the simple mode it is a plan with n steps.
-func emptyOperators(n int) []byte { return field(1, append(field(1, []byte("wide")), bytes.Repeat(field(2, nil), n)...)) }
+func emptyOperators(n int) []byte {
+	return field(1, append(field(1, []byte("wide")), bytes.Repeat(field(2, nil), n)...))
+}
 
 // jsonOperators is a submission with n+1 operators.
 func jsonOperators(n int, operator string) []byte {
@@ -218,6 +223,9 @@ func TestFlood_ASmallNodeSurvivesKnownCallers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			n := newTarget(t, o)
 			n.token = floodToken
+			if os.Getenv("HOLDFAST_TEST_FLOOD") == "" { // the node decodes these one after the other, and fifty take minutes
+				n.requests = 8
+			}
 			stop := harness.WatchMemory(t, n.Pid(0))
 			bystander := harness.StartFlusher(n.Cluster, harness.FlusherConfig{Job: "bystander", Pause: 20 * time.Millisecond})
 			bystander.WaitAcked(5)
