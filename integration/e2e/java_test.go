@@ -52,7 +52,8 @@ func TestJava_Features(t *testing.T) {
 	for i := range javaTopics {
 		b.createTopic(fmt.Sprintf("%s-%d", topics, i), 2)
 	}
-	env := append(l.env(), "HOLDFAST_TEST_CLUSTER="+l.address, "HOLDFAST_TEST_TOPICS="+topics)
+	env := append(l.env(), "HOLDFAST_TEST_CLUSTER="+l.address, "HOLDFAST_TEST_TOPICS="+topics,
+		"HOLDFAST_TEST_CHECKPOINTS=file://"+filepath.Join(l.dir, "savepoints", "checkpoints")) // the only directory that a local cluster allows
 	out := runTool(t, env, "make", "-C", "clients/java", "test", "TEST_ARGS=-c io.holdfast.ClusterJobsTest")
 	passed := regexp.MustCompile(`[1-9]\d* tests successful`).FindString(out)
 	if passed == "" {

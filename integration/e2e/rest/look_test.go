@@ -53,7 +53,11 @@ func startPay(t *testing.T, c *harness.Cluster) {
 	holdfast.FlatMap(holdfast.KeyBy(cards, func(key string) string { return key }), "charge", &declining{})
 	ended := make(chan error, 1)
 	go func() { ended <- env.Execute(t.Context(), "pay") }()
-	t.Cleanup(func() { <-ended })
+	t.Cleanup(func() {
+		if err := <-ended; t.Failed() {
+			t.Logf("the program ended with: %v", err)
+		}
+	})
 	c.WaitStatus("pay", holdfastv1.JobStatus_JOB_STATUS_RUNNING)
 }
 

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 
 /**
  * Jobs on the nodes at HOLDFAST_TEST_CLUSTER, with the Kafka at HOLDFAST_TEST_KAFKA. That has the empty topics
- * HOLDFAST_TEST_TOPICS-0 to -23, of two partitions each.
+ * HOLDFAST_TEST_TOPICS-0 to -23, of two partitions each. The nodes allow the directory HOLDFAST_TEST_CHECKPOINTS.
  */
 @EnabledIfEnvironmentVariable(named = "HOLDFAST_TEST_CLUSTER", matches = ".+")
 @Timeout(300)
@@ -66,6 +66,7 @@ class ClusterJobsTest extends FlinkJobs {
         env.enableCheckpointing(200);
         List<Integer> before = test.output(env.fromData(1, 5 << 20, 16 << 20).keyBy(any -> "k").flatMap(new LargeValue()));
         onCluster(env).variables.put("HOLDFAST_STATE_BACKEND_TYPE", "rocksdb");
+        env.variables.put("HOLDFAST_EXECUTION_CHECKPOINTING_DIR", System.getenv("HOLDFAST_TEST_CHECKPOINTS"));
         env.execute(job);
         assertEquals(List.of(0, 1, 5 << 20), before);
     }
