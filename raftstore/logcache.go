@@ -1,6 +1,7 @@
 package raftstore
 
 import (
+	"runtime/debug"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -20,7 +21,8 @@ type logCache struct {
 	// the length. They are copies: Raft's own are parts of futures with their results.
 	ring        []raft.Log
 	first, next uint64
-	bytes       int
+	// bytes is the size of the entries, at most maxBytes.
+	bytes, maxBytes int
 }
 
 // The bounds of a logCache. As many entries as may be undecided, so that none is read
@@ -28,6 +30,8 @@ type logCache struct {
 const (
 	logCacheEntries = 4096
 	logCacheBytes   = 64 << 20
+	// logCacheShare: it takes at most this part of the heap of a small node.
+	logCacheShare = 16
 )
 
 var (
@@ -36,7 +40,8 @@ var (
 )
 
 func newLogCache(store raft.LogStore) *logCache {
-	return &logCache{LogStore: store, ring: make([]raft.Log, logCacheEntries)}
+	heap := debug.SetMemoryLimit(-1)
+	return &logCache{LogStore: store, ring: make([]raft.Log, logCacheEntries), maxBytes: int(min(logCacheBytes, heap/logCacheShare))}
 }
 
 // IsMonotonic implements raft.MonotonicLogStore.
@@ -76,7 +81,7 @@ func (c *logCache) StoreLogs(logs []*raft.Log) error {
 			c.clear()
 			c.first, c.next = l.Index, l.Index
 		}
-		for c.next > c.first && (c.next-c.first == uint64(len(c.ring)) || c.bytes+len(l.Data) > logCacheBytes) {
+		for c.next > c.first && (c.next-c.first == uint64(len(c.ring)) || c.bytes+len(l.Data) > c.maxBytes) {
 			c.drop()
 		}
 		*c.place(l.Index) = *l

@@ -18,18 +18,22 @@ func (s *Store) MemoryBytes() (bytes int64) {
 	return bytes
 }
 
-// MemoryOf is MemoryBytes of some spaces. An unknown one takes nothing.
+// MemoryOf is MemoryBytes of some spaces, with room for one more copy of their live tables: after a checkpoint or a Raft snapshot, a few
+// changes make that copy at once. An unknown space takes nothing.
 func (s *Store) MemoryOf(ids []uint64) (bytes int64) {
 	for _, id := range ids {
 		if sp := s.spaces[id]; sp != nil {
-			bytes += sp.memoryBytes()
+			bytes += sp.memoryBytes() + imageBytes([]image{{states: sp.live}})
 		}
 	}
 	return bytes
 }
 
-func (sp *space) memoryBytes() (bytes int64) {
-	images := append(slices.Clone(sp.versions), image{states: sp.live})
+func (sp *space) memoryBytes() int64 {
+	return imageBytes(append(slices.Clone(sp.versions), image{states: sp.live}))
+}
+
+func imageBytes(images []image) (bytes int64) {
 	for i, im := range images {
 		for si, d := range im.states {
 			bytes += int64(cap(d.groups)) * wordBytes

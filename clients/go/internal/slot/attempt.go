@@ -34,6 +34,7 @@ type attempt struct {
 	// memory has the working copy, in a node. dirtyBytes is Config.DirtyBytes, or less where the node has little room.
 	memory     *budget.Account
 	dirtyBytes int
+	evictedTo  int // the size of the working copy after the last eviction
 	task       Task
 	poller     *poller
 	splits     []source.Split

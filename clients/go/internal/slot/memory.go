@@ -16,7 +16,23 @@ func (a *attempt) evict() {
 		}
 	}
 	a.store.Evict()
-	a.memory.Set(int64(a.store.Bytes()))
+	a.evictedTo = a.store.Bytes()
+	a.memory.Set(int64(a.evictedTo))
+}
+
+// evictInNode evicts after each run: the values of a whole batch may be more than a node has room for.
+func (a *attempt) evictInNode() {
+	if a.memory != nil {
+		a.evict()
+	}
+}
+
+// grown is how many bytes the last run has added to a working copy in a node. Runs are kept short enough for its room.
+func (a *attempt) grown() int {
+	if a.memory == nil {
+		return 0
+	}
+	return a.store.Bytes() - a.evictedTo
 }
 
 // idleShrink is how often a working copy in a node looks at its room while no records come.

@@ -39,11 +39,11 @@ func (a *attempt) followPace(records int, took time.Duration) {
 	if a.longRuns && records == 1 {
 		a.tripsTime = min(tripsShare*took, longestRun)
 	}
-	switch limit := max(runTime, a.tripsTime); {
+	switch limit, grown := max(runTime, a.tripsTime), a.grown(); {
 	case a.mostRecords == 0:
-	case took > limit:
+	case took > limit, grown > a.dirtyBytes/2:
 		a.mostRecords = max(records/2, 1)
-	case took < limit/2 && records >= a.mostRecords:
+	case took < limit/2 && grown < a.dirtyBytes/4 && records >= a.mostRecords:
 		a.mostRecords = min(2*a.mostRecords, longRun)
 	}
 }
@@ -169,6 +169,7 @@ func (a *attempt) processBatch(ctx context.Context, b *source.Batch) error {
 			took += time.Since(began)
 		}
 		a.followPace(to-from, took)
+		a.evictInNode()
 		from = to
 	}
 	a.task.Reset()

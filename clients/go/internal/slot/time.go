@@ -311,6 +311,9 @@ func (a *attempt) fireSome(ctx context.Context, o *Timed, domain Domain, inRun b
 	}
 	t.fired += len(t.upcoming)
 	a.followPace(len(t.upcoming), time.Since(began))
+	if !inRun {
+		a.evictInNode()
+	}
 	return nil
 }
 
