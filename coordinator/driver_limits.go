@@ -32,10 +32,12 @@ func (m *Machine) Suspension(jobID string, why *holdfastv1.Error, timeMs int64) 
 // share is what the jobs of one subject use of a resource.
 type share struct {
 	*holdfastv1.Usage
-	// largest is the running job that uses most, and suspended how many others hold a noticeable part and cannot give it back.
+	// largest is the running job that uses most.
 	largest      jobState
 	largestBytes uint64
-	suspended    int
+	// held is what suspended jobs use, and suspended how many of them have a noticeable part.
+	held      uint64
+	suspended int
 }
 
 // enforceQuotas proposes to suspend the largest running job of each quota that is exceeded.
@@ -48,7 +50,7 @@ func (d *Driver) enforceQuotas(now time.Time, m *Machine) []*internalv1.Command 
 	for _, r := range []holdfastv1.Resource{logBytes, storageBytes} {
 		var stopped []jobState
 		for _, s := range m.shares(r) {
-			if s.largest == nil || s.Used <= uint64(budget.Ceiling(int64(min(s.Limit, 1<<62)), s.suspended)) {
+			if s.largest == nil || int64(s.Used-s.held) <= budget.Allowance(int64(min(s.Limit, 1<<62)), int64(s.held), s.suspended) {
 				continue
 			}
 			if slices.ContainsFunc(stopped, func(j jobState) bool { return slices.Contains(subjectsOf(j), s.Subject) }) {
@@ -99,8 +101,10 @@ func (s *share) add(j jobState, used uint64) {
 	switch runs := assignable(j.Status); {
 	case runs && used > s.largestBytes:
 		s.largest, s.largestBytes = j, used
-	case !runs && used > s.Limit/64:
-		s.suspended++
+	case !runs:
+		if s.held += used; used > s.Limit/64 {
+			s.suspended++
+		}
 	}
 }
 

@@ -72,7 +72,7 @@ func TestQuota_OneJobOverTwoQuotasSuspendsNoOther(t *testing.T) {
 	l.must(setQuota(&holdfastv1.Quota{Subject: "job:large", LogBytes: new(uint64(500))}, false))
 	l.must(setQuota(&holdfastv1.Quota{Subject: "cluster", LogBytes: new(uint64(1000))}, false))
 	l.holds("", "small", 100)
-	l.holds("", "large", 950)
+	l.holds("", "large", 2000) // far beyond both before anybody looks
 	l.suspended("large by job:large")
 }
 

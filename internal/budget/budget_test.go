@@ -61,6 +61,17 @@ func TestBudget_WhatASuspendedJobKeepsLeavesRoomForOthers(t *testing.T) {
 	}
 }
 
+func TestBudget_ASuspendedJobThatHasOvershotStopsNoSmallOne(t *testing.T) {
+	b := New("n1", 100*mib)
+	large, small := b.OpenKept("large", LogState), b.OpenKept("small", LogState)
+	large.Set(120 * mib)
+	b.Open("", BackendCache).Set(37 * mib)
+	small.Set(12 * mib)
+	if got := stopped(b); fmt.Sprint(got) != "[large]" {
+		t.Errorf("stopped %v", got)
+	}
+}
+
 // However many jobs grow without end and keep what they have, they stay within five quarters of the budget and a step each.
 func TestBudget_GrowingJobsAreBounded(t *testing.T) {
 	const jobs, step = 30, 256 << 10

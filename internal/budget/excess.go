@@ -40,18 +40,22 @@ func (b *Budget) Excesses() []*Excess {
 	return found
 }
 
-// Ceiling is how much the holders of a limit may use together when some of them are suspended and keep what they have. The first of
-// these has filled the limit, and would otherwise stop every other one with it. So each raises the limit by half of what is left to five
-// quarters of it.
-func Ceiling(limit int64, suspended int) int64 {
-	return limit + limit/4 - limit/4>>min(suspended, 62)
+// Allowance is how much of a limit the running jobs may use together, while others are suspended and keep what they hold. The first of those
+// has filled the limit, and would otherwise stop every job with it. So each one raises the limit by half of what is left to five quarters of
+// it, and that much is left for the running jobs even if the suspended ones have overshot.
+func Allowance(limit, held int64, suspended int) int64 {
+	left := limit / 4 >> min(suspended, 62)
+	if suspended == 0 {
+		return limit - held
+	}
+	return max(limit+limit/4-left-held, left)
 }
 
 // judge stops the running job that needs most, if the jobs need more than the budget has.
 func (b *Budget) judge() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	var total int64
+	var held, used int64
 	running, suspended := map[string]int64{}, map[string]bool{}
 	for a := range b.accounts {
 		bytes := a.needed.Load()
@@ -61,9 +65,10 @@ func (b *Budget) judge() {
 		case stopped && bytes > b.limit/64:
 			suspended[a.job] = true
 		case !stopped && a.job != "":
-			running[a.job] += bytes
+			running[a.job], used = running[a.job]+bytes, used+bytes
+			continue
 		}
-		total += bytes
+		held += bytes
 	}
 	e := &Excess{Node: b.node, Limit: b.limit}
 	for job, bytes := range running {
@@ -71,7 +76,7 @@ func (b *Budget) judge() {
 			e.Job, e.Bytes = job, bytes
 		}
 	}
-	if total > Ceiling(b.limit, len(suspended)) && e.Job != "" {
+	if used > Allowance(b.limit, held, len(suspended)) && e.Job != "" {
 		b.stop(e)
 	}
 }
