@@ -170,7 +170,7 @@ func TestLimits_SimpleMode(t *testing.T) {
 			{&program{steps: 5000}, []string{"INVALID_JOB_SPEC", "steps"}},
 			{&program{states: 5000}, []string{"INVALID_JOB_SPEC", "states"}},
 			{&program{keyBytes: 5000, valueBytes: 1}, []string{"VALUE_TOO_LARGE", "4096"}},
-			{&program{valueBytes: 17 << 20}, []string{"larger than max"}},
+			{&program{valueBytes: 17 << 20}, []string{"VALUE_TOO_LARGE", "16777216"}},
 			{&program{answerMebibytes: 300}, []string{"SUSPENDED", "STATE_TOO_LARGE", "mostly for answers"}},
 		} {
 			x.p.name, x.p.backend, x.p.records = harness.RandomName("limit"), "filesystem", 1
