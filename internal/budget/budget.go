@@ -5,19 +5,17 @@
 //   - What a job needs, such as its state. When all of it together exceeds the budget, the job that holds most must stop: its accounts
 //     return an [Excess], and [Budget.Excesses] tells the node to suspend it.
 //   - Caches, which shrink to [Account.Room].
-//   - Requests, which wait in [Budget.Take] until there is room.
+//   - Requests, which wait until they fit into [Budget.ForRequests].
 //
 // A nil Budget and a nil Account have no limit. docs/limits.md describes the budget for users.
 package budget
 
 import (
 	"cmp"
-	"context"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
-
-	"golang.org/x/sync/semaphore"
 )
 
 // Use says what memory is needed for. It is shown in messages and metrics.
@@ -44,9 +42,8 @@ type Budget struct {
 	// needed counts what the accounts cannot give back, cached what they can, and taken what requests hold.
 	needed, cached, taken atomic.Int64
 	// caches is the number of open accounts that have asked for their room.
-	caches   atomic.Int64
-	requests *semaphore.Weighted
-	found    chan struct{}
+	caches atomic.Int64
+	found  chan struct{}
 
 	mu       sync.Mutex
 	accounts map[*Account]struct{}
@@ -55,9 +52,7 @@ type Budget struct {
 
 // New makes a budget of so many bytes for the node of this name.
 func New(node string, limit int64) *Budget {
-	b := &Budget{node: node, limit: limit, found: make(chan struct{}, 1), accounts: map[*Account]struct{}{}}
-	b.requests = semaphore.NewWeighted(b.quarter())
-	return b
+	return &Budget{node: node, limit: limit, found: make(chan struct{}, 1), accounts: map[*Account]struct{}{}}
 }
 
 // Limit is the size of the budget in bytes.
@@ -69,36 +64,18 @@ func (b *Budget) quarter() int64 { return max(b.limit/4, 1) }
 // Tight reports whether jobs need so much of the budget that buffers should stay small.
 func (b *Budget) Tight() bool { return b != nil && b.needed.Load() >= b.limit/100*WarnPercent }
 
-// Take waits until a request may hold n bytes, or ctx ends. Requests share a quarter of the budget; one that is larger waits until it is
-// alone. Call release once when the memory is no longer needed.
-func (b *Budget) Take(ctx context.Context, n int64) (release func(), err error) {
+// ForRequests is how many bytes all requests may hold together.
+func (b *Budget) ForRequests() int64 {
 	if b == nil {
-		return func() {}, nil
+		return math.MaxInt64
 	}
-	weight := min(n, b.quarter())
-	if err := b.requests.Acquire(ctx, weight); err != nil {
-		return nil, err
-	}
-	return b.took(n, weight), nil
+	return b.quarter()
 }
 
-// TryTake is like Take, but reports false at once if there is no room.
-func (b *Budget) TryTake(n int64) (release func(), ok bool) {
-	if b == nil {
-		return func() {}, true
-	}
-	weight := min(n, b.quarter())
-	if !b.requests.TryAcquire(weight) {
-		return nil, false
-	}
-	return b.took(n, weight), true
-}
-
-func (b *Budget) took(n, weight int64) (release func()) {
-	b.taken.Add(n)
-	return func() {
-		b.taken.Add(-n)
-		b.requests.Release(weight)
+// CountRequest adds the bytes that a request holds, or takes them away if they are negative.
+func (b *Budget) CountRequest(bytes int64) {
+	if b != nil {
+		b.taken.Add(bytes)
 	}
 }
 

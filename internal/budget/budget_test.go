@@ -1,7 +1,6 @@
 package budget
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -119,22 +118,5 @@ func TestBudget_CachesShrinkAndStopNobody(t *testing.T) {
 	}
 	if got := second.Room(1024); got != 1024 {
 		t.Errorf("a cache that wants 1024 bytes gets %d", got)
-	}
-}
-
-func TestBudget_RequestsWait(t *testing.T) {
-	b := New("n1", 100*mib)
-	release, err := b.Take(t.Context(), 40*mib) // more than a quarter: it is alone
-	if err != nil || fmt.Sprint(b.Holdings()) != fmt.Sprint([]Holding{{Use: Requests, Bytes: 40 * mib}}) {
-		t.Fatalf("%v, %v", err, b.Holdings())
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	go cancel()
-	if _, err := b.Take(ctx, 1); !errors.Is(err, context.Canceled) {
-		t.Errorf("a second request: %v", err)
-	}
-	release()
-	if _, err := b.Take(t.Context(), 25*mib); err != nil {
-		t.Error(err)
 	}
 }

@@ -50,7 +50,7 @@ type Gate struct {
 	waitLimit, readLimit time.Duration
 }
 
-// pool is room that requests share. A *budget.Budget is one.
+// pool is room that requests share.
 type pool interface {
 	Take(ctx context.Context, n int64) (release func(), err error)
 	TryTake(n int64) (release func(), ok bool)
@@ -69,13 +69,45 @@ func (p fixedPool) TryTake(n int64) (release func(), ok bool) {
 	return func() { p.Release(n) }, p.TryAcquire(n)
 }
 
+// budgetPool is the part of a node's budget that requests share. One that is larger than all of it waits until it is alone.
+type budgetPool struct {
+	memory *budget.Budget
+	room   *semaphore.Weighted
+}
+
+// Take implements pool.
+func (p budgetPool) Take(ctx context.Context, n int64) (release func(), err error) {
+	if err := p.room.Acquire(ctx, p.weight(n)); err != nil {
+		return nil, err
+	}
+	return p.count(n), nil
+}
+
+// TryTake implements pool.
+func (p budgetPool) TryTake(n int64) (release func(), ok bool) {
+	if !p.room.TryAcquire(p.weight(n)) {
+		return nil, false
+	}
+	return p.count(n), true
+}
+
+func (p budgetPool) weight(n int64) int64 { return min(n, p.memory.ForRequests()) }
+
+func (p budgetPool) count(n int64) (release func()) {
+	p.memory.CountRequest(n)
+	return func() {
+		p.memory.CountRequest(-n)
+		p.room.Release(p.weight(n))
+	}
+}
+
 // NewGate returns a gate for a node with a budget, whose heap may have heapBytes.
 func NewGate(memory *budget.Budget, heapBytes int64) *Gate {
 	maxGarbage := heapBytes / 8
 	heapBytes = min(heapBytes, largeHeap)
 	uploads, maxExpansion := max(heapBytes/(32<<20), 2), min(max(heapBytes/4, 32<<20), 128<<20)
 	return &Gate{
-		bodies: memory, expansions: fixedPool{semaphore.NewWeighted(maxExpansion)}, maxExpansion: maxExpansion,
+		bodies: budgetPool{memory, semaphore.NewWeighted(memory.ForRequests())}, expansions: fixedPool{semaphore.NewWeighted(maxExpansion)}, maxExpansion: maxExpansion,
 		uploads: semaphore.NewWeighted(uploads), maxUploads: uploads,
 		maxGarbage: maxGarbage, waitLimit: waitLimit, readLimit: readLimit,
 	}

@@ -179,7 +179,8 @@ class StreamExecutionEnvironment(Settings):
         program = Program(read, build, self.copy_bytes, self.flush_delay, log)
         request = job.SubmitRequest(
             spec=spec, submission_id=os.environ.get("HOLDFAST_SUBMISSION_ID"), restore=self.restore(), takes_partitioner=True,
-            own_parallelism=[node.uid for node in nodes.values() if node.parallelism], default_incremental=not self._incremental_set,
+            own_parallelism=[node.uid for node in nodes.values() if node.parallelism],
+            default_incremental=not self._incremental_set,
         )
         complete(request)
 
