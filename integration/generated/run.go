@@ -349,13 +349,17 @@ func (x *run) lacks(checkpoint *holdfastv1.Checkpoint, round int) string {
 		if got < want || got > want && n.Timed() {
 			return fmt.Sprintf("the watermark of %s is %d, want %d", n.ID, got, want)
 		}
+		if t := ack.GetTimes(); t.PassedWatermarkMs != nil && t.GetPassedWatermarkMs() < t.GetWatermarkMs() {
+			return "the timers of " + n.ID + " may not have fired yet"
+		}
 	}
 	return ""
 }
 
-// needsTime reports whether a node, or one after it, has results that depend on the node's watermark.
+// needsTime reports whether a node, or one after it, has results that depend on the node's watermark. That of a table join shows that no
+// value waits for the table any more: after the next start it would be joined with newer rows.
 func (x *run) needsTime(n job.Node) bool {
-	return n.Timed() || slices.ContainsFunc(x.Job.Nodes, func(next job.Node) bool {
+	return n.Timed() || n.Kind == job.TableJoin || slices.ContainsFunc(x.Job.Nodes, func(next job.Node) bool {
 		return slices.Contains(next.In, n.ID) && (next.Kind != job.TableJoin || next.In[0] == n.ID) && x.needsTime(next)
 	})
 }

@@ -71,7 +71,7 @@ type Node struct {
 	TakeOverTimeout   time.Duration `key:"take-over-timeout" default:"30 s" min:"1 ms" about:"Time that a new version of a program waits for the running one to complete a checkpoint. After that it continues from the newest completed one."`
 	StandByTime       time.Duration `key:"stand-by-time" default:"1 min" min:"1 ms" about:"Time without a process of a program's newest version until an older one continues."`
 	DrainTimeout      time.Duration `key:"drain-timeout" default:"10 s" min:"1 ms" about:"Time that a stopping node waits for checkpoints. Its subtasks move to other nodes at one; after this time they continue from the newest completed one. Give the process 10 s more to exit."`
-	ScaleUpDelay      time.Duration `key:"scale-up-delay" default:"10 s" min:"1 ms" about:"Time for which a job must have more slots before its parallelism rises, if that is auto, or before a new process gets its share of the subtasks."`
+	ScaleUpDelay      time.Duration `key:"scale-up-delay" default:"10 s" min:"1 ms" about:"Time for which a job must have more slots before it uses them. Then its parallelism rises, if that is auto, or a new process gets its share of the subtasks."`
 	ScaleDownDelay    time.Duration `key:"scale-down-delay" default:"1 min" min:"1 ms" about:"Time for which a job must have fewer slots before its parallelism falls, if that is auto."`
 	Raft              Raft
 
