@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -137,11 +138,23 @@ func (c *Cluster) Submit(_ context.Context, r *holdfastv1.SubmitRequest) (*holdf
 	return &holdfastv1.SubmitResponse{JobId: "job"}, nil
 }
 
+// isStranger reports whether a stream is of another program: that of an earlier test, which is still ending and had a node at the same port.
+func (c *Cluster) isStranger(h *holdfastv1.Hello) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.ContainsFunc(h.GetOperatorUids(), func(uid string) bool {
+		return !slices.ContainsFunc(c.spec.GetOperators(), func(o *holdfastv1.Operator) bool { return o.GetUid() == uid })
+	})
+}
+
 // Run implements OperatorService.
 func (c *Cluster) Run(s holdfastv1.OperatorService_RunServer) error {
 	first, err := s.Recv()
 	if err != nil {
 		return err
+	}
+	if c.isStranger(first.GetHello()) {
+		return status.Error(codes.Unavailable, "this port belongs to another test now")
 	}
 	l := &link{stream: s, hello: first.GetHello(), down: make(chan *holdfastv1.HostMessage, 1<<16), broken: make(chan struct{})}
 	defer c.leave(l)
