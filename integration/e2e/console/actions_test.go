@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -132,7 +133,7 @@ func TestConsole_AnswersSinks(t *testing.T) {
 	// The marker expires while the cluster is down and output waits. If none waited, the sink would write it again by itself.
 	allow := r.refuseTransactions()
 	r.produce("words", "d", "e", "f", "g")
-	b.until("tbody", "four records that wait", func(text string) bool { return strings.Contains(text, "\t4\t100 B") })
+	b.until("tbody", "four records that wait", regexp.MustCompile(`\t4\t\d+ B`).MatchString) // their size depends on how they were batched
 	s := r.MustDescribe("words").GetSinks()[0]
 	r.KillAll()
 	if _, err := kafka.DeleteGroup(t.Context(), s.GetId()); err != nil {
