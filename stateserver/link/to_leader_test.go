@@ -34,7 +34,7 @@ var anyNode = map[string]string{
 	holdfastv1.AccessService_WhoAmI_FullMethodName:          "it is about the node that is asked",
 	holdfastv1.AccessService_GetRules_FullMethodName:        "it catches up first",
 	holdfastv1.AccessService_SetRules_FullMethodName:        "it is decided in the log",
-	holdfastv1.ClusterService_SetQuota_FullMethodName:      "it is decided in the log",
+	holdfastv1.ClusterService_SetQuota_FullMethodName:       "it is decided in the log",
 }
 
 // A read that is forgotten in leaderMethods answers with old data, and nobody notices.
