@@ -108,7 +108,7 @@ func (s *share) add(j jobState, used uint64) {
 	}
 }
 
-// exceeded is what the owner of the largest job is told.
+// exceeded returns the error that suspends the largest job.
 func (s *share) exceeded() *holdfastv1.Error {
 	what, remedy := "of checkpoints and output in the storage", "Keep less state, or fewer checkpoints"
 	if s.Resource == logBytes {

@@ -41,7 +41,7 @@ type SubtaskView struct {
 	LeavesAtCheckpoint bool
 	// Moved says that the last attempt ended at a checkpoint, because the subtask moves to another node or process.
 	Moved bool
-	// CreatedTopicIDs are those of the topics that the job created.
+	// CreatedTopicIDs lists Kafka's ids of the topics that the job created.
 	CreatedTopicIDs [][]byte
 	// OutputPending is the pending checkpoint that waits for the output of this subtask,
 	// 0 for none.

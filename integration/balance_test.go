@@ -147,7 +147,7 @@ func TestBalance_TwentyJobs(t *testing.T) {
 		return nil
 	}
 	b.c.Until("the streams to be spread", spread)
-	time.Sleep(*balanceTime - time.Since(began))
+	time.Sleep(*balanceTime - time.Since(began)) // the jobs must stay healthy for this long; there is no event to wait for
 	b.c.Until("the streams to be spread still", spread)
 	b.unharmed(jobs...)
 	t.Logf("after %s the nodes have %v streams", time.Since(began).Round(time.Second), on)

@@ -82,7 +82,7 @@ func (a *Account) Room(wanted int64) int64 {
 	return a.room
 }
 
-// SetRunning records whether the job of a kept account runs. One that runs again is judged anew.
+// SetRunning records whether the job of an account from OpenKept is running. When the job runs again, its earlier excess is cleared.
 func (a *Account) SetRunning(running bool) {
 	if a == nil {
 		return

@@ -24,7 +24,7 @@ func (g *Guard) Intercept(credentials func(context.Context) Credentials) []grpc.
 			return g.unary(ctx, credentials(ctx), request, info.FullMethod, handler)
 		}),
 		grpc.ChainStreamInterceptor(func(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
-			if IsOpen(info.FullMethod) || server == nil { // a method that this node does not have is only told so
+			if IsOpen(info.FullMethod) || server == nil { // an unknown method is answered with an error anyway
 				return handler(server, stream)
 			}
 			return g.stream(server, credentials(stream.Context()), stream, info.FullMethod, handler)

@@ -46,5 +46,5 @@ func UnfinishedPath(dest string) string {
 // IsUnfinished reports whether the last element of a path was made by [UnfinishedPath].
 func IsUnfinished(element string) bool { return unfinishedName.MatchString(element) }
 
-// IsHidden reports whether the last element of a path is that of a hidden file or directory which Holdfast did not create.
+// IsHidden reports whether a path names a hidden file or directory that Holdfast did not create.
 func IsHidden(element string) bool { return strings.HasPrefix(element, ".") && !IsUnfinished(element) }

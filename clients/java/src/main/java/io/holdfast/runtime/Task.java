@@ -13,7 +13,7 @@ import java.util.stream.Stream;
 
 /** One instance of a step's functions, from OPEN to CLOSE. It takes one call at a time. */
 final class Task {
-    /** An answer goes on in another message from this size on. With one more row or value it stays within the limits of rule S1. */
+    /** Above this size an answer continues in a new message. One more row or value still fits the limits of rule S1. */
     private static final int PART_BYTES = 960 << 10;
     static final int ROW_BYTES = 3 << 20;
     /** The largest value of state. The node checks the lower limits of some backends and kinds of state. */
