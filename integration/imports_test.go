@@ -43,6 +43,13 @@ var mayImport = map[string][]string{
 	"compat":      {"proto", "clients"},
 }
 
+// engineDir holds the Go engine, which the Go client and the node share. Unlike the rest of internal/, it may import
+// the protocol and the connector interfaces.
+const engineDir = "internal/engine"
+
+// connectorInterfaces are the contracts of sources and sinks.
+var connectorInterfaces = []string{"clients/go/source", "clients/go/sink"}
+
 // runnerPackage is the one part of the clients that a node has: stateserver/daemon hands it to the server, which knows only its service.
 const runnerPackage = "clients/go/runner"
 
@@ -148,6 +155,8 @@ func TestImports_RulesBite(t *testing.T) {
 		{"a node uses other parts of the client", "stateserver/daemon/x.go", use("clients/go"), true},
 		{"client uses the server", "clients/go/client.go", use("stateserver"), true},
 		{"helper with a domain", "internal/ring/ring.go", use("coordinator"), true},
+		{"the engine uses a connector interface", "internal/engine/slot/x.go", use("clients/go/source"), false},
+		{"the engine uses the API", "internal/engine/slot/x.go", use("clients/go"), true},
 		{"proto uses the project", "proto/holdfast/v1/x.go", use("internal/ring"), true},
 		{"proto uses proto", "proto/holdfast/internal/v1/x.go", use("proto/holdfast/v1"), false},
 		{"nobody uses integration", "cmd/holdfast/demo.go", use("integration"), true},
@@ -250,6 +259,7 @@ func violations(f sourceFile) []string {
 		if rest, ours := strings.CutPrefix(imp, modulePath+"/"); ours && !f.isTest() {
 			other, _, _ := strings.Cut(rest, "/")
 			inside := other == top || slices.Contains(allowed, other) || other == "internal" && top != "proto" ||
+				under(f.name, engineDir) && (other == "proto" || slices.Contains(connectorInterfaces, rest)) ||
 				rest == runnerPackage && under(f.name, "stateserver/daemon")
 			if !inside {
 				bad("imports %s; %s may import %s", imp, top, strings.Join(append([]string{top}, allowed...), ", "))

@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/holdfast-io/holdfast/clients/go/internal/workingcopy"
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"google.golang.org/grpc/credentials"
 
-	"github.com/holdfast-io/holdfast/clients/go/internal/hosted"
-	"github.com/holdfast-io/holdfast/clients/go/internal/slot"
 	"github.com/holdfast-io/holdfast/internal/config"
+	"github.com/holdfast-io/holdfast/internal/engine/hosted"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/grpctls"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/holdfast-io/holdfast/clients/go/internal/hosted"
-	"github.com/holdfast-io/holdfast/clients/go/internal/workingcopy"
+	"github.com/holdfast-io/holdfast/internal/engine/hosted"
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
 // A queue with so much is worked off at once, in the middle of a round. That bounds calls, and the memory of a round.

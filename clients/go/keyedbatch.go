@@ -1,7 +1,7 @@
 package holdfast
 
 import (
-	"github.com/holdfast-io/holdfast/clients/go/internal/workingcopy"
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
 // KeyedBatchFunction is a function on a keyed stream that takes many values at a time: there

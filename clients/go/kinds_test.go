@@ -11,7 +11,7 @@ import (
 
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/clients/go/datagen"
-	"github.com/holdfast-io/holdfast/clients/internal/faketest"
+	"github.com/holdfast-io/holdfast/internal/engine/faketest"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )

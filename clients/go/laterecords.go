@@ -3,7 +3,7 @@ package holdfast
 import (
 	"fmt"
 
-	"github.com/holdfast-io/holdfast/clients/go/internal/slot"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
 )
 
 // countLate counts the record in hand as late, and reports the first one. to is the side output that gets it; empty: it is dropped.

@@ -5,8 +5,8 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/holdfast-io/holdfast/clients/go/internal/slot"
-	"github.com/holdfast-io/holdfast/clients/go/internal/workingcopy"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 

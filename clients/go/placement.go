@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/holdfast-io/holdfast/clients/go/internal/slot"
-	"github.com/holdfast-io/holdfast/clients/go/internal/workingcopy"
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
 // placement looks whether all records of a key come from one partition, which KeyByCoPartitioned says of its source

@@ -1,6 +1,6 @@
 package holdfast
 
-import "github.com/holdfast-io/holdfast/clients/go/internal/workingcopy"
+import "github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 
 // ahead finds the entry of a map that a value is going to need.
 type ahead struct {

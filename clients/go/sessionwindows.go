@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/holdfast-io/holdfast/clients/go/internal/windows"
+	"github.com/holdfast-io/holdfast/internal/engine/windows"
 )
 
 // sessions are windows that end when nothing comes for a while.

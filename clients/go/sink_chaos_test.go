@@ -16,7 +16,7 @@ import (
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/clients/go/datagen"
 	"github.com/holdfast-io/holdfast/clients/go/sink"
-	"github.com/holdfast-io/holdfast/clients/internal/faketest"
+	"github.com/holdfast-io/holdfast/internal/engine/faketest"
 )
 
 // publishedSink is a sink of the guarantee exactly-once, as the job's specification has

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/holdfast-io/holdfast/clients/go/internal/windows"
+	"github.com/holdfast-io/holdfast/internal/engine/windows"
 )
 
 // slicedWindows are tumbling and sliding windows. A value is added to one slice, and a window adds up its slices.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/holdfast-io/holdfast/clients/go/internal/slot"
-	"github.com/holdfast-io/holdfast/clients/go/internal/workingcopy"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 

@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/holdfast-io/holdfast/clients/go/internal/workingcopy"
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
 // timeline keeps values of a key one by one, as entries of a map: by their times, and of one time by their numbers.

@@ -3,7 +3,7 @@ package holdfast
 import (
 	"fmt"
 
-	"github.com/holdfast-io/holdfast/clients/go/internal/workingcopy"
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
 // Map applies fn to each value. A pointer to a struct is copied for each

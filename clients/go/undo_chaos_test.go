@@ -7,7 +7,7 @@ import (
 	"time"
 
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
-	"github.com/holdfast-io/holdfast/clients/internal/faketest"
+	"github.com/holdfast-io/holdfast/internal/engine/faketest"
 )
 
 // lateKinds fails on some records once it has done everything.

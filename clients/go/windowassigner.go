@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/holdfast-io/holdfast/clients/go/internal/windows"
+	"github.com/holdfast-io/holdfast/internal/engine/windows"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 

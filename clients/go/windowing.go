@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/holdfast-io/holdfast/clients/go/internal/slot"
-	"github.com/holdfast-io/holdfast/clients/go/internal/windows"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/engine/windows"
 )
 
 // windowing is the function behind all windows: T are the values, V what a window makes of them, and OUT what is put out.

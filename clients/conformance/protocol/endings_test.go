@@ -3,7 +3,7 @@ package protocol
 import (
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/holdfast-io/holdfast/clients/internal/faketest"
+	"github.com/holdfast-io/holdfast/internal/engine/faketest"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/clients/conformance"
-	"github.com/holdfast-io/holdfast/clients/internal/faketest"
+	"github.com/holdfast-io/holdfast/internal/engine/faketest"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 

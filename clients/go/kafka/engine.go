@@ -10,8 +10,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/holdfast-io/holdfast/clients/go/internal/fetch"
 	"github.com/holdfast-io/holdfast/clients/go/kafka/internal/engine"
+	"github.com/holdfast-io/holdfast/clients/go/kafka/internal/fetch"
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"

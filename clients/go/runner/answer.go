@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/holdfast-io/holdfast/clients/go/internal/hosted"
+	"github.com/holdfast-io/holdfast/internal/engine/hosted"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 )
 

@@ -3,7 +3,7 @@ package runner
 import (
 	"errors"
 
-	"github.com/holdfast-io/holdfast/clients/go/internal/hosted"
+	"github.com/holdfast-io/holdfast/internal/engine/hosted"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 )
 

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
-	"github.com/holdfast-io/holdfast/clients/go/internal/hosted"
-	"github.com/holdfast-io/holdfast/clients/go/internal/slot"
 	"github.com/holdfast-io/holdfast/clients/go/kafka"
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/engine/hosted"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 )

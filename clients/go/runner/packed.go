@@ -6,7 +6,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfast-io/holdfast/clients/go/internal/hosted"
+	"github.com/holdfast-io/holdfast/internal/engine/hosted"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 )
 

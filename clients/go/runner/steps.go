@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
-	"github.com/holdfast-io/holdfast/clients/go/internal/hosted"
+	"github.com/holdfast-io/holdfast/internal/engine/hosted"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )

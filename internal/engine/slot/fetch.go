@@ -1,0 +1,168 @@
+package slot
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// openGet is the question under way.
+type openGet struct {
+	id      uint64
+	request *workingcopy.Request
+	// timers are set in place of request where it is for those that are due.
+	timers                *workingcopy.Timers
+	byHostClock, answered bool
+}
+
+// fetch asks for every key that is missing and waits for the answers. No record
+// is processed meanwhile, so no key with a Get under way is (rule 5.3); between
+// records a barrier is answered nevertheless.
+func (a *attempt) fetch(ctx context.Context, wait func(context.Context) error) error {
+	for {
+		l := a.slot.limits
+		// Half of a message leaves room for what lies between the keys.
+		request := a.store.NextRequest(l.getKeys, l.message/2)
+		if request == nil && !a.store.Waiting() {
+			return nil
+		}
+		if request == nil {
+			// Changes of the keys are in flight; their acknowledgements come first.
+			if err := wait(ctx); err != nil {
+				return err
+			}
+			continue
+		}
+		a.get = &openGet{request: request}
+		a.ask()
+		for !request.Done() {
+			if err := wait(ctx); err != nil {
+				return err
+			}
+		}
+		a.get = nil // Values that come again are no answer (rule 5.3)
+	}
+}
+
+// ask sends the open Get under a number of its own, so that an answer to an
+// older one cannot be taken for it.
+func (a *attempt) ask() {
+	a.getID++
+	a.get.id = a.getID
+	sections := a.get.sections()
+	a.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_Get{Get: &holdfastv1.Get{
+		FencingToken: a.token, RequestId: a.get.id, Sections: sections,
+	}}})
+}
+
+func (g *openGet) sections() []*holdfastv1.KeySection {
+	if g.timers == nil {
+		return g.request.Sections()
+	}
+	q := g.timers.Question()
+	if g.byHostClock {
+		q.Due.UntilMs = nil
+	}
+	return []*holdfastv1.KeySection{q}
+}
+
+// values fills what waits for this answer (rule 5.2).
+func (a *attempt) values(v *holdfastv1.Values) error {
+	if a.get == nil || v.GetRequestId() != a.get.id {
+		return nil
+	}
+	a.store.SetTime(v.GetTimeMs())
+	if a.get.timers != nil {
+		if err := a.get.dueTimers(v, v.GetTimeMs()); err != nil {
+			return internalFailure(err)
+		}
+		return nil
+	}
+	if err := a.get.request.Fill(v); err != nil {
+		return internalFailure(err)
+	}
+	return nil
+}
+
+// fetchInRecord is fetch in the middle of a record: what must come between two
+// records is put off. A program that is told to stop gets a moment to finish
+// the record in hand (rule 8.3).
+func (a *attempt) fetchInRecord() error {
+	if a.stopped != nil {
+		return a.stopped
+	}
+	ctx, cancel := context.WithCancel(context.WithoutCancel(a.ctx))
+	defer cancel()
+	defer context.AfterFunc(a.ctx, func() { time.AfterFunc(a.slot.drainWithin, cancel) })()
+	return a.endWaitInRecord(a.fetch(ctx, a.waitInRecord))
+}
+
+// Pause waits in the middle of a record. An error means that the attempt was taken away or told to stop meanwhile.
+func (rt *Runtime) Pause(d time.Duration) error {
+	a := rt.a
+	a.userCode = false
+	defer func() { a.userCode = true }()
+	a.slot.session.progress.turn(backpressured)
+	defer a.slot.session.progress.turn(busy)
+	ctx, cancel := context.WithTimeout(a.ctx, d)
+	defer cancel()
+	err := a.stopped
+	for err == nil {
+		err = a.waitInRecord(ctx)
+	}
+	if errors.Is(err, errDrain) && a.ctx.Err() == nil {
+		err = nil // the time is up
+	}
+	return a.endWaitInRecord(err)
+}
+
+// endWaitInRecord follows a wait in the middle of a record, which ended with err.
+func (a *attempt) endWaitInRecord(err error) error {
+	if err != nil {
+		// Half a record must not be flushed, whatever ended it.
+		if a.stopped = err; errors.Is(err, errDrain) {
+			a.stopped = a.end()
+		}
+	}
+	// Taking messages lowered the flag that ends a run behind this record.
+	if a.stopped != nil || len(a.deferred) > 0 || len(a.slot.queue) > 0 || a.time.overdue {
+		a.slot.inbox.poke()
+	}
+	return a.stopped
+}
+
+// waitInRecord handles one message without touching the order of records.
+func (a *attempt) waitInRecord(ctx context.Context) error {
+	for {
+		e, ok := a.slot.nextEvent()
+		switch {
+		case ok && betweenRecords(e):
+			a.deferred = append(a.deferred, e)
+			continue
+		case ok:
+			return a.handle(e)
+		}
+		select {
+		case <-a.slot.inbox.wake:
+		case <-ctx.Done():
+			return errDrain
+		}
+	}
+}
+
+// betweenRecords: the event means something for the cut between two records.
+func betweenRecords(e event) bool {
+	if e.msg == nil {
+		return false
+	}
+	switch e.msg.GetMessage().(type) {
+	case *holdfastv1.HostMessage_Barrier,
+		*holdfastv1.HostMessage_CheckpointAborted,
+		*holdfastv1.HostMessage_CheckpointComplete:
+		return true
+	}
+	return false
+}

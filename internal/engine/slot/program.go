@@ -1,0 +1,284 @@
+package slot
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Program makes the user code of attempts.
+type Program interface {
+	// NewTask makes and opens the operators of one attempt.
+	NewTask(rt *Runtime) (Task, error)
+}
+
+// Task is the user code of one attempt. All calls come from one goroutine.
+//
+// Records are handled in two steps, so that all keys of a batch are asked for
+// at once: Collect runs everything up to the first keyed operators and notes
+// the keys, Process does the rest, record by record. A checkpoint's cut lies
+// between two calls of Process, so Collect must change no state and write no
+// output.
+type Task interface {
+	// Collect begins the records of a run, and returns how many: all, or at least one where
+	// Runtime.Attention is asked for.
+	Collect(run *Run) (int, error)
+	// LookUp comes behind the last Collect of a run: the task finds the entries of
+	// all its keys.
+	LookUp() error
+	// Process ends the n-th record, or more from it on as long as Runtime.MayGoOn, and returns
+	// which one is next.
+	Process(n int) (next int, err error)
+	// Reset forgets what was collected.
+	Reset()
+	// Failing is the record of the run with which Collect, LookUp or Process has just failed, by an error or a panic, and
+	// the uid of the operator whose code it was.
+	Failing() (record int, operator string)
+	// Outputs are what the task has written since it was last asked; the caller
+	// takes the buffers.
+	Outputs() []*Output
+	// Snapshot is the operator state of this moment, between two calls of Process, for
+	// a checkpoint, or 0 for the end of the source. What it returns does not change
+	// any more.
+	Snapshot(checkpoint uint64) ([]*holdfastv1.OperatorState, error)
+	// Close ends the user code, also after an error.
+	Close() error
+}
+
+// ErrTooLarge means that a key or a value is above its limit.
+var ErrTooLarge = errors.New("above the limit")
+
+// ErrKeySpread means that records of one key are in several partitions of a co-partitioned source.
+var ErrKeySpread = errors.New("the source is not partitioned by the key")
+
+// Run is some records of a batch, one after the other.
+type Run struct {
+	batch    *source.Batch
+	splits   []source.Split
+	from, to int
+	origins  origins
+	// moved: the records are of other subtasks.
+	moved bool
+	// times are timestamps that the program has made, nil where it makes none.
+	times, timeRoom []int64
+	// revisions are the records of a source that the task has marked as revisions.
+	revisions map[int]bool
+}
+
+// Len is the number of records.
+func (r *Run) Len() int { return r.to - r.from }
+
+// Record is the i-th of them.
+func (r *Run) Record(i int) source.Record {
+	return r.batch.Record(r.from+i, r.split(i))
+}
+
+// Partition is that of the i-th of them.
+func (r *Run) Partition(i int) uint32 { return r.split(i).Partition }
+
+// TimestampMillis is the time of the i-th of them in ms since 1970, 0 if it has none.
+func (r *Run) TimestampMillis(i int) int64 {
+	if r.times != nil && r.times[i] != noTime {
+		return r.times[i]
+	}
+	return r.batch.TimestampMillis(r.from + i)
+}
+
+// Value is the value of the i-th of them, nil if it is null.
+func (r *Run) Value(i int) []byte { return r.batch.Value(r.from + i) }
+
+// Key is the key of the i-th of them, nil if it is null.
+func (r *Run) Key(i int) []byte { return r.batch.Key(r.from + i) }
+
+// Input is the index in Runtime.Inputs of the edge on which the i-th of them came.
+func (r *Run) Input(i int) int { return r.batch.Split(r.from + i) }
+
+func (r *Run) split(i int) *source.Split { return &r.splits[r.batch.Split(r.from+i)] }
+
+// Runtime is what a task may use.
+type Runtime struct {
+	a *attempt
+}
+
+// Attention tells that somebody wants the goroutine that runs the task.
+func (rt *Runtime) Attention() bool { return rt.a.slot.inbox.attention.Load() }
+
+// MayGoOn tells that the next record may be processed, with nothing to be done before it.
+func (rt *Runtime) MayGoOn() bool { return rt.a.mayGoOn() }
+
+// InUserCode tells a panic of user code from one of what it called here.
+func (rt *Runtime) InUserCode() bool { return rt.a.userCode }
+
+// LooksAtSizes tells that lists and maps are to be known before they grow: one became too large in an attempt before this one.
+func (rt *Runtime) LooksAtSizes() bool { return rt.a.slot.cfg.LooksAtSizes.Load() }
+
+// Divides tells that a list or map may be larger than a value; an element or entry may not.
+func (rt *Runtime) Divides() bool { return rt.a.slot.limits.divides }
+
+// CountFailed counts a record that failed without ending the attempt.
+func (rt *Runtime) CountFailed() { rt.a.slot.session.progress.failed.Add(1) }
+
+// CountLate counts a record that came after everything that it belongs to was closed.
+func (rt *Runtime) CountLate() { rt.a.slot.session.progress.late.Add(1) }
+
+// EndedAttempts tells whether attempts ended again and again with the i-th record in hand (rule 8.5).
+func (rt *Runtime) EndedAttempts(i int) bool {
+	ended := rt.a.assign.GetFailedRecords()
+	if len(ended) == 0 {
+		return false
+	}
+	at := rt.a.records.Origin(i)
+	return at.Split != nil && slices.ContainsFunc(ended, func(p *holdfastv1.RecordPlace) bool {
+		return p.GetOffset() == at.Offset && p.GetPartition() == at.Split.GetPartition() && p.GetTopic() == at.Split.GetTopic() &&
+			(p.GetOperatorUid() == "" || p.GetOperatorUid() == at.Split.GetOperatorUid())
+	})
+}
+
+// Inputs are the edges on which records of other subtasks come; none: the chain has a source.
+func (rt *Runtime) Inputs() []*holdfastv1.EdgeId { return rt.a.assign.GetInputs() }
+
+// Outputs are the edges on which records go to other subtasks.
+func (rt *Runtime) Outputs() []*holdfastv1.EdgeId { return rt.a.assign.GetOutputs() }
+
+// OperatorUID is the uid of the first operator of the chain.
+func (rt *Runtime) OperatorUID() string { return rt.a.assign.GetOperatorUid() }
+
+// SubtaskIndex is from 0 to Parallelism-1.
+func (rt *Runtime) SubtaskIndex() int { return int(rt.a.assign.GetSubtaskIndex()) }
+
+// Parallelism is the number of subtasks.
+func (rt *Runtime) Parallelism() int { return int(rt.a.assign.GetParallelism()) }
+
+// Attempt numbers the attempts of all subtasks, rising.
+func (rt *Runtime) Attempt() uint64 { return rt.a.id }
+
+// CoPartitioned tells that the key group of a record is its partition.
+func (rt *Runtime) CoPartitioned() bool { return rt.a.assign.GetCoPartitioned() }
+
+// EventTime tells that event time goes through the job.
+func (rt *Runtime) EventTime() bool { return rt.a.assign.GetEventTime() }
+
+// Partitions is how many the source of a co-partitioned task has.
+func (rt *Runtime) Partitions() uint32 { return rt.a.assign.GetMaxParallelism() }
+
+// KeyHashes are those that a co-partitioned task is to compare its records with; none where a person has accepted how
+// the source is partitioned, or nobody knows how it should be.
+func (rt *Runtime) KeyHashes() []source.KeyHash {
+	h, ok := rt.a.slot.cfg.Sources[rt.OperatorUID()].(source.KeyHasher)
+	if !ok || !rt.CoPartitioned() || rt.a.assign.GetPartitioningAccepted() {
+		return nil
+	}
+	return h.KeyHashes()
+}
+
+// OneTopic tells that all splits are of one topic.
+func (rt *Runtime) OneTopic() bool {
+	return !slices.ContainsFunc(rt.a.splits, func(sp source.Split) bool { return sp.Topic != rt.a.splits[0].Topic })
+}
+
+// Logger names the subtask in what it logs.
+func (rt *Runtime) Logger() *slog.Logger { return rt.a.log }
+
+// Table is the working copy of a named state.
+func (rt *Runtime) Table(operatorUID, stateName string) (*workingcopy.Table, error) {
+	for _, id := range rt.a.assign.GetStateIds() {
+		if id.GetOperatorUid() == operatorUID && id.GetStateName() == stateName {
+			return rt.a.store.Table(id.GetId()), nil
+		}
+	}
+	return nil, fmt.Errorf("the job has no state %q of operator %q; was it declared when the job was submitted?",
+		stateName, operatorUID)
+}
+
+// OperatorState is the content that an operator state begins with, nil for none.
+func (rt *Runtime) OperatorState(operatorUID, stateName string) (content []byte) {
+	for _, s := range rt.a.restored {
+		if s.GetOperatorUid() == operatorUID && s.GetStateName() == stateName {
+			content = append(content, s.GetContent()...)
+		}
+	}
+	return content
+}
+
+// Fetch waits until nothing is missing in the working copy any more. It may be
+// called from within Process, for keys that Collect could not know.
+func (rt *Runtime) Fetch() error {
+	rt.a.userCode = false
+	err := rt.a.fetchInRecord()
+	rt.a.userCode = true
+	return err
+}
+
+// Fail ends the attempt behind the record in hand, for an error that user code cannot be told.
+func (rt *Runtime) Fail(err error) {
+	if rt.a.stopped == nil {
+		rt.a.stopped = internalFailure(err)
+	}
+}
+
+// CheckKey compares a key with its limit.
+func (rt *Runtime) CheckKey(key []byte) error {
+	if limit := rt.a.slot.limits.key; len(key) > limit {
+		return tooLarge("key", len(key), limit)
+	}
+	return nil
+}
+
+// timerRoom is what a timer may have beside the longest key.
+const timerRoom = 1024
+
+// CheckTimer compares a timer, with its key and its name, with the limit.
+func (rt *Runtime) CheckTimer(t workingcopy.Timer) error {
+	if limit := rt.a.slot.limits.key + timerRoom; t.Size() > limit {
+		return tooLarge("timer", t.Size(), limit)
+	}
+	return nil
+}
+
+// CheckPieced compares the size of a value that may leave in pieces with its limit.
+func (rt *Runtime) CheckPieced(n int) error {
+	if limit := int(rt.a.assign.GetPiecedValueBytes()); limit > 0 {
+		if n > limit {
+			return tooLarge("value", n, limit)
+		}
+		return nil
+	}
+	return rt.CheckValueBytes(n)
+}
+
+// CheckValueBytes compares the size of a value with its limit.
+func (rt *Runtime) CheckValueBytes(n int) error {
+	if limit := rt.a.slot.limits.value; n > limit {
+		return tooLarge("value", n, limit)
+	}
+	return nil
+}
+
+func tooLarge(what string, n, limit int) error {
+	return fmt.Errorf("a %s of %d bytes is %w of %d bytes", what, n, ErrTooLarge, limit)
+}
+
+// Notify makes the attempt look at its outputs again. It may be called from any
+// goroutine.
+func (rt *Runtime) Notify() { rt.a.slot.inbox.poke() }
+
+// Err is why state can no longer be used: the attempt was taken away while user
+// code ran.
+func (rt *Runtime) Err() error { return rt.a.stopped }
+
+// Checkpoints tells whether the job has any.
+func (rt *Runtime) Checkpoints() bool { return rt.a.checkpoints() }
+
+// Restored tells that the attempt begins from a checkpoint or a savepoint.
+func (rt *Runtime) Restored() bool { return rt.a.assign.GetRestoredCheckpointId() != 0 }
+
+// JobID is that of the job, which no other job has.
+func (rt *Runtime) JobID() string { return rt.a.slot.cfg.JobID }
+
+// LatestCompleted is the checkpoint that the attempt began from, or a newer one that was completed then; 0 for none.
+func (rt *Runtime) LatestCompleted() uint64 { return rt.a.assign.GetLatestCompletedId() }

@@ -1,0 +1,131 @@
+package slot
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Domain is the time that a timer follows.
+type Domain uint8
+
+// Timers of DataTime are for windows and joins alone.
+const (
+	EventTime Domain = iota
+	ProcessingTime
+	DataTime
+)
+
+// TimerStates are the names of the states that have the timers of each domain.
+var TimerStates = [...]string{EventTime: "$event-time", ProcessingTime: "$processing-time", DataTime: "$data-time"}
+
+// Earliest is the time of timers that fire as soon as they may: pending revisions at the end of the batch, and values that wait for a table
+// once that is read.
+const Earliest = math.MinInt64 + 1
+
+// Timed is an operator that needs the time.
+type Timed struct {
+	rt *Runtime
+	// Order is its place in the task: time goes through one operator after the other.
+	Order int
+	// LookUp finds the state of timers that are about to fire, Fire runs the user code of one. Both are nil for an operator without timers.
+	LookUp func(timers []workingcopy.Timer) error
+	Fire   func(timer workingcopy.Timer, domain Domain) error
+	// FireSome takes the place of both where it is set. It runs several timers at once, each of another key.
+	FireSome func(timers []workingcopy.Timer, domain Domain) error
+	// Watermark and DataTime are the newest that have reached the operator. Its timers fire after they are set.
+	Watermark, DataTime int64
+	// WaitsForTable is set by a table join, and cleared when the table is read. Until then none of its timers fires.
+	WaitsForTable bool
+	// timers are nil where it has none of a domain.
+	timers [len(TimerStates)]*workingcopy.Timers
+}
+
+// AddTimed adds an operator that needs the time. It is called while the task is made.
+func (rt *Runtime) AddTimed(o *Timed) {
+	o.rt, o.Watermark, o.DataTime = rt, math.MinInt64, math.MinInt64
+	rt.a.time.operators = append(rt.a.time.operators, o)
+}
+
+// UseTimers gives it the timers in the states of an operator. Those of data time are missing in clusters before version 8.
+func (o *Timed) UseTimers(operatorUID string) error {
+	a := o.rt.a
+	for _, id := range a.assign.GetStateIds() {
+		if domain := slices.Index(TimerStates[:], id.GetStateName()); domain >= 0 && id.GetOperatorUid() == operatorUID {
+			o.timers[domain] = a.store.Timers(id.GetId())
+		}
+	}
+	if o.timers[EventTime] == nil || o.timers[ProcessingTime] == nil {
+		return fmt.Errorf("the job has no timers of operator %q; were they declared when the job was submitted?", operatorUID)
+	}
+	o.timers[ProcessingTime].Ask()
+	return nil
+}
+
+// SetTimer sets or deletes a timer, within a call of user code. Timers of data time may be set only while that is behind the watermark.
+func (o *Timed) SetTimer(domain Domain, timer workingcopy.Timer, set bool) {
+	a, timers := o.rt.a, o.timers[domain]
+	timers.Set(timer, set)
+	switch domain {
+	case EventTime:
+		if timers.Firing() && !a.time.firing && !a.assign.GetStrictTime() {
+			a.time.overdue = true
+			a.slot.inbox.poke() // it fires before the next record
+		}
+	case ProcessingTime:
+		if set && timer.Time() < a.time.alarmAt {
+			a.setAlarm(timer.Time())
+		}
+	case DataTime:
+		a.time.revisionsPending = a.time.revisionsPending || timer.Time() == Earliest
+	}
+}
+
+// reach moves the times of the operator to those of a watermark, and reports whether its event timers may fire.
+func (o *Timed) reach(w *holdfastv1.Watermark) bool {
+	assign, rises := o.rt.a.assign, w.GetTimeMs() > o.Watermark
+	if o.Watermark = w.GetTimeMs(); w.DataTimeMs == nil || o.timers[DataTime] == nil {
+		o.DataTime = o.Watermark
+	} else {
+		o.DataTime = max(o.DataTime, w.GetDataTimeMs())
+	}
+	until := o.Watermark
+	if o.WaitsForTable {
+		// Older nodes do not say when a table is read. Time begins when it is, on the job's first start.
+		if w.GetTablesLoading() || !assign.GetDataTime() && !rises {
+			return false
+		}
+		o.WaitsForTable, until, rises = false, max(until, Earliest), true
+	}
+	if o.timers[EventTime] != nil {
+		o.timers[EventTime].Reach(until)
+	}
+	return rises || !assign.GetStrictTime()
+}
+
+// StrictTime reports whether only records move the time of the job.
+func (rt *Runtime) StrictTime() bool { return rt.a.assign.GetStrictTime() }
+
+// ClosedThrough returns the last millisecond of the newest window that earlier versions of an operator have given up.
+func (rt *Runtime) ClosedThrough(operatorUID string) int64 {
+	for _, c := range rt.a.assign.GetClosedWindows() {
+		if c.GetOperatorUid() == operatorUID {
+			return c.GetThroughMs()
+		}
+	}
+	return math.MinInt64
+}
+
+// StateNearLimit asks the host to move data time up to the watermark, so that closed windows can be given up.
+func (rt *Runtime) StateNearLimit() { rt.a.time.nearLimit = true }
+
+// ProcessingTime is the clock of the host.
+func (rt *Runtime) ProcessingTime() int64 { return rt.a.store.Now() }
+
+// NewTimer makes one for a time in ms since 1970 and an encoded key.
+func (rt *Runtime) NewTimer(group uint32, time int64, key []byte, name string) workingcopy.Timer {
+	return rt.a.store.NewTimer(group, time, key, name)
+}
