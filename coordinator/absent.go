@@ -3,6 +3,7 @@ package coordinator
 import (
 	"time"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -14,7 +15,7 @@ import (
 // them.
 func standIns(j jobState, version uint32) map[uint64]*holdfastv1.SubtaskAck {
 	newest := completedCheckpoint(j)
-	if !gateOpen(Version6, version) || !checkpointsEnabled(j) || j.Status != holdfastv1.JobStatus_JOB_STATUS_RESTARTING || newest == nil ||
+	if !feature.StandIns.EnabledAt(version) || !checkpointsEnabled(j) || j.Status != holdfastv1.JobStatus_JOB_STATUS_RESTARTING || newest == nil ||
 		j.Stopping || j.OnTrial || j.SoughtUid != "" || len(j.AcceptedGaps) > 0 { // these concern all subtasks
 		return nil
 	}
@@ -29,7 +30,7 @@ func standIns(j jobState, version uint32) map[uint64]*holdfastv1.SubtaskAck {
 		case st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING:
 			out[st.Id] = parts[st.Id]
 		default:
-			runs, loads = true, loads || restoring(st) && gateOpen(Version8, version)
+			runs, loads = true, loads || restoring(st) && feature.HostRestores.EnabledAt(version)
 		}
 	})
 	for _, part := range out {
@@ -88,7 +89,7 @@ func (m *Machine) ackAbsent(index uint64, ref subtaskRef, part *holdfastv1.Subta
 
 // eventTimeOf returns how far event time had come at an earlier cut, without the durations of that checkpoint.
 func (m *Machine) eventTimeOf(t *holdfastv1.SubtaskCheckpointTimes) *holdfastv1.SubtaskCheckpointTimes {
-	if !gateOpen(Version8, m.ClusterVersion()) || t == nil || t.WatermarkMs == nil {
+	if !m.Has(feature.DataTime) || t == nil || t.WatermarkMs == nil {
 		return nil
 	}
 	return &holdfastv1.SubtaskCheckpointTimes{WatermarkMs: t.WatermarkMs, DataTimeMs: t.DataTimeMs, PassedWatermarkMs: t.PassedWatermarkMs, PassedDataTimeMs: t.PassedDataTimeMs}

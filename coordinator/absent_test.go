@@ -43,7 +43,7 @@ func TestAbsent_TheOthersHaveCheckpoints(t *testing.T) {
 	l.must(lose(2, token))
 	l.refused(beginPeriodic("job"), holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE)
 
-	l.m.clusterVersion = Version6
+	l.m.clusterVersion = 6
 	l.refused(begin("job"), holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE) // only periodic ones
 	second := checkpoint(beginPeriodic("job"), 3, 1)
 	j := l.m.byID["job"]
@@ -67,7 +67,7 @@ func TestAbsent_TheOthersHaveCheckpoints(t *testing.T) {
 func TestAbsent_StateAndPositionsAreOneCut(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		l := newLog(t)
-		l.m.clusterVersion = Version6
+		l.m.clusterVersion = 6
 		first := l.twoRunning(counterSpec("count"))
 		tokens, seqs := map[uint64]uint64{1: first, 2: first}, map[uint64]uint64{}
 		j := l.m.byID["job"]
@@ -117,7 +117,7 @@ func TestDriver_GoesOnWithoutAProcess(t *testing.T) {
 	l.must(ready(1, token, 1, n, 1))
 	l.must(ready(2, token, 1, n, 1))
 	l.must(lose(2, token))
-	l.m.clusterVersion = Version6
+	l.m.clusterVersion = 6
 	d, now, timers := NewDriver(DefaultDriverConfig(), time.Unix(0, 0)), time.Unix(100, 0), &jobTimers{}
 	for second := range 20 {
 		c := d.checkpoint(now.Add(time.Duration(second)*time.Second), l.m, l.m.byID["job"], timers)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -24,7 +25,7 @@ func (m *Machine) judgeEnded(c *internalv1.SubmitJob, n *internalv1.EndedName, j
 	}
 	name, status := Quote(n.Name), statusName(n.Status)
 	why := fmt.Sprintf("the job %s has ended (%s); submit it again with `holdfast run`", name, status)
-	if gateOpen(Version4, m.ClusterVersion()) {
+	if m.Has(feature.KeptState) {
 		byPerson := n.Status == holdfastv1.JobStatus_JOB_STATUS_CANCELED || j != nil && stops(completedCheckpoint(j)) && !isNewer(c, j)
 		sameRun := c.SubmissionId != ""
 		switch {
@@ -77,7 +78,7 @@ func (m *Machine) lastOf(name string) jobState {
 func (m *Machine) continuesLast(c *internalv1.SubmitJob, last jobState) bool {
 	path := c.Restore.GetFrom().GetPath()
 	named := path != "" && (c.SubmissionId != "" || path != last.GetNamedSavepoint()) || c.Restore.GetFrom().GetJob() != ""
-	return gateOpen(Version4, m.ClusterVersion()) && last.GetStateKept() && !c.Fresh && !named
+	return m.Has(feature.KeptState) && last.GetStateKept() && !c.Fresh && !named
 }
 
 // WouldContinue names the ended job whose state a submission continues, "" for none: it has to fit.
@@ -94,7 +95,7 @@ func (m *Machine) WouldContinue(c *internalv1.SubmitJob) string {
 func (m *Machine) withoutGroups(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, last jobState) bool {
 	n := m.endedNames.byName[spec.Name]
 	before := last != nil && (last.WithoutGroups || !leftNothing(last)) || n != nil && !n.LeftNothing
-	return gateOpen(Version4, m.ClusterVersion()) && (c.Fresh || before && hasAnyState(spec))
+	return m.Has(feature.KeptState) && (c.Fresh || before && hasAnyState(spec))
 }
 
 // WithoutGroups tells whether the sources of a job are to begin where they would without a consumer group.

@@ -9,7 +9,7 @@ import (
 // The node resolved the name to the first generation, and the second one took over before the entry was applied.
 func TestCancel_ByNameFollowsATakeOver(t *testing.T) {
 	l, _ := writing(t)
-	l.m.clusterVersion = Version8
+	l.m.clusterVersion = 8
 	l.must(l.deploy(topicSpec(), "v2", "two"))
 	l.must(takeOver("one", "two", l.m.byID["one"].LatestCompleted))
 	l.do(cancel("one"))

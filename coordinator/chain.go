@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -53,7 +54,7 @@ func staysInSubtask(in *holdfastv1.OperatorInput, parallelism uint32) bool {
 
 // chainsAt is ChainHeads at a cluster version: below 5 every operator is in the chain of its first input.
 func chainsAt(operators []*holdfastv1.Operator, version uint32) map[string]string {
-	if gateOpen(Version5, version) {
+	if feature.Exchange.EnabledAt(version) {
 		return ChainHeads(operators)
 	}
 	heads := make(map[string]string, len(operators))

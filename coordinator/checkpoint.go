@@ -3,6 +3,7 @@ package coordinator
 import (
 	"fmt"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -15,7 +16,7 @@ func (m *Machine) applyBegin(index uint64, c *internalv1.BeginCheckpoint) *inter
 		return r
 	}
 	j := m.byID[c.JobId]
-	if j != nil && unfinishable(j) && gateOpen(Version4, m.ClusterVersion()) {
+	if j != nil && unfinishable(j) && m.Has(feature.WaitingSavepoints) {
 		m.abortPending(j, processGoneBefore(), c.TimeMs)
 	}
 	if m.savesNewest(j, c) {
@@ -124,7 +125,7 @@ func (m *Machine) ackFinished(ref subtaskRef, timeMs int64) {
 func (m *Machine) addAck(ref subtaskRef, a *holdfastv1.SubtaskAck) {
 	p := ref.job.Pending
 	a.SubtaskId, a.OperatorUid, a.SubtaskIndex, a.FencingToken = ref.st.Id, ref.vertex.OperatorUid, ref.st.Index, ref.st.FencingToken
-	if gateOpen(Version6, m.ClusterVersion()) {
+	if m.Has(feature.LiveRescale) {
 		a.InFlightBytes = InFlightPart(a.Handles).GetSize()
 	} else {
 		a.KeyTypes = nil

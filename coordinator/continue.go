@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -105,7 +106,7 @@ func continuedPositions(j jobState, c *holdfastv1.Checkpoint) (out []*internalv1
 			}
 			r.Positions = append(r.Positions, p)
 		}
-		ShortenPositions(r.Positions, Version4)
+		ShortenPositions(r.Positions, feature.KeptState.Version())
 		if len(r.Positions) > 0 {
 			out = append(out, r)
 		}
@@ -198,14 +199,14 @@ func (m *Machine) restoreFor(c *internalv1.SubmitJob, last jobState) (r *interna
 	}
 	switch {
 	case said.GetJob() != "":
-	case said != nil && said.Path == "" && len(c.Restore.MetadataSha256) == 0 && gateOpen(Version4, m.ClusterVersion()):
+	case said != nil && said.Path == "" && len(c.Restore.MetadataSha256) == 0 && m.Has(feature.KeptState):
 		return nil, nil, nil // it is about the last job of the name, and there is none
 	default:
 		return c.Restore, nil, m.checkRestore(c.Restore)
 	}
 	from = m.byID[said.Job]
 	switch {
-	case !gateOpen(Version4, m.ClusterVersion()):
+	case !m.Has(feature.KeptState):
 		return nil, nil, Failure(holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED, "a job begins from another one of the cluster once every node runs this release")
 	case from == nil:
 		return nil, nil, Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND, "no job "+Quote(said.Job))

@@ -232,9 +232,9 @@ func TestContinue_Refusals(t *testing.T) {
 	fork := continuing(counterSpec("next"), "next", "job", 0)
 	fork.GetSubmitJob().Restore.From.OutputMode = forked
 	l.refused(fork, inThisState)
-	l.m.clusterVersion = Version3
+	l.m.clusterVersion = 3
 	l.refused(continuing(counterSpec("next"), "next", "job", 0), holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED)
-	l.m.clusterVersion = Version4
+	l.m.clusterVersion = 4
 	l.must(dropState("job"))
 	l.refused(continuing(counterSpec("next"), "next", "job", 0), gone)
 	l, _ = counted(t, nil)

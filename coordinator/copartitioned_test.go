@@ -40,7 +40,7 @@ func TestRecordSplits_SuspendACoPartitionedJob(t *testing.T) {
 // Nodes of earlier releases let such a job go on, and replicas must agree.
 func TestRecordSplits_CoPartitionedBelowVersion3(t *testing.T) {
 	l := newLog(t)
-	l.m.clusterVersion = Version2
+	l.m.clusterVersion = 2
 	l.must(submit(coPartitioned(counterSpec("count"), 1), "s1", "job"))
 	l.must(splits("job", 0))
 	l.must(assign("job", target(1, 0, "a")))
@@ -70,7 +70,7 @@ func TestResume_AcceptsHowATopicIsPartitioned(t *testing.T) {
 // accepts them: no node does then, and nobody is asked to look.
 func TestResume_AcceptsNoPartitioningBelowVersion3(t *testing.T) {
 	l, tok := byPartition(t)
-	l.m.clusterVersion = Version2
+	l.m.clusterVersion = 2
 	e := Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE, "a key is in two partitions", partitioningKey, keysSpread)
 	l.must(&internalv1.Command{Command: &internalv1.Command_FailSubtask{FailSubtask: &internalv1.FailSubtask{SubtaskId: 1, FencingToken: tok, Error: e}}})
 	l.must(resumeJob(true))

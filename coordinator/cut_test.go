@@ -84,7 +84,7 @@ func TestSavepoint_WithoutCheckpoints(t *testing.T) {
 	l.offsets(s, 100) // not at the cut: records were processed since
 	l.must(lose(s, tok))
 	l.refused(savepoint("file:///sp", goOn, false), jobStateReason)
-	l.m.clusterVersion = Version3
+	l.m.clusterVersion = 3
 	l.refused(savepoint("file:///sp", goOn, false), holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINTS_DISABLED)
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -18,13 +19,13 @@ const drainRetry = time.Second
 // leavesAtCheckpoint tells whether a node that stops should keep the attempt of a subtask until a checkpoint.
 func (m *Machine) leavesAtCheckpoint(ref subtaskRef) bool {
 	j := ref.job
-	return gateOpen(Version7, m.ClusterVersion()) && checkpointsEnabled(j) && !resumable(ref) && !outputBacklog(j) &&
+	return m.Has(feature.Draining) && checkpointsEnabled(j) && !resumable(ref) && !outputBacklog(j) &&
 		j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING && ref.st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING
 }
 
 // markLeaving notes which attempts end with the checkpoint that has just begun.
 func (m *Machine) markLeaving(j jobState, c *internalv1.BeginCheckpoint) {
-	mayMove := gateOpen(Version8, m.ClusterVersion()) && j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING
+	mayMove := m.Has(feature.PlannedMoves) && j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING
 	forSubtasks(j, func(v vertexState, st subtaskState) {
 		stops := slices.Contains(c.StoppingNodeIds, st.NodeId) && m.leavesAtCheckpoint(subtaskRef{j, v, st})
 		moves := mayMove && slices.Contains(c.MovingSubtaskIds, st.Id) && st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING

@@ -35,7 +35,7 @@ func (l *log) standingStill(n uint64) (count uint64) {
 
 func TestDrain_ARegionEndsWithTheCheckpoint(t *testing.T) {
 	l := newLog(t)
-	token := wideOnTwoNodes(l, Version7)
+	token := wideOnTwoNodes(l, 7)
 	n := l.must(beginForStop("stops")).CheckpointId
 	if got := l.standingStill(wideSubtasks); got != wideSubtasks {
 		t.Fatalf("%d subtasks stand still at the cut", got)
@@ -64,9 +64,9 @@ func TestDrain_OthersContinue(t *testing.T) {
 		node    string
 		aborted bool
 	}{
-		"another node stops":        {Version7, "other", false},
-		"nodes of an older release": {Version6, "stops", false},
-		"the checkpoint is aborted": {Version7, "stops", true},
+		"another node stops":        {7, "other", false},
+		"nodes of an older release": {6, "stops", false},
+		"the checkpoint is aborted": {7, "stops", true},
 	} {
 		l := newLog(t)
 		token := wideOnTwoNodes(l, c.version)
@@ -90,7 +90,7 @@ func TestDrain_OthersContinue(t *testing.T) {
 
 func TestDrain_WhatCanBeResumedNeedsNoCheckpoint(t *testing.T) {
 	l := newLog(t)
-	l.m.clusterVersion = Version7
+	l.m.clusterVersion = 7
 	subtask, _ := l.running(counterSpec("count"))
 	if v, _ := l.m.Subtask(subtask); v.LeavesAtCheckpoint {
 		t.Error("its node would wait for a checkpoint")
@@ -99,7 +99,7 @@ func TestDrain_WhatCanBeResumedNeedsNoCheckpoint(t *testing.T) {
 
 func TestDrain_TheLeaderBeginsAtOnceAndAssignsElsewhere(t *testing.T) {
 	l := newLeader(t)
-	token := wideOnTwoNodes(l.log, Version7)
+	token := wideOnTwoNodes(l.log, 7)
 	j := l.m.byID["job"]
 	j.Spec.Checkpoint.IntervalMs, j.Spec.Checkpoint.MinPauseMs = 3_600_000, 3_600_000
 	for _, x := range l.all(wideSubtasks) {

@@ -22,7 +22,7 @@ func (c *crowd) startAgent(id, name, incarnation, before string) {
 // has another id then.
 func TestAgents_StreamsStayAndReturn(t *testing.T) {
 	c := newCrowd(t, 6, asIs)
-	c.must(setVersion(Version6))
+	c.must(setVersion(6))
 	c.startAgent("a1", "pod", "1", "")
 	c.streams["a1"], c.streams["n1"] = c.streams["n1"], nil
 	c.passMoving(2 * time.Minute)
@@ -50,7 +50,7 @@ func TestAgents_StreamsStayAndReturn(t *testing.T) {
 // The leader changes while streams are away from their agent: the next one knows all the same where they belong.
 func TestAgents_StreamsReturnAfterAChangeOfTheLeader(t *testing.T) {
 	c := newCrowd(t, 6, asIs)
-	c.must(setVersion(Version6))
+	c.must(setVersion(6))
 	c.startAgent("a1", "pod", "1", "")
 	c.streams["a1"], c.streams["n1"] = c.streams["n1"], nil
 	c.passMoving(time.Minute)
@@ -75,7 +75,7 @@ func TestAgents_StreamsReturnAfterAChangeOfTheLeader(t *testing.T) {
 // Streams may leave their agent because there is no leader: the agent tells the next one that it had them.
 func TestAgents_StreamsReturnThatLeftWithoutALeader(t *testing.T) {
 	c := newCrowd(t, 3, asIs)
-	c.must(setVersion(Version6))
+	c.must(setVersion(6))
 	c.startAgent("a1", "pod", "1", "")
 	report := &internalv1.ReportStreamsRequest{NodeId: "a1", Incarnation: "1"}
 	for _, s := range c.streams["n1"] {

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -16,7 +17,7 @@ const takeOverPause = 500 * time.Millisecond
 
 // generations proposes what candidates wait for, and what follows from processes that are not there.
 func (d *Driver) generations(now time.Time, m *Machine) (out []*internalv1.Command) {
-	if !gateOpen(Version4, m.ClusterVersion()) {
+	if !m.Has(feature.TakeOver) {
 		return nil
 	}
 	for _, j := range m.jobs {

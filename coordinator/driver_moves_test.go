@@ -163,7 +163,7 @@ func TestMoves_WhoCannotGoIsLeftAlone(t *testing.T) {
 // State on a host moves at a checkpoint; without checkpoints it stays.
 func TestMoves_StateOnHosts(t *testing.T) {
 	c := newCrowd(t, 6, onDisk)
-	c.m.clusterVersion = Version8
+	c.m.clusterVersion = 8
 	c.passMoving(20 * time.Second)
 	if c.asked != 0 {
 		t.Fatalf("%d attempts were moved without a checkpoint", c.asked)
@@ -192,7 +192,7 @@ func TestMoves_StateOnHostsFollowsTheStream(t *testing.T) {
 		s := c.streams["n1"][jobs+i]
 		s.JobId, s.AcceptsMoves = fmt.Sprint("job-", i%jobs), true
 	}
-	c.m.clusterVersion = Version8
+	c.m.clusterVersion = 8
 	c.work(time.Minute)
 	c.unharmed()
 	if running := c.subtasksBy(byNode); running["n1"] > 2 {
@@ -216,7 +216,7 @@ func BenchmarkDriver_StepOf500Jobs(b *testing.B) {
 // A move would pause a healthy job for little gain.
 func TestMoves_AFewJobsWithOutputOnTheirHostStay(t *testing.T) {
 	c := newCrowd(t, 4, withSink)
-	c.m.clusterVersion = Version8
+	c.m.clusterVersion = 8
 	for _, s := range c.streams["n1"] {
 		s.OperatorUids = append(s.OperatorUids, "sink")
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -90,7 +91,7 @@ func (d *Driver) watchProcesses(now time.Time, j jobState, b *balance) {
 // planMoves plans moves for the checkpoint that is about to begin, and returns the subtasks that move.
 func (d *Driver) planMoves(now time.Time, m *Machine, j jobState, t *jobTimers) (moving []uint64) {
 	b := &t.balance
-	if !gateOpen(Version8, m.ClusterVersion()) || j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING || j.OnTrial || t.fits.parallelism != 0 ||
+	if !m.Has(feature.PlannedMoves) || j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING || j.OnTrial || t.fits.parallelism != 0 ||
 		d.some.draining || now.Sub(b.ended) < d.cfg.SessionTimeout || m.candidateOf(j) != nil {
 		return nil
 	}

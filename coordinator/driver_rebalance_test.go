@@ -90,7 +90,7 @@ func (c *crowd) staysPut(d time.Duration) {
 }
 
 func TestRebalance_RegionsAreSpreadAndThenStay(t *testing.T) {
-	c := newRegions(t, 20, Version8)
+	c := newRegions(t, 20, 8)
 	c.work(time.Minute)
 	c.unharmed()
 	if n := slices.Sorted(maps.Values(c.subtasksBy(byNode))); len(n) != 3 || n[2]-n[0] > pauseSlack {
@@ -100,7 +100,7 @@ func TestRebalance_RegionsAreSpreadAndThenStay(t *testing.T) {
 }
 
 func TestRebalance_NothingPausesBelowVersion8(t *testing.T) {
-	c := newRegions(t, 4, Version7)
+	c := newRegions(t, 4, 7)
 	c.work(time.Second)
 	c.join("n1", "job-0", "second", wideSubtasks)
 	c.staysPut(time.Minute)
@@ -108,7 +108,7 @@ func TestRebalance_NothingPausesBelowVersion8(t *testing.T) {
 
 // The job continues where it was, and does not pause for that node again.
 func TestRebalance_ANodeThatCannotBeReachedIsTriedOnce(t *testing.T) {
-	c := newRegions(t, 4, Version8)
+	c := newRegions(t, 4, 8)
 	c.behind = "n2"
 	c.work(3 * time.Minute)
 	c.unharmed()
@@ -116,7 +116,7 @@ func TestRebalance_ANodeThatCannotBeReachedIsTriedOnce(t *testing.T) {
 }
 
 func TestRebalance_ALateProcessGetsItsShare(t *testing.T) {
-	c := newRegions(t, 1, Version8)
+	c := newRegions(t, 1, 8)
 	c.work(time.Minute)
 	c.join("n2", "job-0", "second", wideSubtasks)
 	c.staysPut(c.d.cfg.ScaleUp - time.Second)
@@ -135,7 +135,7 @@ func TestRebalance_ALateProcessGetsItsShare(t *testing.T) {
 }
 
 func TestRebalance_AProcessWithoutTheCodeGetsNothing(t *testing.T) {
-	c := newRegions(t, 1, Version8)
+	c := newRegions(t, 1, 8)
 	c.work(time.Second)
 	c.join("n2", "job-0", "attached", 1)
 	c.streams["n2"][0].OperatorUids = []string{"other"}
@@ -144,7 +144,7 @@ func TestRebalance_AProcessWithoutTheCodeGetsNothing(t *testing.T) {
 
 // The process that was to take subtasks dies while the checkpoint is pending. They continue where they were.
 func TestRebalance_TheTakerDies(t *testing.T) {
-	c := newRegions(t, 1, Version8)
+	c := newRegions(t, 1, 8)
 	c.work(time.Second)
 	c.join("n2", "job-0", "second", wideSubtasks)
 	c.work(c.d.cfg.ScaleUp - time.Second)
@@ -164,7 +164,7 @@ func TestRebalance_TheTakerDies(t *testing.T) {
 
 // The attempts of a region come back to their agent without being lost.
 func TestRebalance_ARegionReturnsToItsAgent(t *testing.T) {
-	c := newRegions(t, 1, Version8)
+	c := newRegions(t, 1, 8)
 	c.startAgent("a1", "pod", "1", "")
 	for _, s := range c.streams["n1"] {
 		s.Agent = "pod"
@@ -205,7 +205,7 @@ func TestRebalance_ASlowMoveLosesNoAttempt(t *testing.T) {
 }
 
 func TestRebalance_ALostRequestIsRepeated(t *testing.T) {
-	c := newRegions(t, 4, Version8)
+	c := newRegions(t, 4, 8)
 	c.deaf = map[string]bool{}
 	c.work(time.Minute)
 	c.unharmed()

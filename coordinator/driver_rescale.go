@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -92,7 +93,7 @@ func (d *Driver) autoscale(now time.Time, m *Machine, j jobState, t *jobTimers) 
 		return nil
 	}
 	is := autoParallelism(j)
-	if is == 0 || !gateOpen(Version6, m.ClusterVersion()) || j.Locked || j.Stopping || m.candidateOf(j) != nil || j.Status == holdfastv1.JobStatus_JOB_STATUS_CREATED {
+	if is == 0 || !m.Has(feature.LiveRescale) || j.Locked || j.Stopping || m.candidateOf(j) != nil || j.Status == holdfastv1.JobStatus_JOB_STATUS_CREATED {
 		t.fits = fit{}
 		return nil
 	}

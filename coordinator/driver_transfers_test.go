@@ -82,7 +82,7 @@ func stateIsOpen(subtask, token uint64) *internalv1.Command {
 }
 
 func TestLongUpload_CompletesAcrossLeaders(t *testing.T) {
-	l := newSlowJob(t, Version8)
+	l := newSlowJob(t, 8)
 	l.ack(1, 2)
 	l.work(3*defaultTimeout, 1, 1)
 	l.ack(1, 1)
@@ -90,7 +90,7 @@ func TestLongUpload_CompletesAcrossLeaders(t *testing.T) {
 }
 
 func TestLongUpload_ExpiresWithoutProgress(t *testing.T) {
-	l := newSlowJob(t, Version8)
+	l := newSlowJob(t, 8)
 	l.work(2*defaultTimeout, 1, 1, 2)
 	l.pass(defaultTimeout - 2*time.Minute)
 	l.outcome(1, holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_PENDING)
@@ -99,7 +99,7 @@ func TestLongUpload_ExpiresWithoutProgress(t *testing.T) {
 }
 
 func TestLongUpload_DoesNotHideASubtaskThatHangs(t *testing.T) {
-	l := newSlowJob(t, Version8)
+	l := newSlowJob(t, 8)
 	for range 10 { // under one leader
 		l.work(time.Minute, 1, 1)
 	}
@@ -107,7 +107,7 @@ func TestLongUpload_DoesNotHideASubtaskThatHangs(t *testing.T) {
 }
 
 func TestLongRestore_CompletesAcrossLeaders(t *testing.T) {
-	l := newSlowJob(t, Version8)
+	l := newSlowJob(t, 8)
 	old := l.subtask(1).FencingToken
 	token := l.restart()
 	l.work(3*defaultTimeout, 0, 1)
@@ -130,7 +130,7 @@ func TestLongRestore_CompletesAcrossLeaders(t *testing.T) {
 
 // Checkpoints that continue without a subtask that has no process wait for one that restores.
 func TestLongRestore_HoldsCheckpointsWithStandIns(t *testing.T) {
-	l := newSlowJob(t, Version8)
+	l := newSlowJob(t, 8)
 	token := l.restart()
 	l.streams[l.subtask(2).NodeId] = nil
 	l.work(2*time.Minute, 0, 1)
@@ -143,7 +143,7 @@ func TestLongRestore_HoldsCheckpointsWithStandIns(t *testing.T) {
 }
 
 func TestLongRestore_EndsWithoutProgress(t *testing.T) {
-	l := newSlowJob(t, Version8)
+	l := newSlowJob(t, 8)
 	token := l.restart()
 	l.work(4*time.Minute, 0, 1)
 	l.pass(defaultTimeout - 2*time.Minute)
@@ -159,7 +159,7 @@ func TestLongRestore_EndsWithoutProgress(t *testing.T) {
 
 // Hosts of version 7 do not say when their state is open.
 func TestLongRestore_NotBelowVersion8(t *testing.T) {
-	l := newSlowJob(t, Version7)
+	l := newSlowJob(t, 7)
 	l.restart()
 	l.status(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
 }

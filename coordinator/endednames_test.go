@@ -67,7 +67,7 @@ func TestEndedNames_AreRestoredAndBounded(t *testing.T) {
 		t.Errorf("%d and %d names are kept, of at most %d", len(e.byName), len(e.oldestFirst), MaxEndedNames)
 	}
 	old := newLog(t)
-	old.m.clusterVersion = Version2
+	old.m.clusterVersion = 2
 	old.endOthers("first")
 	old.endOthers("second")
 	if n := len(old.m.endedNames.oldestFirst); n != 0 {

@@ -83,7 +83,7 @@ func newLog(t testing.TB) *log {
 	t.Helper()
 	k := newFakeState()
 	m := NewMachine(k)
-	m.clusterVersion = Version5
+	m.clusterVersion = 5
 	return &log{t: t, m: m, keyed: k, index: 10, now: 1_000_000}
 }
 
@@ -152,7 +152,7 @@ func coPartitioned(s *holdfastv1.JobSpec, parallelism uint32) *holdfastv1.JobSpe
 func submit(spec *holdfastv1.JobSpec, submission, id string) *internalv1.Command {
 	c := &internalv1.SubmitJob{Spec: spec, SubmissionId: submission, JobId: id, TimeMs: 1}
 	if normalized, refused := specv1.Normalize(spec); refused == "" {
-		c.Spec, c.SpecVersion = normalized, Version5
+		c.Spec, c.SpecVersion = normalized, 5
 	}
 	return &internalv1.Command{Command: &internalv1.Command_SubmitJob{SubmitJob: c}}
 }

@@ -180,7 +180,7 @@ func TestSubmit_LockedJobTakesOnlyWhoNamesItsGeneration(t *testing.T) {
 // Below cluster version 4 a submission that differs is refused as before (R8).
 func TestSubmit_DiffersBeforeVersion4(t *testing.T) {
 	l := newLog(t)
-	l.m.clusterVersion = Version3
+	l.m.clusterVersion = 3
 	l.must(submit(counterSpec("count"), "s1", "job"))
 	differs := counterSpec("count")
 	differs.Checkpoint.IntervalMs = 5000

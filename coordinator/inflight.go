@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -86,7 +87,7 @@ func InputFor(spec *holdfastv1.JobSpec, uid string, input uint32, from string) (
 func lostEdges(spec *holdfastv1.JobSpec, vertices, earlier []vertexState, version uint32) (uids []string) {
 	for _, v := range earlier {
 		for _, e := range v.Inputs {
-			if input, from, ok := InputFor(spec, e.OperatorUid, e.Input, e.FromUid); ok && gateOpen(Version8, version) {
+			if input, from, ok := InputFor(spec, e.OperatorUid, e.Input, e.FromUid); ok && feature.ReorderedInputs.EnabledAt(version) {
 				e = &internalv1.Edge{OperatorUid: e.OperatorUid, Input: input, FromUid: from}
 			}
 			here := func(v vertexState) bool {
@@ -111,7 +112,7 @@ func withChains(spec *holdfastv1.JobSpec, uids []string, version uint32) *holdfa
 	for _, o := range out.Operators {
 		o.StartsChain = o.StartsChain || slices.Contains(uids, o.Uid)
 	}
-	if len(uids) == 0 || !gateOpen(Version6, version) || checkGraph(out, version) != nil {
+	if len(uids) == 0 || !feature.LiveRescale.EnabledAt(version) || checkGraph(out, version) != nil {
 		return nil
 	}
 	return out

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/coordinator/specv1"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -49,7 +50,7 @@ func (m *Machine) applySubmit(index uint64, c *internalv1.SubmitJob) *internalv1
 		return refusal(e)
 	}
 	j.NextCheckpointId, j.Restore = restore.GetCheckpointId()+1, withoutSinks(restore)
-	if gateOpen(Version4, m.ClusterVersion()) {
+	if m.Has(feature.TakeOver) {
 		j.Release = c.Release
 		m.follow(j, last)
 	}
@@ -58,7 +59,7 @@ func (m *Machine) applySubmit(index uint64, c *internalv1.SubmitJob) *internalv1
 	} else {
 		m.takeOverSinks(j, restore)
 		j.WithoutGroups = restore == nil && m.withoutGroups(c, spec, last)
-		if gateOpen(Version4, m.ClusterVersion()) {
+		if m.Has(feature.KeptState) {
 			j.NamedSavepoint = restore.GetFrom().GetPath()
 		}
 	}
@@ -67,7 +68,7 @@ func (m *Machine) applySubmit(index uint64, c *internalv1.SubmitJob) *internalv1
 
 // submitNext makes a candidate of a submission under the name of a job that is alive.
 func (m *Machine) submitNext(index uint64, c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, cur jobState) *internalv1.CommandResult {
-	if c.NoTakeOver != nil && gateOpen(Version7, m.ClusterVersion()) {
+	if c.NoTakeOver != nil && m.Has(feature.AccessRules) {
 		return refusal(c.NoTakeOver)
 	}
 	j := m.submitted(c, spec, cur)
@@ -87,7 +88,7 @@ func (m *Machine) submitNext(index uint64, c *internalv1.SubmitJob, spec *holdfa
 
 // submitted is a new job that a program has submitted, with the overrides of the one before it, if that is not nil.
 func (m *Machine) submitted(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, before jobState) jobState {
-	if !gateOpen(Version6, m.ClusterVersion()) {
+	if !m.Has(feature.LiveRescale) {
 		return m.newJob(c, spec)
 	}
 	overrides := keptOverrides(spec, before.GetOverrides(), m.ClusterVersion())
@@ -100,7 +101,7 @@ func (m *Machine) submitted(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, b
 // newJob is a job as it is submitted, from empty state.
 func (m *Machine) newJob(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec) jobState {
 	owner := ""
-	if gateOpen(Version8, m.ClusterVersion()) {
+	if m.Has(feature.Quotas) {
 		owner = c.User
 	}
 	return &internalv1.Job{
@@ -131,7 +132,7 @@ func (m *Machine) add(j jobState) *internalv1.CommandResult {
 // specOf returns the specification that a submission gives its job: that of the entry, which the node that took it
 // has normalized. In entries of version 1 it is as the program sent it.
 func (m *Machine) specOf(c *internalv1.SubmitJob) (*holdfastv1.JobSpec, *holdfastv1.Error) {
-	if c.SpecVersion >= Version2 && gateOpen(Version2, m.ClusterVersion()) {
+	if feature.NormalizedSpecs.EnabledAt(c.SpecVersion) && m.Has(feature.NormalizedSpecs) {
 		return c.Spec, checkGraph(c.Spec, m.ClusterVersion())
 	}
 	spec, refused := specv1.Normalize(c.Spec)
@@ -146,7 +147,7 @@ func (m *Machine) specOf(c *internalv1.SubmitJob) (*holdfastv1.JobSpec, *holdfas
 func (m *Machine) judgeName(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec) *internalv1.CommandResult {
 	if old := m.byName[spec.Name]; old != nil {
 		switch {
-		case !ended(old.Status) && gateOpen(Version4, m.ClusterVersion()):
+		case !ended(old.Status) && m.Has(feature.TakeOver):
 			return m.judgeVersion(c, spec, old)
 		case !ended(old.Status) && proto.Equal(old.Spec, spec):
 			return &internalv1.CommandResult{JobId: old.JobId, Joined: true}
@@ -167,7 +168,7 @@ func (m *Machine) applyCancel(index uint64, c *internalv1.CancelJob) *internalv1
 		return r
 	}
 	j := m.byID[c.JobId]
-	if c.ByName && gateOpen(Version8, m.ClusterVersion()) {
+	if c.ByName && m.Has(feature.CancelByName) {
 		j = m.successor(j)
 	}
 	switch {
@@ -255,7 +256,7 @@ func (m *Machine) gapOf(e *holdfastv1.Error) *holdfastv1.Position {
 	switch {
 	case e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_OFFSET_OUT_OF_RANGE:
 		return nil
-	case e.Metadata["gap"] != "" && gateOpen(Version3, m.ClusterVersion()):
+	case e.Metadata["gap"] != "" && m.Has(feature.PartitionChecks):
 		return &holdfastv1.Position{}
 	}
 	part, err1 := strconv.ParseUint(e.Metadata["partition"], 10, 32)

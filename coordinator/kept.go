@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -22,7 +23,7 @@ const (
 
 // keepState keeps what a job that ends has completed.
 func (m *Machine) keepState(j jobState) {
-	if j.StateKept = gateOpen(Version4, m.ClusterVersion()) && m.leavesAnything(j); !j.StateKept {
+	if j.StateKept = m.Has(feature.KeptState) && m.leavesAnything(j); !j.StateKept {
 		return
 	}
 	forSubtasks(j, func(v vertexState, st subtaskState) {
@@ -36,7 +37,7 @@ func (m *Machine) keepState(j jobState) {
 // completeEnd makes a checkpoint of what the subtasks of a job had at their ends, so that the next run continues from there.
 // Where a host could not write that, as without checkpoints and a directory, there is none.
 func (m *Machine) completeEnd(j jobState, timeMs int64) {
-	whole := gateOpen(Version4, m.ClusterVersion())
+	whole := m.Has(feature.KeptState)
 	forSubtasks(j, func(_ vertexState, st subtaskState) {
 		whole = whole && (!onHost(j) || st.FinishedBytes == 0 || len(st.FinishedHandles) > 0)
 	})
@@ -149,7 +150,7 @@ func (m *Machine) dropState(j jobState) {
 
 // purge lets go of all that a job has left, and the versions before it.
 func (m *Machine) purge(j jobState) {
-	for before := m.byID[j.ReplacesJobId]; before != nil && gateOpen(Version6, m.ClusterVersion()); before = m.byID[before.ReplacesJobId] {
+	for before := m.byID[j.ReplacesJobId]; before != nil && m.Has(feature.PurgeGenerations); before = m.byID[before.ReplacesJobId] {
 		m.dropState(before)
 	}
 	m.dropState(j)

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -63,7 +64,7 @@ func RestoredKeyTypes(was, now []*holdfastv1.Operator, seen map[string]string) (
 // continueKeyTypes notes the types of the keys of the state that j restores from another job of this cluster.
 func (m *Machine) continueKeyTypes(j, from jobState) {
 	r := j.Restore
-	if !gateOpen(Version6, m.ClusterVersion()) {
+	if !m.Has(feature.RecordedKeyTypes) {
 		return
 	}
 	seen := map[string]string{} // in what from began with itself

@@ -31,8 +31,8 @@ func (l *log) readyWith(subtask, token, seq, checkpoint uint64, keys string) {
 
 // What keys were is told to the next attempt, and to that of the next version; one without a checkpoint passes it on.
 func TestKeyTypes_AreToldToLaterAttempts(t *testing.T) {
-	for _, version := range []uint32{Version5, Version6} {
-		want := map[uint32]string{Version6: "int64"}[version]
+	for _, version := range []uint32{5, 6} {
+		want := map[uint32]string{6: "int64"}[version]
 		l := newLog(t)
 		l.m.clusterVersion = version
 		l.must(l.deploy(counterSpec("count"), "v1", "one"))
@@ -70,7 +70,7 @@ func TestKeyTypes_AreToldToLaterAttempts(t *testing.T) {
 func TestKeyTypes_OfSeveralSubtasks(t *testing.T) {
 	for _, c := range []struct{ first, second, next string }{{"string", "int64", ""}, {"string", "", "string"}, {"string", "string", "string"}} {
 		l := newLog(t)
-		l.m.clusterVersion = Version6
+		l.m.clusterVersion = 6
 		l.must(l.deploy(coPartitioned(counterSpec("count"), 2), "v1", "one"))
 		l.must(splits("one", 100, 100))
 		tok := l.must(assign("one", target(1, 0, "a"), target(2, 0, "b"))).FencingToken

@@ -25,7 +25,7 @@ func TestNameState_SaysHowToContinue(t *testing.T) {
 			}
 		}
 	}
-	l.m.clusterVersion = Version3 // where older builds have the same state
+	l.m.clusterVersion = 3 // where older builds have the same state
 	old := Failure(holdfastv1.ErrorReason_ERROR_REASON_VALUE_TOO_LARGE, "large", "state_id", "1", "key", `"busy"`)
 	if l.m.nameState(l.m.bySubtask[s], old); old.Message != `state "count" of operator "counter": large` || old.Metadata["key"] != "" {
 		t.Errorf("at version 3: %v", old)

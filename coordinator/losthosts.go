@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -20,7 +21,7 @@ const (
 // countLostHost counts the loss of a subtask's host against its job. The error suspends the job.
 func (m *Machine) countLostHost(index uint64, ref subtaskRef, timeMs int64) *holdfastv1.Error {
 	j := ref.job
-	if !gateOpen(Version8, m.ClusterVersion()) || !checkpointsEnabled(j) || !assignable(j.Status) {
+	if !m.Has(feature.LostHostLimit) || !checkpointsEnabled(j) || !assignable(j.Status) {
 		return nil
 	}
 	if j.LostHosts == nil {

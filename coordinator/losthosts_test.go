@@ -21,13 +21,13 @@ func TestLostHosts_SuspendAJobThatGetsNowhere(t *testing.T) {
 		between   func(l *log, token uint64)
 		suspended bool
 	}{
-		"no checkpoint":              {Version8, 1000, true, checkpoints(), true},
-		"one before any record":      {Version8, 1000, true, checkpoints(100), true},
-		"an idle job":                {Version8, 1000, true, checkpoints(100, 100), false},
-		"progress":                   {Version8, 1000, true, func(l *log, token uint64) { checkpoints(int64(100+token))(l, token) }, false},
-		"far apart":                  {Version8, fatalWithinMs/2 + 1, true, checkpoints(), false},
-		"its own processes die":      {Version8, 1000, false, checkpoints(), false},
-		"an earlier cluster version": {Version7, 1000, true, checkpoints(), false},
+		"no checkpoint":              {8, 1000, true, checkpoints(), true},
+		"one before any record":      {8, 1000, true, checkpoints(100), true},
+		"an idle job":                {8, 1000, true, checkpoints(100, 100), false},
+		"progress":                   {8, 1000, true, func(l *log, token uint64) { checkpoints(int64(100+token))(l, token) }, false},
+		"far apart":                  {8, fatalWithinMs/2 + 1, true, checkpoints(), false},
+		"its own processes die":      {8, 1000, false, checkpoints(), false},
+		"an earlier cluster version": {7, 1000, true, checkpoints(), false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLog(t)
@@ -52,7 +52,7 @@ func TestLostHosts_SuspendAJobThatGetsNowhere(t *testing.T) {
 // A node that is back before anybody has missed it counts too, once; all hosts at the same time count as one.
 func TestLostHosts_NodesThatStartAgain(t *testing.T) {
 	l := newLog(t)
-	l.m.clusterVersion = Version8
+	l.m.clusterVersion = 8
 	l.must(registerHost("node", "0", ""))
 	token := l.runningWide(wideSpec(t))
 	for _, incarnations := range [][2]string{{"1", "0"}, {"2", "1"}, {"3", "2"}} {

@@ -3,6 +3,7 @@ package coordinator
 import (
 	"fmt"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -144,7 +145,7 @@ func (m *Machine) Apply(index uint64, cmd *internalv1.Command) (*internalv1.Comm
 }
 
 func (m *Machine) apply(index uint64, cmd *internalv1.Command) (*internalv1.CommandResult, error) {
-	if v := requiredVersion(cmd); !gateOpen(v, m.ClusterVersion()) {
+	if !m.Has(feature.Feature(requiredVersion(cmd))) {
 		return refusal(Admit(cmd, m.ClusterVersion())), nil
 	}
 	switch c := cmd.GetCommand().(type) {
@@ -281,7 +282,3 @@ func (m *Machine) keptResult(key string) *internalv1.CommandResult {
 func refusal(e *holdfastv1.Error) *internalv1.CommandResult {
 	return &internalv1.CommandResult{Error: e}
 }
-
-// gateOpen tells whether something that came with a version may be used while
-// the cluster is at another (invariant 7).
-func gateOpen(required, cluster uint32) bool { return cluster >= required }

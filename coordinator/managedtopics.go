@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -19,7 +20,7 @@ const maxTopicIDs = 4
 
 // noteCreated records that a job created topics. It ignores those that the job does not manage.
 func (m *Machine) noteCreated(j jobState, topics []*holdfastv1.CreatedTopic) {
-	if !gateOpen(Version8, m.ClusterVersion()) {
+	if !m.Has(feature.ManagedTopicIDs) {
 		return
 	}
 	for _, t := range topics {
@@ -74,7 +75,7 @@ func sharesTopic(j jobState, sinks []*holdfastv1.SinkSpec) bool {
 // settleTopics decides, once, that the managed topics of a job go that has ended and has no state left.
 func (m *Machine) settleTopics(j jobState) {
 	topics := managedTopics(j)
-	if len(topics) == 0 || j.TopicsSettled || outputWaits(j) || !gateOpen(Version6, m.ClusterVersion()) {
+	if len(topics) == 0 || j.TopicsSettled || outputWaits(j) || !m.Has(feature.ManagedTopics) {
 		return
 	}
 	j.TopicsSettled = true
@@ -103,7 +104,7 @@ func (m *Machine) keepTopics(j jobState) {
 // topics that were not marked as managed nobody knows.
 func (m *Machine) continueTopics(j, from jobState) {
 	m.noteCreated(j, from.CreatedTopics)
-	j.SavepointMade = gateOpen(Version6, m.ClusterVersion()) && (from.SavepointMade || slices.ContainsFunc(from.Spec.Operators, func(o *holdfastv1.Operator) bool {
+	j.SavepointMade = m.Has(feature.ManagedTopics) && (from.SavepointMade || slices.ContainsFunc(from.Spec.Operators, func(o *holdfastv1.Operator) bool {
 		return o.Sink != nil && !o.Sink.Managed && slices.ContainsFunc(j.Spec.Operators, func(x *holdfastv1.Operator) bool { return x.Uid == o.Uid && x.Sink.GetManaged() })
 	}))
 }

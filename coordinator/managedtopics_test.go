@@ -34,7 +34,7 @@ func (l *log) topicDeletions(want ...string) {
 // writing begins a job with a topic of its own, which has a checkpoint.
 func writing(t *testing.T) (l *log, token uint64) {
 	l = newLog(t)
-	l.m.clusterVersion = Version6
+	l.m.clusterVersion = 6
 	l.must(l.deploy(topicSpec(), "v1", "one"))
 	l.must(splits("one", 100))
 	token = l.must(assign("one", target(1, 0, "a"))).FencingToken
@@ -122,7 +122,7 @@ func TestManagedTopics_CreationIsRecorded(t *testing.T) {
 	l, _ := writing(t)
 	l.must(created("one", "out", 1))
 	l.wantCreated("one") // nodes of an earlier release would not record it
-	l.m.clusterVersion = Version8
+	l.m.clusterVersion = 8
 	l.must(created("one", "orders", 1)) // not a managed topic of the job
 	l.must(created("one", "out", 0))    // a broker without ids
 	l.wantCreated("one")
@@ -134,7 +134,7 @@ func TestManagedTopics_CreationIsRecorded(t *testing.T) {
 
 func TestManagedTopics_OnlySuccessorsInheritThem(t *testing.T) {
 	l, _ := writing(t)
-	l.m.clusterVersion = Version8
+	l.m.clusterVersion = 8
 	l.must(created("one", "out", 7))
 	other := topicSpec()
 	other.Name = "other"

@@ -22,9 +22,9 @@ func second(seconds int64) time.Time { return time.Unix(seconds, 0) }
 // supports the new one, and not by an old node or by one that never registered.
 func TestNext_RaisedWhenAllMembersSupportIt(t *testing.T) {
 	l := newLog(t)
-	l.must(setVersion(Version6))
+	l.must(setVersion(6))
 	l.must(register("a", 1, leadershipsVersion))
-	l.must(register("b", 1, Version6))
+	l.must(register("b", 1, 6))
 	for name, members := range map[string][]string{"none": nil, "an old one": {"a", "b"}, "one that did not register": {"a", "c"}} {
 		if c := l.m.ClusterVersionDue(members); c != nil {
 			t.Errorf("%s: %v is due", name, c)
@@ -45,12 +45,12 @@ func TestNext_RaisedWhenAllMembersSupportIt(t *testing.T) {
 // before the version is committed.
 func TestNext_CommandWaitsForTheVersion(t *testing.T) {
 	l := newLog(t)
-	l.must(setVersion(Version6))
+	l.must(setVersion(6))
 	d := NewDriver(DefaultDriverConfig(), second(0))
 	if cmds := d.Step(second(1), l.m); len(cmds) != 0 {
 		t.Fatalf("before its version the driver proposes %v", cmds)
 	}
-	e := Admit(leadership(1), Version6)
+	e := Admit(leadership(1), 6)
 	if e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED || e.Outcome != holdfastv1.Outcome_OUTCOME_NOT_APPLIED {
 		t.Errorf("before its version a leader answers %v", e)
 	}

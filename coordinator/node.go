@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -19,7 +20,7 @@ func (m *Machine) applyRegisterNode(index uint64, c *internalv1.RegisterNode) *i
 		MinClusterVersion: c.MinClusterVersion, MaxClusterVersion: c.MaxClusterVersion,
 		Incarnation: c.Incarnation, StateBackends: c.StateBackends,
 	}
-	if gateOpen(Version6, m.ClusterVersion()) {
+	if m.Has(feature.Agents) {
 		rec.Agent = c.Agent
 	}
 	was := m.node(c.NodeId)

@@ -39,7 +39,7 @@ func (l *log) parallelism(want string) jobState {
 
 func newLog6(t *testing.T) *log {
 	l := newLog(t)
-	l.m.clusterVersion = Version6
+	l.m.clusterVersion = 6
 	return l
 }
 
@@ -149,7 +149,7 @@ func TestRescale_IsRefused(t *testing.T) {
 // A process with a number of its own slots keeps it; others have as many as the job needs.
 func TestDriver_RescalesWithTheProcessesThatAreThere(t *testing.T) {
 	l := newLeader(t)
-	l.m.clusterVersion = Version6
+	l.m.clusterVersion = 6
 	l.must(l.startOf("a", "one", 2))
 	l.must(splits("one", 100, 200))
 	l.m.byID["one"].Spec.Checkpoint.IntervalMs = uint64(time.Hour.Milliseconds())
@@ -217,7 +217,7 @@ func TestTakeOver_KeepsTheEdgesOfWhatIsInFlight(t *testing.T) {
 // A job that leaves its parallelism to the cluster follows its processes, once their number has been another one for a while.
 func TestDriver_AutoParallelism(t *testing.T) {
 	l := newLeader(t)
-	l.m.clusterVersion = Version6
+	l.m.clusterVersion = 6
 	c := l.startOf("a", "one", 1)
 	for _, o := range c.GetSubmitJob().Spec.Operators {
 		o.Parallelism, o.AutoParallelism = 1, true

@@ -39,7 +39,7 @@ func TestPositions_AttemptsKnowWhatTheyAreOf(t *testing.T) {
 	for _, s := range c.GetRecordSplits().Splits {
 		s.TopicId, s.ClusterId, s.LeaderEpoch = oneID(1), "one", proto.Int32(3)
 	}
-	ShortenSplits(c.GetRecordSplits().Splits, Version3)
+	ShortenSplits(c.GetRecordSplits().Splits, 3)
 	l.must(c)
 	tok := l.must(assign("job", target(1, 0, "a"))).FencingToken
 	if got := l.from(1); got != "[0@100 3 1 one 1@200 3 1 one]" {
@@ -51,7 +51,7 @@ func TestPositions_AttemptsKnowWhatTheyAreOf(t *testing.T) {
 		{Topic: "in", NextOffset: 150, LeaderEpoch: 4, TopicId: oneID(2), ClusterId: "two"},
 		{Topic: "in", Partition: 1, NextOffset: 250, LeaderEpoch: -1, TopicId: oneID(2), ClusterId: "two"},
 	}
-	ShortenPositions(r.GetReady().Positions, Version3)
+	ShortenPositions(r.GetReady().Positions, 3)
 	l.must(r)
 	l.must(assign("job", target(1, tok, "b")))
 	if got := l.from(1); got != "[0@150 4 2 two 1@250 -1 2 two]" {
@@ -72,8 +72,8 @@ func TestPositions_IDsAreShortInTheLog(t *testing.T) {
 	}
 	size := func(ps []*holdfastv1.Position) int { return proto.Size(&internalv1.Ready{Positions: ps}) }
 	old, short := positions(), positions()
-	ShortenPositions(old, Version2)
-	ShortenPositions(short, Version3)
+	ShortenPositions(old, 2)
+	ShortenPositions(short, 3)
 	if more := size(short) - size(old); more <= 0 || more > 50 {
 		t.Errorf("the ids take %d bytes", more)
 	}
@@ -90,7 +90,7 @@ func TestPositions_ShortOnesOfSeveralTopics(t *testing.T) {
 		{Topic: "b", Partition: 1, TopicId: oneID(2), ClusterId: "one"},
 	}
 	got := FullPositions(want)
-	ShortenPositions(got, Version3)
+	ShortenPositions(got, 3)
 	if got[2].TopicId != nil || got[4].TopicId != nil || got[1].ClusterId != "" {
 		t.Errorf("not short: %v", got)
 	}

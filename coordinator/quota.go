@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -126,7 +127,7 @@ func (m *Machine) Quotas() []*holdfastv1.Quota {
 
 // limit is how much of a resource a subject may use, 0 for any amount.
 func (m *Machine) limit(subject string, r holdfastv1.Resource) uint64 {
-	if !gateOpen(Version8, m.ClusterVersion()) {
+	if !m.Has(feature.Quotas) {
 		return 0
 	}
 	each := subject

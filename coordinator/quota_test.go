@@ -50,7 +50,7 @@ func (l *leader) suspended(want string) {
 
 func TestQuota_TheLargestJobOfAUserIsSuspended(t *testing.T) {
 	l := newLeader(t)
-	l.m.clusterVersion = Version8
+	l.m.clusterVersion = 8
 	l.must(setQuota(&holdfastv1.Quota{Subject: "user:*", LogBytes: new(uint64(800))}, false))
 	l.holds("alice", "small", 100)
 	l.holds("alice", "large", 700)
@@ -68,7 +68,7 @@ func TestQuota_TheLargestJobOfAUserIsSuspended(t *testing.T) {
 
 func TestQuota_OneJobOverTwoQuotasSuspendsNoOther(t *testing.T) {
 	l := newLeader(t)
-	l.m.clusterVersion = Version8
+	l.m.clusterVersion = 8
 	l.must(setQuota(&holdfastv1.Quota{Subject: "job:large", LogBytes: new(uint64(500))}, false))
 	l.must(setQuota(&holdfastv1.Quota{Subject: "cluster", LogBytes: new(uint64(1000))}, false))
 	l.holds("", "small", 100)
@@ -79,7 +79,7 @@ func TestQuota_OneJobOverTwoQuotasSuspendsNoOther(t *testing.T) {
 func TestQuota_LimitsAreInheritedAndSurviveASnapshot(t *testing.T) {
 	l := newLog(t)
 	l.refused(setQuota(&holdfastv1.Quota{Subject: "cluster"}, false), holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED)
-	l.m.clusterVersion = Version8
+	l.m.clusterVersion = 8
 	l.must(setQuota(&holdfastv1.Quota{Subject: "job:*", Subtasks: new(uint64(4))}, false))
 	l.must(setQuota(&holdfastv1.Quota{Subject: "job:a", LogBytes: new(uint64(0))}, false))
 	l.must(setQuota(&holdfastv1.Quota{Subject: "job:a", StorageBytes: new(uint64(7))}, false))
@@ -104,7 +104,7 @@ func TestQuota_LimitsAreInheritedAndSurviveASnapshot(t *testing.T) {
 
 func TestQuota_SubtasksAreRefusedAtTheDoor(t *testing.T) {
 	l := newLog(t)
-	l.m.clusterVersion = Version8
+	l.m.clusterVersion = 8
 	l.must(setQuota(&holdfastv1.Quota{Subject: "user:alice", Subtasks: new(uint64(2))}, false))
 	l.must(submitAs("alice", "a"))
 	l.must(submitAs("alice", "b"))
@@ -131,7 +131,7 @@ func TestQuota_AnUpgradeGrantsWhatIsInUse(t *testing.T) {
 	l.m.keyed = largeState{l.keyed}
 	l.holds("", "old", 0)
 	l.suspended("")
-	l.must(&internalv1.Command{Command: &internalv1.Command_SetClusterVersion{SetClusterVersion: &internalv1.SetClusterVersion{Version: Version8}}})
+	l.must(&internalv1.Command{Command: &internalv1.Command_SetClusterVersion{SetClusterVersion: &internalv1.SetClusterVersion{Version: 8}}})
 	l.suspended("")
 	l.holds("", "new", 0)
 	l.suspended("new by job:new")

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -19,7 +20,7 @@ func (m *Machine) Records() []*internalv1.Record {
 	out = append(out, &internalv1.Record{Record: &internalv1.Record_Meta{Meta: meta}})
 	for _, j := range m.jobs {
 		r := jobRecord(j)
-		if !gateOpen(Version2, m.ClusterVersion()) {
+		if !m.Has(feature.VertexIDs) {
 			for _, v := range r.Vertices {
 				v.Id = 0
 			}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -101,7 +102,7 @@ func (m *Machine) applyLoseOfRegion(index uint64, ref subtaskRef, c *internalv1.
 // countEnds counts the ends of attempts whose processes died. A process may have had several records in hand, of which one ended it: at
 // most one is passed over for each death, and one that came on an edge first, since sources are ahead of the subtasks behind them.
 func (m *Machine) countEnds(j jobState, lost []*internalv1.LostSubtask, timeMs int64) (subtaskRef, *holdfastv1.Error) {
-	behindEdges := gateOpen(Version6, m.ClusterVersion())
+	behindEdges := m.Has(feature.FatalAfterEdges)
 	if behindEdges {
 		slices.SortStableFunc(lost, func(a, b *internalv1.LostSubtask) int {
 			edges := func(x *internalv1.LostSubtask) int { return min(len(m.bySubtask[x.SubtaskId].vertex.Inputs), 1) }

@@ -19,7 +19,7 @@ const wideSubtasks = 5
 
 func submitNormalized(spec *holdfastv1.JobSpec, job string) *internalv1.Command {
 	return &internalv1.Command{Command: &internalv1.Command_SubmitJob{SubmitJob: &internalv1.SubmitJob{
-		Spec: spec, JobId: job, TimeMs: 1, SpecVersion: Version5,
+		Spec: spec, JobId: job, TimeMs: 1, SpecVersion: 5,
 	}}}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -117,7 +118,7 @@ func shape(spec *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 
 // sameProgram tells whether two specifications differ in parallelism at most. Below version 6 that is another version, too.
 func (m *Machine) sameProgram(a, b *holdfastv1.JobSpec) bool {
-	if !gateOpen(Version6, m.ClusterVersion()) {
+	if !m.Has(feature.LiveRescale) {
 		return proto.Equal(a, b)
 	}
 	return SameShape(a, b)
@@ -152,7 +153,7 @@ func declaration(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec) string {
 
 // noteDeclaration remembers a submission that a job has, so that a process of it which starts again changes nothing.
 func (m *Machine) noteDeclaration(j jobState, declaration string) {
-	if declaration == "" || slices.Contains(j.DeclaredBy, declaration) || !gateOpen(Version6, m.ClusterVersion()) {
+	if declaration == "" || slices.Contains(j.DeclaredBy, declaration) || !m.Has(feature.LiveRescale) {
 		return
 	}
 	j.DeclaredBy = append(j.DeclaredBy, declaration)
@@ -182,7 +183,7 @@ func (m *Machine) joinedBy(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, cu
 
 // rescales tells whether a submission that joins no job is of the version that works, at another parallelism.
 func (m *Machine) rescales(c *internalv1.SubmitJob, cur jobState, spec *holdfastv1.JobSpec) bool {
-	return gateOpen(Version6, m.ClusterVersion()) && !c.Fresh && m.sameVersion(cur, spec, c.Release, false)
+	return m.Has(feature.LiveRescale) && !c.Fresh && m.sameVersion(cur, spec, c.Release, false)
 }
 
 // applyRescale makes a candidate that is the same version at another parallelism.

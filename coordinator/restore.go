@@ -3,6 +3,7 @@ package coordinator
 import (
 	"fmt"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -87,7 +88,7 @@ func subsumeRestored(j jobState) {
 func (m *Machine) beginRestore(index uint64, ref subtaskRef) {
 	st, j := ref.st, ref.job
 	st.LoadedChunks = 0
-	hostLoads := onHost(j) && gateOpen(Version8, m.ClusterVersion()) // rule L1
+	hostLoads := onHost(j) && m.Has(feature.HostRestores) // rule L1
 	switch {
 	case checkpointsEnabled(j) && (j.LatestCompleted != 0 || j.Restore == nil):
 		st.RestoredCheckpoint, st.Loading = j.LatestCompleted, hostLoads && j.LatestCompleted != 0

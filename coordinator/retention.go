@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -250,9 +251,9 @@ func (m *Machine) trimEnded() {
 }
 
 func (m *Machine) forget(j jobState) {
-	if m.byName[j.Spec.Name] == j && gateOpen(Version3, m.ClusterVersion()) {
+	if m.byName[j.Spec.Name] == j && m.Has(feature.EndedNames) {
 		n := endedName(j)
-		n.LeftNothing = gateOpen(Version4, m.ClusterVersion()) && leftNothing(j) && !j.WithoutGroups
+		n.LeftNothing = m.Has(feature.KeptState) && leftNothing(j) && !j.WithoutGroups
 		m.endedNames.keep(n)
 	}
 	m.unindex(j)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/coordinator/specv1"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -25,7 +26,7 @@ func beginName(c *internalv1.BeginCheckpoint) string {
 func (m *Machine) savepointDirectory(j jobState, c *internalv1.BeginCheckpoint) (string, *holdfastv1.Error) {
 	known := c.Then >= 0 && c.Then <= holdfastv1.BarrierThen_BARRIER_THEN_DRAIN
 	savepoint := c.Kind == holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT
-	if c.Trigger == holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_TAKE_OVER && !savepoint && gateOpen(Version4, m.ClusterVersion()) {
+	if c.Trigger == holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_TAKE_OVER && !savepoint && m.Has(feature.TakeOver) {
 		if m.candidateOf(j) == nil {
 			return "", jobStateError(j, "no new version waits to take it over")
 		}
@@ -39,7 +40,7 @@ func (m *Machine) savepointDirectory(j jobState, c *internalv1.BeginCheckpoint) 
 	case c.SavepointDirectory != "":
 		url, ok := specv1.Directory(c.SavepointDirectory)
 		switch {
-		case gateOpen(Version2, m.ClusterVersion()): // the node that was asked has judged it
+		case m.Has(feature.NormalizedSpecs): // the node that was asked has judged it
 			return c.SavepointDirectory, nil
 		case !ok:
 			return "", Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST,
@@ -72,11 +73,11 @@ func mayBeginSavepoint(j jobState) *holdfastv1.Error {
 // savesNewest tells whether a savepoint is made of the newest completed checkpoint: of a job that does not run, whatever keeps
 // it from running. Below version 4 it has to be suspended, or to wait for a restart.
 func (m *Machine) savesNewest(j jobState, c *internalv1.BeginCheckpoint) bool {
-	if c.Kind != holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT || !gateOpen(Version3, m.ClusterVersion()) ||
+	if c.Kind != holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT || !m.Has(feature.IdleSavepoints) ||
 		j == nil || !checkpointsEnabled(j) || j.Pending != nil || j.Stopping {
 		return false
 	}
-	waits := assignable(j.Status) && j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING && gateOpen(Version4, m.ClusterVersion())
+	waits := assignable(j.Status) && j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING && m.Has(feature.WaitingSavepoints)
 	return j.Status == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED || assignable(j.Status) && anyFailed(j) || waits
 }
 
@@ -87,7 +88,7 @@ func (m *Machine) saveNewest(index uint64, j jobState, c *internalv1.BeginCheckp
 	switch {
 	case e != nil:
 		return refusal(e)
-	case chk == nil && j.Restore.GetFrom().GetPath() != "" && gateOpen(Version4, m.ClusterVersion()):
+	case chk == nil && j.Restore.GetFrom().GetPath() != "" && m.Has(feature.WaitingSavepoints):
 		return m.saveRestored(index, j, c, directory)
 	case chk == nil && j.Restore != nil:
 		return refusal(jobStateError(j, "it has completed no checkpoint yet, and still has the state of "+Quote(j.Restore.From.GetPath())))
@@ -182,7 +183,7 @@ const filesThreshold = 20 << 10
 
 // cutsWithout tells whether a checkpoint may be taken of a job that runs without them.
 func (m *Machine) cutsWithout(c *internalv1.BeginCheckpoint) bool {
-	return gateOpen(Version4, m.ClusterVersion()) &&
+	return m.Has(feature.WaitingSavepoints) &&
 		(c.Kind == holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT || c.Then > holdfastv1.BarrierThen_BARRIER_THEN_CONTINUE)
 }
 
@@ -298,7 +299,7 @@ func (m *Machine) savepointWritten(index uint64, j jobState, chk *holdfastv1.Che
 		return &internalv1.CommandResult{}
 	}
 	chk.SavepointPath, chk.ExportError = c.Path, c.Error
-	j.SavepointMade = j.SavepointMade || c.Path != "" && gateOpen(Version6, m.ClusterVersion())
+	j.SavepointMade = j.SavepointMade || c.Path != "" && m.Has(feature.ManagedTopics)
 	m.touch(j)
 	switch {
 	case ended(j.Status):

@@ -105,7 +105,7 @@ func TestSavepoint_Refusals(t *testing.T) {
 	l.refused(savepoint("", goOn, false), invalidReason)
 	l.m.clusterVersion = FirstVersion // there the machine judges directories
 	l.refused(savepoint("/x", goOn, false), invalidReason)
-	l.m.clusterVersion = Version2
+	l.m.clusterVersion = 2
 	l.refused(savepoint("file:///x", 9, false), invalidReason)
 	l.refused(&internalv1.Command{Command: &internalv1.Command_BeginCheckpoint{BeginCheckpoint: &internalv1.BeginCheckpoint{JobId: "job", Then: halt}}}, invalidReason)
 	l.must(begin("job"))

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -166,7 +167,7 @@ func (m *Machine) makeUnits(j jobState, p *holdfastv1.Checkpoint) {
 		ack := acks[o.SubtaskId]
 		for _, x := range o.Outputs {
 			s := sinks[SinkID(j.JobId, x.OperatorUid, st.Index)]
-			if x.Records == 0 && len(s.Units) >= emptyBehind && gateOpen(Version3, m.ClusterVersion()) {
+			if x.Records == 0 && len(s.Units) >= emptyBehind && m.Has(feature.FewerEmptyUnits) {
 				continue
 			}
 			s.Units = append(s.Units, unitOf(p.Id, newestUnit(s), newestHash(s), x))

@@ -132,7 +132,7 @@ func TestRedirectSink_RestoredTwice(t *testing.T) {
 // A snapshot of another cluster may name such topics before this one has the version that they came with: nodes of earlier
 // releases do not record them.
 func TestRestore_MarkerTopicsBelowVersion3(t *testing.T) {
-	for version, want := range map[uint32]string{Version2: "[]", Version3: "[first]"} {
+	for version, want := range map[uint32]string{2: "[]", 3: "[first]"} {
 		l, tok, _ := publishing(t, toKafka)
 		snapshot, _ := l.m.SnapshotOf("job", l.put(tok, 1, inlineOutput("sink", 1, "a")))
 		snapshot.Sinks[0].MarkerTopics = []string{"first"}

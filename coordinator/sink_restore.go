@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -172,7 +173,7 @@ func (m *Machine) sinkTakenOver(r *internalv1.Restore, from jobState, x *holdfas
 		}
 	}
 	s.Units = slices.DeleteFunc(slices.Clone(s.Units), func(u *holdfastv1.OutputUnit) bool { return u.CheckpointId <= s.Published })
-	if gateOpen(Version3, m.ClusterVersion()) { // the snapshot may be of another cluster, with a higher version
+	if m.Has(feature.TopicIdentity) { // the snapshot may be of another cluster, with a higher version
 		s.MarkerTopics = x.MarkerTopics
 		inherit(s, same)
 	}

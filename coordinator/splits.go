@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -41,7 +42,7 @@ func (m *Machine) applyRecordSplits(index uint64, c *internalv1.RecordSplits) *i
 	}
 	startAtRestore(j, v, c.Splits)
 	e := checkSplits(j, v, c.Splits)
-	if e == nil && gateOpen(Version3, m.ClusterVersion()) {
+	if e == nil && m.Has(feature.PartitionChecks) {
 		e = checkPartitions(j, v, c.Splits)
 	}
 	if e != nil {
@@ -49,7 +50,7 @@ func (m *Machine) applyRecordSplits(index uint64, c *internalv1.RecordSplits) *i
 		return refusal(e)
 	}
 	m.recordSplits(j, v, c.Splits)
-	if e := movedElsewhere(j, v); e != nil && gateOpen(Version4, m.ClusterVersion()) {
+	if e := movedElsewhere(j, v); e != nil && m.Has(feature.SeekSources) {
 		m.suspend(index, j, nil, e)
 	}
 	m.touch(j)
@@ -59,7 +60,7 @@ func (m *Machine) applyRecordSplits(index uint64, c *internalv1.RecordSplits) *i
 // failAtStart fails a job whose source cannot be read. A snapshot that it claimed stays: nothing has taken its place.
 func (m *Machine) failAtStart(index uint64, j jobState, v vertexState, e *holdfastv1.Error, timeMs int64) {
 	m.remember(subtaskRef{j, v, &internalv1.Subtask{}}, e, holdfastv1.ExceptionClass_EXCEPTION_CLASS_EXTERNAL, timeMs)
-	if claims(j) && gateOpen(Version3, m.ClusterVersion()) {
+	if claims(j) && m.Has(feature.RestoreFailures) {
 		j.RestoreSubsumed = true
 	}
 	m.endJob(index, j, holdfastv1.JobStatus_JOB_STATUS_FAILED, e, timeMs)
@@ -236,7 +237,7 @@ func (m *Machine) refuseSplits(index uint64, j jobState, v vertexState, added []
 	}
 	v.RefusedSplits = uint32(len(added))
 	m.remember(subtaskRef{j, v, &internalv1.Subtask{}}, e, holdfastv1.ExceptionClass_EXCEPTION_CLASS_EXTERNAL, timeMs)
-	if gateOpen(Version3, m.ClusterVersion()) {
+	if m.Has(feature.PartitionChecks) {
 		e.Metadata[partitioningKey] = partitionsAdded
 		m.suspend(index, j, nil, e)
 	}
@@ -247,7 +248,7 @@ func (m *Machine) refuseSplits(index uint64, j jobState, v vertexState, added []
 // partitioningOf is the problem that a suspended job has with its partitions, "" for none. Clients of this release may
 // report one to a cluster of an earlier version, whose other nodes do not know it.
 func (m *Machine) partitioningOf(j jobState) string {
-	if !gateOpen(Version3, m.ClusterVersion()) {
+	if !m.Has(feature.PartitionChecks) {
 		return ""
 	}
 	return j.Reason.GetMetadata()[partitioningKey]
@@ -256,7 +257,7 @@ func (m *Machine) partitioningOf(j jobState) string {
 // partitioningAccepted tells whether clients are not to look for keys in several partitions: a person knows of them, or
 // nobody could accept them yet.
 func (m *Machine) partitioningAccepted(j jobState) bool {
-	return j.PartitioningAccepted || !gateOpen(Version3, m.ClusterVersion())
+	return j.PartitioningAccepted || !m.Has(feature.PartitionChecks)
 }
 
 // checkPartitions refuses to begin a co-partitioned job from state whose keys were in other partitions.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -69,7 +70,7 @@ func (m *Machine) nameState(ref subtaskRef, e *holdfastv1.Error) {
 			continue
 		}
 		text := e.Message
-		if gateOpen(Version4, m.ClusterVersion()) {
+		if m.Has(feature.SizeAdvice) {
 			switch {
 			case e.Reason == holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE && e.Metadata["limit"] != "":
 				text = fmt.Sprintf("it would have %s bytes, and %s are allowed; start the program with another state backend (state.backend.type: rocksdb) "+
@@ -420,12 +421,12 @@ func (m *Machine) suspends(j jobState, e *holdfastv1.Error) bool {
 		holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED:
 		return true
 	case holdfastv1.ErrorReason_ERROR_REASON_TOO_MANY_FAILED_RECORDS:
-		return gateOpen(Version4, m.ClusterVersion())
+		return m.Has(feature.FailedRecords)
 	case holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE, holdfastv1.ErrorReason_ERROR_REASON_VALUE_TOO_LARGE:
 		// What a flush is refused with, where the host judges it, or what a node says that has no room for the job.
-		return onHost(j) || e.Metadata["node"] != "" && gateOpen(Version8, m.ClusterVersion())
+		return onHost(j) || e.Metadata["node"] != "" && m.Has(feature.MemorySuspension)
 	case holdfastv1.ErrorReason_ERROR_REASON_QUOTA_EXCEEDED:
-		return gateOpen(Version8, m.ClusterVersion())
+		return m.Has(feature.Quotas)
 	}
 	return false
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -38,10 +39,10 @@ type end struct {
 // attempt after attempt, and the program does not let records fail.
 func (m *Machine) countEnd(ref subtaskRef, e end) *holdfastv1.Error {
 	st := ref.st
-	if !gateOpen(Version4, m.ClusterVersion()) || !checkpointsEnabled(ref.job) && e.why == nil {
+	if !m.Has(feature.FailedRecords) || !checkpointsEnabled(ref.job) && e.why == nil {
 		return nil // without checkpoints nobody knows when records need not be reported any more
 	}
-	if !hasSource(ref.vertex) && !gateOpen(Version6, m.ClusterVersion()) {
+	if !hasSource(ref.vertex) && !m.Has(feature.FatalAfterEdges) {
 		return nil
 	}
 	if e.record == nil {

@@ -35,7 +35,7 @@ func (l *log) wideInOneProcess() uint64 {
 // that another subtask of the process had in hand each time is not.
 func TestSuspects_OneBehindAnEdgeIsPassedOver(t *testing.T) {
 	l := newLog(t)
-	l.m.clusterVersion = Version6
+	l.m.clusterVersion = 6
 	spec := wideSpec(t)
 	spec.RecordErrorAction = holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_SKIP
 	l.runningWide(spec)
@@ -70,7 +70,7 @@ func TestSuspects_OneBehindAnEdgeIsPassedOver(t *testing.T) {
 
 func TestSuspects_OneBehindAnEdgeSuspendsTheJob(t *testing.T) {
 	l := newLog(t)
-	l.m.clusterVersion = Version6
+	l.m.clusterVersion = 6
 	token := l.runningWide(wideSpec(t))
 	for i := range culpritEnds {
 		l.must(allDied(token, map[uint64]*holdfastv1.RecordPlace{4: fromSource(105)}))

@@ -126,7 +126,7 @@ func reportedForTenMinutes(t *testing.T, spec *holdfastv1.JobSpec) {
 
 func TestSuspects_TooManyFailedRecordsSuspendFromVersion4On(t *testing.T) {
 	for version, want := range map[uint32]holdfastv1.JobStatus{
-		Version3: holdfastv1.JobStatus_JOB_STATUS_RESTARTING, Version4: holdfastv1.JobStatus_JOB_STATUS_SUSPENDED,
+		3: holdfastv1.JobStatus_JOB_STATUS_RESTARTING, 4: holdfastv1.JobStatus_JOB_STATUS_SUSPENDED,
 	} {
 		l := newLog(t)
 		l.m.clusterVersion = version

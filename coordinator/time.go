@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -49,7 +50,7 @@ func (m *Machine) RestoredTimeOf(subtask uint64) RestoredTime {
 		return out
 	}
 	j, v, st := ref.job, ref.vertex, ref.st
-	out.MaxIdleLag, out.Settles = maxIdleLag(j.Spec), gateOpen(Version8, m.ClusterVersion())
+	out.MaxIdleLag, out.Settles = maxIdleLag(j.Spec), m.Has(feature.DataTime)
 	newest := map[splitKey]int64{}
 	for _, p := range restoredPositions(j, v, st) {
 		if p.MaxTimestampMs != nil {
@@ -168,7 +169,7 @@ func continuedTimes(j jobState, c *holdfastv1.Checkpoint, version uint32) (out [
 		if least := LeastWatermark(c, v.OperatorUid); least != nil {
 			for _, uid := range v.Chain {
 				t := &internalv1.RestoredTime{OperatorUid: uid, WatermarkMs: *least, DataTimeMs: DataTimeOf(c, v.OperatorUid, hasSource(v))}
-				if gateOpen(Version8, version) {
+				if feature.DataTime.EnabledAt(version) {
 					t.Reached = ReachedBy(c, j.Spec, v.Chain, uid)
 				}
 				out = append(out, t)
@@ -332,7 +333,7 @@ func describeTime(a *holdfastv1.Assign, j jobState, v vertexState) {
 // closedWindows returns which windows a job has given up at a checkpoint, or had given up when it began. A version with a longer lateness
 // must not open them again: their results would have only the new records.
 func closedWindows(j jobState, c *holdfastv1.Checkpoint) (out []*holdfastv1.ClosedWindows) {
-	times := continuedTimes(j, c, Version8) // which brought definitions
+	times := continuedTimes(j, c, feature.WindowDefinitions.Version())
 	for _, o := range j.Spec.Operators {
 		timed := slices.ContainsFunc(times, func(t *internalv1.RestoredTime) bool { return t.OperatorUid == o.Uid })
 		if !timed || o.Definition.GetWindows() == nil || !closesByEventTime(o) {

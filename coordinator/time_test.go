@@ -88,7 +88,7 @@ func TestTime_AChainThatIsSplitBehindDueTimersBeginsEarlier(t *testing.T) {
 	for passed, second := range map[int64]int64{1000: 1000, math.MinInt64: math.MinInt64, 2000: 2000} {
 		r := &internalv1.Restore{Times: continuedTimes(j, &holdfastv1.Checkpoint{Acks: []*holdfastv1.SubtaskAck{
 			{OperatorUid: "source", Times: &holdfastv1.SubtaskCheckpointTimes{WatermarkMs: new(int64(2000)), PassedWatermarkMs: &passed}},
-		}}, Version8)}
+		}}, 8)}
 		for chain, want := range map[string]int64{"source": 2000, "first": 2000, "first second": 2000, "source first second": 2000, "second": second, "new second": second} {
 			if watermark, data := restoredTimes(r, strings.Fields(chain)); watermark != want || data != want {
 				t.Errorf("with %d passed on, the chain %q continues at %d and %d, want %d", passed, chain, watermark, data, want)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -120,7 +121,7 @@ func sumLosses(s *holdfastv1.JobSummary, totals []*holdfastv1.OperatorTotals) {
 
 // countedBy returns the totals of a subtask with what its attempt has counted.
 func (m *Machine) countedBy(st subtaskState, attempt []*holdfastv1.OperatorTotals) []*holdfastv1.OperatorTotals {
-	if !gateOpen(Version8, m.ClusterVersion()) {
+	if !m.Has(feature.OperatorTotals) {
 		return nil
 	}
 	return addTotals(st.Totals, attempt)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -17,32 +18,6 @@ const (
 	MinVersion uint32 = 1
 	MaxVersion uint32 = 8
 )
-
-// Version2 is the cluster version from which on a submission comes with its specification normalized, records of
-// vertices have ids, and the texts of errors do not count where replicas are compared.
-const Version2 uint32 = 2
-
-// Version3 is the cluster version from which on positions say which cluster and which topic they are of, and names of
-// ended jobs outlive their records.
-const Version3 uint32 = 3
-
-// Version4 is the cluster version from which on a new version of a program takes its job over.
-const Version4 uint32 = 4
-
-// Version5 is the cluster version from which on records move between subtasks.
-const Version5 uint32 = 5
-
-// Version6 is the cluster version from which on jobs are rescaled while they run and may have programs of their own for some
-// operators, members without a vote come and go, large lists and maps are kept by entry, and records that end attempts are
-// found behind edges, too.
-const Version6 uint32 = 6
-
-// Version7 is the cluster version from which on rules say who may do what, and subtasks leave a node that stops at a checkpoint.
-const Version7 uint32 = 7
-
-// Version8 is the cluster version from which on windows and joins have definitions, data time travels beside the watermark,
-// checkpoints have the totals of operators, and jobs have owners and quotas.
-const Version8 uint32 = 8
 
 // ErrClusterVersion says that a node does not support the cluster's version.
 var ErrClusterVersion = errors.New("the cluster version is not supported")
@@ -79,10 +54,13 @@ func (v Versions) Check(cluster uint32) error {
 // not in the log and must not be proposed.
 func (m *Machine) ClusterVersion() uint32 { return max(m.clusterVersion, FirstVersion) }
 
+// Has reports whether the committed cluster version enables a feature (invariant 7).
+func (m *Machine) Has(f feature.Feature) bool { return f.EnabledAt(m.ClusterVersion()) }
+
 // wording picks the text of an error that the state keeps. Replicas of version 1 are compared by such texts, so there
 // each stays as the release of that version had it. The texts of refusals are no state and need no such care.
 func (m *Machine) wording(version1, later string) string {
-	if gateOpen(Version2, m.ClusterVersion()) {
+	if m.Has(feature.UncomparedTexts) {
 		return later
 	}
 	return version1
@@ -96,16 +74,16 @@ func requiredVersion(c *internalv1.Command) uint32 {
 		return 0
 	// A command that comes with a version is a case of its own here.
 	case *internalv1.Command_RedirectSink, *internalv1.Command_DiscardOutput:
-		return Version3
+		return feature.OutputDecisions.Version()
 	case *internalv1.Command_TakeOver, *internalv1.Command_Rollback, *internalv1.Command_LockJob, *internalv1.Command_GiveUpCandidate,
 		*internalv1.Command_MarkUnattended, *internalv1.Command_SeekSource, *internalv1.Command_DropKeptState:
-		return Version4
+		return feature.TakeOver.Version()
 	case *internalv1.Command_RescaleJob:
-		return Version6
+		return feature.LiveRescale.Version()
 	case *internalv1.Command_SetRules:
-		return Version7
+		return feature.AccessRules.Version()
 	case *internalv1.Command_SetQuota:
-		return Version8
+		return feature.Quotas.Version()
 	default:
 		return FirstVersion
 	}
@@ -118,7 +96,7 @@ func Admit(c *internalv1.Command, cluster uint32) *holdfastv1.Error {
 	switch v := requiredVersion(c); {
 	case v == 0:
 		return Failure(holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED, "the leader does not know this command: its build is older")
-	case !gateOpen(v, cluster):
+	case !feature.Feature(v).EnabledAt(cluster):
 		return notApplied(holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
 			fmt.Sprintf("the command needs cluster version %d, the cluster is at %d", v, cluster))
 	}
@@ -162,9 +140,9 @@ func (m *Machine) applySetClusterVersion(c *internalv1.SetClusterVersion) (*inte
 	if err := Supported().Check(c.Version); err != nil {
 		return nil, err
 	}
-	hadQuotas := gateOpen(Version8, m.ClusterVersion())
+	hadQuotas := m.Has(feature.Quotas)
 	m.clusterVersion = c.Version
-	if !hadQuotas && gateOpen(Version8, c.Version) {
+	if !hadQuotas && m.Has(feature.Quotas) {
 		m.grantWhatIsInUse()
 	}
 	return &internalv1.CommandResult{}, nil

@@ -144,7 +144,7 @@ func TestVersion_IsInTheRecords(t *testing.T) {
 
 // Vertices have ids of their own. Records of version 1 have none, so that nodes of that version have equal ones.
 func TestVersion_VerticesHaveIDs(t *testing.T) {
-	for _, version := range []uint32{FirstVersion, Version2} {
+	for _, version := range []uint32{FirstVersion, 2} {
 		l := newLog(t)
 		l.m.clusterVersion = version
 		spec := counterSpec("count")
@@ -156,7 +156,7 @@ func TestVersion_VerticesHaveIDs(t *testing.T) {
 		}
 		for i := range 2 {
 			recorded, restored, id := l.m.Records()[1].GetJob().Vertices[i].Id, back.byID["job"].Vertices[i].Id, uint32(i+1)
-			if (recorded == id) != (version >= Version2) || restored != id || l.m.byID["job"].Vertices[i].Id != id {
+			if (recorded == id) != (version >= 2) || restored != id || l.m.byID["job"].Vertices[i].Id != id {
 				t.Errorf("version %d: vertex %d has the id %d in its record, %d after a restore", version, id, recorded, restored)
 			}
 		}

@@ -5,6 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -51,7 +52,7 @@ func checkGraph(s *holdfastv1.JobSpec, version uint32) *holdfastv1.Error {
 	if subtasks == 0 || subtasks > MaxParallelism {
 		return invalid("operators", fmt.Sprintf("the job has %d subtasks, from 1 to %d are allowed", subtasks, MaxParallelism))
 	}
-	if gateOpen(Version5, version) {
+	if feature.Exchange.EnabledAt(version) {
 		if n := LargestRegion(s); n > MaxRegion {
 			return invalid("operators", fmt.Sprintf("records move between %d subtasks of the job, at most %d are allowed", n, MaxRegion))
 		}
@@ -61,7 +62,7 @@ func checkGraph(s *holdfastv1.JobSpec, version uint32) *holdfastv1.Error {
 
 // fits tells whether an operator may follow those before it.
 func fits(o *holdfastv1.Operator, seen map[string]*holdfastv1.Operator, heads map[string]string, version uint32) bool {
-	if !gateOpen(Version5, version) {
+	if !feature.Exchange.EnabledAt(version) {
 		if o.Source != nil {
 			return true
 		}

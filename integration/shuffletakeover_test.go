@@ -3,7 +3,6 @@ package integration
 import (
 	"testing"
 
-	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/integration/harness"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -14,7 +13,7 @@ func TestShuffle_TakesOverAtAnotherParallelism(t *testing.T) {
 	for _, backend := range []string{"memory", "filesystem"} {
 		t.Run(backend, func(t *testing.T) {
 			c := harness.InProcess(t, harness.Options{})
-			c.Until("the newest cluster version", func() error { return atVersion(c, coordinator.Version5) })
+			c.Until("the newest cluster version", func() error { return atVersion(c, 5) })
 			cfg := harness.ShufflerConfig{Job: "rescaled", CheckpointMs: 100, Records: 6000, StateBackend: backend}
 			if backend != "memory" {
 				cfg.Directory = c.CheckpointDir("rescaled")

@@ -8,7 +8,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/integration/harness"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -17,7 +16,7 @@ import (
 // becomes of it; those of a new job go where Kafka's Java producer puts them.
 func TestSink_PartitionerIsKept(t *testing.T) {
 	c := harness.InProcess(t, harness.Options{Size: 1})
-	c.Until("the newest cluster version", func() error { return atVersion(c, coordinator.Version3) })
+	c.Until("the newest cluster version", func() error { return atVersion(c, 3) })
 	const (
 		atLeast = holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_AT_LEAST_ONCE
 		exactly = holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE
@@ -52,7 +51,7 @@ func TestSink_PartitionerIsKept(t *testing.T) {
 // the program no longer names a partitioner.
 func TestSink_PartitionerIsKeptByARestore(t *testing.T) {
 	c, _, _ := sinkCluster(t, nil)
-	c.Until("the newest cluster version", func() error { return atVersion(c, coordinator.Version3) })
+	c.Until("the newest cluster version", func() error { return atVersion(c, 3) })
 	sink := writing("", holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE).Operators[1].Sink
 	sink.Properties["partitioner"] = "consistent"
 	f := harness.StartFlusher(c, harness.FlusherConfig{CheckpointMs: 100, Sink: sink})

@@ -57,7 +57,7 @@ func TestSink_Backup(t *testing.T) {
 
 func TestSink_Redirect(t *testing.T) {
 	c, b, target := sinkCluster(t, nil)
-	c.Until("the newest cluster version", func() error { return atVersion(c, coordinator.Version3) })
+	c.Until("the newest cluster version", func() error { return atVersion(c, 3) })
 	second := target
 	second.Topic, second.Read = "second", func() ([]harness.Output, error) { return b.Records("second"), nil }
 	scenario.SinkRedirect(t, c, harness.FlusherConfig{Directory: c.CheckpointDir("sink")}, target, second, b.SetAway)

@@ -114,7 +114,7 @@ func TestSlowCounter_HoldsUpNoCheckpoint(t *testing.T) {
 	for name, backend := range map[string]holdfast.StateBackend{"Log": holdfast.MemoryStateBackend{}, "Hosts": holdfast.FilesystemStateBackend{}} {
 		t.Run(name, func(t *testing.T) {
 			c := harness.InProcess(t, harness.Options{})
-			c.Until("the newest cluster version", func() error { return atVersion(c, coordinator.Version5) })
+			c.Until("the newest cluster version", func() error { return atVersion(c, 5) })
 			j := &slowJob{c: c, name: harness.RandomName("slow")}
 			done := j.run(t.Context(), t, 2, backend)
 			j.waitCheckpoints(t, done)
@@ -132,7 +132,7 @@ func TestSlowCounter_HoldsUpNoCheckpoint(t *testing.T) {
 // TestSlowCounter_GoesOnAtAnotherParallelism has another version take over from a checkpoint with records in flight.
 func TestSlowCounter_GoesOnAtAnotherParallelism(t *testing.T) {
 	c := harness.InProcess(t, harness.Options{})
-	c.Until("the newest cluster version", func() error { return atVersion(c, coordinator.Version5) })
+	c.Until("the newest cluster version", func() error { return atVersion(c, 5) })
 	j := &slowJob{c: c, name: harness.RandomName("slow")}
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
@@ -159,7 +159,7 @@ func TestSlowCounter_GoesOnAtAnotherParallelism(t *testing.T) {
 // that has records in flight between them.
 func TestSlowCounter_BeginsFromARetainedCheckpoint(t *testing.T) {
 	c := harness.InProcess(t, harness.Options{})
-	c.Until("the newest cluster version", func() error { return atVersion(c, coordinator.Version6) })
+	c.Until("the newest cluster version", func() error { return atVersion(c, 6) })
 	j := &slowJob{c: c, name: harness.RandomName("slow"), retained: true}
 	done := j.run(t.Context(), t, 2, holdfast.FilesystemStateBackend{})
 	j.waitCheckpoints(t, done)

@@ -77,8 +77,8 @@ func seedCommands(tb testing.TB) []*internalv1.Command {
 		&internalv1.SetClusterVersion{Version: 1},
 		&internalv1.MarkHash{},
 		&internalv1.CancelJob{JobId: "b", RequestId: "r"},
-		&internalv1.SetClusterVersion{Version: coordinator.Version2},
-		&internalv1.SubmitJob{Spec: normalized(tb, spec("three", 2, 1000)), JobId: "c", SpecVersion: coordinator.Version2},
+		&internalv1.SetClusterVersion{Version: 2},
+		&internalv1.SubmitJob{Spec: normalized(tb, spec("three", 2, 1000)), JobId: "c", SpecVersion: 2},
 	}
 	var out []*internalv1.Command
 	for _, b := range bodies {
@@ -89,7 +89,7 @@ func seedCommands(tb testing.TB) []*internalv1.Command {
 
 func normalized(tb testing.TB, spec *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 	tb.Helper()
-	out, e := jobspec.Normalize(spec, coordinator.Version2)
+	out, e := jobspec.Normalize(spec, 2)
 	if e != nil {
 		tb.Fatal(e)
 	}

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -65,7 +65,7 @@ func (l *hashLog) find(index uint64) *markedHash {
 func (v *fsmView) hash() (string, error) {
 	d := xxhash.New()
 	var size [8]byte
-	withTexts := v.records[0].GetMeta().GetClusterVersion() < coordinator.Version2
+	withTexts := !feature.UncomparedTexts.EnabledAt(v.records[0].GetMeta().GetClusterVersion())
 	for _, r := range v.records {
 		b, err := marshalForHash(r, withTexts)
 		if err != nil {

@@ -11,7 +11,7 @@ import (
 // Two builds may word an error differently and still be equal replicas, from version 2 on: nodes of version 1 compare
 // the texts.
 func TestHash_TextsCountAtVersion1Alone(t *testing.T) {
-	for version := coordinator.FirstVersion; version <= coordinator.Version4; version++ {
+	for version := coordinator.FirstVersion; version <= 4; version++ {
 		hashes := map[string]string{}
 		for _, text := range []string{"it took too long", "it expired"} {
 			l, f := &fsmLog{tb: t}, newFSM()
@@ -31,7 +31,7 @@ func TestHash_TextsCountAtVersion1Alone(t *testing.T) {
 			}
 			v.Release()
 		}
-		if same := len(hashes) == 1; same != (version >= coordinator.Version2) {
+		if same := len(hashes) == 1; same != (version >= 2) {
 			t.Errorf("version %d: with two texts the hashes are equal: %v", version, same)
 		}
 	}

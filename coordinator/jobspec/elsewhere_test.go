@@ -6,7 +6,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -35,21 +34,21 @@ func TestElsewhere_Refused(t *testing.T) {
 		},
 		`operator "scorer" has keyed state but no keyed input; put a KeyB`: func(o *holdfastv1.Operator) { o.Inputs[0] = input("a", rebalance) },
 	} {
-		if _, e := Normalize(scored(change), coordinator.Version6); !strings.Contains(e.GetMessage(), want) {
+		if _, e := Normalize(scored(change), 6); !strings.Contains(e.GetMessage(), want) {
 			t.Errorf("got %q, want %q", e.GetMessage(), want)
 		}
 	}
 	same := func(*holdfastv1.Operator) {}
-	if _, e := Normalize(scored(same), coordinator.Version5); !strings.Contains(e.GetMessage(), "Operator.elsewhere needs cluster version 6") {
+	if _, e := Normalize(scored(same), 5); !strings.Contains(e.GetMessage(), "Operator.elsewhere needs cluster version 6") {
 		t.Errorf("at version 5: %v", e)
 	}
-	if _, e := Normalize(scored(same), coordinator.Version6); e != nil {
+	if _, e := Normalize(scored(same), 6); e != nil {
 		t.Error(e)
 	}
 }
 
 func TestAttach_ComparesTypesAndNothingElse(t *testing.T) {
-	spec, e := Normalize(scored(func(*holdfastv1.Operator) {}), coordinator.Version6)
+	spec, e := Normalize(scored(func(*holdfastv1.Operator) {}), 6)
 	if e != nil {
 		t.Fatal(e)
 	}

@@ -3,7 +3,6 @@ package jobspec
 import (
 	"testing"
 
-	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -50,14 +49,14 @@ func TestNormalize_RecordsMoveFromVersion5(t *testing.T) {
 			"PARTITIONING_BROADCAST needs cluster version 5, and the cluster is at version 4 until all of its nodes are upgraded"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if _, e := Normalize(c.spec, coordinator.Version4); e.GetMessage() != c.at4 {
+			if _, e := Normalize(c.spec, 4); e.GetMessage() != c.at4 {
 				t.Errorf("at version 4\ngot  %s\nwant %s", e.GetMessage(), c.at4)
 			}
-			s, e := Normalize(c.spec, coordinator.Version5)
+			s, e := Normalize(c.spec, 5)
 			if e != nil {
 				t.Fatalf("at version 5: %v", e)
 			}
-			if again, e := Normalize(s, coordinator.Version5); e != nil || again.String() != s.String() {
+			if again, e := Normalize(s, 5); e != nil || again.String() != s.String() {
 				t.Errorf("normalizing twice changes the specification: %v", e)
 			}
 		})
@@ -66,7 +65,7 @@ func TestNormalize_RecordsMoveFromVersion5(t *testing.T) {
 
 // A client that says nothing of a partitioning says FORWARD, whatever the parallelism.
 func TestNormalize_ForwardToAnotherParallelismIsRebalanced(t *testing.T) {
-	s, e := Normalize(graph(source("a", 2), step("b", 3, input("a", forward))), coordinator.Version5)
+	s, e := Normalize(graph(source("a", 2), step("b", 3, input("a", forward))), 5)
 	if e != nil || s.Operators[1].Inputs[0].Partitioning != rebalance {
 		t.Fatalf("%v, %v", s, e)
 	}
@@ -98,13 +97,13 @@ func TestNormalize_RefusedGraphs(t *testing.T) {
 		"max parallelism below": {graph(source("a", 1), narrow), `operator "b": max parallelism 4 is not from the parallelism 8 to 32768`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, e := Normalize(c.spec, coordinator.Version5)
+			_, e := Normalize(c.spec, 5)
 			if e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_INVALID_JOB_SPEC || e.GetMessage() != c.want || e.GetMetadata()["field"] == "" {
 				t.Errorf("got  %v\nwant %s", e, c.want)
 			}
 		})
 	}
-	if _, e := Normalize(graph(source("a", 512), step("b", 512, input("a", forward)), source("c", 1), step("d", 511, input("c", hash))), coordinator.Version5); e != nil {
+	if _, e := Normalize(graph(source("a", 512), step("b", 512, input("a", forward)), source("c", 1), step("d", 511, input("c", hash))), 5); e != nil {
 		t.Errorf("a chain of 512 beside a region of 512: %v", e)
 	}
 }

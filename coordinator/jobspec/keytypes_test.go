@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -44,13 +43,13 @@ func TestKeepKeyTypes(t *testing.T) {
 }
 
 func TestNormalize_KeyTypes(t *testing.T) {
-	for version, want := range map[uint32]string{coordinator.Version3: "", coordinator.Version4: "string"} {
+	for version, want := range map[uint32]string{3: "", 4: "string"} {
 		s, e := Normalize(keyedBy("string"), version)
 		if e != nil || KeyType(s.Operators[1]) != want {
 			t.Errorf("at version %d: %q, %v", version, KeyType(s.GetOperators()[1]), e)
 		}
 	}
-	if _, e := Normalize(keyedBy("text"), coordinator.Version4); !strings.Contains(e.GetMessage(), `unknown type "text" of its keys`) {
+	if _, e := Normalize(keyedBy("text"), 4); !strings.Contains(e.GetMessage(), `unknown type "text" of its keys`) {
 		t.Errorf("got %v", e)
 	}
 }

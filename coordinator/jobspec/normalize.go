@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/jobname"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -32,25 +33,25 @@ func Normalize(in *holdfastv1.JobSpec, version uint32) (*holdfastv1.JobSpec, *ho
 		return nil, invalid("spec", "the request has no job specification")
 	}
 	s := proto.CloneOf(in)
-	if version < coordinator.Version4 {
+	if !feature.DeclaredKeyTypes.EnabledAt(version) {
 		// Clients cannot know whether the cluster knows them, and can do without.
 		dropKeyTypes(s)
 	}
-	if version < coordinator.Version6 {
+	if !feature.ManagedTopics.EnabledAt(version) {
 		for _, o := range s.Operators {
 			if o.GetSink() != nil {
 				o.Sink.Managed = false // the same
 			}
 		}
 	}
-	if version < coordinator.Version7 {
+	if !feature.WatermarkLinks.EnabledAt(version) {
 		for _, o := range s.Operators {
 			if o.GetWatermarks() != nil {
 				o.Watermarks.FollowsSink = "" // the same: time is made of the timestamps then
 			}
 		}
 	}
-	if version < coordinator.Version8 {
+	if !feature.WindowDefinitions.EnabledAt(version) {
 		dropDefinitions(s) // the same: windows and joins work as in earlier releases
 	}
 	if e := checkSince(s, version); e != nil {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/jobname"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -120,7 +121,7 @@ func normalizeInputs(o *holdfastv1.Operator, all map[string]bool, seen map[strin
 		if in.KeyType != "" {
 			keyType = in.KeyType
 		}
-		if in.Partitioning == holdfastv1.Partitioning_PARTITIONING_FORWARD && from.Parallelism != o.Parallelism && version >= coordinator.Version5 {
+		if in.Partitioning == holdfastv1.Partitioning_PARTITIONING_FORWARD && from.Parallelism != o.Parallelism && feature.Exchange.EnabledAt(version) {
 			in.Partitioning = holdfastv1.Partitioning_PARTITIONING_REBALANCE // as in Flink, where the program says nothing
 		}
 	}
@@ -136,9 +137,9 @@ func checkChains(s *holdfastv1.JobSpec, heads map[string]string, version uint32)
 			continue
 		}
 		field := fmt.Sprintf("operators[%q].inputs", o.Uid)
-		if version < coordinator.Version5 {
+		if !feature.Exchange.EnabledAt(version) {
 			if what := exchanges(o, byUID, heads); what != "" {
-				return invalid(field, fmt.Sprintf("operator %q needs records to move between subtasks, which this version does not do: %s; cluster version %d does it, and the cluster is at version %d until all of its nodes are upgraded", o.Uid, what, coordinator.Version5, version))
+				return invalid(field, fmt.Sprintf("operator %q needs records to move between subtasks, which this version does not do: %s; cluster version %d does it, and the cluster is at version %d until all of its nodes are upgraded", o.Uid, what, feature.Exchange, version))
 			}
 			continue
 		}
@@ -148,7 +149,7 @@ func checkChains(s *holdfastv1.JobSpec, heads map[string]string, version uint32)
 			}
 		}
 	}
-	if version < coordinator.Version5 {
+	if !feature.Exchange.EnabledAt(version) {
 		return nil
 	}
 	if n := coordinator.LargestRegion(s); n > coordinator.MaxRegion {

@@ -6,27 +6,27 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // since has the cluster version that a field of a specification, or a value of an enum in it, came with, by its
 // full name in the protos. All others came with version 1.
-var since = map[protoreflect.FullName]uint32{
-	"holdfast.v1.OperatorInput.key_type":            coordinator.Version4,
-	"holdfast.v1.StateDescriptor.migrates":          coordinator.Version4,
-	"holdfast.v1.OperatorStateDescriptor.migrates":  coordinator.Version4,
-	"holdfast.v1.JobSpec.record_error_action":       coordinator.Version4,
-	"holdfast.v1.Operator.auto_parallelism":         coordinator.Version6,
-	"holdfast.v1.PARTITIONING_REBALANCE":            coordinator.Version5,
-	"holdfast.v1.PARTITIONING_BROADCAST":            coordinator.Version5,
-	"holdfast.v1.Operator.elsewhere":                coordinator.Version6,
-	"holdfast.v1.Operator.new_chain":                coordinator.Version6,
-	"holdfast.v1.Operator.watermarks":               coordinator.Version6,
-	"holdfast.v1.WatermarkStrategy.alignment_group": coordinator.Version7,
-	"holdfast.v1.WatermarkStrategy.follows_sink":    coordinator.Version7,
-	"holdfast.v1.STATE_KIND_TIMERS":                 coordinator.Version6,
-	"holdfast.v1.JobSpec.strict_time":               coordinator.Version8,
+var since = map[protoreflect.FullName]feature.Feature{
+	"holdfast.v1.OperatorInput.key_type":            feature.DeclaredKeyTypes,
+	"holdfast.v1.StateDescriptor.migrates":          feature.StateMigration,
+	"holdfast.v1.OperatorStateDescriptor.migrates":  feature.StateMigration,
+	"holdfast.v1.JobSpec.record_error_action":       feature.FailedRecords,
+	"holdfast.v1.Operator.auto_parallelism":         feature.LiveRescale,
+	"holdfast.v1.PARTITIONING_REBALANCE":            feature.Exchange,
+	"holdfast.v1.PARTITIONING_BROADCAST":            feature.Exchange,
+	"holdfast.v1.Operator.elsewhere":                feature.SeparatePrograms,
+	"holdfast.v1.Operator.new_chain":                feature.SeparatePrograms,
+	"holdfast.v1.Operator.watermarks":               feature.EventTime,
+	"holdfast.v1.WatermarkStrategy.alignment_group": feature.WatermarkLinks,
+	"holdfast.v1.WatermarkStrategy.follows_sink":    feature.WatermarkLinks,
+	"holdfast.v1.STATE_KIND_TIMERS":                 feature.EventTime,
+	"holdfast.v1.JobSpec.strict_time":               feature.DataTime,
 }
 
 // discardUnknown is the cluster version from which on a job has no field that the node did not know which took its
@@ -36,7 +36,7 @@ const discardUnknown = 2
 // checkSince refuses what needs a higher cluster version than there is: nodes of an older build would not know it.
 func checkSince(s *holdfastv1.JobSpec, version uint32) (refused *holdfastv1.Error) {
 	check := func(name protoreflect.FullName) {
-		if v := since[name]; v > version && refused == nil {
+		if v := since[name].Version(); v > version && refused == nil {
 			what := strings.TrimPrefix(string(name), string(s.ProtoReflect().Descriptor().ParentFile().Package())+".")
 			refused = invalid(what, fmt.Sprintf("%s needs cluster version %d, and the cluster is at version %d until all of its nodes are upgraded", what, v, version))
 		}

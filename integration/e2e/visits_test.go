@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"google.golang.org/grpc"
 
-	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/integration/kafka"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -30,7 +29,7 @@ func visits(t *testing.T, parallelism int) {
 	harness.Until(t, "the newest cluster version", func() error {
 		return c.On(0, func(ctx context.Context, conn *grpc.ClientConn) error {
 			d, err := holdfastv1.NewClusterServiceClient(conn).Describe(ctx, &holdfastv1.ClusterServiceDescribeRequest{})
-			if err == nil && d.ClusterVersion < coordinator.Version5 {
+			if err == nil && d.ClusterVersion < 5 {
 				err = fmt.Errorf("it is %d", d.ClusterVersion)
 			}
 			return err

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/integration/harness"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/access"
@@ -97,7 +96,7 @@ func TestNode_ThatWaitsToJoinReadsNoSavepoint(t *testing.T) {
 
 func TestSetRules_WaitsForTheUpgradeOfAllNodes(t *testing.T) {
 	t.Parallel()
-	most := uint64(coordinator.Version6)
+	most := uint64(6)
 	r := newRig(t, 1, func(_ harness.Node, cfg *daemon.Config) { cfg.MaxClusterVersion = most })
 	r.admin().refused(t, codes.FailedPrecondition, "rules need cluster version 7, and the cluster is at version 6", setRules, change(0, false, grant("client", access.Administer, "*")))
 	most = 0

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
@@ -109,11 +110,11 @@ func (s *service) SetRules(ctx context.Context, r *holdfastv1.SetRulesRequest) (
 // checkVersion refuses rules while a node might not know them, and so would let everybody in.
 func (s *service) checkVersion(ctx context.Context) *holdfastv1.Error {
 	v, e := s.g.cfg.ClusterVersion(ctx)
-	if e != nil || v >= coordinator.Version7 {
+	if e != nil || feature.AccessRules.EnabledAt(v) {
 		return e
 	}
 	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
-		fmt.Sprintf("rules need cluster version %d, and the cluster is at version %d until all of its nodes are upgraded", coordinator.Version7, v))
+		fmt.Sprintf("rules need cluster version %d, and the cluster is at version %d until all of its nodes are upgraded", feature.AccessRules, v))
 }
 
 // locksOut says why rules are refused that are valid, "" if they are not.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore"
@@ -17,9 +18,9 @@ import (
 
 // AddAgent makes an agent a member, on the leader.
 func (s *Services) AddAgent(ctx context.Context, r *internalv1.JoinRequest) error {
-	if v := s.node.ClusterVersion(); v < coordinator.Version6 {
+	if v := s.node.ClusterVersion(); !feature.Agents.EnabledAt(v) {
 		return failure.Status(refuse(holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED, r.NodeId,
-			fmt.Sprintf("agents need cluster version %d, and the cluster is at %d: it rises when all nodes with a vote run this release", coordinator.Version6, v)))
+			fmt.Sprintf("agents need cluster version %d, and the cluster is at %d: it rises when all nodes with a vote run this release", feature.Agents, v)))
 	}
 	c := &clusterService{s: s}
 	if err := s.node.AddAgent(ctx, r.NodeId, r.Name, r.PeerAddress, c.nameOf); err != nil {

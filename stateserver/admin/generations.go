@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -28,7 +29,7 @@ const maxCompared = 5
 // differs from that, and whether it can continue with what that has.
 func (j *jobService) submitVersion(ctx context.Context, c *internalv1.SubmitJob, r *holdfastv1.SubmitRequest) (*internalv1.CommandResult, error) {
 	command := &internalv1.Command{Command: &internalv1.Command_SubmitJob{SubmitJob: c}}
-	if c.SpecVersion < coordinator.Version4 {
+	if !feature.TakeOver.EnabledAt(c.SpecVersion) {
 		return j.propose(ctx, command)
 	}
 	c.Release, c.ReplacesGeneration, c.Fresh, c.DroppedStates = r.Release, r.ReplacesGeneration, r.Fresh, r.DroppedStates

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -12,7 +13,7 @@ import (
 // A release that the job already has keeps its setting. Otherwise its processes would count as a new version
 // when they reconnect after an upgrade of the nodes or of the client library.
 func incrementalByDefault(m *coordinator.Machine, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest) bool {
-	if m.ClusterVersion() < coordinator.Version8 {
+	if !m.Has(feature.IncrementalFiles) {
 		return false // as nodes of the release before decide
 	}
 	backend := spec.GetStateBackend().GetName()

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -174,7 +175,7 @@ func settleSpec(m *coordinator.Machine, spec *holdfastv1.JobSpec, r *holdfastv1.
 	}
 	jobspec.DropUnrestored(spec, was, r.DroppedStates)
 	jobspec.KeepKeyTypes(spec, before, m.KeyTypesOf(id))
-	if m.ClusterVersion() >= coordinator.Version6 && alive && !r.Fresh {
+	if m.Has(feature.LiveRescale) && alive && !r.Fresh {
 		e = jobspec.KeepMaxParallelism(spec, r.Spec, before)
 	}
 	if alive && d.GetSummary().GetRelease() == r.Release {
@@ -203,7 +204,7 @@ func ignoredStarts(before, spec *holdfastv1.JobSpec) (warnings []string) {
 // which has the operators was, else of the last job of the name. While hosts of earlier builds take submissions, too, which
 // would not do the same, nothing is said.
 func (j *jobService) settlePartitioners(ctx context.Context, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, version uint32, was []*holdfastv1.Operator) ([]string, error) {
-	if version < coordinator.Version3 || !slices.ContainsFunc(spec.Operators, func(o *holdfastv1.Operator) bool { return o.Sink.GetConnector() == coordinator.KafkaConnector }) {
+	if !feature.SinkPartitioners.EnabledAt(version) || !slices.ContainsFunc(spec.Operators, func(o *holdfastv1.Operator) bool { return o.Sink.GetConnector() == coordinator.KafkaConnector }) {
 		return nil, nil
 	}
 	last, err := j.ofLeader(ctx, spec.Name)
@@ -272,7 +273,7 @@ func (j *jobService) Cancel(ctx context.Context, r *holdfastv1.CancelRequest) (*
 	}
 	res, err := j.propose(ctx, &internalv1.Command{Command: &internalv1.Command_CancelJob{CancelJob: &internalv1.CancelJob{
 		JobId: id, RequestId: request, TimeMs: j.s.node.Now().UnixMilli(), Purge: r.Purge || j.s.cfg.KeepState <= 0,
-		ByName: id != r.Job && j.s.node.ClusterVersion() >= coordinator.Version8,
+		ByName: id != r.Job && feature.CancelByName.EnabledAt(j.s.node.ClusterVersion()),
 	}}})
 	if err != nil {
 		return nil, err

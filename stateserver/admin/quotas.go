@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
@@ -28,9 +29,9 @@ func (c *clusterService) SetQuota(ctx context.Context, r *holdfastv1.SetQuotaReq
 		return nil, failure.InvalidRequest("quota.subject", err.Error())
 	}
 	version, e := c.s.SettledVersion(ctx)
-	if e == nil && version < coordinator.Version8 {
+	if e == nil && !feature.Quotas.EnabledAt(version) {
 		e = coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
-			fmt.Sprintf("quotas need cluster version %d, and the cluster is at version %d until all of its nodes are upgraded", coordinator.Version8, version))
+			fmt.Sprintf("quotas need cluster version %d, and the cluster is at version %d until all of its nodes are upgraded", feature.Quotas, version))
 	}
 	if e != nil {
 		return nil, failure.Status(e)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -19,9 +20,9 @@ func (j *jobService) Rescale(ctx context.Context, r *holdfastv1.RescaleRequest) 
 	if err != nil {
 		return nil, err
 	}
-	if v := j.s.node.ClusterVersion(); v < coordinator.Version6 {
+	if v := j.s.node.ClusterVersion(); !feature.LiveRescale.EnabledAt(v) {
 		return nil, failure.Status(coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
-			fmt.Sprintf("a job is rescaled from cluster version %d on, and the cluster is at version %d until all of its nodes are upgraded", coordinator.Version6, v)))
+			fmt.Sprintf("a job is rescaled from cluster version %d on, and the cluster is at version %d until all of its nodes are upgraded", feature.LiveRescale, v)))
 	}
 	for i := 1; ; i++ {
 		c, out, e := j.planRescale(r)

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore"
@@ -63,7 +64,7 @@ func (s *Services) restore(ctx context.Context, spec *holdfastv1.JobSpec, from *
 	for _, o := range m.Operators {
 		was, seen[o.Operator.Uid] = append(was, o.Operator), o.KeyType
 	}
-	if s.node.ClusterVersion() >= coordinator.Version6 {
+	if feature.RecordedKeyTypes.EnabledAt(s.node.ClusterVersion()) {
 		out.KeyTypes = coordinator.RestoredKeyTypes(was, spec.Operators, seen)
 	}
 	for _, o := range spec.Operators {
@@ -89,12 +90,12 @@ func restoreProgress(to *internalv1.Restore, o *holdfastv1.OperatorSnapshot, eve
 	uid := o.GetOperator().GetUid()
 	if at := o.GetWatermarkMs(); at != 0 && eventTime {
 		t := &internalv1.RestoredTime{OperatorUid: uid, WatermarkMs: at}
-		if cluster >= coordinator.Version8 {
+		if feature.DataTime.EnabledAt(cluster) {
 			t.DataTimeMs, t.Reached = o.DataTimeMs, o.Reached
 		}
 		to.Times = append(to.Times, t)
 	}
-	if o == nil || cluster < coordinator.Version8 {
+	if o == nil || !feature.DataTime.EnabledAt(cluster) {
 		return
 	}
 	if o.Totals != nil {

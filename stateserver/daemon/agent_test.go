@@ -44,7 +44,7 @@ func (l *lines) String() string {
 func startVoter(t *testing.T, change func(*Config)) *Daemon {
 	t.Helper()
 	d := startNode(t, change)
-	await.Until(t, agentLimit, "the cluster version for agents", func() bool { return d.store.ClusterVersion() >= coordinator.Version6 })
+	await.Until(t, agentLimit, "the cluster version for agents", func() bool { return d.store.ClusterVersion() >= 6 })
 	return d
 }
 

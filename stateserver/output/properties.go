@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
@@ -159,8 +160,8 @@ func CheckSink(k *holdfastv1.SinkSpec, version uint32) (without []string, err er
 			}
 		}
 	}
-	if k.Properties[partitionerProperty] != "" && version < coordinator.Version3 {
-		problems = append(problems, fmt.Errorf("partitioner needs cluster version %d with exactly-once output, and the cluster is at version %d until all of its nodes are upgraded", coordinator.Version3, version))
+	if k.Properties[partitionerProperty] != "" && !feature.SinkPartitioners.EnabledAt(version) {
+		problems = append(problems, fmt.Errorf("partitioner needs cluster version %d with exactly-once output, and the cluster is at version %d until all of its nodes are upgraded", feature.SinkPartitioners, version))
 	}
 	if len(without) > 0 {
 		k.Properties = maps.Clone(k.Properties)

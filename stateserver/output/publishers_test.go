@@ -8,7 +8,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -71,10 +70,10 @@ func TestCheckSinkProperties(t *testing.T) {
 		return &holdfastv1.JobSpec{Operators: []*holdfastv1.Operator{{Uid: "out", Sink: &holdfastv1.SinkSpec{DeliveryGuarantee: guarantee, Properties: props}}}}
 	}
 	good := map[string]string{"bootstrap.servers": "b:9092", "client.id": "${env:HOLDFAST_SECRET_P}"}
-	if _, e := CheckProperties(spec(exactly, good), coordinator.Version3); e != nil {
+	if _, e := CheckProperties(spec(exactly, good), 3); e != nil {
 		t.Errorf("%v: %v", good, e)
 	}
-	if _, e := CheckProperties(spec(atLeast, map[string]string{"queue.buffering.max.ms": "5"}), coordinator.Version3); e != nil {
+	if _, e := CheckProperties(spec(atLeast, map[string]string{"queue.buffering.max.ms": "5"}), 3); e != nil {
 		t.Errorf("a property that the client knows: %v", e)
 	}
 	for name, bad := range map[string]map[string]string{
@@ -82,7 +81,7 @@ func TestCheckSinkProperties(t *testing.T) {
 		"unknown name":   {"bootstrap.servers": "b:9092", "no.such.property": "1"},
 		"other variable": {"bootstrap.servers": "${env:PATH}"},
 	} {
-		_, e := CheckProperties(spec(exactly, bad), coordinator.Version3)
+		_, e := CheckProperties(spec(exactly, bad), 3)
 		if e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_INVALID_JOB_SPEC || !strings.Contains(e.GetMessage(), `sink "out"`) {
 			t.Errorf("%s: %v", name, e)
 		}
@@ -99,12 +98,12 @@ func TestCheckSinkProperties_AllAtOnce(t *testing.T) {
 	spec := &holdfastv1.JobSpec{Operators: []*holdfastv1.Operator{
 		sinkOf("a", map[string]string{"linger.ms": "5", "retries": "3"}), sinkOf("b", map[string]string{"partitioner": "murmur2"}),
 	}}
-	warnings, e := CheckProperties(spec, coordinator.Version3)
+	warnings, e := CheckProperties(spec, 3)
 	if e != nil || len(warnings) != 1 || !strings.HasPrefix(warnings[0], `sink "a": linger.ms, retries: without effect`) || len(spec.Operators[0].Sink.Properties) != 1 {
 		t.Errorf("warnings %q, %v, %v", warnings, e, spec)
 	}
 	spec.Operators[0].Sink.Properties["acks"] = "1"
-	_, e = CheckProperties(spec, coordinator.Version2)
+	_, e = CheckProperties(spec, 2)
 	if m := e.GetMessage(); !strings.Contains(m, `sink "a": acks = "1"`) || !strings.Contains(m, `; sink "b": partitioner needs cluster version 3`) {
 		t.Errorf("the error is %v", e)
 	}

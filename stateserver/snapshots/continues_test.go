@@ -6,7 +6,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -43,7 +42,7 @@ func TestCheckContinues(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			next := proto.CloneOf(running)
 			c.change(next)
-			e := CheckContinues(running, next, nil, coordinator.Version4)
+			e := CheckContinues(running, next, nil, 4)
 			if e.GetReason() != c.reason {
 				t.Fatalf("it gave %v", e)
 			}
@@ -53,7 +52,7 @@ func TestCheckContinues(t *testing.T) {
 			if !strings.Contains(e.Message, "HOLDFAST_DROP_STATES="+c.drop) {
 				t.Errorf("the message does not say how that is allowed: %s", e.Message)
 			}
-			if e := CheckContinues(running, next, []string{c.drop}, coordinator.Version4); e != nil {
+			if e := CheckContinues(running, next, []string{c.drop}, 4); e != nil {
 				t.Errorf("with %s it is refused, too: %v", c.drop, e)
 			}
 		})

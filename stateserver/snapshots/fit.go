@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
@@ -80,7 +81,7 @@ func checkOperatorStates(old *holdfastv1.OperatorSnapshot, now *holdfastv1.Opera
 		switch {
 		case i >= 0:
 			e := jobspec.CheckOperatorStateRestorable(now.Uid, d, now.OperatorStates[i])
-			if e == nil && cluster < coordinator.Version4 && newEvolution(operatorLayout(d), operatorLayout(now.OperatorStates[i]), 0, 0) != nil {
+			if e == nil && !feature.StateMigration.EnabledAt(cluster) && newEvolution(operatorLayout(d), operatorLayout(now.OperatorStates[i]), 0, 0) != nil {
 				e = tooEarly("operator state", now.Uid, d.GetName())
 			}
 			if e != nil {
@@ -120,7 +121,7 @@ func checkOperator(old *holdfastv1.OperatorSnapshot, now *holdfastv1.Operator, a
 		case i >= 0 && jobspec.IgnoresValues(old.Operator, now, d.GetName()):
 		case i >= 0:
 			e := jobspec.CheckRestorable(uid, d, now.States[i])
-			if e == nil && cluster < coordinator.Version4 && NewEvolution(d, now.States[i], 0, 0) != nil {
+			if e == nil && !feature.StateMigration.EnabledAt(cluster) && NewEvolution(d, now.States[i], 0, 0) != nil {
 				e = tooEarly("state", uid, d.GetName())
 			}
 			if e != nil {
@@ -142,7 +143,7 @@ func checkOperator(old *holdfastv1.OperatorSnapshot, now *holdfastv1.Operator, a
 func checkKeyGroups(old, now *holdfastv1.Operator, wasByPartition, isByPartition bool, cluster uint32) *holdfastv1.Error {
 	what := ""
 	switch {
-	case wasByPartition && !isByPartition && cluster < coordinator.Version3:
+	case wasByPartition && !isByPartition && !feature.LeavePartitioning.EnabledAt(cluster):
 		what = "is partitioned by the partition of the source (co-partitioned) in the snapshot, and by the hash of the key in the job, which needs this release on every node"
 	case wasByPartition:
 		return nil

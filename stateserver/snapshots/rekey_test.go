@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore"
@@ -197,7 +196,7 @@ func TestCheckFits_KeyGroups(t *testing.T) {
 	}
 	defer r.Close()
 	const incompatible = holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE
-	if e := r.CheckFits(w.snap.Spec, false, coordinator.Version3); e != nil {
+	if e := r.CheckFits(w.snap.Spec, false, 3); e != nil {
 		t.Errorf("the same job: %v", e)
 	}
 	another := &holdfastv1.Operator{Uid: "another", Inputs: w.snap.Spec.Operators[1].Inputs} // which the snapshot does not have
@@ -208,10 +207,10 @@ func TestCheckFits_KeyGroups(t *testing.T) {
 	for _, o := range w.snap.Spec.Operators[1:] {
 		o.Inputs[0].Partitioning = holdfastv1.Partitioning_PARTITIONING_HASH
 	}
-	if e := r.CheckFits(w.snap.Spec, false, coordinator.Version2); e.GetReason() != incompatible {
+	if e := r.CheckFits(w.snap.Spec, false, 2); e.GetReason() != incompatible {
 		t.Errorf("with nodes that cannot do it: %v", e)
 	}
-	if e := r.CheckFits(w.snap.Spec, false, coordinator.Version3); e != nil {
+	if e := r.CheckFits(w.snap.Spec, false, 3); e != nil {
 		t.Errorf("with KeyBy: %v", e)
 	}
 	if n := r.Partitions(w.snap.Spec, "source"); n != 0 {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/exchange"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
@@ -98,7 +99,7 @@ func (x *session) mayCut(p *coordinator.PendingView) bool {
 // firstBarrier is when the first barrier of a checkpoint came from another subtask; zero: none did, or the log may not say so yet. The
 // caller holds mu.
 func (x *session) firstBarrier(checkpoint uint64) time.Time {
-	if e := x.hold.edges; e != nil && e.inputs && x.node.ClusterVersion() >= coordinator.Version6 {
+	if e := x.hold.edges; e != nil && e.inputs && feature.LiveRescale.EnabledAt(x.node.ClusterVersion()) {
 		return e.port.FirstBarrier(checkpoint)
 	}
 	return time.Time{}

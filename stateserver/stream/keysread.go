@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	"github.com/holdfast-io/holdfast/keyedstate/byentry"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -112,7 +112,7 @@ const wholeBytes = 3 << 20
 
 // divides tells whether large lists and maps may be kept by entry for this client.
 func (x *session) divides() bool {
-	return x.hello.AcceptsDivided && x.node.ClusterVersion() >= coordinator.Version6
+	return x.hello.AcceptsDivided && feature.StateByEntry.EnabledAt(x.node.ClusterVersion())
 }
 
 func badGet(g *holdfastv1.Get, err error) *holdfastv1.Error {

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -122,7 +123,7 @@ func (x *session) totals(reported []*holdfastv1.OperatorTotals) []*holdfastv1.Op
 	if t := x.hold.time; t != nil {
 		reported = slices.Concat(reported, t.room.notice)
 	}
-	if len(reported) == 0 || x.node.ClusterVersion() < coordinator.Version8 {
+	if len(reported) == 0 || !feature.OperatorTotals.EnabledAt(x.node.ClusterVersion()) {
 		return nil
 	}
 	var chain []string

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/crashpoint"
 	"github.com/holdfast-io/holdfast/internal/version"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
@@ -114,7 +115,7 @@ func (x *session) onReady(f *holdfastv1.CheckpointReady) {
 		x.fail(e)
 		return
 	}
-	if x.node.ClusterVersion() < coordinator.Version6 {
+	if !feature.RecordedKeyTypes.EnabledAt(x.node.ClusterVersion()) {
 		f.KeyTypes = nil
 	}
 	f.Totals = x.totals(f.Totals)
@@ -206,7 +207,7 @@ func failedRecord(f *holdfastv1.Failed, version uint32) *holdfastv1.RecordPlace 
 	m := f.Error.GetMetadata()
 	partition, err := strconv.ParseUint(m["partition"], 10, 32)
 	offset, err2 := strconv.ParseInt(m["offset"], 10, 64)
-	if f.FailureClass != holdfastv1.FailureClass_FAILURE_CLASS_USER || m["topic"] == "" || err != nil || err2 != nil || m["source"] != "" && version < coordinator.Version6 {
+	if f.FailureClass != holdfastv1.FailureClass_FAILURE_CLASS_USER || m["topic"] == "" || err != nil || err2 != nil || m["source"] != "" && !feature.FatalAfterEdges.EnabledAt(version) {
 		return nil
 	}
 	return &holdfastv1.RecordPlace{Topic: m["topic"], Partition: uint32(partition), Offset: offset, OperatorUid: m["source"]}
@@ -232,7 +233,7 @@ func (x *session) onSplitsFound(f *holdfastv1.SplitsFound) {
 		f = &holdfastv1.SplitsFound{OperatorUid: f.OperatorUid, Error: failure.TooLarge(fmt.Sprintf(
 			"the splits of source %q take %d bytes, at most %d are allowed; read fewer partitions", f.OperatorUid, n, raftstore.MaxPayload-link.CommandOverheadBytes))}
 	}
-	if x.node.ClusterVersion() < coordinator.Version8 {
+	if !feature.ManagedTopicIDs.EnabledAt(x.node.ClusterVersion()) {
 		f.CreatedTopics = nil
 	}
 	x.submit(&internalv1.Command{Command: &internalv1.Command_RecordSplits{RecordSplits: &internalv1.RecordSplits{
