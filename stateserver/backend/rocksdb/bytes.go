@@ -71,13 +71,7 @@ func (s *State) measureTables(state uint32) (amount, error) {
 	if err != nil || w.ended {
 		return w.live, err
 	}
-	t, err := s.inTables(state)
-	if err != nil {
-		return amount{}, err
-	}
-	groups := wholeState(state, true)
-	groups.UpperBound = appendKey(nil, state, w.group, nil)
-	sample, err := walk(s.db, groups, sampleLimit)
+	t, sample, err := s.sampleTables(state, w.group)
 	if err != nil {
 		return amount{}, err
 	}
@@ -91,6 +85,26 @@ func (s *State) measureTables(state uint32) (amount, error) {
 		size = amount{t.values - t.deletes, int64(each * float64(t.values-t.deletes))}
 	}
 	return amount{max(size.entries, w.live.entries), max(size.bytes, w.live.bytes)}, nil
+}
+
+// sampleTables returns the totals of a state's tables, and a walk through its key groups below end.
+// A compaction between the two would make the share of live bytes wrong, so both are then taken again.
+func (s *State) sampleTables(state, end uint32) (totals tally, sample walked, err error) {
+	groups := wholeState(state, true)
+	groups.UpperBound = appendKey(nil, state, end, nil)
+	if totals, err = s.inTables(state); err != nil {
+		return totals, sample, err
+	}
+	for range listAgain {
+		before := totals
+		if sample, err = walk(s.db, groups, sampleLimit); err != nil {
+			break
+		}
+		if totals, err = s.inTables(state); err != nil || totals == before {
+			break
+		}
+	}
+	return totals, sample, err
 }
 
 // walked is what a walk has found.

@@ -34,7 +34,7 @@ type tableCache struct {
 	reads  int                // tables that were read so far
 }
 
-// listAgain is how often the tables are listed again because a compaction removed one before it was read.
+// listAgain is how often the tables are listed again because a compaction changed them while they were read.
 const listAgain = 20
 
 // inTables adds up what the tables of the tree hold of a state.
