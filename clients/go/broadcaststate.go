@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/holdfast-io/holdfast/clients/go/internal/statecodec"
+	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )

@@ -8,8 +8,8 @@ import (
 	"math"
 	"unicode/utf8"
 
-	"github.com/holdfast-io/holdfast/clients/go/internal/statecodec"
 	"github.com/holdfast-io/holdfast/internal/engine/edgecodec"
+	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/holdfast-io/holdfast/clients/go/internal/statecodec"
 	"github.com/holdfast-io/holdfast/internal/engine/hosted"
+	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"

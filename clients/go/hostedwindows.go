@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/holdfast-io/holdfast/clients/go/internal/statecodec"
 	"github.com/holdfast-io/holdfast/internal/engine/hosted"
+	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )

@@ -1,12 +1,13 @@
 package holdfast
 
 import (
-	"github.com/holdfast-io/holdfast/clients/go/internal/statecodec"
+	stored "github.com/holdfast-io/holdfast/clients/go/internal/statecodec"
+	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // Migration converts the values of an older version of the type of a state to T. MigrateFrom makes it.
-type Migration[T any] = statecodec.Migration[T]
+type Migration[T any] = stored.Migration[T]
 
 // MigrateFrom converts values that were written as version of the type of a state, which was Old then; 0 is the version of
 // a state that declares none. They are converted whenever they are read, and stay as they are until they are written. So

@@ -7,9 +7,9 @@ import (
 	"os"
 	"reflect"
 
-	"github.com/holdfast-io/holdfast/clients/go/internal/statecodec"
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 

@@ -3,7 +3,7 @@ package holdfast
 import (
 	"encoding/binary"
 
-	"github.com/holdfast-io/holdfast/clients/go/internal/statecodec"
+	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 )
 
 // contents is what is kept of the values in a window, and what it makes of them in the end.

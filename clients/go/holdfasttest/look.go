@@ -2,7 +2,7 @@ package holdfasttest
 
 import (
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
-	"github.com/holdfast-io/holdfast/clients/go/internal/statecodec"
+	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 

@@ -11,7 +11,8 @@ import (
 	"google.golang.org/grpc"
 
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
-	"github.com/holdfast-io/holdfast/clients/go/internal/statecodec"
+	stored "github.com/holdfast-io/holdfast/clients/go/internal/statecodec"
+	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -133,7 +134,7 @@ func (d *Draft) Close() error {
 type Writer[K holdfast.Key, T any] struct {
 	batch
 	keys  keys[K]
-	state statecodec.State[T]
+	state stored.State[T]
 }
 
 // Write begins a state of an operator, as d declares it. What the operator had of this name is not kept.
@@ -186,7 +187,7 @@ type MapWriter[K, MK holdfast.Key, V any] struct {
 	batch
 	keys    keys[K]
 	mapKeys keys[MK]
-	state   statecodec.MapState[MK, V]
+	state   stored.MapState[MK, V]
 }
 
 // WriteMap is Write for a state that keeps maps.
