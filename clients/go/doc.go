@@ -1,21 +1,65 @@
-// Package holdfast is the Go client of Holdfast: stateful stream processing with
-// checkpoints, in an ordinary process.
+// Package holdfast is the Go client of Holdfast: stateful stream processing with checkpoints, in an ordinary process.
 //
-// A program builds a job from an environment and executes it:
+// A program builds a job and executes it. This job counts words, and its counts survive any crash:
 //
 //	env := holdfast.GetExecutionEnvironment()
-//	env.EnableCheckpointing(time.Second, holdfast.ExactlyOnce)
-//	records := holdfast.FromSource(env, "kafka-source", source, holdfast.SimpleStringSchema)
-//	keyed := holdfast.KeyBy(records, func(string) int64 { return 1 })
-//	holdfast.FlatMap(keyed, "stateful-mapper", &StatefulMapper{}).Print()
-//	err := env.Execute(ctx, "CheckpointExample")
+//	env.EnableCheckpointing(time.Second)
+//	words := holdfast.FromSource(env, "words", source, holdfast.SimpleStringSchema)
+//	byWord := holdfast.KeyBy(words, func(word string) string { return word })
+//	holdfast.MapWithState(byWord, "count", func(word string, count *int64) (string, error) {
+//		*count++
+//		return fmt.Sprint(word, " ", *count), nil
+//	}).Print()
+//	err := env.Execute(ctx, "word-count")
 //
-// With SetParallelism, or HOLDFAST_PARALLELISM, each operator has several subtasks, and the values behind KeyBy go to the subtask
-// that has the state of their key.
+// Names follow Apache Flink. Every operator has a uid, such as "count", under which its state is found again after a restart or an upgrade.
 //
-// Within a chain values are passed as Go passes them: a struct is copied, but what its pointers, slices and maps refer to is shared with the
-// next function and with other branches. So do not change a value after it was emitted, and copy one before changing it in a stream that
-// branches. State, windows and joins keep serialized copies.
+// # Jobs
 //
-// Names are Flink's. The protocol that it speaks is docs/protocol.md.
+// [GetExecutionEnvironment] returns the [StreamExecutionEnvironment] that holds a job's settings: checkpoints, parallelism, [StateBackend] and
+// [RestartStrategy]. [WithRestore] starts a job from a savepoint.
+//
+// # Sources and sinks
+//
+// [FromSource] reads records with a [Deserializer], and [SinkTo] writes them with a [Serializer]. The packages kafka, file and datagen have
+// connectors; the packages source and sink have the interfaces for your own.
+//
+// # Operators
+//
+//   - One input: [Map], [Filter], [FlatMap]; after [KeyBy] also [MapWithState], [FlatMapWithState], [Process] and [ProcessBatch].
+//   - Several inputs: [Union], [CoFlatMap], [CoProcess], [BroadcastProcess].
+//   - Several outputs: [SideOutput] emits to an [OutputTag], and [GetSideOutput] returns that stream.
+//   - Partitioning: [KeyBy], [Rebalance], [Broadcast], [PartitionCustom].
+//
+// An operator takes a function as an interface value. [MapFunc], [ProcessFunc] and the other adapters turn a plain function into one.
+//
+// # State
+//
+// A function that needs more than [MapWithState] is a struct with an Open method ([RichFunction]), where it declares its states.
+//
+//   - For each key: [GetState], [GetListState], [GetMapState], [GetReducingState], [GetAggregatingState]. [StateTTLConfig] lets entries expire.
+//   - For each subtask: [GetOperatorListState], [GetUnionListState], [GetBroadcastState].
+//
+// [MigrateFrom] converts state that an older version of the program wrote. The package savepoint reads and writes state outside a job.
+//
+// # Time, windows and joins
+//
+// [AssignTimestampsAndWatermarks] gives values their event time. [Window] groups them by a [WindowAssigner], and [ReduceWindow],
+// [AggregateWindow] or [ProcessWindow] computes the result of each window. The joins are [IntervalJoin], [WindowJoin], [TableJoin] and
+// [TableJoinAsOf]. A [TimerFunction] sets its own timers through the [TimerService].
+//
+// # Errors
+//
+// When a function returns an error, the job restarts from its last checkpoint. A [RecordErrorAction] can instead [Retry] the record,
+// [Skip] it, or send it to a [DeadLetterTopic].
+//
+// # Tests
+//
+// The package holdfasttest runs operators without a cluster. The examples on this page use it, and need no cluster either.
+//
+// # Sharing values
+//
+// Within a chain of operators, values are passed as Go passes them: a struct is copied, but the data behind its pointers, slices and maps is shared
+// with the next function and with other branches. So do not change a value after you have emitted it, and copy a value before you change it in a
+// stream that branches. State, windows and joins keep serialized copies.
 package holdfast

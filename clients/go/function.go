@@ -1,6 +1,7 @@
 package holdfast
 
 import (
+	"context"
 	"log/slog"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
@@ -69,26 +70,12 @@ type RuntimeContext interface {
 	// Attempt rises with each new attempt. It is 0 in the Open of Execute.
 	Attempt() uint64
 	Logger() *slog.Logger
+	// Context returns the context to pass to calls of other services. It is cancelled when the attempt ends, for example
+	// because the job was cancelled or the process is stopping. The current record is then not counted as failed: the next
+	// attempt processes it again.
+	Context() context.Context
 	// TimerService is for functions that need the time, or timers. Where one asks for it event time goes through the job.
 	TimerService() *TimerService
 
 	operator() *operatorContext
 }
-
-// MapFunc makes a MapFunction of a plain function.
-type MapFunc[IN, OUT any] func(value IN) (OUT, error)
-
-// Map implements MapFunction.
-func (f MapFunc[IN, OUT]) Map(value IN) (OUT, error) { return f(value) }
-
-// FlatMapFunc makes a FlatMapFunction of a plain function.
-type FlatMapFunc[IN, OUT any] func(value IN, out Collector[OUT]) error
-
-// FlatMap implements FlatMapFunction.
-func (f FlatMapFunc[IN, OUT]) FlatMap(value IN, out Collector[OUT]) error { return f(value, out) }
-
-// FilterFunc makes a FilterFunction of a plain function.
-type FilterFunc[T any] func(value T) (bool, error)
-
-// Filter implements FilterFunction.
-func (f FilterFunc[T]) Filter(value T) (bool, error) { return f(value) }

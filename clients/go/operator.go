@@ -1,6 +1,7 @@
 package holdfast
 
 import (
+	"context"
 	"log/slog"
 	"reflect"
 	"slices"
@@ -81,6 +82,13 @@ func (op *operatorContext) Parallelism() int {
 		return 1
 	}
 	return op.rt.Parallelism()
+}
+
+func (op *operatorContext) Context() context.Context {
+	if op.rt == nil {
+		return context.Background()
+	}
+	return op.rt.Context()
 }
 
 func (op *operatorContext) Attempt() uint64 {

@@ -92,6 +92,7 @@ type attempt struct {
 	// stopped is why a record in hand cannot end as it should.
 	stopped error
 	ctx     context.Context
+	user    userContext
 	records Run // those in hand
 	// processed counts records since the attempt began.
 	processed uint64
@@ -134,6 +135,7 @@ func newAttempt(s *Slot, as *assignment) *attempt {
 			MaxBytes: s.cfg.WorkingCopyBytes, CoPartitioned: as.assign.GetCoPartitioned(),
 		}),
 	}
+	a.user.assigned = as.ctx
 	a.reports = as.assign.GetReportRecords()
 	a.dirtyBytes = s.cfg.DirtyBytes
 	a.log = s.log.With("operator", as.assign.GetOperatorUid(), "subtask", as.assign.GetSubtaskIndex(), "attempt", a.id)
@@ -209,6 +211,9 @@ func (a *attempt) guarded(ctx context.Context) (err error) {
 	a.task, err = a.slot.cfg.Program.NewTask(&Runtime{a})
 	a.userCode = false
 	a.restored = nil // the task has it
+	if a.noteCancellation(); a.stopped != nil {
+		return a.stopped
+	}
 	if err != nil {
 		return userFailure(err)
 	}
@@ -236,6 +241,7 @@ func (a *attempt) guarded(ctx context.Context) (err error) {
 // nothing that it still reads is looked at.
 func (a *attempt) stop() {
 	a.slot.session.progress.end()
+	a.user.release()
 	if a.poller != nil {
 		a.poller.cancel()
 	}

@@ -1,6 +1,7 @@
 package slot
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,7 +20,9 @@ type event struct {
 	restored []*holdfastv1.OperatorState
 	// inputs gets what other subtasks send to the attempt of an Assign.
 	inputs *inputs
-	fatal  error
+	// assigned is set by the inbox for an Assign. It is done as soon as an event arrives that ends that attempt.
+	assigned context.Context
+	fatal    error
 	// lost: the stream is gone, and with it the attempt that was held on it.
 	lost bool
 }
@@ -38,10 +41,12 @@ type inbox struct {
 	stuck    chan struct{}
 	patience time.Duration
 	waiting  *time.Timer
+	// unassign cancels the context of the newest Assign.
+	unassign context.CancelFunc
 }
 
 func newInbox() *inbox {
-	return &inbox{wake: make(chan struct{}, 1), stuck: make(chan struct{}), patience: stuckAfter}
+	return &inbox{wake: make(chan struct{}, 1), stuck: make(chan struct{}), patience: stuckAfter, unassign: func() {}}
 }
 
 // stuckAfter is how long user code may take after its attempt has ended.
@@ -49,6 +54,12 @@ const stuckAfter = 10 * time.Second
 
 func (b *inbox) put(e event) {
 	b.mu.Lock()
+	if e.endsAttempt() || e.fatal != nil {
+		b.unassign()
+	}
+	if e.msg.GetAssign() != nil {
+		e.assigned, b.unassign = context.WithCancel(context.Background())
+	}
 	b.events = append(b.events, e)
 	if e.endsAttempt() && b.waiting == nil {
 		b.waiting = time.AfterFunc(b.patience, func() { close(b.stuck) })

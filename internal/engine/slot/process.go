@@ -202,6 +202,7 @@ func (a *attempt) collect(b *source.Batch, from int) (int, error) {
 		err = a.task.LookUp()
 	}
 	a.userCode, a.inRecords = false, false
+	a.noteCancellation()
 	if a.stopped != nil {
 		return 0, a.stopped
 	}
@@ -216,6 +217,7 @@ func (a *attempt) process(b *source.Batch, from, i int) (next int, err error) {
 	a.userCode, a.inRecords = true, true
 	n, err := a.task.Process(i - from)
 	a.userCode, a.inRecords = false, false
+	a.noteCancellation()
 	switch {
 	case a.stopped != nil:
 		return i, a.stopped

@@ -40,6 +40,7 @@ type moved struct{ from, key, value string }
 // RecordError makes one of the i-th record in hand; below 0: nobody knows of which. Where the record is of another subtask it shows
 // what the function of ShowRecords returns.
 func (rt *Runtime) RecordError(i int, operator string, err error, stack string) *RecordError {
+	rt.a.noteCancellation()
 	e := &RecordError{Operator: operator, Err: err, Stack: stack}
 	if i < 0 {
 		return e

@@ -249,6 +249,7 @@ type rig struct {
 
 	mu    sync.Mutex
 	hooks map[string]func() error
+	rt    *Runtime // of the newest task, for hooks
 	out   strings.Builder
 
 	// sink is of the task's output, if it has one; waits is its Output.Waits.
@@ -263,6 +264,7 @@ func (r *rig) NewTask(rt *Runtime) (Task, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.rt = rt
 	c := &countTask{rig: r, rt: rt, table: table, out: Output{W: r}}
 	if b := rt.OperatorState("counter", "seen"); len(b) > 0 {
 		c.seen = number(string(b))

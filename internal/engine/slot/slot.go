@@ -131,6 +131,7 @@ type assignment struct {
 	assign   *holdfastv1.Assign
 	restored []*holdfastv1.OperatorState
 	inputs   *inputs
+	ctx      context.Context
 }
 
 type failedAttempt struct {
@@ -270,7 +271,7 @@ func (s *Slot) handleStandby(e event) {
 	case e.msg != nil:
 		switch m := e.msg.GetMessage().(type) {
 		case *holdfastv1.HostMessage_Assign:
-			s.next = &assignment{e.gen, m.Assign, e.restored, e.inputs}
+			s.next = &assignment{e.gen, m.Assign, e.restored, e.inputs, e.assigned}
 		case *holdfastv1.HostMessage_JobEnded:
 			s.ended = m.JobEnded
 		case *holdfastv1.HostMessage_Resume:

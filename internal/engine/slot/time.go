@@ -274,6 +274,7 @@ func (a *attempt) fire(ctx context.Context, o *Timed, domain Domain, inRun bool)
 		a.userCode = true
 		err := o.Fire(timer, domain)
 		a.userCode = false
+		a.noteCancellation()
 		if err = cmp.Or(a.stopped, err); err != nil {
 			return userFailure(err)
 		}
@@ -306,6 +307,7 @@ func (a *attempt) fireSome(ctx context.Context, o *Timed, domain Domain, inRun b
 	a.userCode = true
 	err := o.FireSome(t.upcoming, domain)
 	a.userCode = false
+	a.noteCancellation()
 	if err = cmp.Or(a.stopped, err); err != nil {
 		return userFailure(err)
 	}
