@@ -102,7 +102,7 @@ func BenchmarkFreezeThenTouchAll(b *testing.B) {
 	b.ReportAllocs()
 	for n := uint64(1); b.Loop(); n++ {
 		mustDo(b, s.Freeze(1, n))
-		mustDo(b, s.DropVersionsBelow(1, n))
+		mustDo(b, s.DropVersion(1, n-1))
 		mustDo(b, s.Apply(1, flushes[:1], 0))
 	}
 }
@@ -113,7 +113,7 @@ func BenchmarkFreeze(b *testing.B) {
 	b.ReportAllocs()
 	for n := uint64(1); b.Loop(); n++ {
 		mustDo(b, s.Freeze(1, n))
-		mustDo(b, s.DropVersionsBelow(1, n))
+		mustDo(b, s.DropVersion(1, n-1))
 	}
 }
 

@@ -31,7 +31,7 @@ func TestView_WhileApplying(t *testing.T) {
 		mustDo(t, s.Freeze(1, round+1))
 		frozen, err := s.Frozen(1, round+1)
 		mustDo(t, err)
-		mustDo(t, s.DropVersionsBelow(1, round))
+		mustDo(t, s.DropVersion(1, round-1))
 		if round%9 == 8 {
 			mustDo(t, s.Restore(1, round))
 		}

@@ -8,7 +8,7 @@
 // # Concurrency
 //
 // A Store has one writer, the goroutine that applies the log. Create, Drop,
-// Apply, Freeze, DropVersion, DropVersionsBelow, Restore and Capture belong to
+// Apply, Freeze, DropVersion, Restore and Capture belong to
 // it. The other methods only read and may run concurrently with each other,
 // not with the writer: the caller guards the Store with a sync.RWMutex of its
 // own. A [View] (Capture) and a [Frozen] state are immutable: once obtained

@@ -211,14 +211,10 @@ func (m *model) step(rt *rapid.T, t *testing.T, s *Store) {
 			m.versions[version] = m.live.clone()
 			mustDo(t, m.twin.Freeze(1, version))
 		}
-	case 1:
+	case 1, 2:
 		mustDo(t, s.DropVersion(1, version))
 		mustDo(t, m.twin.DropVersion(1, version))
 		delete(m.versions, version)
-	case 2:
-		mustDo(t, s.DropVersionsBelow(1, version))
-		mustDo(t, m.twin.DropVersionsBelow(1, version))
-		maps.DeleteFunc(m.versions, func(v uint64, _ modelImage) bool { return v < version })
 	case 3:
 		err := s.Restore(1, version)
 		_ = m.twin.Restore(1, version)

@@ -70,7 +70,7 @@ func TestSnapshot_RoundTrip(t *testing.T) {
 	for _, st := range []*Store{s, got} {
 		apply(t, st, section(stBytes).put("a", "9").put("new", "1"))
 		mustDo(t, st.Freeze(1, 6))
-		mustDo(t, st.DropVersionsBelow(1, 5))
+		mustDo(t, st.DropVersion(1, 6))
 		mustDo(t, st.Restore(1, 5))
 	}
 	if got.Hash() != s.Hash() {

@@ -48,7 +48,7 @@ func TestStore_UnknownIDs(t *testing.T) {
 	_, _, _, scanErr := s.Scan(2, 0, stInt, Cursor{}, 1, 1)
 	_, frozenErr := s.Frozen(2, 1)
 	_, versionsErr := s.Versions(2)
-	for i, err := range []error{s.Freeze(2, 1), s.Restore(2, 0), s.DropVersion(2, 1), s.DropVersionsBelow(2, 1),
+	for i, err := range []error{s.Freeze(2, 1), s.Restore(2, 0), s.DropVersion(2, 1),
 		s.Get(2, 0, stInt, ByHash, nil, nil, &v), bytesErr, scanErr, frozenErr, versionsErr} {
 		if !errors.Is(err, ErrUnknownSpace) {
 			t.Errorf("call %d: %v", i, err)
@@ -91,7 +91,8 @@ func TestVersion_FreezeRestoreDrop(t *testing.T) {
 	check(20, "2")
 	mustDo(t, s.Restore(1, 20))
 	check(0, "2")
-	mustDo(t, s.DropVersionsBelow(1, 30))
+	mustDo(t, s.DropVersion(1, 10))
+	mustDo(t, s.DropVersion(1, 20))
 	check(0, "2")
 	mustDo(t, s.DropVersion(1, 31)) // unknown: no error
 	if got, _ := s.Versions(1); !slices.Equal(got, []uint64{30}) {

@@ -30,23 +30,13 @@ func (s *Store) Freeze(id, version uint64) error {
 // DropVersion forgets a frozen version. An unknown version is no error, so
 // that a command may be applied twice. Errors: ErrUnknownSpace.
 func (s *Store) DropVersion(id, version uint64) error {
-	return s.dropVersions(id, func(v uint64) bool { return v == version })
-}
-
-// DropVersionsBelow forgets every frozen version below version. Errors:
-// ErrUnknownSpace.
-func (s *Store) DropVersionsBelow(id, version uint64) error {
-	return s.dropVersions(id, func(v uint64) bool { return v < version })
-}
-
-func (s *Store) dropVersions(id uint64, drop func(uint64) bool) error {
 	sp, err := s.space(id)
 	if err != nil {
 		return err
 	}
 	var kept []image
 	for _, im := range sp.versions {
-		if !drop(im.version) {
+		if im.version != version {
 			kept = append(kept, im)
 		}
 	}

@@ -47,13 +47,6 @@ func From(node string) Option { return func(c *Client) { c.node = node } }
 // publisher has a newer one (E8), or the transaction has expired. f may be called concurrently.
 func OnFenced(f func()) Option { return func(c *Client) { c.fenced = f } }
 
-// WithFiles lets the properties name files (ssl.ca.location and the like), which read
-// opens: whoever submits a job chooses the name, so it decides which ones are meant for
-// that. Without it such properties are refused.
-func WithFiles(read func(name string) ([]byte, error)) Option {
-	return func(c *Client) { c.settings.ReadFile = read }
-}
-
 // NewClient makes a client of a producer's properties, in which no reference is left. It
 // does not wait for a connection. The error never has a value of a secret in it.
 func NewClient(resolved map[string]string, opts ...Option) (*Client, error) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -143,7 +144,7 @@ func TestCanonical_Header(t *testing.T) {
 	if _, ok := r.State("c"); ok {
 		t.Error("state c is there")
 	}
-	if it := r.ScanAll(2); it.Next() || it.Err() == nil {
+	if it := r.Scan(2, 0, math.MaxUint32); it.Next() || it.Err() == nil {
 		t.Error("a state that is not there is scanned")
 	}
 }
@@ -341,7 +342,7 @@ func TestCanonical_NoAllocationAnEntry(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		it := r.ScanAll(0)
+		it := r.Scan(0, 0, math.MaxUint32)
 		for it.Next() {
 			_ = it.Key()
 		}
@@ -445,7 +446,7 @@ func TestCanonical_Open(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer r.Close()
-	it = r.ScanAll(0)
+	it = r.Scan(0, 0, math.MaxUint32)
 	for it.Next() {
 	}
 	if !errors.Is(it.Err(), storage.ErrCorrupt) || it.Err().Error() != "read "+s.URL()+"/chk-1/f: the checksum of block 0, at byte 8, is wrong" {
@@ -510,13 +511,13 @@ func BenchmarkCanonical_Read(b *testing.B) {
 	}
 	b.SetBytes(int64(len(key) + len(value)))
 	b.ReportAllocs()
-	it := r.ScanAll(0)
+	it := r.Scan(0, 0, math.MaxUint32)
 	for b.Loop() {
 		if !it.Next() {
 			if it.Err() != nil {
 				b.Fatal(it.Err())
 			}
-			it = r.ScanAll(0)
+			it = r.Scan(0, 0, math.MaxUint32)
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"math"
 	"sort"
 
 	"google.golang.org/protobuf/proto"
@@ -163,9 +162,6 @@ func (c *Reader) Scan(state int, keyGroupStart, keyGroupEnd uint32) *Iterator {
 	})
 	return it
 }
-
-// ScanAll is Scan of all key groups of the file.
-func (c *Reader) ScanAll(state int) *Iterator { return c.Scan(state, 0, math.MaxUint32) }
 
 // readAt reads n bytes, which the caller has checked against the size.
 func (c *Reader) readAt(at int64, n uint64) ([]byte, error) {
