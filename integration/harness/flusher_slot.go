@@ -4,33 +4,21 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
-	"sync"
 	"time"
-
-	"google.golang.org/grpc"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // flusherSlot is one slot of a flusher.
 type flusherSlot struct {
-	f         *Flusher
-	number    int
-	instance  string
-	process   string
-	done      chan struct{}
-	closeOnce sync.Once
-	stream    *Stream // of run's goroutine
+	slot
+	f *Flusher
 
-	mu      sync.Mutex
-	address string // of the current stream, empty if there is none
-	quiet   bool
-	home    bool // begin with the list of addresses again
-	bad     error
-	ended   *holdfastv1.JobEnded
-	stats   Stats
+	// The fields below are guarded by mu.
+	quiet bool
+	home  bool // begin with the list of addresses again
+	stats Stats
 
 	attempt, token uint64
 	assign         *holdfastv1.Assign
@@ -78,12 +66,10 @@ type openGet struct {
 
 func newFlusherSlot(f *Flusher, number int, process string) *flusherSlot {
 	return &flusherSlot{
-		f: f, number: number, instance: RandomName("slot"), process: process, done: make(chan struct{}),
+		f: f, slot: newSlot(number, process),
 		flushes: map[uint32]int64{}, sent: map[string]int64{}, durable: map[string]int64{},
 	}
 }
-
-func (s *flusherSlot) close() { s.closeOnce.Do(func() { close(s.done) }) }
 
 func (s *flusherSlot) setQuiet(q bool) {
 	s.mu.Lock()
@@ -105,11 +91,7 @@ func (s *flusherSlot) where() string {
 		s.address, s.attempt, s.token, s.seq, s.acked, s.ended, s.lastError)
 }
 
-func (s *flusherSlot) violation(format string, args ...any) {
-	if s.bad == nil {
-		s.bad = fmt.Errorf(format, args...)
-	}
-}
+func (s *flusherSlot) violation(format string, args ...any) { s.note(fmt.Errorf(format, args...)) }
 
 // run opens stream after stream until the slot is closed or the job ends.
 func (s *flusherSlot) run() {
@@ -126,7 +108,7 @@ func (s *flusherSlot) run() {
 		}
 		addr := list[0]
 		list = list[1:]
-		served, err := s.oneStream(addr)
+		served, err := s.connect(addr, s.hello(), s.serve)
 		s.mu.Lock()
 		s.address, s.lastError, s.get = "", err, nil
 		over := s.ended != nil || s.bad != nil
@@ -169,69 +151,25 @@ func (s *flusherSlot) goHome() {
 	}
 }
 
-// oneStream says Hello on a node and serves the stream to its end. served: the
-// host said Welcome.
-func (s *flusherSlot) oneStream(addr string) (served bool, err error) {
-	conn, err := Dial(addr)
-	if err != nil {
-		return false, err
-	}
-	defer conn.Close()
-	st, err := s.hello(conn)
-	if err != nil {
-		return false, err
-	}
-	defer st.Break()
-	m, err := st.Next(callTimeout, func(*holdfastv1.HostMessage) bool { return true })
-	if err != nil {
-		return false, err
-	}
-	if e := m.GetJobEnded(); e != nil {
-		s.mu.Lock()
-		s.ended = e
-		s.mu.Unlock()
-		return false, nil
-	}
-	w := m.GetWelcome()
-	if w == nil {
-		s.mu.Lock()
-		s.violation("the first message down is %v, not Welcome", m)
-		s.mu.Unlock()
-		return false, nil
-	}
+// hello returns the first message of a new stream.
+func (s *flusherSlot) hello() *holdfastv1.Hello {
+	h := &holdfastv1.Hello{ClientName: "flusher", JobId: s.f.JobID, OperatorUids: s.f.uids()}
 	s.mu.Lock()
-	s.address, s.stream, s.out.limit = addr, st, uint64(w.Limits.GetOutputsInFlight())
-	s.mu.Unlock()
-	return true, s.serve(st, time.Duration(w.HeartbeatIntervalMs)*time.Millisecond, time.Duration(w.SessionTimeoutMs)*time.Millisecond)
-}
-
-func (s *flusherSlot) hello(conn *grpc.ClientConn) (*Stream, error) {
-	st, err := OpenStream(conn)
-	if err != nil {
-		return nil, err
-	}
-	h := &holdfastv1.Hello{
-		ProtocolVersion: 1, ClientName: "flusher", ClientVersion: "1", JobId: s.f.JobID,
-		OperatorUids: s.f.uids(), InstanceId: s.instance, ProcessId: s.process,
-	}
-	s.mu.Lock()
+	defer s.mu.Unlock()
 	if s.attempt != 0 {
 		h.Resume = &holdfastv1.ResumeAttempt{Attempt: s.attempt}
 	}
-	// Until Resume or Assign gives another one, no token is good on this stream.
-	s.token = 0
-	s.mu.Unlock()
-	if err := st.Send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_Hello{Hello: h}}); err != nil {
-		_, why := st.Next(callTimeout, func(*holdfastv1.HostMessage) bool { return false })
-		st.Break()
-		return nil, errors.Join(err, why)
-	}
-	return st, nil
+	s.token = 0 // no token is valid on the new stream until Resume or Assign brings one
+	return h
 }
 
 // serve works on one stream until it breaks.
-func (s *flusherSlot) serve(st *Stream, heartbeat, silence time.Duration) error {
-	tick := time.NewTicker(heartbeat)
+func (s *flusherSlot) serve(st *Stream, w *holdfastv1.Welcome) error {
+	s.mu.Lock()
+	s.out.limit = uint64(w.Limits.GetOutputsInFlight())
+	s.mu.Unlock()
+	silence := time.Duration(w.SessionTimeoutMs) * time.Millisecond
+	tick := time.NewTicker(time.Duration(w.HeartbeatIntervalMs) * time.Millisecond)
 	defer tick.Stop()
 	refill := time.NewTicker(max(s.f.Config.Pause, 10*time.Millisecond))
 	defer refill.Stop()
@@ -262,7 +200,7 @@ func (s *flusherSlot) serve(st *Stream, heartbeat, silence time.Duration) error 
 			if time.Since(lastHeard) > silence {
 				return fmt.Errorf("nothing was heard for %s", silence)
 			}
-			if err := st.Send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_Heartbeat{Heartbeat: &holdfastv1.Heartbeat{Sequence: beat}}}); err != nil && !errors.Is(err, io.EOF) {
+			if err := heartbeat(st, beat); err != nil {
 				return err
 			}
 		case <-s.done:

@@ -119,7 +119,7 @@ func StartShuffler(c *Cluster, cfg ShufflerConfig) *Shuffler {
 	}
 	f.JobID = id
 	for i := range cfg.Sources + cfg.Counters + cfg.Spare {
-		s := &shufflerSlot{f: f, number: i, instance: RandomName("slot"), process: RandomName("process"), done: make(chan struct{})}
+		s := &shufflerSlot{f: f, slot: newSlot(i, RandomName("process"))}
 		f.slots = append(f.slots, s)
 		f.wg.Go(s.run)
 	}
@@ -130,7 +130,7 @@ func StartShuffler(c *Cluster, cfg ShufflerConfig) *Shuffler {
 // Close ends the slots.
 func (f *Shuffler) Close() {
 	for _, s := range f.slots {
-		s.closeOnce.Do(func() { close(s.done) })
+		s.close()
 	}
 	f.wg.Wait()
 	if err := f.Err(); err != nil {

@@ -4,8 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
-	"sync"
 	"time"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -13,20 +11,9 @@ import (
 
 // shufflerSlot is one slot of a shuffler. One goroutine does everything but what mu guards.
 type shufflerSlot struct {
-	f         *Shuffler
-	number    int
-	instance  string
-	process   string
-	done      chan struct{}
-	closeOnce sync.Once
-
-	mu        sync.Mutex
-	stream    *Stream
-	address   string
-	bad       error
-	ended     *holdfastv1.JobEnded
-	lastError error
-	a         *shufflerAttempt // nil: standby
+	slot
+	f *Shuffler
+	a *shufflerAttempt // guarded by mu; nil: standby
 }
 
 // shufflerAttempt is one life of a subtask.
@@ -49,16 +36,7 @@ type shufflerAttempt struct {
 func (s *shufflerSlot) violation(format string, args ...any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.bad == nil {
-		s.bad = fmt.Errorf(format, args...)
-	}
-}
-
-// note keeps the first violation. The caller holds mu.
-func (s *shufflerSlot) note(err error) {
-	if s.bad == nil {
-		s.bad = err
-	}
+	s.note(fmt.Errorf(format, args...))
 }
 
 func (s *shufflerSlot) where() string {
@@ -100,7 +78,10 @@ func (s *shufflerSlot) run() {
 		default:
 		}
 		list := s.f.c.Addresses()
-		err := s.oneStream(list[i%len(list)])
+		// An attempt with edges ends with its stream, so there is nothing to resume.
+		_, err := s.connect(list[i%len(list)], &holdfastv1.Hello{
+			ClientName: "shuffler", JobId: s.f.JobID, OperatorUids: []string{shufflerSource, ShufflerCounter, shufflerSink}, AcceptsEdges: true, AcceptsTime: true,
+		}, s.serve)
 		s.mu.Lock()
 		s.address, s.stream, s.a, s.lastError = "", nil, nil, err
 		over := s.ended != nil || s.bad != nil
@@ -114,43 +95,6 @@ func (s *shufflerSlot) run() {
 		case <-time.After(20 * time.Millisecond):
 		}
 	}
-}
-
-func (s *shufflerSlot) oneStream(address string) error {
-	conn, err := Dial(address)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	st, err := OpenStream(conn)
-	if err != nil {
-		return err
-	}
-	defer st.Break()
-	// An attempt with edges ends with its stream, so there is nothing to resume.
-	if err := st.Send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_Hello{Hello: &holdfastv1.Hello{
-		ProtocolVersion: 1, ClientName: "shuffler", ClientVersion: "1", JobId: s.f.JobID, OperatorUids: []string{shufflerSource, ShufflerCounter, shufflerSink},
-		InstanceId: s.instance, ProcessId: s.process, AcceptsEdges: true, AcceptsTime: true,
-	}}}); err != nil {
-		return err
-	}
-	m, err := st.Next(callTimeout, func(*holdfastv1.HostMessage) bool { return true })
-	if err != nil {
-		return err
-	}
-	if e := m.GetJobEnded(); e != nil {
-		s.end(e)
-		return nil
-	}
-	w := m.GetWelcome()
-	if w == nil {
-		s.violation("the first message down is %v, not Welcome", m)
-		return nil
-	}
-	s.mu.Lock()
-	s.address, s.stream = address, st
-	s.mu.Unlock()
-	return s.serve(st, w)
 }
 
 func (s *shufflerSlot) end(e *holdfastv1.JobEnded) {
@@ -184,7 +128,7 @@ func (s *shufflerSlot) serve(st *Stream, w *holdfastv1.Welcome) error {
 			s.putOut(st, w.Limits)
 		case <-beat.C:
 			n++
-			if err := st.Send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_Heartbeat{Heartbeat: &holdfastv1.Heartbeat{Sequence: n}}}); err != nil && !errors.Is(err, io.EOF) {
+			if err := heartbeat(st, n); err != nil {
 				return err
 			}
 		case <-s.done:
