@@ -46,7 +46,6 @@ LIBRDKAFKA := clients/go/kafka/librdkafka
 
 TOOLS := build/tools
 PROTO_TOOLS := $(TOOLS)/buf $(TOOLS)/protoc-gen-go $(TOOLS)/protoc-gen-go-grpc $(TOOLS)/protoc-gen-grpc-gateway $(TOOLS)/protoc-gen-openapiv2
-VENV := build/venv
 
 ##@ Build
 
@@ -119,7 +118,7 @@ test-all: test-unit test-python test-typescript test-java test-compat test-gener
 .PHONY: sample
 sample: export QUICK_INTEGRATION := $(QUICK_INTEGRATION)
 sample: export QUICK_E2E := $(QUICK_E2E)
-sample: build-bench build-next venv venv-python ## one part in SAMPLE_PARTS of what `make test` leaves out, chosen by the date
+sample: build-bench build-next venv-python ## one part in SAMPLE_PARTS of what `make test` leaves out, chosen by the date
 	scripts/sample.sh $(SAMPLE_PARTS)
 
 .PHONY: release-check
@@ -153,7 +152,7 @@ test-java-cluster: build ## the Java client with nodes and a real Kafka, its exa
 .PHONY: test-compat
 test-compat: build-bench venv-python ## what releases offered to users and what they stored (limit UNIT_LIMIT)
 	CGO_ENABLED=0 go build -o bin/compat-program ./compat/programs/go
-	PYTHONPATH=clients/python $(VENV)-python/bin/python -m pytest -q -p no:cacheprovider compat
+	PYTHONPATH=clients/python build/venv-python/bin/python -m pytest -q -p no:cacheprovider compat
 	scripts/gotest.sh compat $(UNIT_LIMIT) ./compat/... -- -parallel=4 -count=1 $(TEST_ARGS)
 
 # The release whose jobs `make test-upgrade` takes through a rolling upgrade.
@@ -204,7 +203,7 @@ test-integration: ## scenarios with nodes and Kafka in process (limit INTEGRATIO
 	CGO_ENABLED=0 scripts/gotest.sh 'state larger than memory' $(INTEGRATION_LIMIT) ./stateserver/backend/rocksdb -- -tags=largestate -run=LargerThanMemory -count=1
 
 .PHONY: test-e2e
-test-e2e: build-bench build-next venv venv-python ## scenarios with real processes and a real Apache Kafka (limit E2E_LIMIT)
+test-e2e: build-bench build-next venv-python ## scenarios with real processes and a real Apache Kafka (limit E2E_LIMIT)
 	scripts/e2e.sh $(E2E_LIMIT) $(CLUSTER_FLAGS) $(TEST_ARGS)
 
 .PHONY: matrix
@@ -439,21 +438,9 @@ $(TOOLS)/%: tools/%/go.mod tools/%/go.sum tools/install.sh
 $(TOOLS)/promtool: scripts/promtool.sh
 	@scripts/promtool.sh $@
 
-.PHONY: venv
-venv: $(VENV)/.requirements ## a Python environment with the pinned gRPC packages
-
-$(VENV)/.requirements: clients/conformance/requirements.txt
-	python3 -m venv --clear $(VENV)
-	$(VENV)/bin/python -m pip install --quiet --disable-pip-version-check --requirement $<
-	@cp $< $@
-
 .PHONY: venv-python
 venv-python: ## the Python environment of the Python client, build/venv-python
 	@$(MAKE) -C clients/python ../../build/venv-python
-
-.PHONY: python-stubs
-python-stubs: venv ## Python stubs of the protos into build/python, for clients/conformance/minimal.py
-	clients/conformance/gen.sh build/python
 
 .PHONY: help
 help: ## this list

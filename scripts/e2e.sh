@@ -7,7 +7,6 @@
 #   HOLDFAST_TEST_S3       URL of the S3 server; the bucket is ckpt, AWS_* have the credentials
 #   HOLDFAST_TEST_HDFS     host:port of the name node
 #   HOLDFAST_TEST_BIN      directory with holdfastd, holdfast and the examples
-#   HOLDFAST_TEST_PYTHON   a Python with the pinned gRPC packages
 # What is already set is used and left alone. E2E_PKGS are the packages, if not all of the tier.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -15,7 +14,6 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 limit=${1:?usage: e2e.sh LIMIT [GO-TEST-FLAGS...]}
 shift
 export HOLDFAST_TEST_BIN=${HOLDFAST_TEST_BIN:-$PWD/bin}
-export HOLDFAST_TEST_PYTHON=${HOLDFAST_TEST_PYTHON:-$PWD/build/venv/bin/python}
 
 kafka=$PWD/integration/kafka/kafka.sh
 s3=$PWD/integration/s3/s3.sh
