@@ -72,12 +72,13 @@ var serverRooms = map[string][]string{
 	"admin":     {"failure", "link", "access", "jobfiles", "hosting", "output", "storage", "backend", "snapshots"},
 	"watermark": {},
 	"values":    {},
-	"console":   {"access", "values"},
+	"jobview":   {},
+	"console":   {"access", "values", "jobview"},
 	"exchange":  {"failure", "link", "watermark"},
 	"stream":    {"failure", "link", "hosting", "output", "exchange", "watermark", "backend", "spool", "storage"},
 	"tracing":   {},
 	"intake":    {"failure", "link"},
-	"rest":      {"access", "failure", "intake"},
+	"rest":      {"access", "failure", "intake", "jobview"},
 	"daemon":    {"", "rest", "console", "output", "storage", "backend"},
 }
 

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
 func TestGraph_NoBoxCoversAnotherOrLeavesTheDrawing(t *testing.T) {
@@ -23,9 +24,9 @@ func TestGraph_NoBoxCoversAnotherOrLeavesTheDrawing(t *testing.T) {
 			}
 			spec.Operators = append(spec.Operators, o)
 		}
-		j, edges := &job{chains: chainsOf(&holdfastv1.JobDescription{Spec: spec})}, 0
+		j, edges := &job{chains: jobview.Of(&holdfastv1.JobDescription{Spec: spec})}, 0
 		for _, c := range j.chains {
-			edges += len(c.inputs)
+			edges += len(c.Inputs)
 		}
 		for _, d := range drawGraph(j, nil).Drawings {
 			if len(d.Boxes) != len(j.chains) || len(d.Arrows) != edges {
@@ -52,8 +53,8 @@ func TestEdge_RateIsExactOrSaysThatItIsNot(t *testing.T) {
 		outputs, inputs int
 		want            string
 	}{{2, 1, "30/s"}, {1, 2, "1.2 k/s"}, {2, 2, "≤ 30/s"}} {
-		e := edge{from: &chain{outputs: c.outputs, flow: flow{out: new(1200.0)}}, to: &chain{inputs: make([]*edge, c.inputs), flow: flow{in: new(30.0)}}}
-		if got := e.rate(); got != c.want {
+		e := &jobview.Edge{From: &jobview.Chain{Outputs: c.outputs, Flow: jobview.Flow{Out: new(1200.0)}}, To: &jobview.Chain{Inputs: make([]*jobview.Edge, c.inputs), Flow: jobview.Flow{In: new(30.0)}}}
+		if got := edgeRate(e); got != c.want {
 			t.Errorf("%+v: %q", c, got)
 		}
 	}

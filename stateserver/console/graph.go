@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
 // Sizes in the job graph, in pixels.
@@ -60,7 +62,7 @@ type arrow struct {
 
 // place is that of a chain in its layer, or of an edge that passes the layer.
 type place struct {
-	chain  *chain
+	chain  *jobview.Chain
 	before []*place
 	// along and across are its corner, in the direction of the flow and across it; length and breadth its extent.
 	along, across, length, breadth int
@@ -68,19 +70,19 @@ type place struct {
 
 // route is the places that an edge connects, those that it passes included.
 type route struct {
-	*edge
+	edge   *jobview.Edge
 	places []*place
 }
 
 // layOut puts each chain into the layer after its inputs, and a source into the one before its first reader.
-func layOut(chains []*chain) (layers [][]*place, routes []route) {
-	depth, firstReader := map[*chain]int{}, map[*chain]int{}
+func layOut(chains []*jobview.Chain) (layers [][]*place, routes []route) {
+	depth, firstReader := map[*jobview.Chain]int{}, map[*jobview.Chain]int{}
 	for _, c := range chains {
-		for _, e := range c.inputs {
-			depth[c] = max(depth[c], depth[e.from]+1)
+		for _, e := range c.Inputs {
+			depth[c] = max(depth[c], depth[e.From]+1)
 		}
-		for _, e := range c.inputs {
-			firstReader[e.from] = min(cmp.Or(firstReader[e.from], depth[c]), depth[c])
+		for _, e := range c.Inputs {
+			firstReader[e.From] = min(cmp.Or(firstReader[e.From], depth[c]), depth[c])
 		}
 	}
 	put := func(layer int, p *place) *place {
@@ -90,15 +92,15 @@ func layOut(chains []*chain) (layers [][]*place, routes []route) {
 		layers[layer] = append(layers[layer], p)
 		return p
 	}
-	of := map[*chain]*place{}
+	of := map[*jobview.Chain]*place{}
 	for _, c := range chains {
-		if len(c.inputs) == 0 {
+		if len(c.Inputs) == 0 {
 			depth[c] = max(firstReader[c]-1, 0)
 		}
 		of[c] = put(depth[c], &place{chain: c})
-		for _, e := range c.inputs {
-			way := []*place{of[e.from]}
-			for layer := depth[e.from] + 1; layer < depth[c]; layer++ {
+		for _, e := range c.Inputs {
+			way := []*place{of[e.From]}
+			for layer := depth[e.From] + 1; layer < depth[c]; layer++ {
 				way = append(way, put(layer, &place{before: []*place{way[len(way)-1]}}))
 			}
 			of[c].before = append(of[c].before, way[len(way)-1])
@@ -123,7 +125,7 @@ func layOut(chains []*chain) (layers [][]*place, routes []route) {
 }
 
 // drawGraph draws the chains of a job; current may be one of them.
-func drawGraph(j *job, current *chain) *graph {
+func drawGraph(j *job, current *jobview.Chain) *graph {
 	layers, routes := layOut(j.chains)
 	g := &graph{}
 	for _, dir := range []direction{{gap: 124, spacing: 28}, {down: true, gap: 100, spacing: 12}} {
@@ -211,13 +213,14 @@ func (d direction) arrow(r route) arrow {
 			line.WriteString("M" + d.point(start, begin))
 		}
 		if to.chain != nil { // edges arrive side by side
-			n := slices.Index(to.chain.inputs, r.edge)
+			n := slices.Index(to.chain.Inputs, r.edge)
 			end, at = end-head, to.across+to.breadth*(2*rank(to, n)+1)/(2*len(to.before))
 		}
 		half := (start + end) / 2
 		fmt.Fprintf(&line, "L%sC%s %s %s", d.point(start, begin), d.point(half, begin), d.point(half, at), d.point(end, at))
 		if i == 0 {
-			a = r.labelled(d.xy(half, (begin+at)/2))
+			x, y := d.xy(half, (begin+at)/2)
+			a = labelled(r.edge, x, y)
 		}
 	}
 	a.Line, a.Head = line.String(), "M"+d.point(end, at-5)+"L"+d.point(end+head, at)+"L"+d.point(end, at+5)+"Z"
@@ -235,14 +238,14 @@ func rank(p *place, n int) (before int) {
 }
 
 // labelled is an arrow with the words of the edge on a tag around a point.
-func (e *edge) labelled(x, y int) arrow {
+func labelled(e *jobview.Edge, x, y int) arrow {
 	const tagLine = 14
-	a := arrow{X: x, Labels: []label{{Text: word(e.partitioning, "PARTITIONING_"), Class: "kind"}}}
-	if rate := e.rate(); rate != "" {
+	a := arrow{X: x, Labels: []label{{Text: word(e.Partitioning, "PARTITIONING_"), Class: "kind"}}}
+	if rate := edgeRate(e); rate != "" {
 		a.Labels = append(a.Labels, label{Text: rate, Class: "rate"})
 	}
-	if _, a.Tone = e.from.pressure(); a.Tone != good {
-		a.Labels = append(a.Labels, label{Text: "waits " + percent(e.from.backpressured), Class: "waits"})
+	if _, a.Tone = pressure(e.From.Flow); a.Tone != good {
+		a.Labels = append(a.Labels, label{Text: "waits " + percent(waitShare(e.From.Flow)), Class: "waits"})
 	}
 	for i, l := range a.Labels {
 		a.Labels[i].Y, a.Width = (i+1)*tagLine, max(a.Width, min(utf8.RuneCountInString(l.Text)*7+12, 100))
@@ -252,40 +255,40 @@ func (e *edge) labelled(x, y int) arrow {
 	return a
 }
 
-func boxHeight(c *chain) int { return boxBase + lineHeight*min(len(c.operators), namesShown) }
+func boxHeight(c *jobview.Chain) int { return boxBase + lineHeight*min(len(c.Operators), namesShown) }
 
-func newBox(j *job, c *chain) box {
-	b := box{Width: boxWidth, Height: boxHeight(c), Class: "unknown", Path: j.operatorLink(c.uid()).Path, Shares: c.load, Load: strings.ToLower(c.status().Text)}
+func newBox(j *job, c *jobview.Chain) box {
+	b := box{Width: boxWidth, Height: boxHeight(c), Class: "unknown", Path: j.operatorLink(c.UID()).Path, Shares: loadOf(c.Flow), Load: strings.ToLower(chainStatus(c).Text)}
 	b.Foot = b.Height - boxBase + 12
 	var names []string
-	for i, o := range c.operators {
+	for i, o := range c.Operators {
 		name := label{Y: 23 + i*lineHeight, Text: "→ " + cut(plain(o.GetUid()), nameLength), Class: "next"}
 		switch {
 		case i == 0:
 			name.Text, name.Class = cut(plain(o.GetUid()), nameLength-2), "first"
-		case i == namesShown-1 && len(c.operators) > namesShown:
-			name.Text = fmt.Sprintf("→ %d more", len(c.operators)-i)
+		case i == namesShown-1 && len(c.Operators) > namesShown:
+			name.Text = fmt.Sprintf("→ %d more", len(c.Operators)-i)
 		}
 		if names = append(names, plain(o.GetUid())); i < namesShown {
 			b.Names = append(b.Names, name)
 		}
 	}
-	b.Title, b.Subtasks = strings.Join(names, " → "), fmt.Sprintf("× %d", c.operators[0].GetParallelism())
-	if c.load != nil {
-		b.Class, b.Load = "idle", fmt.Sprintf("busy %s, waits %s", percent(c.load.Busy), percent(c.backpressured))
-		if c.backpressured >= lowPressure {
+	b.Title, b.Subtasks = strings.Join(names, " → "), fmt.Sprintf("× %d", c.Operators[0].GetParallelism())
+	if b.Shares != nil {
+		b.Class, b.Load = "idle", fmt.Sprintf("busy %s, waits %s", percent(b.Shares.Busy), percent(waitShare(c.Flow)))
+		if c.MostBackpressuredMs >= jobview.BackpressuredMs {
 			b.Class = "backpressured"
-		} else if c.load.Busy >= busy {
+		} else if c.IsBusy() {
 			b.Class = "busy"
 		}
 	}
 	switch {
-	case c.lag != nil:
-		b.Last = "lag " + count(*c.lag)
-	case c.watermark != nil:
-		b.Last = "watermark " + behind(*c.watermark)
-	case c.in != nil:
-		b.Last = short(*c.in) + " records/s"
+	case c.Lag != nil:
+		b.Last = "lag " + count(*c.Lag)
+	case c.Watermark != nil:
+		b.Last = "watermark " + behind(*c.Watermark)
+	case c.In != nil:
+		b.Last = short(*c.In) + " records/s"
 	}
 	return b
 }

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -14,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/access"
+	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
 // noTab is that of a page that belongs to a job and to none of its tabs.
@@ -25,7 +25,7 @@ type job struct {
 	*holdfastv1.JobDescription
 	// path is its page: by the name, which goes on to the next generation, or by the id.
 	path   string
-	chains []*chain
+	chains jobview.Graph
 }
 
 func (j *job) id() string   { return j.GetSummary().GetJobId() }
@@ -58,7 +58,7 @@ func ofJob(tab string, fill func(*job, *page) error) loader {
 		if err != nil {
 			return nil, err
 		}
-		j := &job{visit: v, JobDescription: answer.GetJob(), path: jobPath(asked), chains: chainsOf(answer.GetJob())}
+		j := &job{visit: v, JobDescription: answer.GetJob(), path: jobPath(asked), chains: jobview.Of(answer.GetJob())}
 		v.trends.note(j)
 		p := &page{Title: plain(j.name()), Section: "job", Live: true, Job: j.header(), Tabs: j.tabs(tab), Notices: j.notices()}
 		if err = fill(j, p); errors.Is(err, errAnswered) {
@@ -138,69 +138,52 @@ func jobPage(j *job, p *page) error {
 }
 
 func (j *job) tiles() []fact {
-	s, all := j.GetSummary(), j.total()
+	s, all := j.GetSummary(), j.chains.Total()
 	checkpoint := text("").noted("checkpoints are disabled")
 	if every := j.GetSpec().GetCheckpoint().GetIntervalMs(); every > 0 {
 		checkpoint = id(s.GetLatestCompletedCheckpoint()).noted(fmt.Sprintf("every %s, %s failed", span(every), count(j.GetCheckpointCounts().GetAborted())))
 	}
 	tiles := []fact{
-		{"Records read", known(all.in, perSecond).noted("a second")},
-		{"Lag", known(all.lag, count).noted("records, at the last checkpoint")},
+		{"Records read", known(all.In, perSecond).noted("a second")},
+		{"Lag", known(all.Lag, count).noted("records, at the last checkpoint")},
 		{"Latest checkpoint", checkpoint},
 		{"Subtasks", textf("%d / %d", s.GetSubtasksRunning(), s.GetSubtasks()).noted(fmt.Sprintf("%s, %d on standby", plural(s.GetRestarts(), "restart"), j.GetStandbySlots()))},
 	}
 	if len(j.GetTotals()) > 0 {
 		tiles = append(tiles, j.droppedTile())
 	}
-	if all.watermark != nil {
-		tiles = append(tiles, fact{"Event time", text(behind(*all.watermark)).noted(j.heldBack(all.heldBackBy))})
+	if all.Watermark != nil {
+		tiles = append(tiles, fact{"Event time", text(behind(*all.Watermark)).noted(j.heldBack(all.HeldBackBy))})
 	}
 	return tiles
 }
 
-// heldBack follows what holds time back from subtask to subtask, up to a split.
-func (j *job) heldBack(what string) string {
-	by := map[string]string{}
-	for _, s := range j.GetSubtasks() {
-		by[fmt.Sprintf("%s (%d)", s.GetOperatorUid(), s.GetIndex())] = s.GetFlow().GetHeldBackBy()
-	}
-	for range j.chains {
-		what = cmp.Or(by[what], what)
-	}
-	if what == "" {
+// heldBack names the split that holds event time back.
+func (j *job) heldBack(by string) string {
+	if by == "" {
 		return "by the lowest watermark"
 	}
-	return "held back by " + plain(what)
+	return "held back by " + plain(j.chains.Cause(by))
 }
 
-// bottleneck names the operator that others wait for: the busiest that waits for no other one itself, where some do.
+// bottleneck names the operator that others wait for, if there is one.
 func (j *job) bottleneck() string {
-	var found *chain
-	waits := false
-	for _, c := range j.chains {
-		switch {
-		case c.load == nil:
-		case c.backpressured >= lowPressure:
-			waits = true
-		case c.load.Busy >= busy && (found == nil || c.load.Busy > found.load.Busy):
-			found = c
-		}
-	}
-	if !waits || found == nil {
+	c := j.chains.Slowest()
+	if c == nil {
 		return ""
 	}
-	return fmt.Sprintf("The slowest operator is %s: its subtask %d is busy %s of the time, and others wait for it.", found.uid(), found.busiest, percent(found.load.Busy))
+	return fmt.Sprintf("The slowest operator is %s: its subtask %d is busy %s of the time, and others wait for it.", c.UID(), c.Busiest.GetIndex(), percent(loadOf(c.Flow).Busy))
 }
 
 func (j *job) chainTable() *table {
 	t := newTable("Operators", "", "*Operator", "Status", "#Subtasks", "#Records in/s", "#Records out/s", "Busiest subtask", "Back-pressure", "Low watermark", "#Late", "#Lag")
 	for _, c := range j.chains {
-		name := j.operatorLink(c.uid())
-		for _, o := range c.operators[1:] {
+		name := j.operatorLink(c.UID())
+		for _, o := range c.Operators[1:] {
 			name.Note = strings.TrimSpace(name.Note + " → " + plain(o.GetUid()))
 		}
-		t.add(name, c.status(), textf("%d / %d", c.running(), len(c.subtasks)), known(c.in, perSecond), known(c.out, perSecond),
-			c.loadCell(), c.pressureCell(), c.watermarkCell(), id(j.lateIn(c)), known(c.lag, count))
+		t.add(name, chainStatus(c), textf("%d / %d", runningIn(c), len(c.Subtasks)), known(c.In, perSecond), known(c.Out, perSecond),
+			loadCell(c.Flow), pressureCell(c.Flow), watermarkCell(c.Flow), id(j.lateIn(c)), known(c.Lag, count))
 	}
 	return t.compact()
 }

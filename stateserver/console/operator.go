@@ -8,49 +8,39 @@ import (
 	"strings"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
-// chainOf is the chain that has an operator, or nil.
-func (j *job) chainOf(uid string) *chain {
-	for _, c := range j.chains {
-		if slices.ContainsFunc(c.operators, func(o *holdfastv1.Operator) bool { return o.GetUid() == uid }) {
-			return c
-		}
-	}
-	return nil
-}
-
 func operatorPage(j *job, p *page) error {
-	c := j.chainOf(j.r.PathValue("uid"))
+	c := j.chains.ChainOf(j.r.PathValue("uid"))
 	if c == nil {
 		return refusal(http.StatusNotFound, "The job has no operator “%s”.", plain(cut(j.r.PathValue("uid"), 200)))
 	}
 	p.add(block{Title: "Job graph", Graph: drawGraph(j, c)}, subtaskTable(c).card())
-	for _, t := range []*table{watermarkTable(c), hotKeyTable(c, j.keyType(c.uid())), splitTable(c), stateSizeTable(c)} {
+	for _, t := range []*table{watermarkTable(c), hotKeyTable(c, j.keyType(c.UID())), splitTable(c), stateSizeTable(c)} {
 		if len(t.Rows) > 0 {
 			p.add(t.compact().card())
 		}
 	}
-	p.add(j.operatorTable(c.operators).card())
+	p.add(j.operatorTable(c.Operators).card())
 	return nil
 }
 
-func subtaskTable(c *chain) *table {
-	t := newTable("Subtasks of "+plain(c.uid()), "It has no subtasks yet.",
+func subtaskTable(c *jobview.Chain) *table {
+	t := newTable("Subtasks of "+plain(c.UID()), "It has no subtasks yet.",
 		"Subtask", "Status", "*Node and process", "#Records in/s", "#Records out/s", "#Bytes in/s", "#Queue", "Load", "Back-pressure", "#Restored from")
-	for _, s := range c.subtasks {
-		var f flow
-		f.add(s)
+	for _, s := range c.Subtasks {
+		f := jobview.FlowOf(s)
 		t.add(number(s.GetIndex()), badge(word(s.GetStatus(), "SUBTASK_STATUS_")), text(nodeName(s.GetNodeName(), s.GetNodeId())).noted(plain(s.GetProcessId())),
-			known(f.in, perSecond), known(f.out, perSecond), known(f.bytesIn, func(n float64) string { return size(uint64(n)) }), known(f.queue, percent),
-			f.loadCell(), f.pressureCell(), id(s.GetRestoredCheckpoint()))
+			known(f.In, perSecond), known(f.Out, perSecond), known(f.BytesIn, func(n float64) string { return size(uint64(n)) }), known(f.QueuePercent, percent),
+			loadCell(f), pressureCell(f), id(s.GetRestoredCheckpoint()))
 	}
 	return t.compact()
 }
 
-func watermarkTable(c *chain) *table {
+func watermarkTable(c *jobview.Chain) *table {
 	t := newTable("Watermarks", "", "Subtask", "Watermark", "Against the clock", "*Held back by", "#Late in this attempt")
-	for _, s := range c.subtasks {
+	for _, s := range c.Subtasks {
 		if f := s.GetFlow(); f != nil && f.WatermarkMs != nil {
 			t.add(number(s.GetIndex()), text(eventTime(f.GetWatermarkMs())), text(behind(f.GetWatermarkMs())), code(f.GetHeldBackBy()), number(f.GetLateRecords()))
 		}
@@ -58,9 +48,9 @@ func watermarkTable(c *chain) *table {
 	return t
 }
 
-func hotKeyTable(c *chain, keyType string) *table {
+func hotKeyTable(c *jobview.Chain, keyType string) *table {
 	t := newTable("Hot keys", "", "Subtask", "*Key", "#Share of its records")
-	for _, s := range c.subtasks {
+	for _, s := range c.Subtasks {
 		for _, k := range s.GetFlow().GetHotKeys() {
 			t.add(number(s.GetIndex()), shown(decode(keyType, k.GetKey())), text(percent(k.GetPercent())))
 		}
@@ -68,13 +58,13 @@ func hotKeyTable(c *chain, keyType string) *table {
 	return t
 }
 
-func splitTable(c *chain) *table {
+func splitTable(c *jobview.Chain) *table {
 	type split struct {
 		*holdfastv1.Position
 		subtask uint32
 	}
 	var splits []split
-	for _, s := range c.subtasks {
+	for _, s := range c.Subtasks {
 		for _, p := range s.GetPositions() {
 			splits = append(splits, split{p, s.GetIndex()})
 		}
@@ -88,14 +78,14 @@ func splitTable(c *chain) *table {
 	})
 	t := newTable("Splits at the last checkpoint", "", "*Topic", "#Partition", "#Subtask", "#Next offset", "#High watermark", "#Lag")
 	for _, s := range splits {
-		t.add(code(s.GetTopic()), number(s.GetPartition()), number(s.subtask), number(s.GetNextOffset()), known(s.HighWatermark, count), known(lagOf(s.Position), count))
+		t.add(code(s.GetTopic()), number(s.GetPartition()), number(s.subtask), number(s.GetNextOffset()), known(s.HighWatermark, count), known(jobview.Lag(s.Position), count))
 	}
 	return t
 }
 
-func stateSizeTable(c *chain) *table {
+func stateSizeTable(c *jobview.Chain) *table {
 	t := newTable("Size of state", "", "*State", "#Subtask", "#Entries", "#Size", "#Limit")
-	for _, s := range c.subtasks {
+	for _, s := range c.Subtasks {
 		for _, z := range s.GetStates() {
 			if z.GetUnknown() {
 				continue

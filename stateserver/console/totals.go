@@ -2,11 +2,11 @@ package console
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
 // dropped counts the records of a job that have no part in its results, and says why.
@@ -44,12 +44,12 @@ func (j *job) operatorNotices() (out []notice) {
 }
 
 // lateIn counts the late records of a chain. A program whose library keeps no totals counts since its attempts began.
-func (j *job) lateIn(c *chain) (late uint64) {
+func (j *job) lateIn(c *jobview.Chain) (late uint64) {
 	if len(j.GetTotals()) == 0 {
-		return c.late
+		return c.Late
 	}
 	for _, t := range j.GetTotals() {
-		if slices.ContainsFunc(c.operators, func(o *holdfastv1.Operator) bool { return o.GetUid() == t.GetOperatorUid() }) {
+		if c.Has(t.GetOperatorUid()) {
 			late += t.GetLate() + t.GetLateEmitted()
 		}
 	}

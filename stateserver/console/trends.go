@@ -27,8 +27,8 @@ type sample struct {
 }
 
 func (t *trends) note(j *job) {
-	if total := j.total(); !j.ended() {
-		t.add(j.id(), sample{time.Now(), total.in, total.lag})
+	if total := j.chains.Total(); !j.ended() {
+		t.add(j.id(), sample{time.Now(), total.In, total.Lag})
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/connect"
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
+	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
 func (a *app) describeCommand() *cobra.Command {
@@ -113,11 +114,12 @@ func (a *app) writeDescription(w io.Writer, v descriptionView) error {
 	}
 	a.field(w, "subtasks", "%d of %d running, %d on standby, %s", v.SubtasksRunning, v.Subtasks, v.StandbySlots, plural(v.restarts, "restart", "restarts"))
 	a.writeTransfers(w, v.SubtaskList)
-	if f := slowest(v.Flow); f != nil {
+	if i := slices.IndexFunc(v.Flow, func(f flowView) bool { return f.OperatorUID == v.SlowestOperator }); i >= 0 {
+		f := v.Flow[i]
 		a.field(w, "slowest", "%s: subtask %d is busy %s of the time, and others wait for it", f.OperatorUID, *f.SlowestSubtask, shareText(f.Busy))
 	}
 	for _, f := range v.Flow {
-		if len(f.HotKeys) > 0 && *f.Busy >= msBusy {
+		if len(f.HotKeys) > 0 && *f.Busy >= jobview.BusyMs {
 			a.field(w, "hot keys", "%s: subtask %d has %s of its records", f.OperatorUID, *f.SlowestSubtask, hotText(f.HotKeys))
 		}
 	}

@@ -3,37 +3,92 @@ package cli
 import (
 	"cmp"
 	"fmt"
-	"slices"
+	"math"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/jobview"
 	"github.com/holdfast-io/holdfast/stateserver/values"
 )
 
-// msBackpressured is from when on a subtask counts as back-pressured, as in Flink's web interface, and msBusy from when on others may
-// wait for one because it is slow.
-const (
-	msBackpressured = 100
-	msBusy          = 500
-)
-
-// flowView is what goes through the subtasks of an operator together, and what the time of the busiest one goes into.
+// flowView is the flow through the subtasks of a chain, with the times and hot keys of the busiest one.
 type flowView struct {
-	OperatorUID  string   `json:"operator_uid"`
-	RecordsIn    float64  `json:"records_in_per_second"`
-	BytesIn      *float64 `json:"bytes_in_per_second,omitempty"`
-	RecordsOut   *float64 `json:"records_out_per_second,omitempty"`
-	BytesOut     *float64 `json:"bytes_out_per_second,omitempty"`
-	QueuePercent *uint32  `json:"queue_percent,omitempty"`
-	timesView
-	// SlowestSubtask has the times; absent where nobody measures them.
+	OperatorUID string `json:"operator_uid"`
+	subtaskFlowView
+	// SlowestSubtask is the busiest one; absent if no subtask measures its times.
 	SlowestSubtask *uint32 `json:"slowest_subtask,omitempty"`
-	// HotKeys are those of the subtask.
-	HotKeys []hotKeyView `json:"hot_keys,omitempty"`
-	timeView
+}
+
+// subtaskFlowView is the flow through one subtask.
+type subtaskFlowView struct {
+	RecordsIn     float64      `json:"records_in_per_second"`
+	BytesIn       *float64     `json:"bytes_in_per_second,omitempty"`
+	RecordsOut    *float64     `json:"records_out_per_second,omitempty"`
+	BytesOut      *float64     `json:"bytes_out_per_second,omitempty"`
+	QueuePercent  *uint32      `json:"queue_percent,omitempty"`
+	Busy          *uint32      `json:"busy_ms_per_second,omitempty"`
+	Idle          *uint32      `json:"idle_ms_per_second,omitempty"`
+	Backpressured *uint32      `json:"backpressured_ms_per_second,omitempty"`
+	HotKeys       []hotKeyView `json:"hot_keys,omitempty"`
+	// WatermarkMs is the highest int64 at the end of time, and absent while it is unknown.
+	WatermarkMs *int64 `json:"watermark_ms,omitempty"`
+	// DataTimeMs is the time that the records alone have reached, if it is below the watermark.
+	DataTimeMs *int64 `json:"data_time_ms,omitempty"`
+	// HeldBackBy is a split as topic-partition, or another subtask as operator (index).
+	HeldBackBy  string `json:"held_back_by,omitempty"`
+	LateRecords uint64 `json:"late_records,omitempty"`
+}
+
+// viewFlow returns the view of a flow with the times and hot keys of one subtask, or nil if nothing was reported.
+func viewFlow(f jobview.Flow, subtask *holdfastv1.SubtaskDescription, keyType string) *subtaskFlowView {
+	if f.In == nil {
+		return nil
+	}
+	x := cmp.Or(subtask.GetFlow(), &holdfastv1.SubtaskFlow{})
+	return &subtaskFlowView{
+		RecordsIn: *f.In, BytesIn: f.BytesIn, RecordsOut: f.Out, BytesOut: f.BytesOut, QueuePercent: f.QueuePercent,
+		Busy: x.BusyMsPerSecond, Idle: x.IdleMsPerSecond, Backpressured: x.BackpressuredMsPerSecond, HotKeys: viewHotKeys(x.HotKeys, keyType),
+		WatermarkMs: f.Watermark, DataTimeMs: f.DataTime, HeldBackBy: cmp.Or(f.HeldBackBy, x.HeldBackBy), LateRecords: f.Late,
+	}
+}
+
+// viewChains returns the flow of each chain that has reported one.
+func viewChains(g jobview.Graph, keyTypes map[string]string) (out []flowView) {
+	for _, c := range g {
+		if f := viewFlow(c.Flow, c.Busiest, keyTypes[c.UID()]); f != nil {
+			v := flowView{OperatorUID: c.UID(), subtaskFlowView: *f}
+			if v.HeldBackBy = c.HeldBackBy; c.Busiest != nil {
+				v.SlowestSubtask = &c.Busiest.Index
+			}
+			out = append(out, v)
+		}
+	}
+	return out
+}
+
+// eventTime describes the event time at the ends of a job and what holds it back, or returns "" if it is unknown.
+func eventTime(g jobview.Graph, now time.Time) string {
+	t := g.Total().Time
+	switch {
+	case t.WaitsFor != "":
+		return "not begun, held back by " + g.Cause(t.WaitsFor)
+	case t.Watermark == nil:
+		return ""
+	case *t.Watermark == math.MaxInt64:
+		return "at its end"
+	}
+	text := fmt.Sprintf("%s, %s ago", render.Time(*t.Watermark), now.Sub(time.UnixMilli(*t.Watermark)).Round(time.Second))
+	if t.HeldBackBy != "" {
+		text += ", held back by " + g.Cause(t.HeldBackBy)
+	}
+	if data := t.DataTime; data != nil && *data > math.MinInt64/2 && *data < *t.Watermark {
+		text += "; windows that end after " + render.Time(*data) + " can still be revised"
+	}
+	return text
 }
 
 // hotKeyView is a key that many records of a subtask have. A long one is cut.
@@ -69,86 +124,6 @@ func hotText(keys []hotKeyView) string {
 	return strings.Join(parts, ", ")
 }
 
-type timesView struct {
-	Busy          *uint32 `json:"busy_ms_per_second,omitempty"`
-	Idle          *uint32 `json:"idle_ms_per_second,omitempty"`
-	Backpressured *uint32 `json:"backpressured_ms_per_second,omitempty"`
-}
-
-// subtaskFlowView is that of one subtask.
-type subtaskFlowView struct {
-	RecordsIn    float64  `json:"records_in_per_second"`
-	BytesIn      *float64 `json:"bytes_in_per_second,omitempty"`
-	RecordsOut   *float64 `json:"records_out_per_second,omitempty"`
-	BytesOut     *float64 `json:"bytes_out_per_second,omitempty"`
-	QueuePercent *uint32  `json:"queue_percent,omitempty"`
-	timesView
-	HotKeys []hotKeyView `json:"hot_keys,omitempty"`
-	timeView
-}
-
-func viewSubtaskFlow(f *holdfastv1.SubtaskFlow, keyType string) *subtaskFlowView {
-	if f == nil {
-		return nil
-	}
-	return &subtaskFlowView{
-		RecordsIn: f.GetRecordsInPerSecond(), BytesIn: f.BytesInPerSecond, RecordsOut: f.RecordsOutPerSecond, BytesOut: f.BytesOutPerSecond,
-		QueuePercent: f.QueuePercent, timesView: timesView{f.BusyMsPerSecond, f.IdleMsPerSecond, f.BackpressuredMsPerSecond},
-		HotKeys: viewHotKeys(f.GetHotKeys(), keyType), timeView: timeView{f.WatermarkMs, f.DataTimeMs, f.GetHeldBackBy(), f.GetLateRecords()},
-	}
-}
-
-// viewFlow adds up subtasks by operator, in their order. Those of which nothing is known are left out.
-func viewFlow(subtasks []subtaskView) (out []flowView) {
-	sum := func(a, b *float64) *float64 {
-		if a == nil || b == nil {
-			return cmp.Or(a, b)
-		}
-		return new(*a + *b)
-	}
-	for _, s := range subtasks {
-		f := s.Flow
-		if f == nil {
-			continue
-		}
-		i := slices.IndexFunc(out, func(v flowView) bool { return v.OperatorUID == s.OperatorUID })
-		if i < 0 {
-			i, out = len(out), append(out, flowView{OperatorUID: s.OperatorUID})
-		}
-		v := &out[i]
-		v.RecordsIn += f.RecordsIn
-		v.BytesIn, v.RecordsOut, v.BytesOut = sum(v.BytesIn, f.BytesIn), sum(v.RecordsOut, f.RecordsOut), sum(v.BytesOut, f.BytesOut)
-		if q := f.QueuePercent; q != nil && (v.QueuePercent == nil || *q > *v.QueuePercent) {
-			v.QueuePercent = q
-		}
-		v.add(f.timeView)
-		if f.Busy != nil && (v.Busy == nil || *f.Busy > *v.Busy) {
-			v.timesView, v.SlowestSubtask, v.HotKeys = f.timesView, new(s.Index), f.HotKeys
-		}
-	}
-	return out
-}
-
-// slowest is the operator that others wait for: the busiest that waits for no other one itself, where some do. nil: there is none.
-func slowest(flow []flowView) *flowView {
-	var found *flowView
-	waits := false
-	for i := range flow {
-		f := &flow[i]
-		switch {
-		case f.Busy == nil:
-		case *f.Backpressured >= msBackpressured:
-			waits = true
-		case *f.Busy >= msBusy && (found == nil || *f.Busy > *found.Busy):
-			found = f
-		}
-	}
-	if !waits {
-		return nil
-	}
-	return found
-}
-
 func flowTable(flow []flowView) render.Table {
 	t := render.Table{Header: []string{"OPERATOR", "RECORDS IN/S", "RECORDS OUT/S", "QUEUE", "SLOWEST SUBTASK", "BUSY", "IDLE", "BACK-PRESSURED"}, Spare: []string{"QUEUE", "IDLE"}}
 	for _, f := range flow {
@@ -179,5 +154,5 @@ func shareText(ms *uint32) string {
 	if ms == nil {
 		return "-"
 	}
-	return fmt.Sprintf("%d %%", (*ms+5)/10)
+	return fmt.Sprintf("%d %%", jobview.Percent(*ms))
 }

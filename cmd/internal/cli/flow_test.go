@@ -1,10 +1,13 @@
 package cli
 
 import (
+	"math"
 	"strings"
 	"testing"
+	"time"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
 // flowing is a subtask whose time goes into work, waits for records and waits for others.
@@ -12,6 +15,17 @@ func flowing(uid string, index uint32, records float64, busy, idle, backpressure
 	return &holdfastv1.SubtaskDescription{OperatorUid: uid, Index: index, Flow: &holdfastv1.SubtaskFlow{
 		RecordsInPerSecond: records, RecordsOutPerSecond: new(records), BusyMsPerSecond: new(busy), IdleMsPerSecond: new(idle), BackpressuredMsPerSecond: new(backpressured),
 	}}
+}
+
+// unconnected describes a job that has an operator without inputs for the subtasks of each uid.
+func unconnected(subtasks []*holdfastv1.SubtaskDescription) *holdfastv1.JobDescription {
+	d := &holdfastv1.JobDescription{Spec: &holdfastv1.JobSpec{}, Subtasks: subtasks}
+	for _, s := range subtasks {
+		if s.Index == 0 {
+			d.Spec.Operators = append(d.Spec.Operators, &holdfastv1.Operator{Uid: s.OperatorUid})
+		}
+	}
+	return d
 }
 
 func TestDescribe_NamesTheOperatorThatOthersWaitFor(t *testing.T) {
@@ -32,7 +46,7 @@ func TestDescribe_NamesTheOperatorThatOthersWaitFor(t *testing.T) {
 		"who measures no times": {append(source, unknown), "", []string{"python    3.0           -              100 %  -                -"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			v := viewDescription(&holdfastv1.JobDescription{Subtasks: c.subtasks})
+			v := viewDescription(unconnected(c.subtasks))
 			if v.SlowestOperator != c.slowest {
 				t.Errorf("the slowest operator is %q, want %q", v.SlowestOperator, c.slowest)
 			}
@@ -65,5 +79,37 @@ func TestHotKeys_AreShownAsWhatTheyAre(t *testing.T) {
 		if got := hotText(viewHotKeys([]*holdfastv1.HotKey{{Key: c.key, Percent: 40}}, c.keyType)); got != c.want {
 			t.Errorf("%q of type %q is %s, want %s", c.key, c.keyType, got, c.want)
 		}
+	}
+}
+
+func TestEventTime_NamesTheSplitThatHoldsItBack(t *testing.T) {
+	now := time.UnixMilli(1_800_000_000_000)
+	at := func(uid string, index uint32, ago time.Duration, by string) *holdfastv1.SubtaskDescription {
+		return &holdfastv1.SubtaskDescription{OperatorUid: uid, Index: index, Flow: &holdfastv1.SubtaskFlow{
+			WatermarkMs: new(now.Add(-ago).UnixMilli()), HeldBackBy: by, LateRecords: 2,
+		}}
+	}
+	subtasks := []*holdfastv1.SubtaskDescription{at("orders", 0, time.Minute, "orders-3"), at("rates", 0, time.Hour, "rates-0"), at("join", 0, time.Minute, "orders (0)"), at("join", 1, time.Minute, "orders (0)")}
+	d := unconnected(subtasks)
+	d.Spec.Operators[2].Inputs = []*holdfastv1.OperatorInput{{OperatorUid: "orders"}, {OperatorUid: "rates"}} // the table is idle, and further behind than the join
+	want := now.Add(-time.Minute).Format("2006-01-02 15:04:05.000") + ", 1m0s ago, held back by orders-3"
+	if got := eventTime(jobview.Of(d), now); got != want {
+		t.Errorf("%q, want %q", got, want)
+	}
+	if got := viewDescription(d).Flow; got[2].LateRecords != 4 || got[2].HeldBackBy != "orders (0)" {
+		t.Errorf("the join: %+v", got[2])
+	}
+	for i := range subtasks {
+		subtasks[i].Flow.WatermarkMs = nil
+	}
+	if got := eventTime(jobview.Of(d), now); got != "not begun, held back by orders-3" {
+		t.Errorf("while a partition has no record: %q", got)
+	}
+	end := []*holdfastv1.SubtaskDescription{{Flow: &holdfastv1.SubtaskFlow{WatermarkMs: new(int64(math.MaxInt64))}}}
+	if got := eventTime(jobview.Of(unconnected(end)), now); got != "at its end" {
+		t.Errorf("%q", got)
+	}
+	if got := eventTime(jobview.Of(unconnected([]*holdfastv1.SubtaskDescription{{}})), now); got != "" {
+		t.Errorf("without event time: %q", got)
 	}
 }

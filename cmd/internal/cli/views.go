@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
 // The views are the JSON of the command line: enum names without prefix,
@@ -91,11 +92,7 @@ type positionView struct {
 func viewPositions(ps []*holdfastv1.Position) []positionView {
 	var out []positionView
 	for _, p := range ps {
-		v := positionView{Topic: p.GetTopic(), Partition: p.GetPartition(), NextOffset: p.GetNextOffset(), HighWatermark: p.HighWatermark}
-		if p.HighWatermark != nil {
-			v.Lag = new(max(p.GetHighWatermark()-p.GetNextOffset(), 0))
-		}
-		out = append(out, v)
+		out = append(out, positionView{p.GetTopic(), p.GetPartition(), p.GetNextOffset(), p.HighWatermark, jobview.Lag(p)})
 	}
 	return out
 }
@@ -138,7 +135,7 @@ func viewSubtask(s *holdfastv1.SubtaskDescription, keyType string) subtaskView {
 		Attempt: s.GetAttempt(), FencingToken: s.GetFencingToken(), LastSeq: s.GetLastSeq(),
 		NodeID: s.GetNodeId(), NodeName: s.GetNodeName(), ProcessID: s.GetProcessId(), InstanceID: s.GetInstanceId(), RestoredCheckpoint: s.GetRestoredCheckpoint(),
 		Positions:     viewPositions(s.GetPositions()),
-		KeyGroupStart: s.GetKeyGroupStart(), KeyGroupEnd: s.GetKeyGroupEnd(), Flow: viewSubtaskFlow(s.GetFlow(), keyType),
+		KeyGroupStart: s.GetKeyGroupStart(), KeyGroupEnd: s.GetKeyGroupEnd(), Flow: viewFlow(jobview.FlowOf(s), s, keyType),
 		Transfer: viewTransfer(s.GetTransfer()),
 	}
 	for _, size := range s.GetStates() {
@@ -251,10 +248,11 @@ func viewDescription(d *holdfastv1.JobDescription) descriptionView {
 	for _, s := range d.GetSubtasks() {
 		v.SubtaskList = append(v.SubtaskList, viewSubtask(s, keyTypes[s.GetOperatorUid()]))
 	}
-	v.Flow, v.Totals = viewFlow(v.SubtaskList), viewTotals(d.GetTotals())
-	v.eventTime = eventTime(v.SubtaskList, senders(d.GetSpec()), time.Now())
-	if f := slowest(v.Flow); f != nil {
-		v.SlowestOperator = f.OperatorUID
+	graph := jobview.Of(d)
+	v.Flow, v.Totals = viewChains(graph, keyTypes), viewTotals(d.GetTotals())
+	v.eventTime = eventTime(graph, time.Now())
+	if c := graph.Slowest(); c != nil {
+		v.SlowestOperator = c.UID()
 	}
 	v.Exceptions, v.Sinks = viewExceptions(d.GetExceptions()), viewSinks(d.GetSinks())
 	v.Generations, v.Locked = viewGenerations(d.GetGenerations()), d.GetLocked()

@@ -192,7 +192,7 @@ func (a *API) checkpointDetails(r *http.Request, j *job) (any, error) {
 	}
 	o, tasks := checkpointStatistics(c), object{}
 	for _, v := range j.vertices {
-		tasks[v.id] = progress(c, v.acks(c), len(v.subtasks))
+		tasks[v.id] = progress(c, v.acks(c), len(v.Subtasks))
 	}
 	o["tasks"] = tasks
 	return o, nil
@@ -221,7 +221,7 @@ func (a *API) checkpointSubtasks(r *http.Request, j *job, v *vertex) (any, error
 		return nil, err
 	}
 	acks, subtasks := v.acks(c), []object{}
-	for _, s := range v.subtasks {
+	for _, s := range v.Subtasks {
 		o := object{"className": "pending", "status": "pending_or_failed"}
 		if i := slices.IndexFunc(acks, func(a *ack) bool { return a.SubtaskIndex == s.Index }); i >= 0 {
 			o = parts(c, "checkpoint", func(of func(*ack) uint64) any { return of(acks[i]) })
@@ -231,7 +231,7 @@ func (a *API) checkpointSubtasks(r *http.Request, j *job, v *vertex) (any, error
 		o["index"] = s.Index
 		subtasks = append(subtasks, o)
 	}
-	o := progress(c, acks, len(v.subtasks))
+	o := progress(c, acks, len(v.Subtasks))
 	o["subtasks"], o["summary"] = subtasks, parts(c, "checkpoint_duration", func(of func(*ack) uint64) any { return summaryOf(acks, of) })
 	return o, nil
 }

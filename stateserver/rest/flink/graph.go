@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
 // job is a description with its vertices.
@@ -22,28 +23,18 @@ type job struct {
 
 // vertex is a chain of operators.
 type vertex struct {
-	id        string
-	operators []*holdfastv1.Operator
-	subtasks  []*holdfastv1.SubtaskDescription
+	id string
+	*jobview.Chain
 }
 
-// newJob finds the chains: subtasks bear the uid of the first operator of theirs.
 func newJob(d *holdfastv1.JobDescription) *job {
 	j := &job{JobDescription: d, vertexOf: map[string]*vertex{}}
-	subtasks := map[string][]*holdfastv1.SubtaskDescription{}
-	for _, s := range d.GetSubtasks() {
-		subtasks[s.OperatorUid] = append(subtasks[s.OperatorUid], s)
-	}
-	for _, o := range d.GetSpec().GetOperators() {
-		var v *vertex
-		if len(subtasks[o.Uid]) == 0 && len(o.Inputs) > 0 {
-			v = j.vertexOf[o.Inputs[0].OperatorUid]
+	for _, c := range jobview.Of(d) {
+		v := &vertex{hexID(c.UID()), c}
+		j.vertices = append(j.vertices, v)
+		for _, o := range c.Operators {
+			j.vertexOf[o.Uid] = v
 		}
-		if v == nil {
-			v = &vertex{id: hexID(o.Uid), subtasks: subtasks[o.Uid]}
-			j.vertices = append(j.vertices, v)
-		}
-		v.operators, j.vertexOf[o.Uid] = append(v.operators, o), v
 	}
 	return j
 }
@@ -56,12 +47,12 @@ func hexID(text string) string {
 
 func (j *job) id() string { return j.GetSummary().GetJobId() }
 
-func (v *vertex) head() *holdfastv1.Operator { return v.operators[0] }
+func (v *vertex) head() *holdfastv1.Operator { return v.Operators[0] }
 
 // name is as Flink names a chain.
 func (v *vertex) name() string {
-	names := make([]string, len(v.operators))
-	for i, o := range v.operators {
+	names := make([]string, len(v.Operators))
+	for i, o := range v.Operators {
 		if names[i] = o.Name; o.Name == "" {
 			names[i] = o.Uid
 		}
@@ -74,7 +65,7 @@ func (v *vertex) name() string {
 
 func (v *vertex) maxParallelism() uint32 {
 	most := v.head().MaxParallelism
-	for _, o := range v.operators {
+	for _, o := range v.Operators {
 		most = min(most, o.MaxParallelism)
 	}
 	return most

@@ -51,13 +51,13 @@ func countStates(subtasks []*holdfastv1.SubtaskDescription) map[string]int {
 
 // state sums up the subtasks of a vertex.
 func (v *vertex) state() string {
-	counts := countStates(v.subtasks)
+	counts := countStates(v.Subtasks)
 	for _, state := range []string{failed, canceled, running} {
 		if counts[state] > 0 {
 			return state
 		}
 	}
-	if counts[finished] == len(v.subtasks) {
+	if counts[finished] == len(v.Subtasks) {
 		return finished
 	}
 	return created
@@ -78,7 +78,7 @@ func jobDetails(_ *http.Request, j *job) (any, error) {
 		counts[v.state()]++
 		vertices = append(vertices, withTimes(s, object{
 			"id": v.id, "slotSharingGroupId": v.id, "name": v.name(), "maxParallelism": v.maxParallelism(), "parallelism": v.head().Parallelism,
-			"status": v.state(), "tasks": countStates(v.subtasks), "metrics": noTotals(),
+			"status": v.state(), "tasks": countStates(v.Subtasks), "metrics": noTotals(),
 		}))
 	}
 	return withTimes(s, object{
@@ -129,7 +129,7 @@ func jobConfig(_ *http.Request, j *job) (any, error) {
 
 func vertexDetails(_ *http.Request, j *job, v *vertex) (any, error) {
 	subtasks := []object{}
-	for _, s := range v.subtasks {
+	for _, s := range v.Subtasks {
 		subtasks = append(subtasks, withTimes(j.Summary, object{
 			"subtask": s.Index, "status": taskState(s), "attempt": j.Summary.Restarts, "endpoint": cmp.Or(s.NodeName, "(unassigned)"),
 			"taskmanager-id": cmp.Or(s.ProcessId, "(unassigned)"), "metrics": noTotals(),

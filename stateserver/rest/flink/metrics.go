@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
 const watermarkMetric = "currentInputWatermark"
@@ -26,11 +27,7 @@ func set[N uint32 | int64 | float64](m metrics, name string, value *N) {
 
 func metricsOf(s *holdfastv1.SubtaskDescription) metrics {
 	m := metrics{}
-	for _, p := range s.Positions {
-		if p.HighWatermark != nil {
-			m["pendingRecords"] += float64(max(*p.HighWatermark-p.NextOffset, 0))
-		}
-	}
+	set(m, "pendingRecords", jobview.FlowOf(s).Lag)
 	if f := s.Flow; f != nil {
 		m["numRecordsInPerSecond"], m["numLateRecordsDropped"] = f.RecordsInPerSecond, float64(f.LateRecords)
 		set(m, "numBytesInPerSecond", f.BytesInPerSecond)
@@ -93,7 +90,7 @@ func (a *API) jobMetrics(r *http.Request, j *job) (any, error) {
 // vertexMetrics has those of each subtask, after its index and a dot.
 func vertexMetrics(r *http.Request, _ *job, v *vertex) (any, error) {
 	all := metrics{}
-	for _, s := range v.subtasks {
+	for _, s := range v.Subtasks {
 		for name, value := range metricsOf(s) {
 			all[fmt.Sprintf("%d.%s", s.Index, name)] = value
 		}
@@ -102,12 +99,12 @@ func vertexMetrics(r *http.Request, _ *job, v *vertex) (any, error) {
 }
 
 func subtaskMetrics(r *http.Request, _ *job, v *vertex) (any, error) {
-	for _, s := range v.subtasks {
+	for _, s := range v.Subtasks {
 		if fmt.Sprint(s.Index) == r.PathValue("subtask") {
 			return answer(r, metricsOf(s), asText), nil
 		}
 	}
-	return nil, notFound("the vertex has the subtasks 0 to %d, not %q", len(v.subtasks)-1, shown(r.PathValue("subtask")))
+	return nil, notFound("the vertex has the subtasks 0 to %d, not %q", len(v.Subtasks)-1, shown(r.PathValue("subtask")))
 }
 
 // aggregations are those of the parameter agg. There is at least one value.
@@ -169,9 +166,9 @@ func aggregatedMetrics(r *http.Request, _ *job, v *vertex) (any, error) {
 // chosen are the subtasks of ranges such as 2 and 4-6; all if there is none.
 func (v *vertex) chosen(ranges []string) ([]*holdfastv1.SubtaskDescription, error) {
 	if len(ranges) == 0 {
-		return v.subtasks, nil
+		return v.Subtasks, nil
 	}
-	left := slices.Clone(v.subtasks)
+	left := slices.Clone(v.Subtasks)
 	var out []*holdfastv1.SubtaskDescription
 	for _, text := range ranges {
 		first, last, _ := strings.Cut(text, "-")
@@ -193,7 +190,7 @@ func (v *vertex) chosen(ranges []string) ([]*holdfastv1.SubtaskDescription, erro
 
 func watermarks(_ *http.Request, _ *job, v *vertex) (any, error) {
 	out := []object{}
-	for _, s := range v.subtasks {
+	for _, s := range v.Subtasks {
 		if f := s.Flow; f != nil && f.WatermarkMs != nil {
 			out = append(out, object{"id": fmt.Sprintf("%d.%s", s.Index, watermarkMetric), "value": strconv.FormatInt(*f.WatermarkMs, 10)})
 		}
@@ -216,14 +213,12 @@ func withLevel(ratio float64, to object) object {
 
 func backPressure(_ *http.Request, _ *job, v *vertex) (any, error) {
 	var subtasks []object
-	worst := 0.0
-	for _, s := range v.subtasks {
+	for _, s := range v.Subtasks {
 		f := s.Flow
 		if f == nil || f.BackpressuredMsPerSecond == nil {
 			continue
 		}
 		ratio := float64(f.GetBackpressuredMsPerSecond()) / 1000
-		worst = max(worst, ratio)
 		subtasks = append(subtasks, withLevel(ratio, object{
 			"subtask": s.Index, "ratio": ratio, "idleRatio": float64(f.GetIdleMsPerSecond()) / 1000, "busyRatio": float64(f.GetBusyMsPerSecond()) / 1000,
 		}))
@@ -231,5 +226,5 @@ func backPressure(_ *http.Request, _ *job, v *vertex) (any, error) {
 	if subtasks == nil {
 		return object{"status": "deprecated"}, nil // Flink's word for "not measured yet"
 	}
-	return withLevel(worst, object{"status": "ok", "end-timestamp": now(), "subtasks": subtasks}), nil
+	return withLevel(float64(v.MostBackpressuredMs)/1000, object{"status": "ok", "end-timestamp": now(), "subtasks": subtasks}), nil
 }
