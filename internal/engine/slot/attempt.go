@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"maps"
 	"runtime/debug"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -17,96 +16,61 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// attempt is one life of a subtask. It belongs to the processing goroutine.
+// attempt is one life of a subtask. It belongs to the processing goroutine, and runs the loop that drives its parts.
 type attempt struct {
 	slot   *Slot
 	log    *slog.Logger
+	ctx    context.Context
 	assign *holdfastv1.Assign
-	// restored is the operator state that it begins with, in pieces.
-	restored []*holdfastv1.OperatorState
-	id       uint64
-	// token and gen are those of Assign or of the newest Resume: frames carry
-	// the token and go out on that stream only.
-	token uint64
-	gen   uint64
+	id     uint64
+	phase  phase
+	// endAfter is the checkpoint after whose barrier the input ended.
+	endAfter uint64
 
-	store *workingcopy.Store
-	// memory has the working copy, in a node. dirtyBytes is Config.DirtyBytes, or less where the node has little room.
-	memory     *budget.Account
-	dirtyBytes int
-	evictedTo  int // the size of the working copy after the last eviction
-	task       Task
-	poller     *poller
-	splits     []source.Split
-	// positions are the next offsets behind the record in hand, by split;
-	// unresolved: the start of a split is not known yet.
-	positions  []source.Position
-	unresolved bool
-	// inputs has the records of a chain without a source, edges are where they come from, and at is the next one.
+	// The host: what is sent to it, and its messages that wait for the end of the current record.
+	link     uplink
+	deferred []event
+
+	// State.
+	store    *workingcopy.Store
+	gets     getter
+	flusher  flusher
+	memory   memoryShare
+	barriers barriers
+
+	// Input comes from the splits of a source, or on edges from other subtasks. at is the next record of the edges.
+	poller *poller
+	read   readPositions
 	inputs *inputs
 	edges  []source.Split
 	at     inputPlace
-	// origins are those of the batch in hand, and of a source those of all.
-	origins origins
-	// originals are records that were read again.
+	// origins names the splits that the current batch comes from, and originals has records that were read from there again.
+	origins   origins
 	originals originals
 	show      func(source.Record) (key, value any)
 
-	lastSeq  uint64
-	inFlight window
-	// flushing: a flush has begun, and goes on until as many changes have left as there
-	// were then: what changes meanwhile is for the next one, or it would never end.
-	flushing   bool
-	toFlush    int
-	dirtySince time.Time
-
-	// early is the newest barrier whose cut has to wait.
-	early       *holdfastv1.Barrier
-	lastBarrier uint64
-	seal        *seal
-	// halted is the checkpoint behind whose cut nothing is processed until it is
-	// decided, or 0.
-	halted  uint64
-	commits []commit
-
-	// reports: the host is to know each record before it is taken; heard is the newest heartbeat that it has answered.
-	// covered: a checkpoint of the attempt has completed.
-	reports, covered bool
-
-	heard uint64
-	began time.Time
-
-	published published
-	time      timing
-	totals    totals
-	// completed is the newest checkpoint that is known to be completed; the input ended
-	// after the barrier of checkpoint endAfter.
-	completed uint64
-	endAfter  uint64
-
-	outputs  []pendingOutput
-	get      *openGet
-	getID    uint64
-	deferred []event
-	phase    phase
-	// stopped is why a record in hand cannot end as it should.
+	// User code. restored is the operator state that the task starts with, in pieces.
+	task     Task
+	restored []*holdfastv1.OperatorState
+	user     userContext
+	// userCode tells a panic of user code from one of this package; inRecords is set while user code has records.
+	userCode, inRecords bool
+	// stopped is why the current record cannot end as it should.
 	stopped error
-	ctx     context.Context
-	user    userContext
-	records Run // those in hand
-	// processed counts records since the attempt began.
+
+	// records is the current run, and processed counts records since the attempt started.
+	records   Run
 	processed uint64
-	// runRecords is how many the next run has. mostRecords bounds it for a task that takes all of it at once, and is 0 for others.
-	runRecords, mostRecords int
-	// longRuns: each run costs round trips, and tripsTime is how long it may take for that.
-	longRuns  bool
-	tripsTime time.Duration
-	// slow is set by slowTimer where a batch takes long enough for its results
-	// to be wanted before its end.
+	runs      runLength
+	reports   recordReports
+	// slowTimer sets slow when a batch takes so long that its results are wanted before its end.
 	slow      atomic.Bool
 	slowTimer *time.Timer
-	// userCode tells a panic of user code from one of this package; inRecords that it has records in hand.
-	userCode, inRecords bool
+
+	time      timing
+	totals    totals
+	direct    directOutput
+	published published
 }
 
 // phase is how far the life of an attempt has come.
@@ -120,33 +84,30 @@ const (
 	phaseEnded                 // nothing of the attempt may continue
 )
 
-// window is what was sent and not acknowledged, in the order of seq.
-type window struct {
-	frames []frame
-	bytes  int
-}
-
 func newAttempt(s *Slot, as *assignment) *attempt {
 	a := &attempt{
 		slot: s, assign: as.assign, restored: as.restored, id: as.assign.GetAttempt(),
-		began: time.Now(), inputs: as.inputs, edges: edges(as.assign), at: inputPlace{seq: 1},
-		token: as.assign.GetFencingToken(), gen: as.gen, completed: as.assign.GetLatestCompletedId(), runRecords: shortRun,
-		store: workingcopy.New(workingcopy.Options{
-			MaxBytes: s.cfg.WorkingCopyBytes, CoPartitioned: as.assign.GetCoPartitioned(),
-		}),
+		inputs: as.inputs, edges: edges(as.assign), at: inputPlace{seq: 1},
+		link:      uplink{slot: s, token: as.assign.GetFencingToken(), gen: as.gen},
+		barriers:  barriers{completed: as.assign.GetLatestCompletedId()},
+		user:      userContext{assigned: as.ctx},
+		published: published{limits: &s.limits},
 	}
-	a.user.assigned = as.ctx
-	a.reports = as.assign.GetReportRecords()
-	a.dirtyBytes = s.cfg.DirtyBytes
+	a.store = workingcopy.New(workingcopy.Options{MaxBytes: s.cfg.WorkingCopyBytes, CoPartitioned: as.assign.GetCoPartitioned()})
+	a.gets = getter{link: &a.link, store: a.store}
+	a.flusher = flusher{store: a.store, link: &a.link, mostBytes: s.cfg.DirtyBytes, delay: flushDelay(&s.cfg, a.checkpoints())}
+	a.memory = memoryShare{cfg: &s.cfg, store: a.store, flusher: &a.flusher}
+	a.runs = runLength{memory: &a.memory, records: shortRun}
+	a.reports = recordReports{a: a, on: as.assign.GetReportRecords(), began: time.Now()}
+	a.time.a, a.time.source.a = a, a
 	a.log = s.log.With("operator", as.assign.GetOperatorUid(), "subtask", as.assign.GetSubtaskIndex(), "attempt", a.id)
 	for _, p := range as.assign.GetSplits() {
 		sp := splitOf(p)
-		a.splits = append(a.splits, sp)
-		a.positions = append(a.positions, sp.Start())
+		a.read.add(sp)
 		// After an accepted gap the source says where it continues.
-		a.unresolved = a.unresolved || !sp.Resolved || as.assign.GetAcceptGap()
+		a.read.unresolved = a.read.unresolved || !sp.Resolved || as.assign.GetAcceptGap()
 	}
-	a.origins.splits = originSplits(as.assign.GetOperatorUid(), a.splits)
+	a.origins.splits = originSplits(as.assign.GetOperatorUid(), a.read.splits)
 	return a
 }
 
@@ -156,13 +117,13 @@ func (a *attempt) checkpoints() bool { return a.assign.GetCheckpointsEnabled() }
 
 // run lives the attempt to its end.
 func (a *attempt) run(ctx context.Context) {
-	a.log.Info("assigned", "splits", len(a.splits), "restored", a.assign.GetRestoredCheckpointId())
-	if a.reports {
+	a.log.Info("assigned", "splits", len(a.read.splits), "restored", a.assign.GetRestoredCheckpointId())
+	if a.reports.on {
 		a.log.Warn("attempts have ended without progress; to find a record that ends them, this one is slow for a minute")
 	}
-	a.memory = a.slot.cfg.Memory.Open(a.slot.cfg.JobID, budget.WorkingCopies)
-	defer a.memory.Close()
-	a.evict()
+	a.memory.account = a.slot.cfg.Memory.Open(a.slot.cfg.JobID, budget.WorkingCopies)
+	defer a.memory.account.Close()
+	a.memory.evict()
 	err := a.guarded(ctx)
 	a.stop()
 	var f *failure
@@ -205,11 +166,12 @@ func (a *attempt) guarded(ctx context.Context) (err error) {
 	a.ctx = ctx
 	if c := clock.Of(ctx); c != nil {
 		a.store.SetClock(c.Now)
-		c.Notify(a.ring)
+		c.Notify(a.time.ring)
 	}
 	a.userCode = true
 	a.task, err = a.slot.cfg.Program.NewTask(&Runtime{a})
 	a.userCode = false
+	a.direct.task = a.task
 	a.restored = nil // the task has it
 	if a.noteCancellation(); a.stopped != nil {
 		return a.stopped
@@ -217,7 +179,7 @@ func (a *attempt) guarded(ctx context.Context) (err error) {
 	if err != nil {
 		return userFailure(err)
 	}
-	a.beginTime()
+	a.time.start()
 	if len(a.edges) > 0 {
 		a.poller = startInputs(ctx, a)
 		a.slot.session.progress.begin(a.id, nil, nil)
@@ -233,7 +195,7 @@ func (a *attempt) guarded(ctx context.Context) (err error) {
 		a.slot.inbox.poke()
 	})
 	defer a.slowTimer.Stop()
-	defer a.stopAlarm()
+	defer a.time.stopAlarm()
 	return a.loop(ctx)
 }
 
@@ -269,7 +231,7 @@ func (a *attempt) loop(ctx context.Context) error {
 		if err := a.settle(ctx); err != nil {
 			return err
 		}
-		if err := a.passTime(ctx); err != nil {
+		if err := a.time.pass(ctx); err != nil {
 			return err
 		}
 		select {
@@ -279,14 +241,14 @@ func (a *attempt) loop(ctx context.Context) error {
 			}
 			continue
 		default: // nothing to do for now
-			a.sendOutput()
+			a.published.send()
 			if a.batches() != nil { // who takes no records does not learn that there are none
 				a.time.source.starved = a.poller.usable
 			}
-			a.tellTimes(false)
+			a.time.source.tell(false)
 		}
 		a.shareTotals()
-		timer.Reset(min(a.shrinkWhileIdle(), until(a.flushTime()), until(a.timesDue()), until(a.totalsDue())))
+		timer.Reset(min(a.memory.shrinkWhileIdle(), until(a.flushTime()), until(a.time.source.due()), until(a.totalsDue())))
 		var p *polled
 		a.slot.session.progress.turn(a.waitsFor())
 		select {
@@ -321,29 +283,11 @@ func (a *attempt) batches() chan *polled {
 
 // throttled: no further record may be processed, or may change anything before
 // some of what changed has left.
-func (a *attempt) throttled() bool { return a.awaitsTime() || a.holdsBack() }
+func (a *attempt) throttled() bool { return a.time.holdsRecords() || a.holdsBack() }
 
 // holdsBack is throttled for timers, which may fire where records wait for the time.
 func (a *attempt) holdsBack() bool {
-	return a.halts() || a.sinksFull() || a.outputFull() || a.store.UnflushedBytes() >= a.dirtyBytes || !a.checkpoints() && a.flushing
-}
-
-// flushTime is when the oldest change gets too old.
-func (a *attempt) flushTime() (time.Time, bool) {
-	if a.dirtySince.IsZero() || a.flushing || a.seal != nil {
-		return time.Time{}, false
-	}
-	return a.dirtySince.Add(a.flushDelay()), true
-}
-
-// flushDelay is how old the oldest change may get. With checkpoints nobody waits for it: it
-// keeps the work of a long interval from coming all at once, and must not do that of a short
-// one twice.
-func (a *attempt) flushDelay() time.Duration {
-	if a.checkpoints() {
-		return 5 * a.slot.cfg.FlushDelay
-	}
-	return a.slot.cfg.FlushDelay
+	return a.barriers.halts() || a.direct.full() || a.published.full() || a.flusher.full() || !a.checkpoints() && a.flusher.active
 }
 
 // fail stops the attempt for the host too. The message must arrive under a token
@@ -351,13 +295,13 @@ func (a *attempt) flushDelay() time.Duration {
 func (a *attempt) fail(ctx context.Context, f *failure) {
 	a.log.Error("the attempt failed", "class", f.class, "reason", ReasonName(f.reason), "error", f.err)
 	a.slot.cfg.Failed()
-	a.outputs = nil
+	a.direct.pending = nil
 	if a.phase != phaseEnded {
 		a.phase = phaseFailed
 	}
 	for a.phase != phaseEnded {
-		m := f.message(a.token)
-		if a.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_Failed{Failed: m}}) {
+		m := f.message(a.link.token)
+		if a.link.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_Failed{Failed: m}}) {
 			a.slot.lastFailed = &failedAttempt{attempt: a.id, message: m}
 			a.slot.session.release(a.id)
 			return
@@ -373,7 +317,7 @@ func (a *attempt) drain() {
 	ctx, cancel := context.WithTimeout(context.Background(), a.slot.drainWithin)
 	defer cancel()
 	err := a.endBatch(ctx)
-	for err == nil && len(a.outputs) > 0 {
+	for err == nil && len(a.direct.pending) > 0 {
 		err = a.wait(ctx)
 	}
 	if err == nil {
@@ -382,24 +326,4 @@ func (a *attempt) drain() {
 	if err != nil && a.phase != phaseEnded {
 		a.log.Warn("stopping without the last acknowledgements", "error", err)
 	}
-}
-
-func (a *attempt) send(m *holdfastv1.OperatorMessage) bool {
-	return a.slot.session.send(a.gen, m)
-}
-
-// outputFull tells that no further record may be processed before the host keeps more of
-// what was put out (rule 12.3). There is room for one batch of each sink beyond what is
-// sent, so that what is put out can always be sent at a barrier; where the window has no
-// room for that, a record begins when nothing of those before it is left to be answered.
-func (a *attempt) outputFull() bool {
-	p := &a.published
-	if len(p.outputs) == 0 {
-		return false
-	}
-	inFlight := int(p.sent - p.kept)
-	if inFlight+len(p.outputs) <= a.slot.limits.outputsInFlight {
-		return false
-	}
-	return inFlight > 0 || slices.ContainsFunc(p.outputs, func(o *SinkOutput) bool { return o.batch.records() > 0 })
 }

@@ -10,7 +10,7 @@ import (
 // released and safe, says Finished and waits until that is durable (rule 8.2). Barriers
 // are answered before it.
 func (a *attempt) finishUp(ctx context.Context) error {
-	if err := a.endTime(ctx); err != nil {
+	if err := a.time.end(ctx); err != nil {
 		return err
 	}
 	a.endInput()
@@ -20,11 +20,11 @@ func (a *attempt) finishUp(ctx context.Context) error {
 		if err := a.settle(ctx); err != nil {
 			return err
 		}
-		a.beginFlush()
+		a.flusher.start()
 		a.pump()
-		if !a.halts() && a.mayFinish() && a.seal == nil && !a.store.Dirty() && len(a.inFlight.frames) == 0 {
+		if !a.barriers.halts() && a.mayFinish() && a.barriers.at(sealed) == nil && !a.store.Dirty() && len(a.link.frames) == 0 {
 			if !marked { // all output is released
-				marks, marked = a.markSinks(true), true
+				marks, marked = a.direct.mark(true), true
 			}
 			if safe(marks) {
 				break
@@ -37,7 +37,7 @@ func (a *attempt) finishUp(ctx context.Context) error {
 	if err := a.finish(); err != nil {
 		return err
 	}
-	for a.acked() < a.lastSeq {
+	for a.link.acked() < a.link.lastSeq {
 		if err := a.wait(ctx); err != nil {
 			return err
 		}
@@ -48,8 +48,8 @@ func (a *attempt) finishUp(ctx context.Context) error {
 // endInput notes where the input ended and tells the host, so that nobody waits a
 // whole interval for the last checkpoint.
 func (a *attempt) endInput() {
-	a.sendOutput() // other subtasks are at their ends behind it
-	a.phase, a.endAfter = phaseAtEnd, max(a.lastBarrier, a.completed)
+	a.published.send() // other subtasks are at their ends behind it
+	a.phase, a.endAfter = phaseAtEnd, max(a.barriers.lastCut, a.barriers.completed)
 	a.sendEndOfInput()
 }
 
@@ -58,11 +58,11 @@ func (a *attempt) sendEndOfInput() {
 	if a.phase != phaseAtEnd || a.mayFinish() {
 		return
 	}
-	a.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_EndOfInput{
-		EndOfInput: &holdfastv1.EndOfInput{FencingToken: a.token, AfterCheckpointId: a.endAfter},
+	a.link.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_EndOfInput{
+		EndOfInput: &holdfastv1.EndOfInput{FencingToken: a.link.token, AfterCheckpointId: a.endAfter},
 	}})
 }
 
 // mayFinish tells whether a checkpoint has completed whose cut is behind the end of the
 // input (rule 8.2): one that began later, since an attempt acks in order.
-func (a *attempt) mayFinish() bool { return !a.checkpoints() || a.completed > a.endAfter }
+func (a *attempt) mayFinish() bool { return !a.checkpoints() || a.barriers.completed > a.endAfter }

@@ -27,7 +27,7 @@ func (a *attempt) attend(ctx context.Context) error {
 		e, ok := a.nextEvent()
 		if !ok {
 			a.pump()
-			return a.checkSinks()
+			return a.direct.check()
 		}
 		if err := a.handle(e); err != nil {
 			return err
@@ -48,9 +48,9 @@ func (a *attempt) wait(ctx context.Context) error {
 			}
 			return nil
 		}
-		if woken && a.phase != phaseFailed && a.hasSinks() {
+		if woken && a.phase != phaseFailed && a.direct.hasSinks() {
 			a.pump()
-			return a.checkSinks()
+			return a.direct.check()
 		}
 		select {
 		case <-a.slot.inbox.wake:
@@ -73,7 +73,7 @@ func (a *attempt) handle(e event) error {
 		a.slot.limits = limitsFrom(e.welcome)
 		return nil
 	case e.lost:
-		if e.gen != a.gen {
+		if e.gen != a.link.gen {
 			return nil
 		}
 		a.log.Warn("the stream is gone, and output that was not cut with it")
@@ -92,7 +92,7 @@ func (a *attempt) handle(e event) error {
 	case *holdfastv1.HostMessage_Resume:
 		return a.resume(e.gen, m.Resume)
 	case *holdfastv1.HostMessage_HeartbeatEcho:
-		a.heard = max(a.heard, m.HeartbeatEcho.GetSequence())
+		a.reports.heard = max(a.reports.heard, m.HeartbeatEcho.GetSequence())
 		return nil
 	}
 	return a.handleCurrent(e.msg)
@@ -110,11 +110,11 @@ func (a *attempt) handleCurrent(msg *holdfastv1.HostMessage) error {
 		}
 		return a.acknowledge(m.FlushAck.GetThroughSeq())
 	case *holdfastv1.HostMessage_Values:
-		return a.values(m.Values)
+		return a.gets.answer(m.Values)
 	case *holdfastv1.HostMessage_Barrier:
-		return a.barrier(m.Barrier)
+		return a.barrier(&barrier{Barrier: m.Barrier})
 	case *holdfastv1.HostMessage_SinkAck:
-		return a.outputKept(m.SinkAck.GetThroughOutputSeq())
+		return a.published.acknowledge(m.SinkAck.GetThroughOutputSeq())
 	case *holdfastv1.HostMessage_CheckpointComplete:
 		crashpoint.Hit(crashpoint.CompleteReceived)
 		a.poller.setCreatedTopics(m.CheckpointComplete.GetCreatedTopicIds())
@@ -146,7 +146,7 @@ func (a *attempt) handleCurrent(msg *holdfastv1.HostMessage) error {
 // end ends the attempt; what it holds back is never seen.
 func (a *attempt) end() error {
 	a.phase = phaseEnded
-	a.outputs = nil
+	a.direct.pending = nil
 	return errOver
 }
 
@@ -183,29 +183,29 @@ func (a *attempt) resume(gen uint64, r *holdfastv1.Resume) error {
 	if r.GetAttempt() != a.id {
 		return nil
 	}
-	a.token, a.gen = r.GetFencingToken(), gen
-	a.log.Info("resumed", "token", a.token, "last_seq", r.GetLastSeq(), "unacknowledged", len(a.inFlight.frames))
+	a.link.token, a.link.gen = r.GetFencingToken(), gen
+	a.log.Info("resumed", "token", a.link.token, "last_seq", r.GetLastSeq(), "unacknowledged", len(a.link.frames))
 	if err := a.acknowledge(r.GetLastSeq()); err != nil {
 		return err
 	}
-	for _, f := range a.inFlight.frames {
-		if !a.sendFrame(f) {
+	for _, f := range a.link.frames {
+		if !a.link.sendFrame(f) {
 			// The stream is gone again; the next resume starts anew.
 			return nil
 		}
 	}
-	if a.get != nil {
-		if a.get.request != nil {
-			a.get.request.Restart()
+	if a.gets.open != nil {
+		if a.gets.open.request != nil {
+			a.gets.open.request.Restart()
 		}
-		a.ask()
+		a.gets.ask()
 	}
 	a.decided(r.GetLatestCompletedId())
-	a.resumeTime()
+	a.time.resume()
 	a.sendEndOfInput()
 	return nil
 }
 
 // current tells whether a message down is about what the slot holds now (rule
 // 3.8).
-func (a *attempt) current(token uint64) bool { return token == a.token }
+func (a *attempt) current(token uint64) bool { return token == a.link.token }

@@ -9,6 +9,15 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
+// getter asks the host for state, one Get at a time.
+type getter struct {
+	link  *uplink
+	store *workingcopy.Store
+	// open is nil between two Gets.
+	open   *openGet
+	lastID uint64
+}
+
 // openGet is the question under way.
 type openGet struct {
 	id      uint64
@@ -36,25 +45,25 @@ func (a *attempt) fetch(ctx context.Context, wait func(context.Context) error) e
 			}
 			continue
 		}
-		a.get = &openGet{request: request}
-		a.ask()
+		a.gets.open = &openGet{request: request}
+		a.gets.ask()
 		for !request.Done() {
 			if err := wait(ctx); err != nil {
 				return err
 			}
 		}
-		a.get = nil // Values that come again are no answer (rule 5.3)
+		a.gets.open = nil // Values that come again are no answer (rule 5.3)
 	}
 }
 
 // ask sends the open Get under a number of its own, so that an answer to an
 // older one cannot be taken for it.
-func (a *attempt) ask() {
-	a.getID++
-	a.get.id = a.getID
-	sections := a.get.sections()
-	a.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_Get{Get: &holdfastv1.Get{
-		FencingToken: a.token, RequestId: a.get.id, Sections: sections,
+func (g *getter) ask() {
+	g.lastID++
+	g.open.id = g.lastID
+	sections := g.open.sections()
+	g.link.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_Get{Get: &holdfastv1.Get{
+		FencingToken: g.link.token, RequestId: g.open.id, Sections: sections,
 	}}})
 }
 
@@ -69,19 +78,19 @@ func (g *openGet) sections() []*holdfastv1.KeySection {
 	return []*holdfastv1.KeySection{q}
 }
 
-// values fills what waits for this answer (rule 5.2).
-func (a *attempt) values(v *holdfastv1.Values) error {
-	if a.get == nil || v.GetRequestId() != a.get.id {
+// answer fills what waits for this answer (rule 5.2).
+func (g *getter) answer(v *holdfastv1.Values) error {
+	if g.open == nil || v.GetRequestId() != g.open.id {
 		return nil
 	}
-	a.store.SetTime(v.GetTimeMs())
-	if a.get.timers != nil {
-		if err := a.get.dueTimers(v, v.GetTimeMs()); err != nil {
+	g.store.SetTime(v.GetTimeMs())
+	if g.open.timers != nil {
+		if err := g.open.dueTimers(v, v.GetTimeMs()); err != nil {
 			return internalFailure(err)
 		}
 		return nil
 	}
-	if err := a.get.request.Fill(v); err != nil {
+	if err := g.open.request.Fill(v); err != nil {
 		return internalFailure(err)
 	}
 	return nil

@@ -2,118 +2,113 @@ package slot
 
 import (
 	"context"
-	"fmt"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// frame is a Flush, a CheckpointReady or a Finished that is not acknowledged.
-// It is kept to be sent again, under the token of that time (rule 7.2).
-type frame struct {
-	seq     uint64
-	message *holdfastv1.OperatorMessage
-	// bytes is what it takes in the window.
-	bytes int
+// flusher decides when the changes of the working copy go to the host, and sends them.
+type flusher struct {
+	store *workingcopy.Store
+	link  *uplink
+	// mostBytes and delay bound how much may be unflushed, and for how long.
+	mostBytes int
+	delay     time.Duration
+	// active is set during a flush, which ends when left more changes are sent. Changes that are made meanwhile belong to the next
+	// flush, or this one would never end.
+	active     bool
+	left       int
+	dirtySince time.Time
 }
 
-// push gives a message the next seq and sends it. A stream that is gone is no
-// error: the resume sends what the window holds.
-func (a *attempt) push(f frame) {
-	a.lastSeq = f.seq
-	a.inFlight.frames = append(a.inFlight.frames, f)
-	a.inFlight.bytes += f.bytes
-	a.sendFrame(f)
+// flushDelay returns how old the oldest change may get. With checkpoints nobody waits for a flush: the delay spreads the work of
+// a long interval, and must not do the work of a short one twice.
+func flushDelay(cfg *Config, checkpoints bool) time.Duration {
+	if checkpoints {
+		return 5 * cfg.FlushDelay
+	}
+	return cfg.FlushDelay
 }
 
-func (a *attempt) sendFrame(f frame) bool {
-	switch m := f.message.GetMessage().(type) {
-	case *holdfastv1.OperatorMessage_Flush:
-		m.Flush.FencingToken = a.token
-	case *holdfastv1.OperatorMessage_CheckpointReady:
-		m.CheckpointReady.FencingToken = a.token
-	case *holdfastv1.OperatorMessage_Finished:
-		m.Finished.FencingToken = a.token
-	}
-	return a.send(f.message)
+func (f *flusher) start() { f.active, f.left = true, f.store.Pending() }
+
+// reset ends a flush: its changes are sent, or belong to a seal.
+func (f *flusher) reset() { f.active, f.dirtySince = false, time.Time{} }
+
+// full reports whether no record may be processed before some changes are flushed.
+func (f *flusher) full() bool { return f.store.UnflushedBytes() >= f.mostBytes }
+
+// due returns when the oldest change gets too old.
+func (f *flusher) due() (time.Time, bool) {
+	return f.dirtySince.Add(f.delay), !f.dirtySince.IsZero() && !f.active
 }
 
-// windowOpen: another frame of this size may be under way (rule 5.4).
-func (a *attempt) windowOpen(size int) bool {
-	l, w := a.slot.limits, &a.inFlight
-	return len(w.frames) == 0 || len(w.frames) < l.inFlight && w.bytes+size <= l.inFlightBytes
+// sendSeal sends sealed changes while the window has room, and reports whether all of them are sent.
+func (f *flusher) sendSeal() bool {
+	for f.sendFrame() {
+	}
+	return f.store.SealDone()
 }
 
-// pump sends what may be sent: first what is sealed, and its CheckpointReady,
-// then newer changes if it is time for them (rules 6.2 and 5.8).
-func (a *attempt) pump() {
-	if a.seal != nil && !a.pushFlushes() {
-		return
-	}
-	if a.seal != nil && !a.ready() {
-		return
-	}
-	a.noteDirty()
-	if !a.flushing {
-		tooMuch := a.store.UnflushedBytes() >= a.dirtyBytes
-		tooOld := !a.dirtySince.IsZero() && time.Since(a.dirtySince) >= a.flushDelay()
-		if tooMuch || tooOld {
-			a.beginFlush()
-		}
-	}
-	if a.flushing && a.pushFlushes() {
-		a.flushing = false
-		a.dirtySince = time.Time{}
-	}
-}
-
-func (a *attempt) beginFlush() { a.flushing, a.toFlush = true, a.store.Pending() }
-
-// noteDirty keeps the time since when something is dirty.
-func (a *attempt) noteDirty() {
+// sendDue starts a flush if one is due, and continues it while the window has room.
+func (f *flusher) sendDue() {
 	switch {
-	case !a.store.Dirty():
-		a.dirtySince = time.Time{}
-	case a.dirtySince.IsZero():
-		a.dirtySince = time.Now()
+	case !f.store.Dirty():
+		f.dirtySince = time.Time{}
+	case f.dirtySince.IsZero():
+		f.dirtySince = time.Now()
+	}
+	if at, waits := f.due(); !f.active && f.full() || waits && !time.Now().Before(at) {
+		f.start()
+	}
+	if !f.active {
+		return
+	}
+	for f.left > 0 && f.sendFrame() {
+	}
+	if f.left <= 0 || !f.store.Dirty() {
+		f.reset()
 	}
 }
 
-// pushFlushes sends changes until those of the seal, or of the flush that has begun, have left
-// (true) or the window is full.
-func (a *attempt) pushFlushes() bool {
-	for (a.seal != nil || a.toFlush > 0) && a.windowOpen(a.slot.limits.flush) {
-		seq := a.lastSeq + 1
-		f := a.store.NextFrame(seq, a.slot.limits.flush)
-		if f == nil {
-			break // nothing is left, or what is left waits for its Get
-		}
-		a.toFlush -= f.Taken
-		a.push(frame{seq: seq, bytes: f.Bytes, message: &holdfastv1.OperatorMessage{
-			Message: &holdfastv1.OperatorMessage_Flush{Flush: &holdfastv1.Flush{Seq: seq, Sections: f.Sections}},
-		}})
+// sendFrame sends the next frame of changes. It returns false if the window is full, or if no change is ready to go.
+func (f *flusher) sendFrame() bool {
+	size, seq := f.link.slot.limits.flush, f.link.lastSeq+1
+	if !f.link.hasRoom(size) {
+		return false
 	}
-	if a.seal != nil {
-		return a.store.SealDone()
+	next := f.store.NextFrame(seq, size)
+	if next == nil {
+		return false
 	}
-	return a.toFlush <= 0 || !a.store.Dirty()
+	f.left -= next.Taken
+	f.link.push(frame{seq: seq, bytes: next.Bytes, message: &holdfastv1.OperatorMessage{
+		Message: &holdfastv1.OperatorMessage_Flush{Flush: &holdfastv1.Flush{Seq: seq, Sections: next.Sections}},
+	}})
+	return true
+}
+
+// pump sends what may be sent: first the sealed changes and their CheckpointReady, then newer changes if they are due (rules 6.2 and 5.8).
+func (a *attempt) pump() {
+	if b := a.barriers.at(sealed); b == nil || a.flusher.sendSeal() && a.ready(b) {
+		a.flusher.sendDue()
+	}
+}
+
+// flushTime returns when pump has to be called for changes that get too old.
+func (a *attempt) flushTime() (time.Time, bool) {
+	at, due := a.flusher.due()
+	return at, due && a.barriers.at(sealed) == nil
 }
 
 // acknowledge takes a cumulative acknowledgement (rules 5.5 and 6.3).
 func (a *attempt) acknowledge(through uint64) error {
-	if through > a.lastSeq {
-		return internalFailure(fmt.Errorf("the host acknowledges seq %d, and %d was the last one sent", through, a.lastSeq))
+	if err := a.link.acknowledge(through); err != nil {
+		return err
 	}
-	w := &a.inFlight
-	n := 0
-	for n < len(w.frames) && w.frames[n].seq <= through {
-		w.bytes -= w.frames[n].bytes
-		w.frames[n] = frame{}
-		n++
-	}
-	w.frames = w.frames[n:]
 	a.store.Ack(through)
-	return a.release(through)
+	return a.direct.release(through)
 }
 
 // endBatch makes the results of the records so far visible: at once with
@@ -122,30 +117,17 @@ func (a *attempt) endBatch(ctx context.Context) error {
 	a.totals.stale = true
 	a.shareTotals()
 	if !a.checkpoints() && a.store.Dirty() {
-		a.beginFlush()
+		a.flusher.start()
 	}
 	a.pump()
-	for !a.checkpoints() && a.flushing {
+	for !a.checkpoints() && a.flusher.active {
 		if err := a.wait(ctx); err != nil {
 			return err
 		}
 	}
 	if a.checkpoints() {
-		return a.writeOutputs()
+		return a.direct.write()
 	}
-	for _, o := range a.task.Outputs() {
-		if len(o.Buf) > 0 {
-			a.outputs = append(a.outputs, pendingOutput{seq: a.lastSeq, w: o.W, buf: o.Buf})
-			o.Buf = nil
-		}
-	}
-	return a.release(a.acked())
-}
-
-// acked is the highest seq that is acknowledged.
-func (a *attempt) acked() uint64 {
-	if len(a.inFlight.frames) > 0 {
-		return a.inFlight.frames[0].seq - 1
-	}
-	return a.lastSeq
+	a.direct.hold(a.link.lastSeq)
+	return a.direct.release(a.link.acked())
 }

@@ -168,7 +168,7 @@ func edges(a *holdfastv1.Assign) (out []source.Split) {
 // took follows the last record of an input.
 func (a *attempt) took(seq uint64) {
 	a.at = inputPlace{seq: seq + 1}
-	a.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_InputProcessed{
-		InputProcessed: &holdfastv1.InputProcessed{FencingToken: a.token, ThroughInputSeq: seq},
+	a.link.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_InputProcessed{
+		InputProcessed: &holdfastv1.InputProcessed{FencingToken: a.link.token, ThroughInputSeq: seq},
 	}})
 }

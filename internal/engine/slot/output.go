@@ -37,9 +37,26 @@ type pendingOutput struct {
 	buf []byte
 }
 
-// writeOutputs writes what the records so far have put out.
-func (a *attempt) writeOutputs() error {
-	for _, o := range a.task.Outputs() {
+// directOutput is the output that the process writes itself, without the host: standard output, and sinks that are not exactly-once.
+type directOutput struct {
+	// task is nil until it is made.
+	task    Task
+	pending []pendingOutput
+}
+
+// hold keeps the output of the records so far until everything through seq is durable.
+func (d *directOutput) hold(seq uint64) {
+	for _, o := range d.task.Outputs() {
+		if len(o.Buf) > 0 {
+			d.pending = append(d.pending, pendingOutput{seq: seq, w: o.W, buf: o.Buf})
+			o.Buf = nil
+		}
+	}
+}
+
+// write writes what the records so far have put out.
+func (d *directOutput) write() error {
+	for _, o := range d.task.Outputs() {
 		if len(o.Buf) == 0 {
 			continue
 		}
@@ -52,10 +69,10 @@ func (a *attempt) writeOutputs() error {
 }
 
 // release writes the output that everything through seq allows.
-func (a *attempt) release(seq uint64) error {
-	for len(a.outputs) > 0 && a.outputs[0].seq <= seq {
-		o := a.outputs[0]
-		a.outputs = a.outputs[1:]
+func (d *directOutput) release(seq uint64) error {
+	for len(d.pending) > 0 && d.pending[0].seq <= seq {
+		o := d.pending[0]
+		d.pending = d.pending[1:]
 		if err := write(o.w, o.buf); err != nil {
 			return err
 		}
@@ -76,11 +93,11 @@ type mark struct {
 	generation uint64
 }
 
-// markSinks ends a generation of what was put out so far: of every sink where the job
+// mark ends a generation of what was put out so far: of every sink where the job
 // may end, else of those that checkpoints wait for.
-func (a *attempt) markSinks(all bool) []mark {
+func (d *directOutput) mark(all bool) []mark {
 	var marks []mark
-	for _, o := range a.task.Outputs() {
+	for _, o := range d.task.Outputs() {
 		if o.Sink != nil && (all || o.Waits) {
 			marks = append(marks, mark{o.Sink, o.Sink.Mark()})
 		}
@@ -88,12 +105,12 @@ func (a *attempt) markSinks(all bool) []mark {
 	return marks
 }
 
-// checkSinks fails the attempt for a sink that failed.
-func (a *attempt) checkSinks() error {
-	if a.task == nil {
+// check fails the attempt for a sink that failed.
+func (d *directOutput) check() error {
+	if d.task == nil {
 		return nil
 	}
-	for _, o := range a.task.Outputs() {
+	for _, o := range d.task.Outputs() {
 		if o.Sink == nil {
 			continue
 		}
@@ -107,13 +124,13 @@ func (a *attempt) checkSinks() error {
 	return nil
 }
 
-func (a *attempt) hasSinks() bool {
-	return a.task != nil && slices.ContainsFunc(a.task.Outputs(), func(o *Output) bool { return o.Sink != nil })
+func (d *directOutput) hasSinks() bool {
+	return d.task != nil && slices.ContainsFunc(d.task.Outputs(), func(o *Output) bool { return o.Sink != nil })
 }
 
-// sinksFull tells that no further record should be processed for now.
-func (a *attempt) sinksFull() bool {
-	for _, o := range a.task.Outputs() {
+// full tells that no further record should be processed for now.
+func (d *directOutput) full() bool {
+	for _, o := range d.task.Outputs() {
 		if o.Sink != nil && o.Sink.Full() {
 			return true
 		}
@@ -123,7 +140,7 @@ func (a *attempt) sinksFull() bool {
 
 // settleSinks waits until everything that was put out is safe.
 func (a *attempt) settleSinks(ctx context.Context) error {
-	for marks := a.markSinks(true); !safe(marks); {
+	for marks := a.direct.mark(true); !safe(marks); {
 		if err := a.wait(ctx); err != nil {
 			return err
 		}

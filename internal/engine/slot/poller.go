@@ -51,7 +51,7 @@ func startPoller(ctx context.Context, a *attempt, src source.Source) *poller {
 	p.empty <- &polled{}
 	p.empty <- &polled{}
 	options := source.OpenOptions{
-		Splits: slices.Clone(a.splits), CheckpointsEnabled: a.checkpoints(), AcceptGap: a.assign.GetAcceptGap(), Logger: a.log,
+		Splits: slices.Clone(a.read.splits), CheckpointsEnabled: a.checkpoints(), AcceptGap: a.assign.GetAcceptGap(), Logger: a.log,
 	}
 	max := a.slot.cfg.BatchRecords
 	a.slot.readers.Go(func() { p.run(ctx, src, options, max) })

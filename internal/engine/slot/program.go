@@ -178,7 +178,7 @@ func (rt *Runtime) KeyHashes() []source.KeyHash {
 
 // OneTopic tells that all splits are of one topic.
 func (rt *Runtime) OneTopic() bool {
-	return !slices.ContainsFunc(rt.a.splits, func(sp source.Split) bool { return sp.Topic != rt.a.splits[0].Topic })
+	return !slices.ContainsFunc(rt.a.read.splits, func(sp source.Split) bool { return sp.Topic != rt.a.read.splits[0].Topic })
 }
 
 // Logger names the subtask in what it logs.

@@ -2,11 +2,13 @@ package slot
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
 // published is what an attempt puts out for sinks whose output the host publishes.
 type published struct {
+	limits  *limits
 	outputs []*SinkOutput
 	// sent and kept are the output_seq of the newest batch that was sent, and of the
 	// newest that the host keeps.
@@ -16,27 +18,42 @@ type published struct {
 	pace   pace
 }
 
-// sendOutput sends what the records so far have put out.
-func (a *attempt) sendOutput() {
-	for _, o := range a.published.outputs {
+// send sends what the records so far have put out.
+func (p *published) send() {
+	for _, o := range p.outputs {
 		o.send(false)
 	}
-	a.published.sentAt = time.Now()
+	p.sentAt = time.Now()
 }
 
 // sendSoon sends what other subtasks would wait for while there is more input (rule 14.3).
 func (a *attempt) sendSoon() {
 	if len(a.assign.GetOutputs()) > 0 && time.Since(a.published.sentAt) >= slowBatch {
-		a.sendOutput()
+		a.published.send()
 	}
 }
 
-// outputKept takes a SinkAck (rule 12.3).
-func (a *attempt) outputKept(through uint64) error {
-	if through > a.published.sent {
-		return internalFailure(fmt.Errorf("the host keeps output %d, and %d was the last one sent", through, a.published.sent))
+// acknowledge takes a SinkAck (rule 12.3).
+func (p *published) acknowledge(through uint64) error {
+	if through > p.sent {
+		return internalFailure(fmt.Errorf("the host keeps output %d, and %d was the last one sent", through, p.sent))
 	}
-	a.published.kept = max(a.published.kept, through)
-	a.published.pace.answered(through, a.published.sent)
+	p.kept = max(p.kept, through)
+	p.pace.answered(through, p.sent)
 	return nil
+}
+
+// full tells that no further record may be processed before the host keeps more of
+// what was put out (rule 12.3). There is room for one batch of each sink beyond what is
+// sent, so that what is put out can always be sent at a barrier; where the window has no
+// room for that, a record begins when nothing of those before it is left to be answered.
+func (p *published) full() bool {
+	if len(p.outputs) == 0 {
+		return false
+	}
+	inFlight := int(p.sent - p.kept)
+	if inFlight+len(p.outputs) <= p.limits.outputsInFlight {
+		return false
+	}
+	return inFlight > 0 || slices.ContainsFunc(p.outputs, func(o *SinkOutput) bool { return o.batch.records() > 0 })
 }

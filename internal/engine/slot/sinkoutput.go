@@ -175,9 +175,9 @@ func (o *SinkOutput) send(full bool) {
 		return
 	}
 	o.a.published.sent++
-	o.output.FencingToken, o.output.OutputSeq = o.a.token, o.a.published.sent
+	o.output.FencingToken, o.output.OutputSeq = o.a.link.token, o.a.published.sent
 	o.a.published.pace.sent(o.a.published.sent, full)
-	o.a.send(o.message)
+	o.a.link.send(o.message)
 	o.batch.reset()
 	o.room = o.nextRoom()
 }

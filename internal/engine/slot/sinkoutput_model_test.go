@@ -48,8 +48,8 @@ func (m *outputModel) Send(msg *holdfastv1.OperatorMessage) error {
 	if n := proto.Size(msg); n > int(m.limit.MessageBytes) {
 		m.r.Fatalf("a message has %d bytes, at most %d may be (rule 12.1)", n, m.limit.MessageBytes)
 	}
-	if o.GetOutputSeq() != p.sent || o.GetFencingToken() != m.a.token {
-		m.r.Fatalf("output %d under token %d, want %d under %d", o.GetOutputSeq(), o.GetFencingToken(), p.sent, m.a.token)
+	if o.GetOutputSeq() != p.sent || o.GetFencingToken() != m.a.link.token {
+		m.r.Fatalf("output %d under token %d, want %d under %d", o.GetOutputSeq(), o.GetFencingToken(), p.sent, m.a.link.token)
 	}
 	if inFlight := int(p.sent - p.kept); inFlight > int(m.limit.OutputsInFlight)+m.last {
 		m.r.Fatalf("%d batches are in flight, the window is %d, and the newest record put out %d (rule 12.3)", inFlight, m.limit.OutputsInFlight, m.last)
@@ -77,8 +77,8 @@ func TestSinkOutput_Model(t *testing.T) {
 		outputs := m.a.published.outputs
 		r.Repeat(map[string]func(*rapid.T){
 			"record": func(r *rapid.T) {
-				if m.a.outputFull() {
-					m.a.sendOutput()
+				if m.a.published.full() {
+					m.a.published.send()
 					if m.a.published.sent == m.a.published.kept {
 						r.Fatal("the slot waits for an answer, and none is to come")
 					}
@@ -89,16 +89,16 @@ func TestSinkOutput_Model(t *testing.T) {
 					m.putOne(outputs[rapid.IntRange(0, len(outputs)-1).Draw(r, "sink")])
 				}
 			},
-			"idle": func(*rapid.T) { m.a.sendOutput() },
+			"idle": func(*rapid.T) { m.a.published.send() },
 			"ack": func(r *rapid.T) {
 				p := m.a.published
-				if err := m.a.outputKept(rapid.Uint64Range(0, p.sent).Draw(r, "through")); err != nil {
+				if err := m.a.published.acknowledge(rapid.Uint64Range(0, p.sent).Draw(r, "through")); err != nil {
 					r.Fatal(err)
 				}
 			},
 			"barrier": func(r *rapid.T) {
 				m.cuts++
-				if err := m.a.barrier(&holdfastv1.Barrier{CheckpointId: m.cuts}); err != nil {
+				if err := m.a.barrier(&barrier{Barrier: &holdfastv1.Barrier{CheckpointId: m.cuts}}); err != nil {
 					r.Fatal(err)
 				}
 				if len(m.put) != 0 {
@@ -123,7 +123,7 @@ func newOutputModel(r *rapid.T) *outputModel {
 		assign.Sinks = append(assign.Sinks, &holdfastv1.SinkId{OperatorUid: uids[i], Id: uint32(i + 1)})
 	}
 	m.a = newAttempt(s, &assignment{gen: 1, assign: assign})
-	m.a.task = stubTask{}
+	m.a.task, m.a.direct.task = stubTask{}, stubTask{}
 	slices.Reverse(uids) // the program's order need not be the job's
 	for _, uid := range uids {
 		if _, err := (&Runtime{m.a}).SinkOutput(uid, testTopics); err != nil {

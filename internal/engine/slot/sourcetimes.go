@@ -13,6 +13,7 @@ const timesEvery = 100 * time.Millisecond
 
 // sourceTimes is how far the splits of a source have come in time.
 type sourceTimes struct {
+	a      *attempt
 	splits []splitTime
 	toldAt time.Time
 	// last: every record is processed. starved: there is nothing at hand to be read.
@@ -67,13 +68,12 @@ func (s *sourceTimes) grow(n int) {
 }
 
 // lookAtEnds finds out which splits are read to their ends. It returns false if the source does not know, and this is a guess.
-func (a *attempt) lookAtEnds() (knows bool) {
-	s := &a.time.source
+func (s *sourceTimes) lookAtEnds() (knows bool) {
 	var ends []int64
-	ends, s.watched = a.poller.recentEnds(time.Time{})
-	s.grow(len(a.splits))
+	ends, s.watched = s.a.poller.recentEnds(time.Time{})
+	s.grow(len(s.a.read.splits))
 	for i := range s.splits {
-		next, sp := a.positions[i].NextOffset, &a.splits[i]
+		next, sp := s.a.read.positions[i].NextOffset, &s.a.read.splits[i]
 		switch {
 		case sp.Bounded && next >= sp.StopOffset:
 			s.splits[i].atEnd = true
@@ -92,18 +92,17 @@ func (a *attempt) lookAtEnds() (knows bool) {
 	return ends != nil
 }
 
-// tellTimes says how far the source has come, if that has changed: now and then, or at once.
-func (a *attempt) tellTimes(atOnce bool) {
-	s := &a.time.source
-	if !a.tellsTime() || a.unresolved || !atOnce && time.Since(s.toldAt) < timesEvery {
+// tell says how far the source has come, if that has changed: now and then, or at once.
+func (s *sourceTimes) tell(atOnce bool) {
+	if !s.a.tellsTime() || s.a.read.unresolved || !atOnce && time.Since(s.toldAt) < timesEvery {
 		return
 	}
-	knows := a.lookAtEnds()
+	knows := s.lookAtEnds()
 	if s.loading(knows) {
 		s.toldAt = time.Now()
 		return
 	}
-	m := &holdfastv1.SourceTimes{FencingToken: a.token, Last: s.last, TimeAtEndMs: a.timeAtEnd()}
+	m := &holdfastv1.SourceTimes{FencingToken: s.a.link.token, Last: s.last, TimeAtEndMs: s.timeAtEnd()}
 	for i := range s.splits {
 		sp := &s.splits[i]
 		if sp.told && sp.splitProgress == sp.sent {
@@ -121,7 +120,7 @@ func (a *attempt) tellTimes(atOnce bool) {
 	}
 	s.toldAt = time.Now()
 	if len(m.GetSplits()) > 0 || s.last || m.TimeAtEndMs != nil {
-		a.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_SourceTimes{SourceTimes: m}})
+		s.a.link.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_SourceTimes{SourceTimes: m}})
 	}
 }
 
@@ -144,12 +143,11 @@ func (s *sourceTimes) loading(knowsEnds bool) bool {
 	return s.loads
 }
 
-// timesDue is when the source has to be looked at again although nothing comes.
-func (a *attempt) timesDue() (time.Time, bool) {
-	if !a.tellsTime() || a.unresolved {
+// due is when the source has to be looked at again although nothing comes.
+func (s *sourceTimes) due() (time.Time, bool) {
+	if !s.a.tellsTime() || s.a.read.unresolved {
 		return time.Time{}, false
 	}
-	s := &a.time.source
 	if s.watched || len(s.ahead) > 0 {
 		return s.toldAt.Add(timesEvery), true
 	}
@@ -158,17 +156,17 @@ func (a *attempt) timesDue() (time.Time, bool) {
 			return s.toldAt.Add(timesEvery), true
 		}
 	}
-	return time.Time{}, len(s.splits) < len(a.splits)
+	return time.Time{}, len(s.splits) < len(s.a.read.splits)
 }
 
-// resumeTime tells a host everything again that the one before it knew.
-func (a *attempt) resumeTime() {
-	for i := range a.time.source.splits {
-		a.time.source.splits[i].told = false
+// resume tells a host everything again that the one before it knew.
+func (t *timing) resume() {
+	for i := range t.source.splits {
+		t.source.splits[i].told = false
 	}
-	a.time.source.paused = false
-	a.passWatermark()
-	a.tellTimes(true)
+	t.source.paused = false
+	t.passWatermark()
+	t.source.tell(true)
 }
 
 // OwnTimestamps is called while the task is made, where the program makes the timestamps.

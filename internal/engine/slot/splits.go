@@ -1,6 +1,8 @@
 package slot
 
 import (
+	"slices"
+
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -54,4 +56,74 @@ func (n *namer) name(topic string, of source.Origin) (topicID []byte, cluster st
 		topicID = of.TopicID[:]
 	}
 	return topicID, of.ClusterID
+}
+
+// readPositions is how far an attempt has processed the splits of its source.
+type readPositions struct {
+	splits []source.Split
+	// positions has the next offset of each split, after the current record.
+	positions []source.Position
+	// unresolved is set while the start of a split is not known.
+	unresolved bool
+}
+
+func (r *readPositions) add(sp source.Split) {
+	r.splits, r.positions = append(r.splits, sp), append(r.positions, sp.Start())
+}
+
+// advance takes the positions behind a whole batch, which may lie beyond its
+// last records where offsets have gaps, and never before them. What is there
+// may be of a later leader epoch.
+func (r *readPositions) advance(ends []source.Position) {
+	for i, end := range ends {
+		if i < len(r.positions) && end.NextOffset > r.positions[i].NextOffset {
+			r.positions[i].NextOffset, r.positions[i].LeaderEpoch = end.NextOffset, end.LeaderEpoch
+		}
+	}
+}
+
+func (r *readPositions) proto(positions []source.Position, ends []int64) []*holdfastv1.Position {
+	out := make([]*holdfastv1.Position, len(positions))
+	var last namer
+	for i, p := range positions {
+		out[i] = &holdfastv1.Position{
+			Topic: r.splits[i].Topic, Partition: r.splits[i].Partition,
+			NextOffset: p.NextOffset, LeaderEpoch: p.LeaderEpoch,
+		}
+		out[i].TopicId, out[i].ClusterId = last.name(r.splits[i].Topic, p.Origin)
+		if i < len(ends) && ends[i] >= 0 {
+			out[i].HighWatermark = new(ends[i])
+		}
+	}
+	return out
+}
+
+func (r *readPositions) reached(ends []int64) bool {
+	for i, end := range ends {
+		if r.positions[i].NextOffset < end {
+			return false
+		}
+	}
+	return true
+}
+
+// addSplits takes splits that were found later (rule 4.7). From here on every cut has
+// their positions; what comes of them comes in later batches.
+func (a *attempt) addSplits(m *holdfastv1.AddSplits) {
+	var added []source.Split
+	for _, p := range m.GetSplits() {
+		sp := splitOf(p)
+		same := func(x source.Split) bool { return x.Topic == sp.Topic && x.Partition == sp.Partition }
+		if slices.ContainsFunc(a.read.splits, same) {
+			continue // told again, behind a resume
+		}
+		a.read.add(sp)
+		added = append(added, sp)
+	}
+	a.origins.splits = append(a.origins.splits, originSplits(a.assign.GetOperatorUid(), added)...)
+	if len(added) == 0 || a.poller == nil {
+		return // no poller: it begins with all of them
+	}
+	a.log.Info("splits were added", "splits", len(added))
+	a.poller.add(added)
 }

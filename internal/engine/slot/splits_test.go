@@ -64,11 +64,12 @@ func TestRule4_8_AcceptedGap(t *testing.T) {
 
 // A cut that waits is not made for a checkpoint that was aborted meanwhile.
 func TestRule4_8_AbortedWhileACutWaits(t *testing.T) {
-	a := &attempt{early: &holdfastv1.Barrier{CheckpointId: 3}}
-	if a.aborted(2); a.early == nil {
+	var bs barriers
+	bs.enter(&barrier{Barrier: &holdfastv1.Barrier{CheckpointId: 3}}, awaitsCut)
+	if bs.abort(2); bs.at(awaitsCut) == nil {
 		t.Error("checkpoint 3 is not aborted")
 	}
-	if a.aborted(3); a.early != nil {
+	if bs.abort(3); bs.at(awaitsCut) != nil {
 		t.Error("checkpoint 3 is aborted")
 	}
 }

@@ -47,9 +47,9 @@ func (p *progress) turn(to activity) {
 // records.
 func (a *attempt) waitsFor() activity {
 	switch {
-	case a.halts():
+	case a.barriers.halts():
 		return idle
-	case a.outputFull() || a.sinksFull() || a.time.source.paused:
+	case a.published.full() || a.direct.full() || a.time.source.paused:
 		return backpressured
 	case a.throttled():
 		return busy

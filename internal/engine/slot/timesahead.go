@@ -31,28 +31,18 @@ func (a *attempt) watermarkCame(w *holdfastv1.Watermark) {
 }
 
 // timeAtEnd takes out the times that the source has come to, and returns the newest one; nil: there is none.
-func (a *attempt) timeAtEnd() (ms *int64) {
-	s := &a.time.source
+func (s *sourceTimes) timeAtEnd() (ms *int64) {
 	for i := range s.ahead {
 		if t := &s.ahead[i]; t.ends == nil {
-			ends, watched := a.poller.recentEnds(t.said)
-			if !watched || len(ends) < len(a.positions) || slices.Contains(ends, -1) {
+			ends, watched := s.a.poller.recentEnds(t.said)
+			if !watched || len(ends) < len(s.a.read.positions) || slices.Contains(ends, -1) {
 				break
 			}
 			t.ends = ends
 		}
 	}
-	for len(s.ahead) > 0 && s.ahead[0].ends != nil && a.processedUpTo(s.ahead[0].ends) {
+	for len(s.ahead) > 0 && s.ahead[0].ends != nil && s.a.read.reached(s.ahead[0].ends) {
 		ms, s.ahead = new(s.ahead[0].ms), s.ahead[1:]
 	}
 	return ms
-}
-
-func (a *attempt) processedUpTo(ends []int64) bool {
-	for i, end := range ends {
-		if a.positions[i].NextOffset < end {
-			return false
-		}
-	}
-	return true
 }

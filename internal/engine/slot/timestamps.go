@@ -9,31 +9,31 @@ import (
 // mostAheadMs is how far a timestamp may be ahead of the clock and still move time, unless time is strict.
 const mostAheadMs = 24 * 3600 * 1000
 
-// noteTimes follows the timestamps of the records in hand from i on, before to, and reports those that look wrong.
-func (a *attempt) noteTimes(i, to int) {
-	s, r := &a.time.source, &a.records
+// note follows the timestamps of the records in hand from i on, before to, and reports those that look wrong.
+func (s *sourceTimes) note(i, to int) {
+	r := &s.a.records
 	s.grow(len(r.splits))
-	now, disorder := a.store.Now(), uint64(math.MaxUint64)
-	if a.assign.MaxOutOfOrdernessMs != nil && !a.totals.noticed(a.assign.GetOperatorUid(), "out-of-order") {
-		disorder = a.assign.GetMaxOutOfOrdernessMs()
+	now, disorder := s.a.store.Now(), uint64(math.MaxUint64)
+	if s.a.assign.MaxOutOfOrdernessMs != nil && !s.a.totals.noticed(s.a.assign.GetOperatorUid(), "out-of-order") {
+		disorder = s.a.assign.GetMaxOutOfOrdernessMs()
 	}
 	if i < to {
-		a.noticeSeconds(i, now)
+		s.noticeSeconds(i, now)
 	}
 	for ; i < to; i++ {
 		at, split := r.time(i), &s.splits[r.batch.Split(r.from+i)]
-		if at > now+mostAheadMs && a.isTooFarAhead(i, now) {
+		if at > now+mostAheadMs && s.isTooFarAhead(i, now) {
 			continue
 		}
 		if at > split.max {
 			split.max, split.maxOffset = at, r.batch.Offset(r.from+i)
 		} else if uint64(split.max-at) > disorder && at != noTime {
-			a.noticeDisorder(i, split)
+			s.noticeDisorder(i, split)
 			disorder = math.MaxUint64
 		}
 		split.shown = max(split.shown, min(at, now))
 	}
-	for i := 0; i < len(s.splits) && a.assign.GetStrictTime(); i++ {
+	for i := 0; i < len(s.splits) && s.a.assign.GetStrictTime(); i++ {
 		s.splits[i].shown = s.splits[i].max
 	}
 }
@@ -42,14 +42,14 @@ func (a *attempt) noteTimes(i, to int) {
 const plausibleFromMs = 1e12
 
 // isTooFarAhead reports a timestamp that is more than a day ahead of the clock, and whether it is to be ignored.
-func (a *attempt) isTooFarAhead(i int, now int64) bool {
-	at, strict, hint := a.records.time(i), a.assign.GetStrictTime(), ""
+func (s *sourceTimes) isTooFarAhead(i int, now int64) bool {
+	at, strict, hint := s.a.records.time(i), s.a.assign.GetStrictTime(), ""
 	for unit, perMs := range map[string]int64{"microseconds": 1e3, "nanoseconds": 1e6} {
 		if ms := at / perMs; ms >= plausibleFromMs && ms <= now+mostAheadMs {
 			hint = fmt.Sprintf("It looks like %s: timestamps are in milliseconds since 1970, so divide it by %d", unit, perMs)
 		}
 	}
-	if hint == "" && strict || a.totals.noticed(a.assign.GetOperatorUid(), "timestamps-ahead") {
+	if hint == "" && strict || s.a.totals.noticed(s.a.assign.GetOperatorUid(), "timestamps-ahead") {
 		return !strict
 	}
 	effect := ", so it does not move event time"
@@ -58,24 +58,24 @@ func (a *attempt) isTooFarAhead(i int, now int64) bool {
 	} else if hint == "" {
 		hint = "Check the clock of its producer"
 	}
-	a.notice(a.assign.GetOperatorUid(), "timestamps-ahead",
-		fmt.Sprintf("%s has the timestamp %d, which is more than a day ahead of the clock%s. %s", a.records.Origin(i), at, effect, hint))
+	s.a.notice(s.a.assign.GetOperatorUid(), "timestamps-ahead",
+		fmt.Sprintf("%s has the timestamp %d, which is more than a day ahead of the clock%s. %s", s.a.records.Origin(i), at, effect, hint))
 	return !strict
 }
 
-func (a *attempt) noticeSeconds(i int, now int64) {
-	at := a.records.time(i)
-	if at < plausibleFromMs/1000 || at > (now+mostAheadMs)/1000 || a.totals.noticed(a.assign.GetOperatorUid(), "timestamps-in-seconds") {
+func (s *sourceTimes) noticeSeconds(i int, now int64) {
+	at := s.a.records.time(i)
+	if at < plausibleFromMs/1000 || at > (now+mostAheadMs)/1000 || s.a.totals.noticed(s.a.assign.GetOperatorUid(), "timestamps-in-seconds") {
 		return
 	}
-	a.notice(a.assign.GetOperatorUid(), "timestamps-in-seconds", fmt.Sprintf(
-		"%s has the timestamp %d, which is in 1970. It looks like seconds: timestamps are in milliseconds since 1970, so multiply it by 1000", a.records.Origin(i), at))
+	s.a.notice(s.a.assign.GetOperatorUid(), "timestamps-in-seconds", fmt.Sprintf(
+		"%s has the timestamp %d, which is in 1970. It looks like seconds: timestamps are in milliseconds since 1970, so multiply it by 1000", s.a.records.Origin(i), at))
 }
 
-func (a *attempt) noticeDisorder(i int, split *splitTime) {
-	a.notice(a.assign.GetOperatorUid(), "out-of-order", fmt.Sprintf(
+func (s *sourceTimes) noticeDisorder(i int, split *splitTime) {
+	s.a.notice(s.a.assign.GetOperatorUid(), "out-of-order", fmt.Sprintf(
 		"%s has the time %s, but offset %d before it has %s. That is more than the out-of-orderness of %s, so records may be late: raise it in the watermark strategy",
-		a.records.Origin(i), ShownTime(a.records.time(i)), split.maxOffset, ShownTime(split.max), time.Duration(a.assign.GetMaxOutOfOrdernessMs())*time.Millisecond))
+		s.a.records.Origin(i), ShownTime(s.a.records.time(i)), split.maxOffset, ShownTime(split.max), time.Duration(s.a.assign.GetMaxOutOfOrdernessMs())*time.Millisecond))
 }
 
 // ShownTime formats a time in ms since 1970 for people.

@@ -77,7 +77,7 @@ func (o *Timed) SetTimer(domain Domain, timer workingcopy.Timer, set bool) {
 		}
 	case ProcessingTime:
 		if set && timer.Time() < a.time.alarmAt {
-			a.setAlarm(timer.Time())
+			a.time.setAlarm(timer.Time())
 		}
 	case DataTime:
 		a.time.revisionsPending = a.time.revisionsPending || timer.Time() == Earliest

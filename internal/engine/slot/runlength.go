@@ -1,0 +1,67 @@
+package slot
+
+import "time"
+
+// A run is what is collected before it is processed: few records, whose state is still in
+// the processor's cache then, or up to longRun of them where a run has to wait for keys that
+// are not there. One Get is for all of these.
+const (
+	shortRun = 512
+	longRun  = 4096
+)
+
+// runTime is about how long a run may take that a function takes at once: it holds up checkpoints that long.
+const runTime = 100 * time.Millisecond
+
+// Where runs cost round trips, they may take tripsShare times as long as one of a single record, up to longestRun. Else a program that is far
+// away would get its records one by one.
+const tripsShare, longestRun = 10, time.Second
+
+// TakesRuns is called where a function of the task takes all records of a run at once. There are few of them until it is known that
+// they are quick.
+func (rt *Runtime) TakesRuns() { rt.a.runs.most = 1 }
+
+// TakesLongRuns is TakesRuns where each run costs round trips: runs are as long as their pace allows.
+func (rt *Runtime) TakesLongRuns() { rt.a.runs.most, rt.a.runs.costsTrips = 1, true }
+
+// runLength chooses how many records the next run has.
+type runLength struct {
+	memory *memoryShare
+	// records follows the misses of the working copy. most bounds it for a task that takes a whole run at once, and is 0 for others.
+	records, most int
+	// costsTrips is set if each run costs round trips, and tripsTime is how long a run may take for that reason.
+	costsTrips bool
+	tripsTime  time.Duration
+}
+
+func (r *runLength) next() int {
+	size := r.records
+	if r.costsTrips {
+		size = longRun
+	}
+	if r.most > 0 {
+		size = min(size, r.most)
+	}
+	return size
+}
+
+// fetched notes whether the last run had to ask the host for keys.
+func (r *runLength) fetched(asked bool) {
+	if r.records = min(2*r.records, longRun); !asked {
+		r.records = shortRun
+	}
+}
+
+// adapt makes the next run longer or shorter, after one that took so long.
+func (r *runLength) adapt(records int, took time.Duration) {
+	if r.costsTrips && records == 1 {
+		r.tripsTime = min(tripsShare*took, longestRun)
+	}
+	switch limit, grown := max(runTime, r.tripsTime), r.memory.grown(); {
+	case r.most == 0:
+	case took > limit, grown > r.memory.flusher.mostBytes/2:
+		r.most = max(records/2, 1)
+	case took < limit/2 && grown < r.memory.flusher.mostBytes/4 && records >= r.most:
+		r.most = min(2*r.most, longRun)
+	}
+}

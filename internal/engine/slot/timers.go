@@ -1,0 +1,202 @@
+package slot
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// setAlarm makes the attempt look at its timers of processing time at a time.
+func (t *timing) setAlarm(at int64) {
+	t.alarmAt = at
+	wait := time.Duration(math.MaxInt64)
+	if now := t.a.store.Now(); at <= now {
+		wait = 0
+	} else if ms := at - now; ms > 0 && ms < int64(wait/time.Millisecond) {
+		wait = time.Duration(ms) * time.Millisecond
+	}
+	switch {
+	case wait == 0:
+		t.ring()
+	case t.alarm == nil:
+		t.alarm = time.AfterFunc(wait, t.ring)
+	default:
+		t.alarm.Reset(wait)
+	}
+}
+
+// ring makes the attempt look at its timers of processing time now.
+func (t *timing) ring() {
+	t.rang.Store(true)
+	t.a.slot.inbox.poke()
+}
+
+func (t *timing) stopAlarm() {
+	if t.alarm != nil {
+		t.alarm.Stop()
+	}
+}
+
+func (t *timing) passProcessingTime(ctx context.Context, inRun bool) error {
+	next := int64(math.MaxInt64)
+	for _, o := range t.operators {
+		timers := o.timers[ProcessingTime]
+		if timers == nil {
+			continue
+		}
+		if !timers.Firing() { // else it was not asked for the host's clock yet
+			timers.Reach(t.a.store.Now())
+		}
+		if err := t.fire(ctx, o, ProcessingTime, inRun); err != nil {
+			return err
+		}
+		next = min(next, timers.Next())
+	}
+	if t.alarmAt = next; next < math.MaxInt64 {
+		t.setAlarm(next)
+	}
+	return nil
+}
+
+// fire runs the timers that are due, between two records. A cut may come between two of them.
+func (t *timing) fire(ctx context.Context, o *Timed, domain Domain, inRun bool) error {
+	timers := o.timers[domain]
+	for timers != nil && timers.Firing() {
+		if timers.Question() != nil {
+			if err := t.askDue(ctx, timers, domain == ProcessingTime && timers.Reached() == math.MinInt64); err != nil {
+				return err
+			}
+			continue
+		}
+		if o.FireSome != nil {
+			if err := t.fireSome(ctx, o, domain, inRun); err != nil {
+				return err
+			}
+			continue
+		}
+		if t.upcoming = timers.Upcoming(t.upcoming[:0], longRun); len(t.upcoming) > 0 {
+			if err := t.lookUpTimers(ctx, o, inRun); err != nil {
+				return err
+			}
+		}
+		if err := t.a.betweenRecords(ctx); err != nil {
+			return err
+		}
+		timer, ok := timers.PopDue()
+		if !ok {
+			continue
+		}
+		t.a.userCode = true
+		err := o.Fire(timer, domain)
+		t.a.userCode = false
+		t.a.noteCancellation()
+		if err = cmp.Or(t.a.stopped, err); err != nil {
+			return userFailure(err)
+		}
+	}
+	return nil
+}
+
+// fireSome runs the next timers at once, up to the second one of a key: the first may delete that, or set one before it.
+func (t *timing) fireSome(ctx context.Context, o *Timed, domain Domain, inRun bool) error {
+	timers := o.timers[domain]
+	if !inRun && t.fired >= longRun {
+		if err := t.a.makeRoom(ctx); err != nil {
+			return err
+		}
+		t.fired = 0
+	}
+	if err := t.a.betweenRecords(ctx); err != nil {
+		return err
+	}
+	t.upcoming = t.upcoming[:0]
+	keys := map[string]struct{}{}
+	for len(t.upcoming) < t.a.runs.most {
+		timer, ok := timers.PopDueExcept(keys)
+		if !ok {
+			break
+		}
+		t.upcoming, keys[timer.Key()] = append(t.upcoming, timer), struct{}{}
+	}
+	began := time.Now()
+	t.a.userCode = true
+	err := o.FireSome(t.upcoming, domain)
+	t.a.userCode = false
+	t.a.noteCancellation()
+	if err = cmp.Or(t.a.stopped, err); err != nil {
+		return userFailure(err)
+	}
+	t.fired += len(t.upcoming)
+	t.a.runs.adapt(len(t.upcoming), time.Since(began))
+	if !inRun {
+		t.a.memory.evictInNode()
+	}
+	return nil
+}
+
+// lookUpTimers brings the state of the upcoming timers into the working copy.
+func (t *timing) lookUpTimers(ctx context.Context, o *Timed, inRun bool) error {
+	if !inRun {
+		if err := t.a.makeRoom(ctx); err != nil {
+			return err
+		}
+	}
+	if err := o.LookUp(t.upcoming); err != nil {
+		return internalFailure(err)
+	}
+	return t.a.fetch(ctx, t.a.wait)
+}
+
+// makeRoom does between many timers what is done between two batches.
+func (a *attempt) makeRoom(ctx context.Context) error {
+	if err := a.endBatch(ctx); err != nil {
+		return err
+	}
+	for a.holdsBack() {
+		a.published.send()
+		if err := a.wait(ctx); err != nil {
+			return err
+		}
+	}
+	a.memory.evict()
+	return nil
+}
+
+// askDue asks for timers that are due, and waits for the answer. byHostClock: the attempt does not know that clock yet.
+func (t *timing) askDue(ctx context.Context, timers *workingcopy.Timers, byHostClock bool) error {
+	g := &openGet{timers: timers, byHostClock: byHostClock}
+	t.a.gets.open = g
+	t.a.gets.ask()
+	for !g.answered {
+		if err := t.a.wait(ctx); err != nil {
+			return err
+		}
+	}
+	t.a.gets.open = nil
+	return nil
+}
+
+var errNoTimers = errors.New("the host answers a question for timers without any")
+
+// dueTimers takes the answer to askDue.
+func (g *openGet) dueTimers(v *holdfastv1.Values, now int64) error {
+	for _, sec := range v.GetSections() {
+		until := g.timers.Reached()
+		if g.byHostClock {
+			until = now
+		}
+		if err := g.timers.Answer(sec.GetTimers(), until); err != nil {
+			return err
+		}
+		g.answered = true
+	}
+	if v.GetLast() && !g.answered {
+		return errNoTimers
+	}
+	return nil
+}
