@@ -54,7 +54,7 @@ build: export CGO_ENABLED = 0
 # The compiler spends a third of its time on collecting its own garbage, if it is let.
 build: export GOGC = off
 build: export GOMEMLIMIT = 1GiB
-build: ## server, command line and the checkpoint example into bin/ (the first time minutes, then seconds)
+build: needs-build ## server, command line and the checkpoint example into bin/ (the first time minutes, then seconds)
 	go build -ldflags='-s -w' -o bin/ ./cmd/holdfast ./cmd/holdfastd
 	go build -ldflags='-s -w' -o bin/holdfast-example-checkpoint ./clients/go/examples/checkpoint
 	if command -v $${CC:-cc} >/dev/null; then cd $(LIBRDKAFKA) && CGO_ENABLED=1 go build ./...; fi
@@ -90,7 +90,7 @@ QUICK_INTEGRATION := ^Test(Imports|Results_|LeaderKill|HostKill_Resumes|Operator
 QUICK_E2E         := ^Test(Process_Kills|DeadLetters|Nightly|WalkThrough_CheckpointsEnabled|Sink_ExactlyOnce$$|Pages|OurCommands)
 
 .PHONY: test
-test: build-bench venv-python ## the tests that find most, with one real Kafka: about twelve minutes
+test: needs-test build-bench venv-python ## the tests that find most, with one real Kafka: about twelve minutes
 	scripts/together.sh '$(MAKE) test-python test-quick-librdkafka' '$(MAKE) test-short'
 	$(MAKE) test-compat
 	$(MAKE) test-generated
@@ -371,7 +371,7 @@ bench-large: build-bench ## rocksdb and Pebble with ten million keys and a cache
 ##@ Check
 
 .PHONY: verify
-verify: check-proto proto-breaking check-alerts lint lint-typescript test-typescript lint-java test-java lint-packages model sample test ## what CI runs: static checks first, tests last
+verify: needs-test check-proto proto-breaking check-alerts lint lint-typescript test-typescript lint-java test-java lint-packages model sample test ## what CI runs: static checks first, tests last
 
 .PHONY: lint
 lint: $(TOOLS)/golangci-lint ## vet, staticcheck and the few others of .golangci.yml; planted bugs still apply, figures match their results, users download few modules
@@ -428,6 +428,10 @@ fix-proto: proto ## the same as proto
 -include packaging/packaging.mk
 
 ##@ Tools
+
+.PHONY: needs-build needs-test
+needs-build needs-test:
+	@scripts/needs.sh $(@:needs-%=%)
 
 .PHONY: tools
 tools: $(PROTO_TOOLS) $(TOOLS)/golangci-lint ## build the pinned developer tools into build/tools
