@@ -2,4 +2,4 @@
 package version
 
 // Version is what every binary and the protocol's Welcome tell.
-const Version = "0.1.0"
+const Version = "0.2.0"

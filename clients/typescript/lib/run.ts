@@ -8,7 +8,7 @@ import { Instance, type Work } from "./instance.js"
 import type { Job } from "./job.js"
 import { checkSize } from "./reply.js"
 
-const CLIENT = "holdfast-typescript 0.1.0"
+const CLIENT = "holdfast-typescript 0.2.0"
 
 /** Why a program has ended without its job being finished. */
 export class HoldfastError extends Error {
