@@ -106,7 +106,7 @@ func TestContexts(t *testing.T) {
 	}
 }
 
-// versions looks for the highest cluster version of this build in the manual's table of formats.
+// versions looks for the highest cluster version of this build in the table of formats in ../README.md.
 func (c *cluster) versions(t *testing.T) {
 	t.Helper()
 	var status struct {
@@ -116,26 +116,26 @@ func (c *cluster) versions(t *testing.T) {
 	}
 	c.json(t, &status, "cluster", "status")
 	for _, member := range status.Members {
-		if row := fmt.Sprintf("| cluster version %d | ", member.Highest); !strings.Contains(upgrades(t), row) {
-			t.Errorf("docs/upgrades.md does not say since which commit there is cluster version %d", member.Highest)
+		if row := fmt.Sprintf("| cluster version %d | ", member.Highest); !strings.Contains(formats(t), row) {
+			t.Errorf("compat/README.md does not say since which commit there is cluster version %d", member.Highest)
 		}
 	}
 }
 
-func upgrades(t *testing.T) string {
+func formats(t *testing.T) string {
 	t.Helper()
-	return strings.Join(check.List(t, filepath.Join(check.Root(), "docs", "upgrades.md")), "\n")
+	return strings.Join(check.List(t, filepath.Join(check.Root(), "compat", "README.md")), "\n")
 }
 
-// TestStores_AreInTheManual looks for each release in the table of what it was the first to write.
-func TestStores_AreInTheManual(t *testing.T) {
+// TestStores_AreInTheTableOfFormats looks for each release in the table of what it was the first to write.
+func TestStores_AreInTheTableOfFormats(t *testing.T) {
 	stores, err := filepath.Glob("*.tar.gz")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, store := range stores {
-		if release := strings.TrimSuffix(store, ".tar.gz"); !strings.Contains(upgrades(t), "| "+release+" |") {
-			t.Errorf("docs/upgrades.md does not say which formats begin with %s", release)
+		if release := strings.TrimSuffix(store, ".tar.gz"); !strings.Contains(formats(t), "| "+release+" |") {
+			t.Errorf("compat/README.md does not say which formats begin with %s", release)
 		}
 	}
 }

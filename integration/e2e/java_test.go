@@ -172,11 +172,11 @@ func TestJava_QuickStart(t *testing.T) {
 	if os.Getenv("HOLDFAST_TEST_JAVA_INSTALL") == "" {
 		t.Skip("Maven runs six times, which takes minutes: set HOLDFAST_TEST_JAVA_INSTALL=1, as `make test-java-cluster` does")
 	}
-	const page, jar = "docs/quickstart-java.md", "holdfast-0.1.0.jar"
+	const page, jar = "docs/quickstart-java.md", "holdfast-0.2.0.jar"
 	kafka, root, kept := harness.RequireEnv(t, harness.EnvBin, harness.EnvKafka)[1], harness.ModuleRoot(t), t.TempDir()
-	text := strings.NewReplacer("```bash reader", "```bash", "https://github.com/holdfast-io/holdfast", "file://"+root).Replace(readText(t, root, page))
+	text := strings.ReplaceAll(readText(t, root, page), "```bash reader", "```bash")
 	follow := func(t *testing.T, without string, prepare func(folder string)) (folder string) {
-		r := newReader(t, page, kafka)
+		r := newReader(t, kafka)
 		r.env = append(r.env, "MAVEN_OPTS="+os.Getenv("MAVEN_OPTS")+" -XX:TieredStopAtLevel=1 -Dmaven.repo.local="+repositoryWithoutHoldfast(t))
 		if err := os.Remove(filepath.Join(r.folder, "holdfast")); err != nil {
 			t.Fatal(err)
@@ -186,12 +186,14 @@ func TestJava_QuickStart(t *testing.T) {
 		r.follow(slices.DeleteFunc(blocks, func(b *block) bool { return strings.Contains(b.text, without) }))
 		return r.folder
 	}
-	ok := t.Run("from a git URL", func(t *testing.T) {
-		folder := follow(t, "install-file", func(string) {})
+	ok := t.Run("from a clone", func(t *testing.T) {
+		folder := follow(t, "install-file", func(folder string) {
+			runTool(t, nil, "git", "clone", "-q", "--depth=1", "file://"+root, filepath.Join(folder, "holdfast"))
+		})
 		writeText(t, filepath.Join(kept, jar), readText(t, folder, "holdfast/clients/java/target", jar))
 	})
 	_ = ok && t.Run("from a file", func(t *testing.T) {
-		follow(t, "git clone", func(folder string) { writeText(t, filepath.Join(folder, jar), readText(t, kept, jar)) })
+		follow(t, "holdfast/clients/java", func(folder string) { writeText(t, filepath.Join(folder, jar), readText(t, kept, jar)) })
 	})
 }
 

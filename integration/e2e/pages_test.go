@@ -23,9 +23,10 @@ import (
 //	LANGUAGE FILE  goes to the end of FILE, for the commands after it
 //	LANGUAGE       is for reading
 //
-// A block in an HTML comment is for the test alone. Kafka is at localhost:9092.
+// Kafka is at localhost:9092. A block in an HTML comment is for the test alone. Longer scripts are in the
+// file of the page's name in testdata/pages, where the empty block "page" stands for the page's own blocks.
 type block struct {
-	line           int // of the opening fence
+	place          string // the file and line of the opening fence
 	language, mark string
 	text           string
 	prints         string // of commands: the block text after them
@@ -62,7 +63,7 @@ func readPage(t *testing.T, path string) []*block {
 			open.text += line + "\n"
 		case m != nil:
 			end = m[1]
-			open = &block{line: i + 1}
+			open = &block{place: fmt.Sprintf("%s:%d", path, i+1)}
 			open.language, open.mark, _ = strings.Cut(strings.TrimSpace(m[2]), " ")
 			if wrong := open.wrong(); wrong != "" {
 				t.Errorf("%s:%d: %s", path, i+1, wrong)
@@ -74,7 +75,7 @@ func readPage(t *testing.T, path string) []*block {
 		}
 	}
 	if open != nil {
-		t.Errorf("%s:%d: the block does not end", path, open.line)
+		t.Errorf("%s: the block does not end", open.place)
 	}
 	return blocks
 }
@@ -118,6 +119,21 @@ func pages(t *testing.T) []string {
 	return found
 }
 
+// withScripts returns the blocks of a page together with those that testdata/pages has for it.
+func withScripts(t *testing.T, page string, blocks []*block) []*block {
+	t.Helper()
+	path := filepath.Join("testdata", "pages", strings.TrimPrefix(page, "docs/"))
+	if _, err := os.Stat(path); err != nil {
+		return blocks
+	}
+	scripts := readPage(t, path)
+	i := slices.IndexFunc(scripts, func(b *block) bool { return b.language == "page" })
+	if i < 0 {
+		t.Fatalf("%s has no block ```page", path)
+	}
+	return slices.Replace(scripts, i, i+1, blocks...)
+}
+
 // TestPages_CommandsWork runs what the manual tells a reader to run.
 func TestPages_CommandsWork(t *testing.T) {
 	env := harness.RequireEnv(t, harness.EnvBin, harness.EnvKafka)
@@ -125,13 +141,14 @@ func TestPages_CommandsWork(t *testing.T) {
 		t.Run(strings.ReplaceAll(strings.TrimPrefix(page, "docs/"), "/", "_"), func(t *testing.T) {
 			t.Parallel()
 			blocks := readPage(t, filepath.Join(harness.ModuleRoot(t), page))
+			blocks = withScripts(t, page, blocks)
 			for _, b := range blocks {
 				if b.commands() {
-					b.check(t, page)
+					b.check(t)
 				}
 			}
 			if slices.ContainsFunc(blocks, (*block).runs) && !t.Failed() {
-				newReader(t, page, env[1]).follow(blocks)
+				newReader(t, env[1]).follow(blocks)
 			}
 		})
 	}
@@ -183,18 +200,18 @@ func TestPages_LinksHold(t *testing.T) {
 }
 
 // check looks at commands without running them.
-func (b *block) check(t *testing.T, page string) {
+func (b *block) check(t *testing.T) {
 	t.Helper()
 	parse := exec.Command("bash", "-n")
 	parse.Stdin = strings.NewReader(b.text)
 	if out, err := parse.CombinedOutput(); err != nil {
-		t.Errorf("%s:%d: %v: %s", page, b.line, err, out)
+		t.Errorf("%s: %v: %s", b.place, err, out)
 	}
 	for _, args := range ourCommands(b.text) {
 		// With --help in front flags are read, and nothing is done.
 		cmd := exec.Command(harness.Binary(t, args[0]), append([]string{"--help=true"}, args[1:]...)...)
 		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Errorf("%s:%d: %s: %s", page, b.line, strings.Join(args, " "), out)
+			t.Errorf("%s: %s: %s", b.place, strings.Join(args, " "), out)
 		}
 	}
 }

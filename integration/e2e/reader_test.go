@@ -19,7 +19,6 @@ import (
 // reader types the commands of one page.
 type reader struct {
 	t      *testing.T
-	page   string
 	kafka  string
 	top    string // everything that the page makes is below it
 	folder string // where the commands begin
@@ -29,10 +28,10 @@ type reader struct {
 
 // newReader has what the pages expect: holdfast, holdfastd, Kafka's tools and the Python client in
 // PATH, a checkout in the folder, and a home directory without anything.
-func newReader(t *testing.T, page, kafka string) *reader {
+func newReader(t *testing.T, kafka string) *reader {
 	t.Helper()
 	root, top := harness.ModuleRoot(t), t.TempDir()
-	r := &reader{t: t, page: page, kafka: kafka, top: top, folder: filepath.Join(top, "work")}
+	r := &reader{t: t, kafka: kafka, top: top, folder: filepath.Join(top, "work")}
 	tools := filepath.Join(top, "bin")
 	for _, dir := range []string{r.folder, tools, filepath.Join(top, "home")} {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -109,17 +108,17 @@ func (r *reader) write(b *block) {
 func (r *reader) run(b *block) {
 	r.t.Helper()
 	began := time.Now()
-	harness.Until(r.t, fmt.Sprintf("the commands of %s:%d", r.page, b.line), func() error {
+	harness.Until(r.t, "the commands of "+b.place, func() error {
 		out, err := r.shell(b.text)
 		switch {
 		case err != nil && b.prints == "":
-			return harness.Stop("%s:%d: %v\n%s", r.page, b.line, err, out)
+			return harness.Stop("%s: %v\n%s", b.place, err, out)
 		case b.prints != "" && !matches(b.prints, out):
 			return fmt.Errorf("it prints\n%s\nand the page has\n%s", out, b.prints)
 		}
 		return nil
 	})
-	r.t.Logf("line %d: %s", b.line, time.Since(began).Round(time.Millisecond))
+	r.t.Logf("%s: %s", b.place, time.Since(began).Round(time.Millisecond))
 }
 
 // shell runs a text as if it was typed into one shell with those before it: directory and

@@ -23,9 +23,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/access/tokens"
 )
 
-var update = flag.Bool("update", false, "write the table of calls and roles into docs/security.md")
+var update = flag.Bool("update", false, "write the table of calls and roles into docs/roles.md")
 
-const page = "../../docs/security.md"
+const page = "../../docs/roles.md"
 
 var tableInPage = regexp.MustCompile(`(?m)^\| call \| look \|.*\n(\|.*\n)*`)
 
@@ -107,7 +107,7 @@ func publicMethods() (names []string) {
 }
 
 // TestRights_Table makes every call of the protos at a follower: with every role, for this job and for others, by certificate, token
-// and OIDC; without a role; and with credentials that are not valid. What the nodes answer is the table of docs/security.md.
+// and OIDC; without a role; and with credentials that are not valid. What the nodes answer is the table of docs/roles.md.
 func TestRights_Table(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 3)
