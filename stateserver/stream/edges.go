@@ -3,10 +3,8 @@ package stream
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/exchange"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
@@ -18,8 +16,6 @@ type heldEdges struct {
 	port *exchange.Port
 	// inputs: the records of the chain come from other subtasks. outputs: some of its own go there.
 	inputs, outputs bool
-	// cutDue is the newest checkpoint whose barrier may go to the client.
-	cutDue uint64
 	// finishing: the log was asked to end the subtask.
 	finishing bool
 }
@@ -60,18 +56,18 @@ func (c edgeClient) Input(m *holdfastv1.Input) {
 
 // Watermark implements [exchange.Client].
 func (c edgeClient) Watermark(m watermark.Mark) {
-	c.held(func() { c.x.pushWatermark(c.x.makeRoom(m)) })
+	c.held(func() { c.x.hold.time.pushWatermark(c.x.hold.time.room.makeRoom(m)) })
 }
 
 // Answered implements [exchange.Client].
 func (c edgeClient) Answered(through uint64) {
-	c.held(func() { c.x.outputAnswered(byExchange, through) })
+	c.held(func() { c.x.hold.output.answered(byExchange, through) })
 }
 
 // CutDue implements [exchange.Client].
 func (c edgeClient) CutDue(checkpoint uint64) {
 	c.held(func() {
-		c.x.hold.edges.cutDue = checkpoint
+		c.x.hold.barriers.aligned = checkpoint
 		c.x.poke() // if this node sees it pending, the barrier may go
 	})
 }
@@ -85,29 +81,9 @@ func (c edgeClient) Failed(e *holdfastv1.Error) {
 	})
 }
 
-// mayCut tells whether the barrier of a pending checkpoint may go to the client: at once to a source, else by rule X7 of
-// docs/exchange.md. The caller holds mu.
-func (x *session) mayCut(p *coordinator.PendingView) bool {
-	e := x.hold.edges
-	if e == nil || !e.inputs {
-		return true
-	}
-	e.port.Pending(p.ID, p.InFlight)
-	return e.cutDue == p.ID
-}
-
-// firstBarrier is when the first barrier of a checkpoint came from another subtask; zero: none did, or the log may not say so yet. The
-// caller holds mu.
-func (x *session) firstBarrier(checkpoint uint64) time.Time {
-	if e := x.hold.edges; e != nil && e.inputs && feature.LiveRescale.EnabledAt(x.node.ClusterVersion()) {
-		return e.port.FirstBarrier(checkpoint)
-	}
-	return time.Time{}
-}
-
-// inFlight is what waits for what is on its way to the subtask at the cut of a checkpoint; nil: nothing can be. The caller holds mu.
-func (x *session) inFlight(checkpoint uint64) func(ctx context.Context) (*holdfastv1.InFlight, error) {
-	if e := x.hold.edges; e != nil {
+// inFlight is what waits for what is on its way to the subtask at the cut of a checkpoint; nil: nothing can be.
+func (e *heldEdges) inFlight(checkpoint uint64) func(ctx context.Context) (*holdfastv1.InFlight, error) {
+	if e != nil {
 		if f := e.port.InFlight(checkpoint); f != nil {
 			return f.Wait
 		}
@@ -151,13 +127,6 @@ func (x *session) emit(f *holdfastv1.SinkOutput) bool {
 	}
 	x.hold.output.answers.add(f.OutputSeq, byExchange)
 	return true
-}
-
-// endOutput tells the other subtasks that no more records come. The caller holds mu.
-func (x *session) endOutput() {
-	if e := x.hold.edges; e != nil {
-		e.port.End()
-	}
 }
 
 // close ends the port with the attempt. Once the log was asked to end the subtask, other subtasks wait to hear that it has: whether

@@ -13,6 +13,7 @@ import (
 
 // heldTime is how far event time has come for the attempt that a stream holds. session.mu guards it.
 type heldTime struct {
+	x *session
 	// source makes the watermarks of a chain that begins with one; nil: they come with the records.
 	source   *watermark.Source
 	strategy *holdfastv1.WatermarkStrategy
@@ -32,8 +33,6 @@ type heldTime struct {
 	// cutAt is how far a source had come, short of the end of time, and cut what the newest BarrierPassed was for.
 	cutAt watermark.Mark
 	cut   timeCut
-	// drains is the checkpoint before which a source brings time to its end.
-	drains uint64
 	// look tells of what changes with the clock alone.
 	look *time.Timer
 	// room keeps what windows hold for revisions within the limits of the state.
@@ -52,7 +51,7 @@ func (x *session) beginTime(f facts) {
 		return
 	}
 	from := watermark.Mark{Time: f.time.Watermark}.WithDataTime(f.time.DataTime)
-	t := &heldTime{told: watermark.Start, resumed: x.hold.source.resumed, cutAt: from, strategy: f.watermarks, room: newRevisionRoom(f.assign)}
+	t := &heldTime{x: x, told: watermark.Start, resumed: x.hold.source.resumed, cutAt: from, strategy: f.watermarks, room: newRevisionRoom(x, f.assign)}
 	t.ordered.atEnd, t.passed, t.followed = watermark.None, watermark.Start, f.followed
 	x.hold.time = t
 	if len(f.assign.Inputs) > 0 {
@@ -71,18 +70,17 @@ func (x *session) beginTime(f facts) {
 	}
 }
 
-// beganTime tells the client of a new attempt how far time has come: a source that begins from a snapshot waits for that, also where
-// nothing is known. The caller holds mu.
-func (x *session) beganTime(restored bool) {
-	t := x.hold.time
+// started tells the client of a new attempt how far time has come: a source that begins from a snapshot waits for that, also where
+// nothing is known.
+func (t *heldTime) started(restored bool) {
 	switch {
 	case t == nil || t.source == nil:
 	case restored:
 		from := t.cutAt
 		from.Loading = t.told.Loading
-		x.pushWatermark(from)
+		t.pushWatermark(from)
 	default:
-		x.tellTime()
+		t.tell()
 	}
 }
 
@@ -105,9 +103,9 @@ func strategyOf(f facts) watermark.Strategy {
 	return s
 }
 
-// addSplitTimes makes the source know as many splits as its client. The caller holds mu.
-func (x *session) addSplitTimes(splits int) {
-	if t := x.hold.time; t != nil && t.source != nil {
+// addSplits makes the source know as many splits as its client.
+func (t *heldTime) addSplits(splits int) {
+	if t != nil && t.source != nil {
 		for t.source.Splits() < splits {
 			t.source.Add()
 		}
@@ -131,10 +129,14 @@ func (x *session) onSourceTimes(f *holdfastv1.SourceTimes) {
 		x.fail(failure.Violation("15.2", "SourceTimes: Assign.event_time is not set, or the chain has inputs"))
 		return
 	}
-	now := x.node.Now()
+	t.takeSourceTimes(f)
+}
+
+func (t *heldTime) takeSourceTimes(f *holdfastv1.SourceTimes) {
+	now := t.x.node.Now()
 	for _, s := range f.Splits {
 		if int(s.Split) >= t.source.Splits() {
-			x.fail(failure.Violation("15.2", fmt.Sprintf("SourceTimes: split %d, and the subtask has %d, numbered from 0", s.Split, t.source.Splits())))
+			t.x.fail(failure.Violation("15.2", fmt.Sprintf("SourceTimes: split %d, and the subtask has %d, numbered from 0", s.Split, t.source.Splits())))
 			return
 		}
 		p := watermark.Progress{Newest: watermark.None, AtEnd: s.AtEnd}
@@ -152,23 +154,22 @@ func (x *session) onSourceTimes(f *holdfastv1.SourceTimes) {
 	if f.Last {
 		t.source.Last()
 	}
-	x.tellTime()
+	t.tell()
 }
 
-// tellTime tells the client of a source how far time has come, once it has passed on what it was told before. The caller holds mu.
-func (x *session) tellTime() {
-	t := x.hold.time
-	if x.hold.opening || len(t.underWay) > 0 {
+// tell tells the client of a source how far time has come, once it has passed on what it was told before.
+func (t *heldTime) tell() {
+	if t.x.hold.opening || len(t.underWay) > 0 {
 		return
 	}
-	now := x.node.Now()
-	m := x.makeRoom(t.source.Mark(now))
+	now := t.x.node.Now()
+	m := t.room.makeRoom(t.source.Mark(now))
 	if t.member != nil && m != t.told {
-		x.s.sessions.Notify()
+		t.x.s.sessions.Notify()
 	}
 	if o := t.orders(m, now); m != t.told || o != t.ordered {
 		t.ordered = o
-		x.pushWatermark(m)
+		t.pushWatermark(m)
 	}
 	t.close()
 	wait := t.source.Next(now)
@@ -176,30 +177,29 @@ func (x *session) tellTime() {
 		wait = askEvery
 	}
 	if wait > 0 {
-		token := x.hold.token
+		token := t.x.hold.token
 		t.look = time.AfterFunc(wait, func() {
-			x.mu.Lock()
-			defer x.mu.Unlock()
-			if !x.has(token) {
+			t.x.mu.Lock()
+			defer t.x.mu.Unlock()
+			if !t.x.has(token) {
 				return
 			}
 			if t.ordered.pause {
-				x.s.sessions.Notify()
+				t.x.s.sessions.Notify()
 			}
-			x.tellTime()
+			t.tell()
 		})
 	}
 }
 
-// pushWatermark sends the client a watermark. The caller holds mu.
-func (x *session) pushWatermark(m watermark.Mark) {
-	t := x.hold.time
+// pushWatermark sends the client a watermark.
+func (t *heldTime) pushWatermark(m watermark.Mark) {
 	t.told, t.underWay, t.cutAt = m, append(t.underWay, m), m.Before(t.cutAt)
-	w := &holdfastv1.Watermark{FencingToken: x.hold.token, TimeMs: m.Time, DataTimeMs: m.DataTimeMs(), Idle: m.Idle, TablesLoading: m.Loading, Pause: t.ordered.pause}
+	w := &holdfastv1.Watermark{FencingToken: t.x.hold.token, TimeMs: m.Time, DataTimeMs: m.DataTimeMs(), Idle: m.Idle, TablesLoading: m.Loading, Pause: t.ordered.pause}
 	if t.ordered.atEnd != watermark.None {
 		w.TimeAtEndMs = new(t.ordered.atEnd)
 	}
-	x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Watermark{Watermark: w}})
+	t.x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Watermark{Watermark: w}})
 }
 
 // onWatermarkPassed takes that everything that was due is done. The caller holds mu.
@@ -207,51 +207,55 @@ func (x *session) onWatermarkPassed(f *holdfastv1.WatermarkPassed) {
 	if !x.current(f.FencingToken, "WatermarkPassed") {
 		return
 	}
-	t, m := x.hold.time, watermark.Mark{Time: f.TimeMs, Idle: f.Idle}
-	switch {
-	case t == nil:
+	if x.hold.time == nil {
 		x.fail(failure.Violation("15.3", "WatermarkPassed: Assign.event_time is not set"))
 		return
+	}
+	x.hold.time.takePassed(f)
+}
+
+func (t *heldTime) takePassed(f *holdfastv1.WatermarkPassed) {
+	m := watermark.Mark{Time: f.TimeMs, Idle: f.Idle}
+	switch {
 	case len(t.underWay) > 0 && t.underWay[0].Time == m.Time && t.underWay[0].Idle == m.Idle:
 		if m = t.underWay[0]; f.StateNearLimit {
-			x.giveUpRevisions(m, "the closed windows of one key are near a limit")
+			t.room.giveUp(m, "the closed windows of one key are near a limit")
 		}
 		t.underWay, t.passed, t.busy = t.underWay[1:], m, t.busy || !m.Idle
 	case t.resumed:
-		x.resumeTime(m.WithDataTimeMs(f.DataTimeMs))
+		t.resume(m.WithDataTimeMs(f.DataTimeMs))
 		return
 	default:
-		x.fail(failure.Violation("15.3", fmt.Sprintf("WatermarkPassed: %s, and %s; each Watermark is passed on once, as it was, in order", markText(m), t.next())))
+		t.x.fail(failure.Violation("15.3", fmt.Sprintf("WatermarkPassed: %s, and %s; each Watermark is passed on once, as it was, in order", markText(m), t.next())))
 		return
 	}
-	if e := x.hold.edges; e != nil {
+	if e := t.x.hold.edges; e != nil {
 		e.port.WatermarkPassed(m)
 	}
 	if t.source != nil {
-		x.tellTime()
+		t.tell()
 	}
 }
 
-// resumeTime takes a watermark that the client had on a stream before this one. The caller holds mu.
-func (x *session) resumeTime(m watermark.Mark) {
-	if t := x.hold.time; m.Time > t.told.Time {
+// resume takes a watermark that the client had on a stream before this one.
+func (t *heldTime) resume(m watermark.Mark) {
+	if m.Time > t.told.Time {
 		t.told, t.passed, t.cutAt = m, m, m.Before(t.cutAt)
 		t.source.Raise(m)
 	}
 }
 
-// cutTime notes how far time is at a cut: for the subtask the newest watermark before which everything is processed, whether what is due
-// by it is done or not. The caller holds mu.
-func (x *session) cutTime(f *holdfastv1.BarrierPassed) *watermark.Mark {
-	t := x.hold.time
+// atCut notes how far time is at a cut: for the subtask the newest watermark before which everything is processed, whether what is due
+// by it is done or not.
+func (t *heldTime) atCut(f *holdfastv1.BarrierPassed) *watermark.Mark {
 	if t == nil {
 		return nil
 	}
 	if t.source == nil {
-		return new(t.room.raise(x.hold.edges.port.TimeAt(f.InputSeq)))
+		return new(t.room.raise(t.x.hold.edges.port.TimeAt(f.InputSeq)))
 	}
 	t.cut = timeCut{f.CheckpointId, map[splitID]int64{}}
-	for id, i := range x.hold.shape.order {
+	for id, i := range t.x.hold.shape.order {
 		if newest := t.source.Newest(i); newest != watermark.None {
 			t.cut.newest[id] = newest
 		}
@@ -263,11 +267,11 @@ func (x *session) cutTime(f *holdfastv1.BarrierPassed) *watermark.Mark {
 }
 
 // putTimes gives positions the times of their splits at the cut. What this stream did not see of it stays open: the splits tell it
-// again. The caller holds mu.
-func (x *session) putTimes(checkpoint uint64, positions []*holdfastv1.Position) {
+// again.
+func (t *heldTime) putTimes(checkpoint uint64, positions []*holdfastv1.Position) {
 	for _, p := range positions {
 		p.MaxTimestampMs = nil
-		if t := x.hold.time; t != nil && t.cut.checkpoint == checkpoint {
+		if t != nil && t.cut.checkpoint == checkpoint {
 			if newest, known := t.cut.newest[splitID{p.Topic, p.Partition}]; known {
 				p.MaxTimestampMs = &newest
 			}
@@ -283,15 +287,14 @@ func (t *heldTime) watermarkMs() *int64 {
 	return new(t.told.Time)
 }
 
-// tellTimeOf adds how far time has come, and what holds it back. The caller holds mu.
-func (x *session) tellTimeOf(f *holdfastv1.SubtaskFlow) {
-	t := x.hold.time
+// describe adds how far time has come, and what holds it back.
+func (t *heldTime) describe(f *holdfastv1.SubtaskFlow) {
 	if t == nil {
 		return
 	}
-	f.WatermarkMs, f.DataTimeMs, f.LateRecords = t.watermarkMs(), t.told.DataTimeMs(), x.hold.source.late
+	f.WatermarkMs, f.DataTimeMs, f.LateRecords = t.watermarkMs(), t.told.DataTimeMs(), t.x.hold.source.late
 	if t.source == nil {
-		f.HeldBackBy = x.hold.edges.port.HeldBackBy()
+		f.HeldBackBy = t.x.hold.edges.port.HeldBackBy()
 		return
 	}
 	if sink := t.strategy.GetFollowsSink(); sink != "" {
@@ -301,23 +304,11 @@ func (x *session) tellTimeOf(f *holdfastv1.SubtaskFlow) {
 		return
 	}
 	by := t.source.HeldBackBy()
-	for id, i := range x.hold.shape.order {
+	for id, i := range t.x.hold.shape.order {
 		if i == by && t.told.Time != watermark.End {
 			f.HeldBackBy = fmt.Sprintf("%s-%d", id.topic, id.partition)
 		}
 	}
-}
-
-// drainAborted begins the attempt anew where a job goes on though time has come to its end: every record would be late. The caller
-// holds mu.
-func (x *session) drainAborted(checkpoint uint64) {
-	t := x.hold.time
-	if t == nil || t.drains == 0 || checkpoint < t.drains {
-		return
-	}
-	t.drains = 0
-	x.failAttempt(x.hold, holdfastv1.FailureClass_FAILURE_CLASS_EXTERNAL, coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED,
-		"the job was to be drained, and its savepoint failed when event time had come to its end; it goes on from the checkpoint before"))
 }
 
 // next says what the client is to pass on.

@@ -43,7 +43,7 @@ func (x *session) measure(p *holdfastv1.SourceProgress) {
 	}
 	if !h.last.at.IsZero() {
 		h.fresh, h.hottest = x.hold.edges.with(h.last.rates(t)), 0
-		x.tellTimeOf(h.fresh)
+		x.hold.time.describe(h.fresh)
 		h.fresh.Totals = x.totals(p.Totals)
 		if hot := h.fresh.HotKeys; len(hot) > 0 {
 			h.hottest = hot[0].Percent

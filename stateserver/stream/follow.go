@@ -7,11 +7,8 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/internal/crashpoint"
-	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/hosting"
-	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
 // facts are what this node's state says that concerns a stream, read at once.
@@ -88,9 +85,13 @@ func (x *session) follow() {
 		case <-discover.C:
 		case <-x.pokes:
 		case <-beat.C:
+			x.mu.Lock()
 			x.checkHeard()
-			x.checkCut()
-			x.tellNear()
+			x.hold.barriers.checkCut()
+			if x.hold.subtask != 0 {
+				x.hold.warnings.check()
+			}
+			x.mu.Unlock()
 		case <-x.ctx.Done():
 			return
 		}
@@ -102,9 +103,8 @@ func (x *session) follow() {
 // machine) does not take its own sleep for the silence of its clients.
 const beatsOfSilence = 8
 
+// checkHeard ends the stream of a silent client, and any stream of a node that cannot serve. The caller holds mu.
 func (x *session) checkHeard() {
-	x.mu.Lock()
-	defer x.mu.Unlock()
 	if x.silent++; x.silent > beatsOfSilence {
 		x.log.Warn("no heartbeat for the session timeout; ending the stream")
 		x.fail(coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST, fmt.Sprintf(
@@ -112,30 +112,9 @@ func (x *session) checkHeard() {
 	}
 	if e := x.s.cfg.Unfit(); e != nil {
 		x.log.Warn("this node cannot serve operators now; ending the stream", "why", e.Message)
-		x.sentAway.Store(true)
+		x.moves.sentAway.Store(true)
 		x.fail(e)
 	}
-}
-
-// cutPatience is how long the process of a job without checkpoints may take to make the cut of a savepoint: clients of the first
-// release do not where their source has not opened, and nothing else would end the wait.
-const cutPatience = 30 * time.Second
-
-// checkCut gives up a savepoint of a job without checkpoints that the process does not answer.
-func (x *session) checkCut() {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	t := &x.hold.times
-	if x.hold.subtask == 0 || x.hold.checkpoints || t.sent.IsZero() || !t.passed.IsZero() || x.node.Now().Sub(t.sent) < cutPatience {
-		return
-	}
-	why := fmt.Sprintf("the process did not make the cut in %s: a record takes that long, or the program was built with a release that has no savepoints "+
-		"without checkpoints; try again, or start the program built with this release", cutPatience)
-	x.submit(&internalv1.Command{Command: &internalv1.Command_AbortCheckpoint{AbortCheckpoint: &internalv1.AbortCheckpoint{
-		JobId: x.jobID, CheckpointId: t.checkpoint, TimeMs: x.node.Now().UnixMilli(),
-		Reason: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED, why),
-	}}})
-	*t = barrierTimes{}
 }
 
 func (x *session) read() (f facts) {
@@ -177,7 +156,7 @@ func (x *session) look() {
 		return
 	}
 	x.follows(f)
-	x.leaveIfDraining(f)
+	x.moves.leaveIfDraining(f)
 	if !f.holds && x.hold.subtask == 0 && x.resuming != 0 {
 		// The attempt was resumed and taken away again before anyone looked.
 		x.push(fencedMessage(0, 0))
@@ -185,7 +164,7 @@ func (x *session) look() {
 	}
 	if x.hold.subtask == 0 {
 		x.askForSplits(f)
-		x.goHome(f)
+		x.moves.goHome(f)
 		return
 	}
 	if x.hold.opening {
@@ -198,9 +177,9 @@ func (x *session) look() {
 		out.host.Decided(f.subtask.OutputPending)
 	}
 	x.tellSplits(f)
-	x.discoverMore(f)
-	x.followSink(f)
-	x.tellOutcomes(f.subtask)
+	x.hold.discovery.ask(f)
+	x.hold.time.followSink(f)
+	x.hold.barriers.follow(f.subtask)
 }
 
 func (x *session) jobEnded(f facts) {
@@ -283,7 +262,7 @@ func (x *session) begin(f facts) {
 		x.take(f, v.LastSeq+1)
 		// Sent again: a client that waits until its checkpoint is decided
 		// (rule 6.8) may have missed it with the stream.
-		x.hold.aborted = 0
+		x.hold.barriers.aborted = 0
 		x.push(resumeMessage(v))
 		x.splitsAfterResume(f)
 		x.log.Info("resumed", "token", v.Token, "attempt", v.Attempt, "last_seq", v.LastSeq)
@@ -299,42 +278,6 @@ func (x *session) begin(f facts) {
 		x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Refused{Refused: &holdfastv1.Refused{
 			FencingToken: v.Token, Seq: v.LastSeq + 1, Error: v.Refusal}}})
 		x.drop()
-	}
-}
-
-// tellOutcomes sends barriers and outcomes that the client has not seen. An
-// older outcome goes before a newer barrier.
-func (x *session) tellOutcomes(v coordinator.SubtaskView) {
-	h := &x.hold
-	if v.Token != h.token {
-		return
-	}
-	if v.LastAborted > h.aborted {
-		h.aborted = v.LastAborted
-		x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_CheckpointAborted{CheckpointAborted: &holdfastv1.CheckpointAborted{
-			FencingToken: h.token, CheckpointId: v.LastAborted, Reason: v.AbortedReason}}})
-		x.drainAborted(v.LastAborted)
-	}
-	if v.LatestCompleted > h.completed {
-		h.completed = v.LatestCompleted
-		x.outputCompleted(v.LatestCompleted)
-		crashpoint.Hit(crashpoint.CompleteApplied)
-		x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_CheckpointComplete{CheckpointComplete: &holdfastv1.CheckpointComplete{
-			FencingToken: h.token, CheckpointId: v.LatestCompleted, CreatedTopicIds: v.CreatedTopicIDs}}})
-	}
-	if h.edges != nil {
-		h.edges.port.Decided(max(h.aborted, h.completed))
-	}
-	if v.Pending != nil && v.Pending.ID > h.barrier && x.mayCut(v.Pending) {
-		h.barrier = v.Pending.ID
-		h.times.barrierSent(v.Pending.ID, v.Pending.TriggeredMs, x.firstBarrier(v.Pending.ID), x.node.Now())
-		x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Barrier{Barrier: &holdfastv1.Barrier{
-			FencingToken: h.token, CheckpointId: v.Pending.ID, BaseCheckpointId: v.Pending.Base, TimestampMs: v.Pending.TriggeredMs,
-			Kind: v.Pending.Kind, Then: v.Pending.Then}}})
-		if t := h.time; t != nil && t.source != nil && t.told.Time != watermark.End && v.Pending.Then == holdfastv1.BarrierThen_BARRIER_THEN_DRAIN {
-			t.drains = v.Pending.ID
-		}
-		crashpoint.Hit(crashpoint.BarrierSent)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast/keyedstate"
@@ -16,6 +17,16 @@ import (
 // valuesBytes bounds the values of one Values message; each also takes
 // valueOverheadBytes at most.
 const valuesBytes, valueOverheadBytes = 1 << 20, 6
+
+// getQueue answers the Gets of a stream in their order, in a goroutine of its own.
+type getQueue struct {
+	x     *session
+	calls chan *getCall
+	// bytes is the size of the calls that wait.
+	bytes atomic.Int64
+	// values hands pages to the sender, one at a time.
+	values chan *holdfastv1.HostMessage
+}
 
 // getCall is a Get that waits for its turn.
 type getCall struct {
@@ -51,24 +62,24 @@ func (x *session) onGet(g *holdfastv1.Get) {
 	x.hold.state.get(g)
 }
 
-// answerGets answers Gets in their order, each when this node shows everything that the
+// serve answers Gets in their order, each when this node shows everything that the
 // stream was acknowledged when it came.
-func (x *session) answerGets() {
+func (q *getQueue) serve() {
 	for {
 		select {
-		case c := <-x.gets:
-			if x.reached(c) {
-				x.answerGet(c)
+		case c := <-q.calls:
+			if q.reached(c) {
+				q.answer(c)
 			}
-			x.getBytes.Add(-c.size)
-		case <-x.ctx.Done():
+			q.bytes.Add(-c.size)
+		case <-q.x.ctx.Done():
 			return
 		}
 	}
 }
 
 // reached waits until this node shows what a Get is to see; false: it never will on this stream.
-func (x *session) reached(c *getCall) bool {
+func (q *getQueue) reached(c *getCall) bool {
 	at := c.atLeast
 	if c.after != nil {
 		select {
@@ -81,17 +92,17 @@ func (x *session) reached(c *getCall) bool {
 			return false
 		}
 	}
-	return x.node.WaitApplied(c.ctx, at) == nil
+	return q.x.node.WaitApplied(c.ctx, at) == nil
 }
 
-// answerGet reads on this node and sends the values in pages.
-func (x *session) answerGet(c *getCall) {
-	now := x.node.Now().UnixMilli()
+// answer reads on this node and sends the values in pages.
+func (q *getQueue) answer(c *getCall) {
+	now := q.x.node.Now().UnixMilli()
 	page := &holdfastv1.Values{FencingToken: c.get.FencingToken, RequestId: c.get.RequestId, TimeMs: now}
 	room := valuesBytes
 	for i, sec := range c.get.Sections {
 		if room <= 0 {
-			page, room = x.turnPage(c.ctx, page), valuesBytes
+			page, room = q.turnPage(c.ctx, page), valuesBytes
 		}
 		if sec.Due != nil {
 			out, err := readDue(c, sec, room, now)
@@ -125,25 +136,25 @@ func (x *session) answerGet(c *getCall) {
 			if len(r.lengths) == 0 {
 				break
 			}
-			page, room = x.turnPage(c.ctx, page), valuesBytes
+			page, room = q.turnPage(c.ctx, page), valuesBytes
 		}
 	}
 	page.Last = true
-	x.pushValues(c.ctx, page)
-	x.s.metrics.getAnswered(c.came)
+	q.pushValues(c.ctx, page)
+	q.x.s.metrics.getAnswered(c.came)
 }
 
 // turnPage sends a page and begins the next.
-func (x *session) turnPage(ctx context.Context, page *holdfastv1.Values) *holdfastv1.Values {
-	x.pushValues(ctx, page)
+func (q *getQueue) turnPage(ctx context.Context, page *holdfastv1.Values) *holdfastv1.Values {
+	q.pushValues(ctx, page)
 	return &holdfastv1.Values{FencingToken: page.FencingToken, RequestId: page.RequestId, TimeMs: page.TimeMs}
 }
 
 // pushValues waits for room: values are answers that the client asked for, so
 // a slow reader holds up only itself, until the attempt is over.
-func (x *session) pushValues(ctx context.Context, v *holdfastv1.Values) {
+func (q *getQueue) pushValues(ctx context.Context, v *holdfastv1.Values) {
 	select {
-	case x.values <- &holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Values{Values: v}}:
+	case q.values <- &holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Values{Values: v}}:
 	case <-ctx.Done():
 	}
 }

@@ -22,7 +22,7 @@ func TestGet_WaitsForWhatWasAcknowledged(t *testing.T) {
 	for want, call := range map[uint64]*getCall{9: {atLeast: 9}, 12: {atLeast: 9, after: frame}} {
 		node := &follower{applied: 5}
 		call.ctx = t.Context()
-		if x := (&session{node: node}); !x.reached(call) || node.applied != want {
+		if q := (&getQueue{x: &session{node: node}}); !q.reached(call) || node.applied != want {
 			t.Errorf("a Get reads at index %d, and its client was told of %d", node.applied, want)
 		}
 	}

@@ -55,8 +55,8 @@ func (x *hostState) ready(f *holdfastv1.CheckpointReady, state hosting.OperatorS
 	}
 	x.readied = f.CheckpointId
 	h := x.hold
-	r := &hosting.Ready{Token: h.token, Checkpoint: f.CheckpointId, Positions: f.Positions, KeyTypes: f.KeyTypes, Totals: f.Totals, OperatorState: state, InFlight: x.inFlight(f.CheckpointId), Times: func(now time.Time) *holdfastv1.SubtaskCheckpointTimes {
-		return h.times.ready(f.CheckpointId, now)
+	r := &hosting.Ready{Token: h.token, Checkpoint: f.CheckpointId, Positions: f.Positions, KeyTypes: f.KeyTypes, Totals: f.Totals, OperatorState: state, InFlight: x.hold.edges.inFlight(f.CheckpointId), Times: func(now time.Time) *holdfastv1.SubtaskCheckpointTimes {
+		return h.barriers.newest.times(f.CheckpointId, now)
 	}}
 	x.state.Submit(h.token, func(st backend.State) { x.applied(h, f.Seq, x.state.Cut(st, r)) })
 }
@@ -92,7 +92,7 @@ func (x *hostState) get(g *holdfastv1.Get) {
 	came := time.Now()
 	divide := x.divides()
 	x.state.Submit(h.token, func(st backend.State) {
-		x.answerGet(&getCall{
+		x.gets.answer(&getCall{
 			get: g, ctx: h.ctx, came: came, byPartition: h.shape.byPartition,
 			due: func(state uint32, q timers.Query) (*timers.Due, error) {
 				if h.ctx.Err() != nil {

@@ -94,7 +94,7 @@ func inlineHandles(p hosting.OperatorStatePart) []*holdfastv1.StateHandle {
 // putInFlight puts what is on its way to the subtask into the ack of the backend memory. All of it has come: PendingView.InFlight
 // has a bound. The caller holds mu.
 func (x logState) putInFlight(r *internalv1.Ready) *holdfastv1.Error {
-	wait := x.inFlight(r.CheckpointId)
+	wait := x.hold.edges.inFlight(r.CheckpointId)
 	if wait == nil || r.Declined != nil {
 		return nil
 	}

@@ -16,6 +16,7 @@ import (
 
 // heldOutput is what a stream knows of the output of its attempt, for sinks and for other subtasks. session.mu guards it.
 type heldOutput struct {
+	x *session
 	// host keeps that for sinks; nil: there are none.
 	host *output.Attempt
 	// sinks are the index and the number of topics of each sink by its number.
@@ -37,7 +38,7 @@ func (x *session) beginOutput(f facts) {
 	if len(sinks) == 0 && h.edges == nil {
 		return
 	}
-	out := &heldOutput{sinks: map[uint32]outputSink{}, cuts: map[uint64]uint64{}}
+	out := &heldOutput{x: x, sinks: map[uint32]outputSink{}, cuts: map[uint64]uint64{}}
 	h.output = out
 	if len(sinks) == 0 {
 		return
@@ -105,34 +106,20 @@ func (x *session) onSinkOutput(f *holdfastv1.SinkOutput) {
 	out.host.Append(f.OutputSeq, sink.index, proto.Size(f.Batch), f.Batch)
 }
 
-// cutOutput takes the cut of a barrier that this stream was sent, once. The caller holds
-// mu.
-func (x *session) cutOutput(f *holdfastv1.BarrierPassed) {
-	out, checkpoint := x.hold.output, f.CheckpointId
-	if out == nil || checkpoint > x.hold.barrier || checkpoint <= x.hold.completed {
-		return
-	}
+// noteCut notes which output comes before the cut of a checkpoint. It returns false if that cut, or a later one, is noted already.
+func (out *heldOutput) noteCut(checkpoint uint64) bool {
 	if checkpoint <= out.lastCut {
-		return
+		return false
 	}
 	out.lastCut, out.cuts[checkpoint] = checkpoint, out.received
 	maps.DeleteFunc(out.cuts, func(n, _ uint64) bool { return n+spool.CutsKept <= checkpoint })
-	if e := x.hold.edges; e != nil {
-		if err := e.port.Passed(checkpoint, f.InputSeq, f.InputRecord); err != nil {
-			x.fail(err)
-			return
-		}
-	}
-	if out.host != nil {
-		out.host.Cut(checkpoint)
-	}
+	return true
 }
 
-// outputReady begins to write the output of a checkpoint whose cut was made. The error
-// ends the stream. The caller holds mu.
-func (x *session) outputReady(checkpoint uint64) *holdfastv1.Error {
-	out := x.hold.output
-	if out == nil || checkpoint <= x.hold.completed {
+// ready begins to write the output of a checkpoint whose cut was made. The error
+// ends the stream.
+func (out *heldOutput) ready(checkpoint uint64) *holdfastv1.Error {
+	if out == nil || checkpoint <= out.x.hold.barriers.completed {
 		return nil
 	}
 	if _, cut := out.cuts[checkpoint]; !cut {
@@ -144,9 +131,8 @@ func (x *session) outputReady(checkpoint uint64) *holdfastv1.Error {
 	return nil
 }
 
-// outputCompleted drops what a completed checkpoint has. The caller holds mu.
-func (x *session) outputCompleted(checkpoint uint64) {
-	out := x.hold.output
+// completed drops what a completed checkpoint has.
+func (out *heldOutput) completed(checkpoint uint64) {
 	if out == nil {
 		return
 	}
@@ -159,11 +145,9 @@ func (x *session) outputCompleted(checkpoint uint64) {
 	}
 }
 
-// outputLeft tells whether there is output that no completed checkpoint has. The caller
-// holds mu.
-func (x *session) outputLeft() *holdfastv1.Error {
-	out := x.hold.output
-	if out == nil || !x.hold.checkpoints || out.received == out.covered {
+// uncovered tells whether there is output that no completed checkpoint has.
+func (out *heldOutput) uncovered() *holdfastv1.Error {
+	if out == nil || !out.x.hold.checkpoints || out.received == out.covered {
 		return nil
 	}
 	return failure.Violation("12.5", fmt.Sprintf("Finished: the output through output_seq %d is in no completed checkpoint, only that through %d is; wait for one that completes after it", out.received, out.covered))
@@ -174,15 +158,15 @@ func (x *session) outputKept(token, through uint64) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.has(token) {
-		x.outputAnswered(bySpool, through)
+		x.hold.output.answered(bySpool, through)
 	}
 }
 
-// outputAnswered tells the client through where all its output is answered. The caller holds mu.
-func (x *session) outputAnswered(by int, through uint64) {
-	if all := x.hold.output.answers.answered(by, through); all > 0 {
-		x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_SinkAck{SinkAck: &holdfastv1.SinkAck{
-			FencingToken: x.hold.token, ThroughOutputSeq: all}}})
+// answered tells the client through where all its output is answered.
+func (out *heldOutput) answered(by int, through uint64) {
+	if all := out.answers.answered(by, through); all > 0 {
+		out.x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_SinkAck{SinkAck: &holdfastv1.SinkAck{
+			FencingToken: out.x.hold.token, ThroughOutputSeq: all}}})
 	}
 }
 

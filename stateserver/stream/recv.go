@@ -24,7 +24,7 @@ func (x *session) recv(stream holdfastv1.OperatorService_RunServer) {
 	for {
 		m, err := stream.Recv()
 		if errors.Is(err, io.EOF) {
-			x.stopped.Store(!x.sentAway.Load())
+			x.stopped.Store(!x.moves.sentAway.Load())
 			x.end(nil)
 			return
 		}
@@ -60,9 +60,7 @@ func (x *session) handle(m *holdfastv1.OperatorMessage) {
 		x.onSinkOutput(f.SinkOutput)
 	case *holdfastv1.OperatorMessage_BarrierPassed:
 		if x.current(f.BarrierPassed.GetFencingToken(), "BarrierPassed") {
-			at := x.cutTime(f.BarrierPassed)
-			x.hold.times.barrierPassed(f.BarrierPassed.GetCheckpointId(), x.node.Now(), at, x.hold.time.cutMark(at))
-			x.cutOutput(f.BarrierPassed)
+			x.hold.barriers.passed(f.BarrierPassed)
 			crashpoint.Hit(crashpoint.BarrierPassed)
 		}
 	case *holdfastv1.OperatorMessage_InputProcessed:
@@ -129,9 +127,9 @@ func (x *session) onReady(f *holdfastv1.CheckpointReady) {
 	}
 	crashpoint.Hit(crashpoint.ReadyReceived)
 	coordinator.ShortenPositions(f.Positions, x.node.ClusterVersion())
-	x.putTimes(f.CheckpointId, f.Positions)
+	x.hold.time.putTimes(f.CheckpointId, f.Positions)
 	if state.Declined == nil {
-		if e := x.outputReady(f.CheckpointId); e != nil {
+		if e := x.hold.output.ready(f.CheckpointId); e != nil {
 			x.fail(e)
 			return
 		}
@@ -146,7 +144,9 @@ func (x *session) onEndOfInput(f *holdfastv1.EndOfInput) {
 		return
 	}
 	x.hold.atEnd, x.hold.endAfter = true, max(f.AfterCheckpointId, x.hold.begunAfter)
-	x.endOutput()
+	if e := x.hold.edges; e != nil {
+		e.port.End()
+	}
 	x.s.sessions.Notify()
 }
 
@@ -158,7 +158,7 @@ func (x *session) onFinished(f *holdfastv1.Finished) {
 		x.fail(e)
 		return
 	}
-	if e := x.outputLeft(); e != nil {
+	if e := x.hold.output.uncovered(); e != nil {
 		x.fail(e)
 		return
 	}
@@ -221,7 +221,7 @@ func (x *session) onSplitsFound(f *holdfastv1.SplitsFound) {
 		x.onSought(f)
 		return
 	case f.RequestId != 0:
-		x.onMoreSplits(f)
+		x.hold.discovery.answer(f)
 		return
 	}
 	if !x.s.sessions.answered(x, f.OperatorUid) {

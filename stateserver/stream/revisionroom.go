@@ -19,6 +19,7 @@ const (
 
 // revisionRoom keeps windows and joins from filling their state with what they hold only for revisions (rule T4).
 type revisionRoom struct {
+	x *session
 	// operators are those of the chain that keep anything by data time.
 	operators []string
 	// floor is how far data time was moved to make room.
@@ -29,8 +30,8 @@ type revisionRoom struct {
 	notice []*holdfastv1.OperatorTotals
 }
 
-func newRevisionRoom(a *holdfastv1.Assign) revisionRoom {
-	r := revisionRoom{floor: watermark.None}
+func newRevisionRoom(x *session, a *holdfastv1.Assign) revisionRoom {
+	r := revisionRoom{x: x, floor: watermark.None}
 	for _, s := range a.StateIds {
 		if s.StateName == coordinator.DataTimers {
 			r.operators = append(r.operators, s.OperatorUid)
@@ -44,39 +45,37 @@ func (r *revisionRoom) raise(m watermark.Mark) watermark.Mark {
 	return m.WithDataTime(max(m.DataTime(), r.floor))
 }
 
-// makeRoom returns a mark for the client, with data time moved up if the state is nearly full. The caller holds mu.
-func (x *session) makeRoom(m watermark.Mark) watermark.Mark {
-	r := &x.hold.time.room
+// makeRoom returns a mark for the client, with data time moved up if the state is nearly full.
+func (r *revisionRoom) makeRoom(m watermark.Mark) watermark.Mark {
 	if m = r.raise(m); m.DataTime() == m.Time || len(r.operators) == 0 {
 		return m
 	}
 	if time.Since(r.lookedAt) >= roomEvery {
-		r.lookedAt, r.full = time.Now(), x.nearlyFull(r.operators)
+		r.lookedAt, r.full = time.Now(), r.nearlyFull(r.operators)
 	}
 	if r.full {
-		x.giveUpRevisions(m, "the state is near state.memory.max-size")
+		r.giveUp(m, "the state is near state.memory.max-size")
 	}
 	return r.raise(m)
 }
 
-// nearlyFull reports whether a state of one of the operators is near the limit of the memory backend. The caller holds mu.
-func (x *session) nearlyFull(operators []string) (full bool) {
-	x.node.Read(func(m *coordinator.Machine, k *keyed.Store) {
-		if v, ok := m.Subtask(x.hold.subtask); !ok || v.OnHost {
+// nearlyFull reports whether a state of one of the operators is near the limit of the memory backend.
+func (r *revisionRoom) nearlyFull(operators []string) (full bool) {
+	r.x.node.Read(func(m *coordinator.Machine, k *keyed.Store) {
+		if v, ok := m.Subtask(r.x.hold.subtask); !ok || v.OnHost {
 			return
 		}
-		space, _ := m.SpaceOf(x.hold.subtask)
+		space, _ := m.SpaceOf(r.x.hold.subtask)
 		for _, d := range space.States {
-			bytes, _, err := k.Bytes(x.hold.subtask, d.ID)
-			full = full || err == nil && d.MaxBytes > 0 && float64(bytes) > roomPart*float64(d.MaxBytes) && slices.Contains(operators, x.hold.shape.owners[d.ID])
+			bytes, _, err := k.Bytes(r.x.hold.subtask, d.ID)
+			full = full || err == nil && d.MaxBytes > 0 && float64(bytes) > roomPart*float64(d.MaxBytes) && slices.Contains(operators, r.x.hold.shape.owners[d.ID])
 		}
 	})
 	return full
 }
 
-// giveUpRevisions moves data time up to a watermark, and says why. The caller holds mu.
-func (x *session) giveUpRevisions(to watermark.Mark, why string) {
-	r := &x.hold.time.room
+// giveUp moves data time up to a watermark, and says why.
+func (r *revisionRoom) giveUp(to watermark.Mark, why string) {
 	if len(r.operators) == 0 || to.DataTime() == to.Time {
 		return
 	}
@@ -86,7 +85,7 @@ func (x *session) giveUpRevisions(to watermark.Mark, why string) {
 	text := "closed windows were given up early because " + why + ", so records of a partition that was silent may be late. " +
 		"Use a state backend with more room (state.backend.type: rocksdb), or strict time"
 	r.notice = []*holdfastv1.OperatorTotals{{OperatorUid: r.operators[0], Notices: []*holdfastv1.Notice{{Kind: "no-room-for-revisions", Text: text}}}}
-	x.log.Warn(text, "operator", r.operators[0])
-	x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_FlushAck{FlushAck: &holdfastv1.FlushAck{
-		FencingToken: x.hold.token, ThroughSeq: x.hold.flying.acked, Notice: text}}})
+	r.x.log.Warn(text, "operator", r.operators[0])
+	r.x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_FlushAck{FlushAck: &holdfastv1.FlushAck{
+		FencingToken: r.x.hold.token, ThroughSeq: r.x.hold.flying.acked, Notice: text}}})
 }

@@ -113,7 +113,7 @@ func (o *Service) Run(stream holdfastv1.OperatorService_RunServer) error {
 		x.send(stream)
 	}()
 	go x.recv(stream)
-	go x.answerGets()
+	go x.gets.serve()
 	// Not before it is settled: a stream that the leader hears of and that holds
 	// nothing is a standby, and would be given a second subtask.
 	x.resume()
@@ -240,7 +240,7 @@ func (x *session) send(stream holdfastv1.OperatorService_RunServer) {
 		var m *holdfastv1.HostMessage
 		select {
 		case m = <-x.out:
-		case m = <-x.values:
+		case m = <-x.gets.values:
 		case <-x.ctx.Done():
 			x.sendLast(stream)
 			return

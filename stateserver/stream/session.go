@@ -60,14 +60,11 @@ type session struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 	out    chan *holdfastv1.HostMessage
-	values chan *holdfastv1.HostMessage // large answers, one at a time
 	pokes  chan struct{}
-	gets   chan *getCall
-	// getBytes is the size of what waits in gets.
-	getBytes atomic.Int64
-	// sentAway: the client was asked to go to another node. stopped: it closed the stream
-	// without that.
-	sentAway, stopped atomic.Bool
+	gets   getQueue
+	moves  relocation
+	// stopped is set if the client closed the stream without being asked to leave.
+	stopped atomic.Bool
 	// assignment is that of the newest token. It belongs to the goroutine of follow.
 	assignment assignment
 
@@ -76,12 +73,6 @@ type session struct {
 	hold   held
 	// tokens are those that this stream was given, newest last.
 	tokens []uint64
-	// sentHome: the client was asked to go where the state of its job is.
-	sentHome bool
-	// drained: the client was told that the node stops.
-	drained bool
-	// standsSince is when it was first seen that it may have to leave as a standby.
-	standsSince time.Time
 	// agent is the name of the one to which the stream belongs, "" for none.
 	agent string
 	// sought are questions where a source continues, with who waits for the answer.
@@ -103,9 +94,8 @@ type held struct {
 	flying  window // frames that the client was not told of
 	ackedAt uint64 // highest index of an answer to this stream
 
-	checkpoints                 bool   // the job has them
-	barrier, completed, aborted uint64 // highest ids that were sent
-	times                       barrierTimes
+	checkpoints bool // the job has them
+	barriers    barriers
 	// atEnd: the input is at its end, after the barrier of checkpoint endAfter.
 	atEnd    bool
 	endAfter uint64
@@ -123,9 +113,7 @@ type held struct {
 	inHand      *holdfastv1.RecordPlace
 	inHandSince time.Time
 
-	// near was told of the state; it was looked at last at nearAt.
-	near   map[nearState]bool
-	nearAt time.Time
+	warnings limitWarnings
 
 	state workingState
 	// opening: the state is not there yet, and the client is told of nothing.
@@ -144,9 +132,10 @@ func newSession(ctx context.Context, s *Service, hello *holdfastv1.Hello) *sessi
 	ctx, cancel := context.WithCancelCause(ctx)
 	x := &session{
 		s: s, node: s.node, id: link.RandomID(), hello: hello, jobID: hello.JobId, limits: Limits(), ctx: ctx, cancel: cancel,
-		out: make(chan *holdfastv1.HostMessage, outgoingQueue), values: make(chan *holdfastv1.HostMessage), pokes: make(chan struct{}, 1),
-		gets: make(chan *getCall, maxGetsOpen),
+		out: make(chan *holdfastv1.HostMessage, outgoingQueue), pokes: make(chan struct{}, 1),
 	}
+	x.gets = getQueue{x: x, calls: make(chan *getCall, maxGetsOpen), values: make(chan *holdfastv1.HostMessage)}
+	x.moves.x = x
 	x.log = s.log.With("session", x.id[:8], "job", x.jobID, "instance", hello.InstanceId)
 	return x
 }
@@ -160,7 +149,7 @@ func (x *session) describe() *internalv1.OperatorStream {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	s.BeganToken, s.BeganMs, s.Flow, s.Agent = x.hold.token, x.hold.begunMs, x.takeFlow(), x.agent
-	s.Alignment, s.Transfer = x.alignment(), x.transfer()
+	s.Alignment, s.Transfer = x.hold.time.alignment(), x.transfer()
 	if x.hold.atEnd {
 		s.EndOfInputToken, s.EndOfInputAfter = x.hold.token, x.hold.endAfter
 	}
@@ -196,30 +185,16 @@ func (x *session) push(m *holdfastv1.HostMessage) {
 	}
 }
 
-func (x *session) goAway() {
-	x.sentAway.Store(true)
-	x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_GoAway{GoAway: &holdfastv1.GoAway{
-		Reason: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_NO_LEADER, "the node is draining; resume at another one"),
-	}}})
-}
-
-// moveTo asks the client to go to another node, if it can.
-func (x *session) moveTo(address string) {
-	x.sentAway.Store(true)
-	x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_GoAway{GoAway: &holdfastv1.GoAway{
-		Reason: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_OVERLOADED, "the node has more streams than others; go on at "+address), Address: address, MayStay: true,
-	}}})
-}
-
 // take makes the stream hold an attempt. The caller holds mu.
 func (x *session) take(f facts, nextSeq uint64) {
 	x.drop()
-	x.standsSince = time.Time{}
+	x.moves.standsSince = time.Time{}
 	v := f.subtask
 	ctx, cancel := context.WithCancel(x.ctx)
 	x.hold = held{
 		subtask: v.ID, token: v.Token, attempt: v.Attempt, shape: shapeOf(f.assign).with(raftstore.SpaceConfig(f.space)).withTimers(f.assign, f.space), ctx: ctx, cancel: cancel,
-		nextSeq: nextSeq, flying: window{acked: nextSeq - 1}, ackedAt: v.Token, completed: v.LatestCompleted, aborted: v.LastAborted,
+		nextSeq: nextSeq, flying: window{acked: nextSeq - 1}, ackedAt: v.Token,
+		barriers: barriers{x: x, completed: v.LatestCompleted, aborted: v.LastAborted}, discovery: discovery{x: x}, warnings: limitWarnings{x: x},
 		source:      sourceProgress{operator: f.assign.OperatorUid, resumed: x.resuming != 0 && v.Attempt == x.resuming},
 		index:       f.assign.SubtaskIndex,
 		checkpoints: v.CheckpointsEnabled, begunAfter: v.LatestCompleted, toldSplits: len(f.assign.Splits), state: &logState{session: x},

@@ -97,7 +97,7 @@ func (h *Sessions) remove(s *session) {
 
 // keepInHand remembers which record a stream had in hand when it ended, unless this node has sent it away.
 func (h *Sessions) keepInHand(s *session) {
-	if s.sentAway.Load() {
+	if s.moves.sentAway.Load() {
 		return
 	}
 	x := s.inHand()
@@ -167,7 +167,7 @@ func (h *Sessions) Usage() (u Usage) {
 		}
 		u.InFlight += s.hold.flying.count()
 		u.Bytes += s.hold.flying.bytes
-		u.Gets += len(s.gets)
+		u.Gets += len(s.gets.calls)
 		s.mu.Unlock()
 	}
 	return u
@@ -248,16 +248,6 @@ func (h *Sessions) drain(when draining) {
 	h.Notify()
 }
 
-// leaveIfDraining asks the client to go to another node, once, when its turn has come. The caller holds mu.
-func (x *session) leaveIfDraining(f facts) {
-	when := draining(x.s.sessions.draining.Load())
-	waits := when == atCheckpoint && f.holds && f.subtask.LeavesAtCheckpoint && !x.hold.opening
-	if when != never && !waits && !x.drained {
-		x.drained = true
-		x.goAway()
-	}
-}
-
 // latelyKept is for how long a stream that has left belongs to an agent.
 const latelyKept = 10 * time.Minute
 
@@ -305,7 +295,7 @@ func (h *Sessions) Told(answer *internalv1.ReportStreamsResponse) {
 	}
 	for _, m := range answer.GetMoves() {
 		if s := find(m.SessionId); s != nil {
-			s.moveTo(m.Address)
+			s.moves.moveTo(m.Address)
 		}
 	}
 }

@@ -22,14 +22,13 @@ func (t *heldTime) orders(m watermark.Mark, now time.Time) sourceOrders {
 	return sourceOrders{pause: t.member != nil && t.member.Waits(m, now), atEnd: t.source.AtEnd()}
 }
 
-// alignment is what the leader is told of a source in an alignment group; nil of others. The caller holds mu.
-func (x *session) alignment() *internalv1.StreamAlignment {
-	t := x.hold.time
+// alignment is what the leader is told of a source in an alignment group; nil of others.
+func (t *heldTime) alignment() *internalv1.StreamAlignment {
 	if t == nil || t.member == nil {
 		return nil
 	}
 	a := &internalv1.StreamAlignment{Group: t.strategy.AlignmentGroup}
-	if at := t.member.Time(x.node.Now()); at != watermark.End {
+	if at := t.member.Time(t.x.node.Now()); at != watermark.End {
 		a.TimeMs = &at
 	}
 	return a
@@ -41,22 +40,21 @@ func (x *session) align(slowest int64) {
 	defer x.mu.Unlock()
 	if t := x.hold.time; t != nil && t.member != nil {
 		t.member.Heard(slowest, x.node.Now())
-		x.tellTime()
+		x.hold.time.tell()
 	}
 }
 
-// followSink takes how far time has come for what the sink has written that the source reads. The caller holds mu.
-func (x *session) followSink(f facts) {
-	t := x.hold.time
-	if t == nil || t.source == nil || len(f.written) == 0 || f.subtask.Token != x.hold.token {
+// followSink takes how far time has come for what the sink has written that the source reads.
+func (t *heldTime) followSink(f facts) {
+	if t == nil || t.source == nil || len(f.written) == 0 || f.subtask.Token != t.x.hold.token {
 		return
 	}
 	marks := make([]watermark.Mark, len(f.written))
 	for i, w := range f.written {
 		marks[i] = watermark.Mark{Time: w.Ms, Idle: w.Idle, Settled: w.Settled}.WithDataTimeMs(w.DataMs)
 	}
-	t.source.Written(marks, x.node.Now())
-	x.tellTime()
+	t.source.Written(marks, t.x.node.Now())
+	t.tell()
 }
 
 // cutMark is the watermark that had been passed on at a cut whose time is at; nil where nobody needs it. A source that follows a sink does,

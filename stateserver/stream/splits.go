@@ -17,6 +17,7 @@ import (
 // discovery is the search for splits that were added to a source, which one of its
 // streams is asked for.
 type discovery struct {
+	x     *session
 	next  time.Time // zero: it is not this stream's
 	asked uint64    // the request that is not answered, or 0
 	count uint64
@@ -50,7 +51,7 @@ func (x *session) tellSplits(f facts) {
 		}
 	}
 	h.toldSplits += len(add)
-	x.addSplitTimes(len(h.shape.order))
+	x.hold.time.addSplits(len(h.shape.order))
 	x.log.Info("splits were added to a subtask", "subtask", f.assign.SubtaskIndex, "splits", len(add))
 	x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_AddSplits{AddSplits: &holdfastv1.AddSplits{
 		FencingToken: h.token, Splits: add}}})
@@ -65,10 +66,10 @@ func (x *session) splitsAfterResume(f facts) {
 	}
 }
 
-// discoverMore asks the client for splits that were added, when it is time: of a co-partitioned
-// job at once, because its keys are in other partitions then. The caller holds mu.
-func (x *session) discoverMore(f facts) {
-	d, every, now := &x.hold.discovery, f.splits.Discover, time.Now()
+// ask asks the client for splits that were added, when it is time: of a co-partitioned
+// job at once, because its keys are in other partitions then.
+func (d *discovery) ask(f facts) {
+	every, now := f.splits.Discover, time.Now()
 	switch {
 	case every == 0:
 		d.next = time.Time{}
@@ -83,8 +84,8 @@ func (x *session) discoverMore(f facts) {
 	d.count++
 	d.asked = d.count
 	var known []*holdfastv1.Split
-	x.view(func(m *coordinator.Machine) { known = m.KnownSplits(x.jobID, f.assign.OperatorUid) })
-	x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_DiscoverSplits{DiscoverSplits: &holdfastv1.DiscoverSplits{
+	d.x.view(func(m *coordinator.Machine) { known = m.KnownSplits(d.x.jobID, f.assign.OperatorUid) })
+	d.x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_DiscoverSplits{DiscoverSplits: &holdfastv1.DiscoverSplits{
 		OperatorUid: f.assign.OperatorUid, ResolveOffsets: f.subtask.CheckpointsEnabled, Known: known, NewAtFirstOffset: true, RequestId: d.asked}}})
 }
 
@@ -99,19 +100,19 @@ func (x *session) untilDiscovery() time.Duration {
 	return max(time.Until(d.next), time.Millisecond)
 }
 
-// onMoreSplits takes the answer to a search for added splits. The caller holds mu.
-func (x *session) onMoreSplits(f *holdfastv1.SplitsFound) {
-	if x.hold.discovery.asked != f.RequestId {
+// answer takes the answer to a search for added splits.
+func (d *discovery) answer(f *holdfastv1.SplitsFound) {
+	if d.asked != f.RequestId {
 		return // of an attempt that is over
 	}
-	x.hold.discovery.asked = 0
-	x.poke()
+	d.asked = 0
+	d.x.poke()
 	if f.Error != nil {
-		x.log.Warn("no answer about partitions that were added", "operator", f.OperatorUid, "why", failure.Clip(f.Error).Message)
+		d.x.log.Warn("no answer about partitions that were added", "operator", f.OperatorUid, "why", failure.Clip(f.Error).Message)
 		return
 	}
 	var known []*holdfastv1.Split
-	x.view(func(m *coordinator.Machine) { known = m.KnownSplits(x.jobID, f.OperatorUid) })
+	d.x.view(func(m *coordinator.Machine) { known = m.KnownSplits(d.x.jobID, f.OperatorUid) })
 	have := make(map[splitID]bool, len(known))
 	for _, s := range known {
 		have[splitID{s.Topic, s.Partition}] = true
@@ -121,19 +122,20 @@ func (x *session) onMoreSplits(f *holdfastv1.SplitsFound) {
 	if len(added) == 0 {
 		return
 	}
-	coordinator.ShortenSplits(added, x.node.ClusterVersion())
+	coordinator.ShortenSplits(added, d.x.node.ClusterVersion())
 	c := &internalv1.Command{Command: &internalv1.Command_RecordSplits{RecordSplits: &internalv1.RecordSplits{
-		JobId: x.jobID, OperatorUid: f.OperatorUid, Splits: added, Added: true, TimeMs: x.node.Now().UnixMilli(),
+		JobId: d.x.jobID, OperatorUid: f.OperatorUid, Splits: added, Added: true, TimeMs: d.x.node.Now().UnixMilli(),
 	}}}
 	b, err := proto.Marshal(c)
 	if err != nil {
-		x.fail(failure.FromStore(err))
+		d.x.fail(failure.FromStore(err))
 		return
 	}
+	log := d.x.log // d is reset with the attempt
 	// Whatever becomes of it: the next search finds them again.
-	x.node.Submit(x.node.Context(), b, func(a link.Answer) {
+	d.x.node.Submit(d.x.node.Context(), b, func(a link.Answer) {
 		if why := refusalOf(a); why != "" {
-			x.log.Warn("added partitions are not read", "operator", f.OperatorUid, "splits", fmt.Sprint(len(added)), "why", why)
+			log.Warn("added partitions are not read", "operator", f.OperatorUid, "splits", fmt.Sprint(len(added)), "why", why)
 		}
 	})
 }

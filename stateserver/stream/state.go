@@ -62,7 +62,7 @@ func (x *logState) ready(f *holdfastv1.CheckpointReady, state hosting.OperatorSt
 	now := x.node.Now()
 	r := &internalv1.Ready{
 		SubtaskId: x.hold.subtask, FencingToken: f.FencingToken, Seq: f.Seq, CheckpointId: f.CheckpointId,
-		Positions: f.Positions, TimeMs: now.UnixMilli(), Times: x.hold.times.ready(f.CheckpointId, now), KeyTypes: f.KeyTypes, Totals: f.Totals,
+		Positions: f.Positions, TimeMs: now.UnixMilli(), Times: x.hold.barriers.newest.times(f.CheckpointId, now), KeyTypes: f.KeyTypes, Totals: f.Totals,
 	}
 	putInto(r, state)
 	if e := x.putInFlight(r); e != nil {
@@ -111,12 +111,12 @@ func (x *logState) proposeFrame(seq uint64, c *internalv1.Command) {
 
 // get queues a Get. It waits until this node shows everything that the stream was acknowledged.
 func (x *logState) get(g *holdfastv1.Get) {
-	size, waiting := int64(proto.Size(g)), x.getBytes.Load()
-	if len(x.gets) == cap(x.gets) || waiting > 0 && waiting+size > maxGetBytesOpen {
-		x.fail(tooManyGets(g, int64(len(x.gets)), waiting))
+	size, waiting := int64(proto.Size(g)), x.gets.bytes.Load()
+	if len(x.gets.calls) == cap(x.gets.calls) || waiting > 0 && waiting+size > maxGetBytesOpen {
+		x.fail(tooManyGets(g, int64(len(x.gets.calls)), waiting))
 		return
 	}
-	x.getBytes.Add(size)
+	x.gets.bytes.Add(size)
 	var after *proposedFrame
 	if slices.ContainsFunc(g.Sections, func(sec *holdfastv1.KeySection) bool { return sec.Due != nil }) {
 		after = x.newest // the client has no working copy of its timers, which would show what is under way
@@ -126,7 +126,7 @@ func (x *logState) get(g *holdfastv1.Get) {
 		return x.readLog(subtask, g.FencingToken, read)
 	}
 	// There is room: only this goroutine sends.
-	x.gets <- &getCall{
+	x.gets.calls <- &getCall{
 		get: g, size: size, atLeast: x.hold.ackedAt, after: after, ctx: x.hold.ctx, came: time.Now(), byPartition: x.hold.shape.byPartition,
 		read: func(r keysRead, vals *keyedstate.Values) error {
 			return log(func(st keyed.Subtask, cfg *keyedstate.SpaceConfig) error {

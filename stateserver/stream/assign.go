@@ -3,8 +3,6 @@ package stream
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
-	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
@@ -85,7 +83,7 @@ func (x *session) assigned(f facts) {
 		e.port.Restore(f.inFlight)
 		e.port.Begin()
 	}
-	x.beganTime(f.assign.RestoredCheckpointId != 0)
+	x.hold.time.started(f.assign.RestoredCheckpointId != 0)
 	x.log.Info("assigned", "token", x.hold.token, "subtask", f.assign.SubtaskIndex, "restored_checkpoint", f.assign.RestoredCheckpointId)
 	x.poke() // barriers have waited
 }
@@ -97,7 +95,7 @@ func (x *session) openFailed(ctx context.Context, token uint64, err error) {
 		return // follow tells the client what became of the attempt
 	}
 	if to := (hosting.Elsewhere{}); errors.As(err, &to) {
-		x.sendAway(to.Address, "this node cannot read the snapshot that the subtask begins with")
+		x.moves.sendAway(to.Address, "this node cannot read the snapshot that the subtask begins with")
 	}
 	x.log.Error("an attempt cannot begin", "token", token, "err", e.Message)
 	x.failAttempt(x.hold, holdfastv1.FailureClass_FAILURE_CLASS_EXTERNAL, e)
@@ -118,43 +116,4 @@ func (x *session) refuse(h held, seq uint64, e *holdfastv1.Error) {
 	x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Refused{Refused: &holdfastv1.Refused{
 		FencingToken: h.token, Seq: seq, Error: e}}})
 	x.drop()
-}
-
-// goHome asks a standby that cannot get anything here to go where the state of a
-// waiting subtask is. The caller holds mu.
-func (x *session) goHome(f facts) {
-	if x.sentHome {
-		return
-	}
-	to := f.home
-	if to == "" && len(f.neededAt) > 0 && x.s.sessions.rank(x) >= f.neededHere && x.hasStood() {
-		// No node knows who else goes where, so chance lets them spread in the end.
-		to = f.neededAt[rand.IntN(len(f.neededAt))]
-	}
-	if to == "" {
-		return
-	}
-	x.sentHome = true
-	x.sendAway(to, "the state of the subtask that waits is on another node")
-}
-
-// standsFor is how long a standby stays before it leaves for a region whose state is on several nodes.
-const standsFor = 200 * time.Millisecond
-
-// hasStood tells whether the stream has been a standby for long enough to leave, and looks again when it has. The caller holds mu.
-func (x *session) hasStood() bool {
-	if x.standsSince.IsZero() {
-		x.standsSince = time.Now()
-		time.AfterFunc(standsFor, x.poke)
-	}
-	return time.Since(x.standsSince) >= standsFor
-}
-
-// sendAway asks the client to take the stream to another node.
-func (x *session) sendAway(address, why string) {
-	x.sentAway.Store(true)
-	x.log.Info("sending the stream to another node", "address", address, "why", why)
-	x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_GoAway{GoAway: &holdfastv1.GoAway{
-		Reason: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_FENCED, why), Address: address,
-	}}})
 }

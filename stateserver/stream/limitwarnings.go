@@ -16,35 +16,40 @@ const (
 	nearPart  = 0.8
 )
 
-// tellNear lets the program's log know, once for each state of an attempt, when a state in the log or a value in it is near its
+// limitWarnings warns the program when its state in the log nears a limit. session.mu guards it.
+type limitWarnings struct {
+	x        *session
+	told     map[nearState]bool
+	lookedAt time.Time
+}
+
+// check lets the program's log know, once for each state of an attempt, when a state in the log or a value in it is near its
 // limit.
-func (x *session) tellNear() {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	h := &x.hold
-	if h.subtask == 0 || h.opening || time.Since(h.nearAt) < nearEvery {
+func (w *limitWarnings) check() {
+	h := &w.x.hold
+	if h.opening || time.Since(w.lookedAt) < nearEvery {
 		return
 	}
-	h.nearAt = time.Now()
+	w.lookedAt = time.Now()
 	var notices []string
-	x.node.Read(func(m *coordinator.Machine, k *keyed.Store) {
+	w.x.node.Read(func(m *coordinator.Machine, k *keyed.Store) {
 		if v, ok := m.Subtask(h.subtask); !ok || v.OnHost || v.Token != h.token {
 			return
 		}
 		space, _ := m.SpaceOf(h.subtask)
 		for _, s := range m.AssignFrame(h.subtask).GetStateIds() {
-			notices = append(notices, x.near(k, space, s)...)
+			notices = append(notices, w.about(k, space, s)...)
 		}
 	})
 	for _, n := range notices {
-		x.log.Warn("a limit of the state is near", "what", n)
-		x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_FlushAck{FlushAck: &holdfastv1.FlushAck{
+		w.x.log.Warn("a limit of the state is near", "what", n)
+		w.x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_FlushAck{FlushAck: &holdfastv1.FlushAck{
 			FencingToken: h.token, ThroughSeq: h.flying.acked, Notice: n}}})
 	}
 }
 
-// near is what is to be told of one state. The caller holds mu.
-func (x *session) near(k *keyed.Store, space coordinator.Space, s *holdfastv1.StateId) (notices []string) {
+// about is what is to be told of one state.
+func (w *limitWarnings) about(k *keyed.Store, space coordinator.Space, s *holdfastv1.StateId) (notices []string) {
 	limit := uint64(0)
 	for _, d := range space.States {
 		if d.ID == s.Id {
@@ -53,23 +58,23 @@ func (x *session) near(k *keyed.Store, space coordinator.Space, s *holdfastv1.St
 	}
 	tell := func(what, text string) {
 		id := nearState{s.Id, what}
-		if x.hold.near == nil {
-			x.hold.near = map[nearState]bool{}
+		if w.told == nil {
+			w.told = map[nearState]bool{}
 		}
-		if !x.hold.near[id] {
-			x.hold.near[id] = true
+		if !w.told[id] {
+			w.told[id] = true
 			notices = append(notices, fmt.Sprintf("state %q of operator %q: %s", s.StateName, s.OperatorUid, text))
 		}
 	}
-	if b, _, err := k.Bytes(x.hold.subtask, s.Id); err == nil && limit > 0 && float64(b) > nearPart*float64(limit) {
-		if b, _, err = k.LiveBytes(x.hold.subtask, s.Id, x.node.Now().UnixMilli()); err == nil && float64(b) > nearPart*float64(limit) {
-			key, most := k.Largest(x.hold.subtask, s.Id)
+	if b, _, err := k.Bytes(w.x.hold.subtask, s.Id); err == nil && limit > 0 && float64(b) > nearPart*float64(limit) {
+		if b, _, err = k.LiveBytes(w.x.hold.subtask, s.Id, w.x.node.Now().UnixMilli()); err == nil && float64(b) > nearPart*float64(limit) {
+			key, most := k.Largest(w.x.hold.subtask, s.Id)
 			tell("state", fmt.Sprintf("it has %d of the %d bytes that it may have, %d of them at the key %s; before it is full start the program with another state backend "+
 				"(state.backend.type: rocksdb) or a larger state.memory.max-size: it continues with this state", b, limit, most, keyedstate.ShowKey(key)))
 		}
 	}
-	most := int(x.limits.GetValueBytes())
-	if key, size := k.Longest(x.hold.subtask, s.Id, int(nearPart*float64(most))); size > 0 {
+	most := int(w.x.limits.GetValueBytes())
+	if key, size := k.Longest(w.x.hold.subtask, s.Id, int(nearPart*float64(most))); size > 0 {
 		what, counts := "the value", "; a whole list or map counts as one value: keep less in it, or use a longer key"
 		if of, _, _, entry := keyedstate.SplitRow(key); entry {
 			key, what, counts = of, "an entry of the list or map", ": keep less in it"

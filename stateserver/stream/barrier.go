@@ -1,0 +1,185 @@
+package stream
+
+import (
+	"fmt"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
+	"github.com/holdfast-io/holdfast/internal/crashpoint"
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/watermark"
+)
+
+// barrierState is the place of a barrier on its way through a stream.
+type barrierState uint8
+
+const (
+	// noBarrier: this stream has sent none, or has given up waiting for its cut.
+	noBarrier barrierState = iota
+	// barrierSent: the client has the barrier, and has not made the cut.
+	barrierSent
+	// barrierPassed: the client has made the cut, and the barrier has gone on to other subtasks.
+	barrierPassed
+)
+
+// barrier is the newest barrier that a stream has sent.
+type barrier struct {
+	checkpoint uint64
+	state      barrierState
+	startDelay time.Duration
+	// alignment is nil unless a barrier of another subtask came first.
+	alignment        *uint64
+	sentAt, passedAt time.Time
+	// time is the event time at the cut, and passedOn the watermark that the client had passed on by then, if a reader needs it.
+	time, passedOn *watermark.Mark
+}
+
+// barriers takes checkpoints through the attempt that a stream holds. session.mu guards it.
+type barriers struct {
+	x      *session
+	newest barrier
+	// aligned is the newest checkpoint whose barrier has come on all inputs.
+	aligned uint64
+	// completed and aborted are the newest outcomes that the client was sent.
+	completed, aborted uint64
+	// drains is the checkpoint before whose cut a source brings time to its end, or 0.
+	drains uint64
+}
+
+// send notes that a barrier goes to the client. first is when the first barrier of another subtask came, or zero. The trigger's time
+// is on the leader's clock, so the delay is only as exact as the two clocks agree.
+func (b *barrier) send(checkpoint uint64, triggeredMs int64, first, now time.Time) {
+	*b = barrier{checkpoint: checkpoint, state: barrierSent, sentAt: now}
+	if first.IsZero() {
+		first = now
+	} else {
+		b.alignment = new(uint64(max(now.Sub(first), 0).Microseconds()))
+	}
+	b.startDelay = max(first.Sub(time.UnixMilli(triggeredMs)), 0)
+}
+
+// pass notes the cut. It ignores a repeated one, and the cut of another checkpoint.
+func (b *barrier) pass(checkpoint uint64, now time.Time, at, passedOn *watermark.Mark) {
+	if checkpoint == b.checkpoint && b.state == barrierSent {
+		b.state, b.passedAt, b.time, b.passedOn = barrierPassed, now, at, passedOn
+	}
+}
+
+// times returns the times of a checkpoint whose CheckpointReady came, nil if this
+// stream did not send its barrier: the attempt was resumed here in between.
+func (b *barrier) times(checkpoint uint64, now time.Time) *holdfastv1.SubtaskCheckpointTimes {
+	if checkpoint != b.checkpoint || b.state == noBarrier {
+		return nil
+	}
+	out := &holdfastv1.SubtaskCheckpointTimes{StartDelayUs: uint64(b.startDelay.Microseconds()), AlignmentUs: b.alignment}
+	if m := b.time; m != nil {
+		out.WatermarkMs, out.DataTimeMs = new(m.Time), m.DataTimeMs()
+	}
+	if m := b.passedOn; m != nil {
+		out.PassedWatermarkMs, out.PassedDataTimeMs, out.PassedIdle, out.PassedSettled = new(m.Time), m.DataTimeMs(), m.Idle, m.Settled
+	}
+	if b.state == barrierPassed {
+		out.SyncUs = proto.Uint64(uint64(b.passedAt.Sub(b.sentAt).Microseconds()))
+		out.AsyncUs = proto.Uint64(uint64(now.Sub(b.passedAt).Microseconds()))
+	}
+	return out
+}
+
+// follow sends the outcomes and the barrier that the client has not seen. An older outcome goes before a newer barrier.
+func (bs *barriers) follow(v coordinator.SubtaskView) {
+	x, h := bs.x, &bs.x.hold
+	if v.Token != h.token {
+		return
+	}
+	if v.LastAborted > bs.aborted {
+		bs.aborted = v.LastAborted
+		x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_CheckpointAborted{CheckpointAborted: &holdfastv1.CheckpointAborted{
+			FencingToken: h.token, CheckpointId: v.LastAborted, Reason: v.AbortedReason}}})
+		bs.restartIfDrained()
+	}
+	if v.LatestCompleted > bs.completed {
+		bs.completed = v.LatestCompleted
+		x.hold.output.completed(v.LatestCompleted)
+		crashpoint.Hit(crashpoint.CompleteApplied)
+		x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_CheckpointComplete{CheckpointComplete: &holdfastv1.CheckpointComplete{
+			FencingToken: h.token, CheckpointId: v.LatestCompleted, CreatedTopicIds: v.CreatedTopicIDs}}})
+	}
+	if h.edges != nil {
+		h.edges.port.Decided(max(bs.aborted, bs.completed))
+	}
+	if v.Pending != nil && v.Pending.ID > bs.newest.checkpoint {
+		bs.offer(v.Pending)
+	}
+}
+
+// offer sends the barrier of a pending checkpoint: at once to a source, and to another chain when its inputs are aligned (rule X7 of docs/exchange.md).
+func (bs *barriers) offer(p *coordinator.PendingView) {
+	x, h, first := bs.x, &bs.x.hold, time.Time{}
+	if e := h.edges; e != nil && e.inputs {
+		if e.port.Pending(p.ID, p.InFlight); bs.aligned != p.ID {
+			return
+		}
+		if feature.LiveRescale.EnabledAt(x.node.ClusterVersion()) {
+			first = e.port.FirstBarrier(p.ID)
+		}
+	}
+	bs.newest.send(p.ID, p.TriggeredMs, first, x.node.Now())
+	x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Barrier{Barrier: &holdfastv1.Barrier{
+		FencingToken: h.token, CheckpointId: p.ID, BaseCheckpointId: p.Base, TimestampMs: p.TriggeredMs, Kind: p.Kind, Then: p.Then}}})
+	if t := h.time; t != nil && t.source != nil && t.told.Time != watermark.End && p.Then == holdfastv1.BarrierThen_BARRIER_THEN_DRAIN {
+		bs.drains = p.ID
+	}
+	crashpoint.Hit(crashpoint.BarrierSent)
+}
+
+// passed takes the client's cut: it notes the event time, passes the barrier on to other subtasks, and cuts the output of the sinks.
+func (bs *barriers) passed(f *holdfastv1.BarrierPassed) {
+	x, h, n := bs.x, &bs.x.hold, f.GetCheckpointId()
+	at := x.hold.time.atCut(f)
+	bs.newest.pass(n, x.node.Now(), at, h.time.cutMark(at))
+	if h.output == nil || n > bs.newest.checkpoint || n <= bs.completed || !h.output.noteCut(n) {
+		return
+	}
+	if h.edges != nil {
+		if err := h.edges.port.Passed(n, f.InputSeq, f.InputRecord); err != nil {
+			x.fail(err)
+			return
+		}
+	}
+	if h.output.host != nil {
+		h.output.host.Cut(n)
+	}
+}
+
+// restartIfDrained fails the attempt if the job continues although its time has come to the end: every record would be late.
+func (bs *barriers) restartIfDrained() {
+	if bs.drains == 0 || bs.aborted < bs.drains {
+		return
+	}
+	bs.drains = 0
+	bs.x.failAttempt(bs.x.hold, holdfastv1.FailureClass_FAILURE_CLASS_EXTERNAL, coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED,
+		"the job was to be drained, and its savepoint failed when event time had come to its end; it goes on from the checkpoint before"))
+}
+
+// cutPatience is how long the process of a job without checkpoints may take to make the cut of a savepoint: clients of the first
+// release do not where their source has not opened, and nothing else would end the wait.
+const cutPatience = 30 * time.Second
+
+// checkCut aborts a savepoint of a job without checkpoints if the process does not make its cut.
+func (bs *barriers) checkCut() {
+	x, b := bs.x, &bs.newest
+	if b.state != barrierSent || x.hold.checkpoints || x.node.Now().Sub(b.sentAt) < cutPatience {
+		return
+	}
+	why := fmt.Sprintf("the process did not make the cut in %s: a record takes that long, or the program was built with a release that has no savepoints "+
+		"without checkpoints; try again, or start the program built with this release", cutPatience)
+	x.submit(&internalv1.Command{Command: &internalv1.Command_AbortCheckpoint{AbortCheckpoint: &internalv1.AbortCheckpoint{
+		JobId: x.jobID, CheckpointId: b.checkpoint, TimeMs: x.node.Now().UnixMilli(),
+		Reason: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED, why),
+	}}})
+	b.state = noBarrier
+}

@@ -1,0 +1,85 @@
+package stream
+
+import (
+	"math/rand/v2"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// relocation asks the client to take its stream to another node. session.mu guards all but sentAway.
+type relocation struct {
+	x *session
+	// sentAway is set once the client was asked, for whatever reason.
+	sentAway atomic.Bool
+	// sentHome: it was asked to go where the state of its job is. drained: it was told that this node stops.
+	sentHome, drained bool
+	// standsSince is when the stream was first seen to be a standby that may have to leave.
+	standsSince time.Time
+}
+
+func (r *relocation) goAway() {
+	r.sentAway.Store(true)
+	r.x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_GoAway{GoAway: &holdfastv1.GoAway{
+		Reason: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_NO_LEADER, "the node is draining; resume at another one"),
+	}}})
+}
+
+// moveTo asks the client to go to another node, if it can.
+func (r *relocation) moveTo(address string) {
+	r.sentAway.Store(true)
+	r.x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_GoAway{GoAway: &holdfastv1.GoAway{
+		Reason: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_OVERLOADED, "the node has more streams than others; go on at "+address), Address: address, MayStay: true,
+	}}})
+}
+
+// sendAway asks the client to take the stream to another node.
+func (r *relocation) sendAway(address, why string) {
+	r.sentAway.Store(true)
+	r.x.log.Info("sending the stream to another node", "address", address, "why", why)
+	r.x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_GoAway{GoAway: &holdfastv1.GoAway{
+		Reason: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_FENCED, why), Address: address,
+	}}})
+}
+
+// leaveIfDraining asks the client to go to another node, once, when its turn has come.
+func (r *relocation) leaveIfDraining(f facts) {
+	when := draining(r.x.s.sessions.draining.Load())
+	waits := when == atCheckpoint && f.holds && f.subtask.LeavesAtCheckpoint && !r.x.hold.opening
+	if when != never && !waits && !r.drained {
+		r.drained = true
+		r.goAway()
+	}
+}
+
+// goHome asks a standby that cannot get anything here to go where the state of a
+// waiting subtask is.
+func (r *relocation) goHome(f facts) {
+	if r.sentHome {
+		return
+	}
+	to := f.home
+	if to == "" && len(f.neededAt) > 0 && r.x.s.sessions.rank(r.x) >= f.neededHere && r.hasStood() {
+		// No node knows who else goes where, so chance lets them spread in the end.
+		to = f.neededAt[rand.IntN(len(f.neededAt))]
+	}
+	if to == "" {
+		return
+	}
+	r.sentHome = true
+	r.sendAway(to, "the state of the subtask that waits is on another node")
+}
+
+// standsFor is how long a standby stays before it leaves for a region whose state is on several nodes.
+const standsFor = 200 * time.Millisecond
+
+// hasStood tells whether the stream has been a standby for long enough to leave, and looks again when it has.
+func (r *relocation) hasStood() bool {
+	if r.standsSince.IsZero() {
+		r.standsSince = time.Now()
+		time.AfterFunc(standsFor, r.x.poke)
+	}
+	return time.Since(r.standsSince) >= standsFor
+}
