@@ -16,7 +16,7 @@ CONFORMANCE_LIMIT ?= 30m
 RACE_LIMIT        ?= 15m
 LONG_LIMIT        ?= 120m
 
-# In how many days `make sample` meets everything that `make test` leaves out.
+# `make sample` runs one part in so many of the tests that `make test` leaves out.
 SAMPLE_PARTS ?= 6
 
 # How long each fuzzer runs.
@@ -118,7 +118,7 @@ test-all: test-unit test-python test-typescript test-java test-compat test-gener
 .PHONY: sample
 sample: export QUICK_INTEGRATION := $(QUICK_INTEGRATION)
 sample: export QUICK_E2E := $(QUICK_E2E)
-sample: build-bench build-next venv-python ## one part in SAMPLE_PARTS of what `make test` leaves out, chosen by the date
+sample: build-bench build-next venv-python ## one part in SAMPLE_PARTS of what `make test` leaves out: first what concerns changed packages, then by the date
 	scripts/sample.sh $(SAMPLE_PARTS)
 
 .PHONY: release-check
