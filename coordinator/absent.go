@@ -1,8 +1,6 @@
 package coordinator
 
 import (
-	"time"
-
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -11,11 +9,11 @@ import (
 // A subtask without a process begins again from the newest completed checkpoint. So its part of that one can stand for it in those
 // that the rest of the job makes meanwhile: no record moves between regions, and within one all are gone.
 
-// standIns are those parts by the ids of the subtasks that have no process; none where the others cannot have a checkpoint without
+// StandIns are those parts by the ids of the subtasks that have no process; none where the others cannot have a checkpoint without
 // them.
-func standIns(j jobState, version uint32) map[uint64]*holdfastv1.SubtaskAck {
+func StandIns(j jobState, version uint32) map[uint64]*holdfastv1.SubtaskAck {
 	newest := completedCheckpoint(j)
-	if !feature.StandIns.EnabledAt(version) || !checkpointsEnabled(j) || j.Status != holdfastv1.JobStatus_JOB_STATUS_RESTARTING || newest == nil ||
+	if !feature.StandIns.EnabledAt(version) || !CheckpointsEnabled(j) || j.Status != holdfastv1.JobStatus_JOB_STATUS_RESTARTING || newest == nil ||
 		j.Stopping || j.OnTrial || j.SoughtUid != "" || len(j.AcceptedGaps) > 0 { // these concern all subtasks
 		return nil
 	}
@@ -24,13 +22,13 @@ func standIns(j jobState, version uint32) map[uint64]*holdfastv1.SubtaskAck {
 		parts[a.SubtaskId] = a
 	}
 	out, runs, loads := map[uint64]*holdfastv1.SubtaskAck{}, false, false
-	forSubtasks(j, func(_ vertexState, st subtaskState) {
+	ForSubtasks(j, func(_ vertexState, st subtaskState) {
 		switch {
 		case st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED:
 		case st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING:
 			out[st.Id] = parts[st.Id]
 		default:
-			runs, loads = true, loads || restoring(st) && feature.HostRestores.EnabledAt(version)
+			runs, loads = true, loads || Restoring(st) && feature.HostRestores.EnabledAt(version)
 		}
 	})
 	for _, part := range out {
@@ -49,29 +47,17 @@ func (m *Machine) absentFrom(j jobState, c *internalv1.BeginCheckpoint) map[uint
 	if c.Trigger != holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_PERIODIC {
 		return nil
 	}
-	return standIns(j, m.ClusterVersion())
-}
-
-// goesOn tells whether a job may have periodic checkpoints: all of it runs, or what does not had time to come back.
-func (d *Driver) goesOn(now time.Time, m *Machine, j jobState, t *jobTimers) bool {
-	if j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING {
-		t.waitsSince = time.Time{}
-		return true
-	}
-	if t.waitsSince.IsZero() {
-		t.waitsSince = now
-	}
-	return now.Sub(t.waitsSince) >= d.cfg.SessionTimeout && len(standIns(j, m.ClusterVersion())) > 0
+	return StandIns(j, m.ClusterVersion())
 }
 
 // ackAbsent lets a part of the newest completed checkpoint stand for a subtask in the pending one. Its attempt cannot be resumed
 // after that.
-func (m *Machine) ackAbsent(index uint64, ref subtaskRef, part *holdfastv1.SubtaskAck, timeMs int64) {
-	j, st := ref.job, ref.st
+func (m *Machine) ackAbsent(index uint64, ref SubtaskRef, part *holdfastv1.SubtaskAck, timeMs int64) {
+	j, st := ref.Job, ref.Subtask
 	if st.InstanceId != "" {
 		m.fence(index, st, st.Status)
 	}
-	if !onHost(j) {
+	if !OnHost(j) {
 		m.keyed.Restore(st.Id, j.LatestCompleted)
 		m.keyed.Freeze(st.Id, j.Pending.Id)
 	}

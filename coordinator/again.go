@@ -67,7 +67,7 @@ func endedName(j jobState) *internalv1.EndedName {
 
 // lastOf is the newest job of a name, if it has ended and is remembered.
 func (m *Machine) lastOf(name string) jobState {
-	if j := m.byName[name]; j != nil && ended(j.Status) {
+	if j := m.byName[name]; j != nil && Ended(j.Status) {
 		return j
 	}
 	return nil
@@ -116,7 +116,7 @@ func (m *Machine) BeginningOf(jobID string) string {
 	from := m.byID[j.GetRestore().GetJobId()]
 	switch {
 	case j == nil:
-	case waits(j) && j.Rescales:
+	case IsWaitingCandidate(j) && j.Rescales:
 		return scaling(j, m.byID[j.ReplacesJobId])
 	case from != nil && j.Restore.From.GetJob() != "" && j.Restore.CheckpointId != 0:
 		return fmt.Sprintf("it continues job %s, which is %s, with the state and the positions of checkpoint %d", from.JobId, statusName(from.Status), j.Restore.CheckpointId)

@@ -7,25 +7,25 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-const terminated = holdfastv1.ErrorReason_ERROR_REASON_JOB_TERMINATED
+const Terminated = holdfastv1.ErrorReason_ERROR_REASON_JOB_TERMINATED
 
 // ways to end a job that has counted "a" and completed a checkpoint at 150, in an attempt with a token.
-var endings = map[string]func(l *log, n uint64){
-	"cancelled": func(l *log, _ uint64) { l.must(cancelKeeping("job")) },
-	"purged":    func(l *log, _ uint64) { l.must(cancel("job")) },
-	"failed": func(l *log, _ uint64) {
-		v, _ := l.m.Subtask(1)
-		l.must(fail(1, v.Token, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, 5))
+var endings = map[string]func(l *Log, n uint64){
+	"cancelled": func(l *Log, _ uint64) { l.Must(cancelKeeping("job")) },
+	"purged":    func(l *Log, _ uint64) { l.Must(Cancel("job")) },
+	"failed": func(l *Log, _ uint64) {
+		v, _ := l.M.Subtask(1)
+		l.Must(Fail(1, v.Token, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, 5))
 	},
-	"finished": func(l *log, _ uint64) {
-		v, _ := l.m.Subtask(1)
-		l.must(finish(1, v.Token, v.LastSeq+1, 170))
+	"finished": func(l *Log, _ uint64) {
+		v, _ := l.M.Subtask(1)
+		l.Must(Finish(1, v.Token, v.LastSeq+1, 170))
 	},
-	"stopped": func(l *log, _ uint64) {
-		n := l.must(savepoint("file:///mnt/sp", halt, false)).CheckpointId
-		v, _ := l.m.Subtask(1)
-		l.must(ready(1, v.Token, v.LastSeq+1, n, 160))
-		l.must(exported(n, true, "file:///mnt/sp/savepoint-1", nil))
+	"stopped": func(l *Log, _ uint64) {
+		n := l.Must(Savepoint("file:///mnt/sp", halt, false)).CheckpointId
+		v, _ := l.M.Subtask(1)
+		l.Must(Ready(1, v.Token, v.LastSeq+1, n, 160))
+		l.Must(exported(n, true, "file:///mnt/sp/savepoint-1", nil))
 	},
 }
 
@@ -45,18 +45,18 @@ func TestAgain_StatusAndWhoStarts(t *testing.T) {
 		{"finished", 170, 170, refused, fresh, ""},
 	} {
 		for i, want := range []int64{c.plain, c.run, c.plainLate, c.runLate} {
-			l, n := counted(t, func(s *holdfastv1.JobSpec) { s.RestartStrategy = noRestart() })
-			l.m.byID["job"].SubmissionId = ""
+			l, n := counted(t, func(s *holdfastv1.JobSpec) { s.RestartStrategy = NoRestart() })
+			l.M.byID["job"].SubmissionId = ""
 			endings[c.ending](l, n)
 			if i >= 2 {
-				l.must(dropState("job"))
+				l.Must(dropState("job"))
 			}
 			submission := []string{"", "new"}[i%2]
-			again := submit(counterSpec("count"), submission, "again")
-			would := l.m.WouldContinue(again.GetSubmitJob())
-			r := l.do(again)
+			again := Submit(CounterSpec("count"), submission, "again")
+			would := l.M.WouldContinue(again.GetSubmitJob())
+			r := l.Do(again)
 			if want == refused {
-				if r.Error.GetReason() != terminated || i == 0 && !strings.Contains(r.Error.Message, c.says) || would != "" {
+				if r.Error.GetReason() != Terminated || i == 0 && !strings.Contains(r.Error.Message, c.says) || would != "" {
 					t.Errorf("%s, case %d: %v; would continue %q", c.ending, i, r, would)
 				}
 				continue
@@ -68,14 +68,14 @@ func TestAgain_StatusAndWhoStarts(t *testing.T) {
 			if (would == "job") != (want != fresh) {
 				t.Errorf("%s, case %d: would continue %q", c.ending, i, would)
 			}
-			l.must(splits("again", fresh))
-			s := l.m.SubtasksOf("again")[0]
-			l.must(assign("again", target(s, 0, "again")))
-			l.offsets(s, want)
-			if v, _ := l.m.Subtask(s); v.Loading != (want != fresh) {
+			l.Must(Splits("again", fresh))
+			s := l.M.SubtasksOf("again")[0]
+			l.Must(Assign("again", Target(s, 0, "again")))
+			l.Offsets(s, want)
+			if v, _ := l.M.Subtask(s); v.Loading != (want != fresh) {
 				t.Errorf("%s, case %d: it begins at %d, and restores state: %v", c.ending, i, want, v.Loading)
 			}
-			if got := l.m.byID["again"].WithoutGroups; got != (want == fresh) {
+			if got := l.M.byID["again"].WithoutGroups; got != (want == fresh) {
 				t.Errorf("%s, case %d: it begins at %d, not where the group was: %v", c.ending, i, want, got)
 			}
 		}
@@ -86,18 +86,18 @@ func TestAgain_StatusAndWhoStarts(t *testing.T) {
 func TestAgain_NewReleaseOfAStoppedJob(t *testing.T) {
 	for _, ending := range []string{"stopped", "cancelled"} {
 		l, n := counted(t, nil)
-		l.m.byID["job"].Release = "one"
+		l.M.byID["job"].Release = "one"
 		endings[ending](l, n)
-		c := submit(counterSpec("count"), "", "again")
+		c := Submit(CounterSpec("count"), "", "again")
 		c.GetSubmitJob().Release = "one"
-		l.refused(c, terminated)
+		l.Refused(c, Terminated)
 		if c.GetSubmitJob().Release = "two"; ending == "cancelled" {
-			l.refused(c, terminated)
+			l.Refused(c, Terminated)
 			continue
 		}
-		l.must(c)
+		l.Must(c)
 		s, _ := l.begins("again")
-		l.offsets(s, 160)
+		l.Offsets(s, 160)
 	}
 }
 
@@ -105,19 +105,19 @@ func TestAgain_NewReleaseOfAStoppedJob(t *testing.T) {
 func TestAgain_Fresh(t *testing.T) {
 	l, n := counted(t, nil)
 	endings["finished"](l, n)
-	c := submit(counterSpec("count"), "", "again")
+	c := Submit(CounterSpec("count"), "", "again")
 	c.GetSubmitJob().Fresh = true
-	l.must(c)
-	j := l.m.byID["again"]
-	if j.Restore != nil || !j.WithoutGroups || !strings.Contains(l.m.BeginningOf("again"), "without state") {
+	l.Must(c)
+	j := l.M.byID["again"]
+	if j.Restore != nil || !j.WithoutGroups || !strings.Contains(l.M.BeginningOf("again"), "without state") {
 		t.Fatalf("the job: %v", j)
 	}
 	// It fails before it has anything: what was there stays for a person, and the next run is as fresh.
-	missing := splits("again")
+	missing := Splits("again")
 	missing.GetRecordSplits().Error = Failure(holdfastv1.ErrorReason_ERROR_REASON_SOURCE_NOT_FOUND, "no topic")
-	l.must(missing)
-	l.must(submit(counterSpec("count"), "", "third"))
-	if third := l.m.byID["third"]; third.Restore != nil || !third.WithoutGroups || !l.m.byID["job"].StateKept {
+	l.Must(missing)
+	l.Must(Submit(CounterSpec("count"), "", "third"))
+	if third := l.M.byID["third"]; third.Restore != nil || !third.WithoutGroups || !l.M.byID["job"].StateKept {
 		t.Fatalf("the third job: %v", third)
 	}
 }
@@ -126,17 +126,17 @@ func TestAgain_Fresh(t *testing.T) {
 // ended since.
 func TestAgain_TopicThatWasMissing(t *testing.T) {
 	for _, later := range []bool{false, true} {
-		l := newLog(t)
-		l.must(submit(counterSpec("count"), "", "job"))
-		c := splits("job")
+		l := NewLog(t)
+		l.Must(Submit(CounterSpec("count"), "", "job"))
+		c := Splits("job")
 		c.GetRecordSplits().Error = Failure(holdfastv1.ErrorReason_ERROR_REASON_SOURCE_NOT_FOUND, "no topic")
-		l.must(c)
-		l.status(holdfastv1.JobStatus_JOB_STATUS_FAILED)
+		l.Must(c)
+		l.Status(holdfastv1.JobStatus_JOB_STATUS_FAILED)
 		if later {
 			l.endOthers("other")
 		}
-		l.must(submit(counterSpec("count"), "", "again"))
-		if l.m.byID["again"].WithoutGroups {
+		l.Must(Submit(CounterSpec("count"), "", "again"))
+		if l.M.byID["again"].WithoutGroups {
 			t.Error("the offsets of its group are ignored, and no job has committed any")
 		}
 	}
@@ -145,21 +145,21 @@ func TestAgain_TopicThatWasMissing(t *testing.T) {
 // A savepoint that is still in the program's environment counts for the first job of the name, and for who names another one.
 func TestAgain_SavepointInTheEnvironment(t *testing.T) {
 	from := func(id, submission, path string) int64 {
-		l := newLog(t)
-		l.must(submitFrom(counterSpec("count"), "job", 0, nil))
-		l.must(splits("job", 100))
-		tok := l.must(assign("job", target(1, 0, "a"))).FencingToken
-		l.must(load(1, tok, 1, true, "a"))
-		l.must(finish(1, tok, 1, 170))
-		c := submitFrom(counterSpec("count"), id, 0, nil).GetSubmitJob()
+		l := NewLog(t)
+		l.Must(submitFrom(CounterSpec("count"), "job", 0, nil))
+		l.Must(Splits("job", 100))
+		tok := l.Must(Assign("job", Target(1, 0, "a"))).FencingToken
+		l.Must(Load(1, tok, 1, true, "a"))
+		l.Must(Finish(1, tok, 1, 170))
+		c := submitFrom(CounterSpec("count"), id, 0, nil).GetSubmitJob()
 		c.SubmissionId, c.Restore.From.Path = submission, path
-		again := submit(counterSpec("count"), submission, id)
+		again := Submit(CounterSpec("count"), submission, id)
 		again.GetSubmitJob().Restore = c.Restore
-		l.must(again)
-		l.must(splits(id, 0))
-		s := l.m.SubtasksOf(id)[0]
-		l.must(assign(id, target(s, 0, id)))
-		return l.m.AssignFrame(s).Splits[0].GetStartOffset()
+		l.Must(again)
+		l.Must(Splits(id, 0))
+		s := l.M.SubtasksOf(id)[0]
+		l.Must(Assign(id, Target(s, 0, id)))
+		return l.M.AssignFrame(s).Splits[0].GetStartOffset()
 	}
 	if got := from("again", "", savedAt); got != 170 {
 		t.Errorf("the second run begins at %d, and not where the first one ended", got)

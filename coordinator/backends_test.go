@@ -7,11 +7,11 @@ import (
 )
 
 func TestSubmit_BackendMustBeOnEveryNode(t *testing.T) {
-	l := newLog(t)
-	l.node("n1", "", "filesystem", "rocksdb", "own")
-	l.node("n2", "", "filesystem", "rocksdb")
+	l := NewLog(t)
+	l.Node("n1", "", "filesystem", "rocksdb", "own")
+	l.Node("n2", "", "filesystem", "rocksdb")
 	with := func(name string) *holdfastv1.JobSpec {
-		s := counterSpec("job-" + name)
+		s := CounterSpec("job-" + name)
 		s.StateBackend = &holdfastv1.StateBackend{Name: name}
 		return s
 	}
@@ -19,21 +19,21 @@ func TestSubmit_BackendMustBeOnEveryNode(t *testing.T) {
 		"rocks": `unknown state backend "rocks"; the nodes have: filesystem (or hashmap), memory (or jobmanager), own, rocksdb`,
 		"own":   `the state backend "own" is not on node name-n2, and every node may have to host the job; run a build that has it there, or choose one of: filesystem (or hashmap), memory (or jobmanager), rocksdb`,
 	} {
-		r := l.refused(submit(with(name), "", name), holdfastv1.ErrorReason_ERROR_REASON_INVALID_JOB_SPEC)
+		r := l.Refused(Submit(with(name), "", name), holdfastv1.ErrorReason_ERROR_REASON_INVALID_JOB_SPEC)
 		if r.Error.Message != want || r.Error.Metadata["field"] != "state_backend.name" {
 			t.Fatalf("got  %v\nwant %s", r.Error, want)
 		}
 	}
 	for name, want := range map[string]string{"": "memory", "jobmanager": "memory", "hashmap": "filesystem", "filesystem": "filesystem", "rocksdb": "rocksdb"} {
-		l.must(submit(with(name), "", "id-"+name))
-		if got := l.m.Describe("id-" + name).Spec.StateBackend.Name; got != want {
+		l.Must(Submit(with(name), "", "id-"+name))
+		if got := l.M.Describe("id-" + name).Spec.StateBackend.Name; got != want {
 			t.Fatalf("%q is the backend %q, want %q", name, got, want)
 		}
 	}
-	l.node("n2", "", "filesystem", "rocksdb", "own")
-	l.must(submit(with("own"), "", "own"))
-	l.node("n3", "")
-	if r := l.must(submit(with("own"), "", "own2")); !r.Joined {
+	l.Node("n2", "", "filesystem", "rocksdb", "own")
+	l.Must(Submit(with("own"), "", "own"))
+	l.Node("n3", "")
+	if r := l.Must(Submit(with("own"), "", "own2")); !r.Joined {
 		t.Fatal("a job that runs is joined, whatever nodes have come since")
 	}
 }

@@ -171,13 +171,13 @@ func (m *Machine) EdgesOf(subtask uint64) (inputs, outputs []EdgeView) {
 	if !ok {
 		return nil, nil
 	}
-	for _, e := range ref.vertex.Inputs {
-		inputs = append(inputs, viewOfEdge(e, ref.vertex, vertexOfID(ref.job, e.From)))
+	for _, e := range ref.Vertex.Inputs {
+		inputs = append(inputs, viewOfEdge(e, ref.Vertex, vertexOfID(ref.Job, e.From)))
 	}
-	markTables(ref.job.Spec, inputs)
-	for _, v := range ref.job.Vertices {
+	markTables(ref.Job.Spec, inputs)
+	for _, v := range ref.Job.Vertices {
 		for _, e := range v.Inputs {
-			if e.From == ref.vertex.Id {
+			if e.From == ref.Vertex.Id {
 				outputs = append(outputs, viewOfEdge(e, v, v))
 			}
 		}

@@ -42,7 +42,7 @@ func newChain(o *holdfastv1.Operator) *holdfastv1.Operator {
 // graphSpec is a normalized specification with these operators.
 func graphSpec(t testing.TB, name string, operators ...*holdfastv1.Operator) *holdfastv1.JobSpec {
 	t.Helper()
-	s, refused := specv1.Normalize(counterSpec(name))
+	s, refused := specv1.Normalize(CounterSpec(name))
 	if refused != "" {
 		t.Fatal(refused)
 	}
@@ -72,11 +72,11 @@ func TestGraph_Vertices(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := graphSpec(t, "graph", c.operators...)
-			if e := checkGraph(s, 5); e != nil {
+			if e := CheckGraph(s, 5); e != nil {
 				t.Fatal(e)
 			}
 			var got []string
-			for _, v := range buildVertices(s, 5) {
+			for _, v := range BuildVertices(s, 5) {
 				text := fmt.Sprintf("%s x%d r%d", strings.Join(v.Chain, ","), len(v.Subtasks), v.Region)
 				for _, e := range v.Inputs {
 					text += fmt.Sprintf(" %d:%s->%s%d", e.Id, e.FromUid, e.OperatorUid, e.Input)
@@ -100,11 +100,11 @@ func TestGraph_ElsewhereIsAVertexOfItsOwn(t *testing.T) {
 	again := step("again", 1, "scorer", forward)
 	again.Elsewhere = scorer.Elsewhere
 	s := graphSpec(t, "graph", source("a", 1), step("b", 1, "a", forward), scorer, again, step("c", 1, "again", forward), step("d", 1, "c", byKey))
-	if e := checkGraph(s, 6); e != nil {
+	if e := CheckGraph(s, 6); e != nil {
 		t.Fatal(e)
 	}
 	var chains []string
-	for _, v := range buildVertices(s, 6) {
+	for _, v := range BuildVertices(s, 6) {
 		chains = append(chains, strings.Join(v.Chain, ","))
 	}
 	if got := strings.Join(chains, " "); got != "a,b scorer again c,d" {
@@ -123,7 +123,7 @@ func TestGraph_Refused(t *testing.T) {
 		for _, o := range operators {
 			o.MaxParallelism = 512
 		}
-		if e := checkGraph(graphSpec(t, "graph", operators...), 5); e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_INVALID_JOB_SPEC {
+		if e := CheckGraph(graphSpec(t, "graph", operators...), 5); e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_INVALID_JOB_SPEC {
 			t.Errorf("%s: %v", name, e)
 		}
 	}

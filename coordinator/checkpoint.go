@@ -16,8 +16,8 @@ func (m *Machine) applyBegin(index uint64, c *internalv1.BeginCheckpoint) *inter
 		return r
 	}
 	j := m.byID[c.JobId]
-	if j != nil && unfinishable(j) && m.Has(feature.WaitingSavepoints) {
-		m.abortPending(j, processGoneBefore(), c.TimeMs)
+	if j != nil && Unfinishable(j) && m.Has(feature.WaitingSavepoints) {
+		m.abortPending(j, ProcessGoneBefore(), c.TimeMs)
 	}
 	if m.savesNewest(j, c) {
 		res := m.saveNewest(index, j, c)
@@ -48,11 +48,11 @@ func (m *Machine) begin(index uint64, j jobState, c *internalv1.BeginCheckpoint,
 	j.Stopping, j.StopCancels = stops(j.Pending), stops(j.Pending) && c.Cancel
 	m.markLeaving(j, c)
 	m.touch(j)
-	forSubtasks(j, func(v vertexState, st subtaskState) {
+	ForSubtasks(j, func(v vertexState, st subtaskState) {
 		if st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED {
-			m.ackFinished(subtaskRef{j, v, st}, c.TimeMs)
+			m.ackFinished(SubtaskRef{j, v, st}, c.TimeMs)
 		} else if part := absent[st.Id]; part != nil {
-			m.ackAbsent(index, subtaskRef{j, v, st}, part, c.TimeMs)
+			m.ackAbsent(index, SubtaskRef{j, v, st}, part, c.TimeMs)
 		}
 	})
 	return id
@@ -60,7 +60,7 @@ func (m *Machine) begin(index uint64, j jobState, c *internalv1.BeginCheckpoint,
 
 // beginPending makes a checkpoint the pending one.
 func (m *Machine) beginPending(j jobState, p *holdfastv1.Checkpoint) uint64 {
-	p.Id, p.Status, p.Subtasks = j.NextCheckpointId, holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_PENDING, uint32(countSubtasks(j))
+	p.Id, p.Status, p.Subtasks = j.NextCheckpointId, holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_PENDING, uint32(CountSubtasks(j))
 	j.NextCheckpointId++
 	j.Counts.Triggered++
 	j.Pending, j.PendingInlineBytes = p, standingInline(j)
@@ -72,20 +72,20 @@ func (m *Machine) mayBegin(j jobState, c *internalv1.BeginCheckpoint) *holdfastv
 	switch {
 	case j == nil:
 		return Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND, fmt.Sprintf("no job %q", c.JobId))
-	case !checkpointsEnabled(j) && !m.cutsWithout(c):
+	case !CheckpointsEnabled(j) && !m.cutsWithout(c):
 		return Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINTS_DISABLED,
 			fmt.Sprintf("job %q runs without checkpoints; enable them in the program (EnableCheckpointing)", j.Spec.Name))
 	case j.Pending != nil: // each has an outcome (invariant 3)
 		return notApplied(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_PENDING,
 			fmt.Sprintf("checkpoint %d of job %q is pending; one runs at a time", j.Pending.Id, j.Spec.Name),
 			"checkpoint", fmt.Sprint(j.Pending.Id), "job_id", j.JobId)
-	case j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING && !checkpointsEnabled(j):
+	case j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING && !CheckpointsEnabled(j):
 		return jobStateError(j, "it runs without checkpoints, and only its processes know how far they have read; start its program, and try again")
 	case j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING && len(m.absentFrom(j, c)) == 0:
 		return jobStateError(j, "a checkpoint needs every subtask running")
 	case j.Stopping:
 		return jobStateError(j, "it is being stopped with a savepoint")
-	case hasHome(j) && anyFinishedOf(j):
+	case HasHome(j) && anyFinishedOf(j):
 		return jobStateError(j, "it runs without checkpoints, and the state of a subtask that has finished is not kept; let it finish")
 	}
 	return nil
@@ -94,54 +94,54 @@ func (m *Machine) mayBegin(j jobState, c *internalv1.BeginCheckpoint) *holdfastv
 // ack takes the contribution of one subtask to the pending checkpoint: the
 // state of this moment is its version n, and its handles are its operator state. The first
 // ack stands.
-func (m *Machine) ack(ref subtaskRef, a *holdfastv1.SubtaskAck) {
-	p := ref.job.Pending
-	if acked(p, ref.st.Id) {
+func (m *Machine) ack(ref SubtaskRef, a *holdfastv1.SubtaskAck) {
+	p := ref.Job.Pending
+	if HasAcked(p, ref.Subtask.Id) {
 		m.metrics.countUnchanged("ready", reasonSecondAck)
 		return
 	}
-	m.keyed.Freeze(ref.st.Id, p.Id)
-	a.StateBytes, a.FlushedBytes = m.keyed.Bytes(ref.st.Id)+inlineBytes(a.Handles), ref.st.FlushedBytes
+	m.keyed.Freeze(ref.Subtask.Id, p.Id)
+	a.StateBytes, a.FlushedBytes = m.keyed.Bytes(ref.Subtask.Id)+inlineBytes(a.Handles), ref.Subtask.FlushedBytes
 	m.addAck(ref, a)
 }
 
 // ackFinished lets the end of a subtask stand for it in the pending checkpoint.
-func (m *Machine) ackFinished(ref subtaskRef, timeMs int64) {
+func (m *Machine) ackFinished(ref SubtaskRef, timeMs int64) {
 	a := &holdfastv1.SubtaskAck{
-		AckedMs: timeMs, Positions: ref.st.FinishedPositions, Handles: ref.st.FinishedHandles,
-		KeyTypes: cloneKeyTypes(ackOf(completedCheckpoint(ref.job), ref.st.Id).GetKeyTypes()),
+		AckedMs: timeMs, Positions: ref.Subtask.FinishedPositions, Handles: ref.Subtask.FinishedHandles,
+		KeyTypes: cloneKeyTypes(ackOf(completedCheckpoint(ref.Job), ref.Subtask.Id).GetKeyTypes()),
 	}
 	switch {
-	case !onHost(ref.job):
+	case !OnHost(ref.Job):
 		m.ack(ref, a)
-	case !acked(ref.job.Pending, ref.st.Id):
-		a.StateBytes = ref.st.FinishedBytes
+	case !HasAcked(ref.Job.Pending, ref.Subtask.Id):
+		a.StateBytes = ref.Subtask.FinishedBytes
 		m.addAck(ref, a)
 	}
 }
 
 // addAck adds what a subtask contributed to the pending checkpoint. The last one
 // completes it, or the last output.
-func (m *Machine) addAck(ref subtaskRef, a *holdfastv1.SubtaskAck) {
-	p := ref.job.Pending
-	a.SubtaskId, a.OperatorUid, a.SubtaskIndex, a.FencingToken = ref.st.Id, ref.vertex.OperatorUid, ref.st.Index, ref.st.FencingToken
+func (m *Machine) addAck(ref SubtaskRef, a *holdfastv1.SubtaskAck) {
+	p := ref.Job.Pending
+	a.SubtaskId, a.OperatorUid, a.SubtaskIndex, a.FencingToken = ref.Subtask.Id, ref.Vertex.OperatorUid, ref.Subtask.Index, ref.Subtask.FencingToken
 	if m.Has(feature.LiveRescale) {
 		a.InFlightBytes = InFlightPart(a.Handles).GetSize()
 	} else {
 		a.KeyTypes = nil
 	}
-	a.Totals = m.countedBy(ref.st, a.Totals)
+	a.Totals = m.countedBy(ref.Subtask, a.Totals)
 	p.Acks = append(p.Acks, a)
-	ref.st.FlushedBytes = 0
-	m.touch(ref.job)
-	m.completeIfDue(ref.job, a.AckedMs)
+	ref.Subtask.FlushedBytes = 0
+	m.touch(ref.Job)
+	m.completeIfDue(ref.Job, a.AckedMs)
 }
 
 // completeIfDue completes the pending checkpoint when every subtask has acked it, and
 // every one with a sink of the guarantee EXACTLY_ONCE its output too. One that has finished
 // has no output after its last completed checkpoint (protocol 12.5).
 func (m *Machine) completeIfDue(j jobState, timeMs int64) {
-	if j.Pending == nil || len(j.Pending.Acks) < countSubtasks(j) {
+	if j.Pending == nil || len(j.Pending.Acks) < CountSubtasks(j) {
 		return
 	}
 	complete := map[uint64]bool{}
@@ -190,7 +190,7 @@ func (m *Machine) complete(j jobState, timeMs int64) {
 	m.subsume(j)
 	trimHistory(j)
 	m.endTrial(j, p)
-	if isCut(p) || seeks {
+	if IsCut(p) || seeks {
 		m.handsOver = append(m.handsOver, j)
 	}
 	if p.Trigger == holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_NODE_STOPS || anyLeavesAt(j, p.Id) {
@@ -211,12 +211,12 @@ func (m *Machine) applyAbort(index uint64, c *internalv1.AbortCheckpoint) *inter
 	if j == nil || j.Pending == nil || j.Pending.Id != c.CheckpointId {
 		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_DECIDED, "the checkpoint is not pending"))
 	}
-	waited, cut := silentlyEnded(j), isCut(j.Pending)
+	waited, cut := silentlyEnded(j), IsCut(j.Pending)
 	m.abortPending(j, c.Reason, c.TimeMs)
 	if c.Reason.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_PROPOSAL_TIMEOUT {
 		m.failTrial(j) // a version that hangs does not fail otherwise
 	}
-	if j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING || cut || !checkpointsEnabled(j) {
+	if j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING || cut || !CheckpointsEnabled(j) {
 		// It expired because a subtask is gone, which is no failure of checkpoints; nor is a cut for something else.
 		return &internalv1.CommandResult{}
 	}
@@ -255,16 +255,16 @@ func (m *Machine) abortPending(j jobState, reason *holdfastv1.Error, timeMs int6
 	dropHandles(p)
 	dropOutputs(j)
 	dropParts(j, func(x *internalv1.AckParts) bool { return x.CheckpointId == p.Id })
-	forSubtasks(j, func(_ vertexState, st subtaskState) { st.LastAborted = p.Id })
+	ForSubtasks(j, func(_ vertexState, st subtaskState) { st.LastAborted = p.Id })
 	trimHistory(j)
 	m.touch(j)
 }
 
 func (m *Machine) dropVersion(j jobState, id uint64) {
-	if onHost(j) {
+	if OnHost(j) {
 		return
 	}
-	forSubtasks(j, func(_ vertexState, st subtaskState) { m.keyed.DropVersion(st.Id, id) })
+	ForSubtasks(j, func(_ vertexState, st subtaskState) { m.keyed.DropVersion(st.Id, id) })
 }
 
 // trimHistory forgets the oldest decided checkpoints that are not retained. Savepoints
@@ -322,7 +322,8 @@ func remembered(j jobState, id uint64) *holdfastv1.Checkpoint {
 	return nil
 }
 
-func checkpointsEnabled(j jobState) bool { return j.Spec.GetCheckpoint().GetIntervalMs() > 0 }
+// CheckpointsEnabled reports whether a job takes periodic checkpoints.
+func CheckpointsEnabled(j jobState) bool { return j.Spec.GetCheckpoint().GetIntervalMs() > 0 }
 
 // atLeastOnce tells whether checkpoints may count records twice; a job without checkpoints is cut for savepoints alone, and
 // exactly.

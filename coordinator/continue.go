@@ -26,7 +26,7 @@ func (m *Machine) restoreOfJob(j jobState, checkpoint uint64) (*internalv1.Resto
 	case c == nil && checkpoint == 0 && beginsFromRestore(j):
 		r = proto.CloneOf(j.Restore)
 		r.From.OutputMode = holdfastv1.OutputMode_OUTPUT_MODE_UNSPECIFIED
-	case c == nil && checkpoint == 0 && j.LatestCompleted == 0 && (checkpointsEnabled(j) || !everAssigned(j)):
+	case c == nil && checkpoint == 0 && j.LatestCompleted == 0 && (CheckpointsEnabled(j) || !everAssigned(j)):
 	case c == nil && checkpoint == 0 && j.LatestCompleted == 0:
 		return nil, Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINTS_DISABLED,
 			fmt.Sprintf("job %q ran without checkpoints, and its state went with it", j.Spec.Name), "job_id", j.JobId)
@@ -54,7 +54,7 @@ func (m *Machine) ToContinue(jobID string, checkpoint uint64) ([]*Snapshot, *hol
 	if j == nil {
 		return nil, Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND, "no job "+Quote(jobID))
 	}
-	if ended(j.Status) && !j.StateKept {
+	if Ended(j.Status) && !j.StateKept {
 		return nil, stateDropped(j)
 	}
 	r, e := m.restoreOfJob(j, checkpoint)
@@ -155,21 +155,21 @@ func beginsFromRestore(j jobState) (yes bool) {
 	switch {
 	case j.Restore == nil || j.LatestCompleted != 0:
 		return false
-	case checkpointsEnabled(j):
+	case CheckpointsEnabled(j):
 		return true
 	}
-	forSubtasks(j, func(_ vertexState, st subtaskState) { yes = yes || st.RestoredAttempt == 0 || st.Loading })
+	ForSubtasks(j, func(_ vertexState, st subtaskState) { yes = yes || st.RestoredAttempt == 0 || st.Loading })
 	return yes
 }
 
 func everAssigned(j jobState) (yes bool) {
-	forSubtasks(j, func(_ vertexState, st subtaskState) { yes = yes || st.Attempt != 0 })
+	ForSubtasks(j, func(_ vertexState, st subtaskState) { yes = yes || st.Attempt != 0 })
 	return yes
 }
 
 // originOf is the ended job whose state another one still needs: it begins from there, or who continues it would. "": none.
 func originOf(j jobState) string {
-	if id := j.Restore.GetFrom().GetJob(); id != "" && (!ended(j.Status) || j.StateKept) && beginsFromRestore(j) {
+	if id := j.Restore.GetFrom().GetJob(); id != "" && (!Ended(j.Status) || j.StateKept) && beginsFromRestore(j) {
 		return id
 	}
 	return ""
@@ -177,7 +177,7 @@ func originOf(j jobState) string {
 
 // stateNeeded tells whether the checkpoints of a job that has ended are still there for others.
 func (m *Machine) stateNeeded(j jobState) bool {
-	if next := m.byID[j.ReplacedByJobId]; next != nil && !ended(next.Status) && !wasRescaled(j, next) {
+	if next := m.byID[j.ReplacedByJobId]; next != nil && !Ended(next.Status) && !wasRescaled(j, next) {
 		return true // that can go back to where it began
 	}
 	return j.StateKept || slices.ContainsFunc(m.jobs, func(h jobState) bool { return originOf(h) == j.JobId })
@@ -185,7 +185,7 @@ func (m *Machine) stateNeeded(j jobState) bool {
 
 // settleOrigin lets go of what a job began from, once nobody needs it.
 func (m *Machine) settleOrigin(j jobState) {
-	if from := m.byID[j.Restore.GetFrom().GetJob()]; from != nil && ended(from.Status) && !m.stateNeeded(from) {
+	if from := m.byID[j.Restore.GetFrom().GetJob()]; from != nil && Ended(from.Status) && !m.stateNeeded(from) {
 		m.settleEnded(from)
 		m.touch(from)
 	}
@@ -210,7 +210,7 @@ func (m *Machine) restoreFor(c *internalv1.SubmitJob, last jobState) (r *interna
 		return nil, nil, Failure(holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED, "a job begins from another one of the cluster once every node runs this release")
 	case from == nil:
 		return nil, nil, Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND, "no job "+Quote(said.Job))
-	case !ended(from.Status):
+	case !Ended(from.Status):
 		return nil, nil, jobStateError(from, "only a job that has ended is continued by another one; take a savepoint, and begin from that")
 	case said.OutputMode == holdfastv1.OutputMode_OUTPUT_MODE_FORK:
 		return nil, nil, jobStateError(from, "it has ended, and has no output beside that of the job which continues it")
@@ -233,7 +233,7 @@ func stateDropped(j jobState) *holdfastv1.Error {
 // appear again after what the new job puts out.
 func (m *Machine) checkContinued(r *internalv1.Restore, from jobState) *holdfastv1.Error {
 	for _, heir := range m.jobs {
-		if from.OutputHeir != "" && m.goesOnWith(heir, from.JobId) && (!ended(heir.Status) || outputWaits(heir)) {
+		if from.OutputHeir != "" && m.goesOnWith(heir, from.JobId) && (!Ended(heir.Status) || outputWaits(heir)) {
 			return jobStateError(heir, fmt.Sprintf("it has continued job %q (%s) and has its output; continue that one (%s)", from.Spec.Name, from.JobId, heir.JobId))
 		}
 	}

@@ -9,11 +9,11 @@ import (
 )
 
 // byPartition is a co-partitioned job that runs with two subtasks of a partition each, and the token of both.
-func byPartition(t *testing.T) (*log, uint64) {
-	l := newLog(t)
-	l.must(submit(coPartitioned(counterSpec("count"), 2), "s1", "job"))
-	l.must(splits("job", 0, 0))
-	return l, l.must(assign("job", target(1, 0, "a"), target(2, 0, "b"))).FencingToken
+func byPartition(t *testing.T) (*Log, uint64) {
+	l := NewLog(t)
+	l.Must(Submit(CoPartitioned(CounterSpec("count"), 2), "s1", "job"))
+	l.Must(Splits("job", 0, 0))
+	return l, l.Must(Assign("job", Target(1, 0, "a"), Target(2, 0, "b"))).FencingToken
 }
 
 // Partitions that were added have keys of the others: the job is suspended with that reason, and continues without
@@ -21,33 +21,33 @@ func byPartition(t *testing.T) (*log, uint64) {
 func TestRecordSplits_SuspendACoPartitionedJob(t *testing.T) {
 	l, _ := byPartition(t)
 	const incompatible = holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE
-	r := l.refused(moreSplits("job", splitAt(2, 0)), incompatible)
-	d := l.m.Describe("job")
+	r := l.Refused(moreSplits("job", splitAt(2, 0)), incompatible)
+	d := l.M.Describe("job")
 	if len(d.Exceptions) != 1 || !strings.Contains(d.Reason.GetMessage(), `the source "source" has 1 partitions more, from in[2] on`) {
 		t.Fatalf("described %v after %v", d, r)
 	}
-	l.status(holdfastv1.JobStatus_JOB_STATUS_SUSPENDED)
-	v, _ := l.m.Subtask(1)
-	l.refused(resumeJob(false), incompatible)
-	l.must(resumeJob(true))
-	l.must(assign("job", target(1, v.Token, "c"), target(2, v.Token, "d")))
-	l.refused(moreSplits("job", splitAt(2, 0)), incompatible)
-	l.status(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
-	l.refused(moreSplits("job", splitAt(2, 0), splitAt(3, 0)), incompatible)
-	l.status(holdfastv1.JobStatus_JOB_STATUS_SUSPENDED)
+	l.Status(holdfastv1.JobStatus_JOB_STATUS_SUSPENDED)
+	v, _ := l.M.Subtask(1)
+	l.Refused(ResumeJob(false), incompatible)
+	l.Must(ResumeJob(true))
+	l.Must(Assign("job", Target(1, v.Token, "c"), Target(2, v.Token, "d")))
+	l.Refused(moreSplits("job", splitAt(2, 0)), incompatible)
+	l.Status(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
+	l.Refused(moreSplits("job", splitAt(2, 0), splitAt(3, 0)), incompatible)
+	l.Status(holdfastv1.JobStatus_JOB_STATUS_SUSPENDED)
 }
 
 // Nodes of earlier releases let such a job go on, and replicas must agree.
 func TestRecordSplits_CoPartitionedBelowVersion3(t *testing.T) {
-	l := newLog(t)
-	l.m.clusterVersion = 2
-	l.must(submit(coPartitioned(counterSpec("count"), 1), "s1", "job"))
-	l.must(splits("job", 0))
-	l.must(assign("job", target(1, 0, "a")))
+	l := NewLog(t)
+	l.M.clusterVersion = 2
+	l.Must(Submit(CoPartitioned(CounterSpec("count"), 1), "s1", "job"))
+	l.Must(Splits("job", 0))
+	l.Must(Assign("job", Target(1, 0, "a")))
 	for range 3 {
-		l.refused(moreSplits("job", splitAt(1, 0)), holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE)
+		l.Refused(moreSplits("job", splitAt(1, 0)), holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE)
 	}
-	if d := l.m.Describe("job"); len(d.Exceptions) != 1 || d.Summary.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING {
+	if d := l.M.Describe("job"); len(d.Exceptions) != 1 || d.Summary.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING {
 		t.Fatalf("described %v", d)
 	}
 }
@@ -57,10 +57,10 @@ func TestResume_AcceptsHowATopicIsPartitioned(t *testing.T) {
 	for _, accept := range []bool{false, true} {
 		l, tok := byPartition(t)
 		e := Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE, "a key is in two partitions", partitioningKey, keysSpread)
-		l.must(&internalv1.Command{Command: &internalv1.Command_FailSubtask{FailSubtask: &internalv1.FailSubtask{SubtaskId: 1, FencingToken: tok, Error: e}}})
-		l.status(holdfastv1.JobStatus_JOB_STATUS_SUSPENDED)
-		l.must(resumeJob(accept))
-		if got := l.m.AssignFrame(1).PartitioningAccepted; got != accept {
+		l.Must(&internalv1.Command{Command: &internalv1.Command_FailSubtask{FailSubtask: &internalv1.FailSubtask{SubtaskId: 1, FencingToken: tok, Error: e}}})
+		l.Status(holdfastv1.JobStatus_JOB_STATUS_SUSPENDED)
+		l.Must(ResumeJob(accept))
+		if got := l.M.AssignFrame(1).PartitioningAccepted; got != accept {
 			t.Errorf("after a resume that says %v, Assign says %v", accept, got)
 		}
 	}
@@ -70,14 +70,14 @@ func TestResume_AcceptsHowATopicIsPartitioned(t *testing.T) {
 // accepts them: no node does then, and nobody is asked to look.
 func TestResume_AcceptsNoPartitioningBelowVersion3(t *testing.T) {
 	l, tok := byPartition(t)
-	l.m.clusterVersion = 2
+	l.M.clusterVersion = 2
 	e := Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE, "a key is in two partitions", partitioningKey, keysSpread)
-	l.must(&internalv1.Command{Command: &internalv1.Command_FailSubtask{FailSubtask: &internalv1.FailSubtask{SubtaskId: 1, FencingToken: tok, Error: e}}})
-	l.must(resumeJob(true))
-	if l.m.byID["job"].PartitioningAccepted {
+	l.Must(&internalv1.Command{Command: &internalv1.Command_FailSubtask{FailSubtask: &internalv1.FailSubtask{SubtaskId: 1, FencingToken: tok, Error: e}}})
+	l.Must(ResumeJob(true))
+	if l.M.byID["job"].PartitioningAccepted {
 		t.Error("the record has what other nodes do not have")
 	}
-	if !l.m.AssignFrame(1).PartitioningAccepted {
+	if !l.M.AssignFrame(1).PartitioningAccepted {
 		t.Error("clients look for keys that nobody can accept")
 	}
 }
@@ -96,28 +96,28 @@ func TestRestore_OfACoPartitionedJobNeedsItsPartitions(t *testing.T) {
 		{"by the hash of the key", false, []int64{0, 0, 0}, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			l := newLog(t)
-			spec := counterSpec("count")
+			l := NewLog(t)
+			spec := CounterSpec("count")
 			if c.coPartitioned {
-				spec = coPartitioned(spec, 1)
+				spec = CoPartitioned(spec, 1)
 			}
-			s := submit(spec, "s1", "job")
+			s := Submit(spec, "s1", "job")
 			s.GetSubmitJob().Restore = &internalv1.Restore{
 				From: &holdfastv1.RestoreFrom{Path: "file:///x", ClaimMode: holdfastv1.ClaimMode_CLAIM_MODE_CLAIM}, CheckpointId: 4, MetadataSha256: make([]byte, 32),
 				Positions: []*internalv1.RestorePositions{{OperatorUid: "source", KeyGroups: 2,
 					Positions: []*holdfastv1.Position{{Topic: "in", NextOffset: 42}, {Topic: "in", Partition: 1, NextOffset: 43}}}},
 			}
-			l.must(s)
+			l.Must(s)
 			if c.fits {
-				l.must(splits("job", c.starts...))
+				l.Must(Splits("job", c.starts...))
 				return
 			}
-			r := l.refused(splits("job", c.starts...), holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE)
+			r := l.Refused(Splits("job", c.starts...), holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE)
 			if !strings.Contains(r.Error.Message, "with KeyBy") {
 				t.Errorf("refused with %q", r.Error.Message)
 			}
-			l.status(holdfastv1.JobStatus_JOB_STATUS_FAILED)
-			if d := l.m.Deletions(); len(d) > 0 && d[0].Restored != "" {
+			l.Status(holdfastv1.JobStatus_JOB_STATUS_FAILED)
+			if d := l.M.Deletions(); len(d) > 0 && d[0].Restored != "" {
 				t.Errorf("the snapshot is deleted that the program is to begin from: %v", d)
 			}
 		})

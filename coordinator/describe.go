@@ -25,21 +25,21 @@ func summary(j jobState) *holdfastv1.JobSummary {
 	s := &holdfastv1.JobSummary{
 		JobId: j.JobId, Name: j.Spec.Name, Status: j.Status, CreatedMs: j.CreatedMs, EndedMs: j.EndedMs,
 		LatestCompletedCheckpoint: j.LatestCompleted, Restarts: j.Restart.Restarts, SubmissionId: j.SubmissionId,
-		Generation: numberOf(j), Release: j.Release,
+		Generation: GenerationOf(j), Release: j.Release,
 	}
-	if k := held(j); k != nil && !ended(j.Status) && j.Spec.Checkpoint.GetIntervalMs() > 0 {
+	if k := held(j); k != nil && !Ended(j.Status) && j.Spec.Checkpoint.GetIntervalMs() > 0 {
 		s.CheckpointsHeld = fmt.Sprintf("no periodic checkpoint begins: the output of %d checkpoints waits in the sink %s", len(k.Units), k.Id)
 		if k.Problem != nil {
 			s.CheckpointsHeld += ": " + k.Problem.Message
 		}
 	}
-	forSubtasks(j, func(_ vertexState, st subtaskState) {
+	ForSubtasks(j, func(_ vertexState, st subtaskState) {
 		s.Subtasks++
 		if st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING {
 			s.SubtasksRunning++
 		}
 	})
-	sumLosses(s, currentTotals(j, nil))
+	SumLosses(s, CurrentTotals(j, nil))
 	return s
 }
 
@@ -51,7 +51,7 @@ func (m *Machine) Describe(id string) *holdfastv1.JobDescription {
 		return nil
 	}
 	d := &holdfastv1.JobDescription{
-		Summary: summary(j), Spec: proto.CloneOf(j.Spec), Reason: proto.CloneOf(j.Reason), CheckpointCounts: counts(j), Totals: currentTotals(j, nil),
+		Summary: summary(j), Spec: proto.CloneOf(j.Spec), Reason: proto.CloneOf(j.Reason), CheckpointCounts: counts(j), Totals: CurrentTotals(j, nil),
 	}
 	d.Sinks, d.Generations, d.Locked, d.Owner = m.describeSinks(j), m.describeGenerations(j), j.Locked, j.Owner
 	for _, o := range j.Overrides {
@@ -60,10 +60,10 @@ func (m *Machine) Describe(id string) *holdfastv1.JobDescription {
 	for _, x := range j.Exceptions {
 		d.Exceptions = append(d.Exceptions, proto.CloneOf(x))
 	}
-	forSubtasks(j, func(v vertexState, st subtaskState) {
+	ForSubtasks(j, func(v vertexState, st subtaskState) {
 		d.Subtasks = append(d.Subtasks, &holdfastv1.SubtaskDescription{
 			OperatorUid: v.OperatorUid, Index: st.Index, Status: st.Status, Attempt: st.Attempt, FencingToken: st.FencingToken,
-			LastSeq: st.LastSeq, NodeId: st.NodeId, NodeName: m.nodeName(st.NodeId), InstanceId: st.InstanceId, ProcessId: st.ProcessId, RestoredCheckpoint: st.RestoredCheckpoint,
+			LastSeq: st.LastSeq, NodeId: st.NodeId, NodeName: m.NodeName(st.NodeId), InstanceId: st.InstanceId, ProcessId: st.ProcessId, RestoredCheckpoint: st.RestoredCheckpoint,
 			Positions: describePositions(j, v, st), KeyGroupStart: st.KeyGroupStart, KeyGroupEnd: st.KeyGroupEnd,
 			Splits: uint32(len(splitsOf(v, st))),
 		})
@@ -182,13 +182,13 @@ func (m *Machine) Checkpoint(jobID string, id uint64) *holdfastv1.Checkpoint {
 // state on hosts is not counted.
 func (m *Machine) StateSizes(jobID string, d *holdfastv1.JobDescription, size func(subtask uint64, state uint32) (bytes, entries int64)) {
 	j := m.byID[jobID]
-	if j == nil || ended(j.Status) {
+	if j == nil || Ended(j.Status) {
 		return
 	}
 	i := 0
-	forSubtasks(j, func(v vertexState, st subtaskState) {
+	ForSubtasks(j, func(v vertexState, st subtaskState) {
 		for _, id := range v.StateIds {
-			if onHost(j) {
+			if OnHost(j) {
 				d.Subtasks[i].States = append(d.Subtasks[i].States, &holdfastv1.StateSize{Name: id.StateName, Unknown: true})
 				continue
 			}
@@ -209,14 +209,14 @@ func (m *Machine) describeGenerations(j jobState) (out []*holdfastv1.Generation)
 	}
 	for _, x := range m.generationsOf(cur) {
 		g := &holdfastv1.Generation{
-			Number: numberOf(x), JobId: x.JobId, Release: x.Release, Status: generationStatus(x, x == cur), SubmittedMs: x.CreatedMs, BeganMs: x.BeganMs, EndedMs: x.EndedMs,
+			Number: GenerationOf(x), JobId: x.JobId, Release: x.Release, Status: generationStatus(x, x == cur), SubmittedMs: x.CreatedMs, BeganMs: x.BeganMs, EndedMs: x.EndedMs,
 			RestoredCheckpoint: tookOver(x).GetCheckpointId(), Difference: x.Difference, Reason: proto.CloneOf(x.Reason),
 		}
-		if waits(x) && g.Reason == nil {
+		if IsWaitingCandidate(x) && g.Reason == nil {
 			g.Reason = whyWaits(cur)
 		}
 		if from := m.byID[tookOver(x).GetFrom().GetJob()]; from != nil {
-			g.RestoredGeneration = numberOf(from)
+			g.RestoredGeneration = GenerationOf(from)
 		}
 		if !x.Candidate && x.BeganMs == 0 {
 			g.BeganMs = x.CreatedMs
@@ -232,7 +232,7 @@ func (m *Machine) describeGenerations(j jobState) (out []*holdfastv1.Generation)
 // whyWaits says what keeps a candidate from taking over beside its own processes, which the leader alone knows; nil: nothing.
 func whyWaits(old jobState) *holdfastv1.Error {
 	switch {
-	case old.Stopping && !isCut(old.Pending):
+	case old.Stopping && !IsCut(old.Pending):
 		return jobStateError(old, "it is being stopped, and the new version begins from its savepoint")
 	case cutOnly(old) && old.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING:
 		return needsCut(old)
@@ -242,11 +242,11 @@ func whyWaits(old jobState) *holdfastv1.Error {
 
 func generationStatus(j jobState, works bool) holdfastv1.GenerationStatus {
 	switch {
-	case waits(j):
+	case IsWaitingCandidate(j):
 		return holdfastv1.GenerationStatus_GENERATION_STATUS_CANDIDATE
 	case j.Candidate:
 		return holdfastv1.GenerationStatus_GENERATION_STATUS_GIVEN_UP
-	case j.ReplacedByJobId != "", !works && ended(j.Status):
+	case j.ReplacedByJobId != "", !works && Ended(j.Status):
 		return holdfastv1.GenerationStatus_GENERATION_STATUS_REPLACED
 	case j.OnTrial:
 		return holdfastv1.GenerationStatus_GENERATION_STATUS_ON_TRIAL
@@ -258,17 +258,17 @@ func generationStatus(j jobState, works bool) holdfastv1.GenerationStatus {
 // under that one; nil and 0 for any other job.
 func (m *Machine) StandsBy(jobID string) (e *holdfastv1.Error, status holdfastv1.JobStatus, reason *holdfastv1.Error) {
 	j := m.byID[jobID]
-	if j == nil || !ended(j.Status) || j.ReplacedByJobId == "" && !j.Candidate {
+	if j == nil || !Ended(j.Status) || j.ReplacedByJobId == "" && !j.Candidate {
 		return nil, 0, nil
 	}
 	by := m.byName[j.Spec.Name]
 	if by == nil {
 		return nil, 0, nil
 	}
-	if ended(by.Status) {
+	if Ended(by.Status) {
 		return nil, by.Status, by.Reason
 	}
-	if next := m.candidateOf(by); next != nil {
+	if next := m.CandidateOf(by); next != nil {
 		by = next
 	}
 	return superseded(by, j), 0, nil
@@ -281,8 +281,8 @@ func (m *Machine) GenerationOf(jobID string) (number, replaces uint32) {
 	if j == nil {
 		return 0, 0
 	}
-	if waits(j) && !j.Rescales {
-		replaces = numberOf(m.byID[j.ReplacesJobId])
+	if IsWaitingCandidate(j) && !j.Rescales {
+		replaces = GenerationOf(m.byID[j.ReplacesJobId])
 	}
-	return numberOf(j), replaces
+	return GenerationOf(j), replaces
 }

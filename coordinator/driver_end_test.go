@@ -1,16 +1,17 @@
-package coordinator
+package coordinator_test
 
 import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // ends lets a host report that the subtask of a stream is at the end of its input,
 // behind the barrier of a checkpoint.
 func (l *leader) ends(session string, after uint64) {
-	l.t.Helper()
+	l.T.Helper()
 	for _, streams := range l.streams {
 		for _, s := range streams {
 			if s.SessionId == session {
@@ -21,11 +22,11 @@ func (l *leader) ends(session string, after uint64) {
 }
 
 // on is the subtask that a stream holds.
-func (l *leader) on(session string) SubtaskView {
-	l.t.Helper()
-	v, ok := l.m.SubtaskOfSession(session)
+func (l *leader) on(session string) coordinator.SubtaskView {
+	l.T.Helper()
+	v, ok := l.M.SubtaskOfSession(session)
 	if !ok {
-		l.t.Fatalf("no subtask is on %s", session)
+		l.T.Fatalf("no subtask is on %s", session)
 	}
 	return v
 }
@@ -34,21 +35,21 @@ func (l *leader) on(session string) SubtaskView {
 func hourly(t *testing.T) *leader {
 	t.Helper()
 	l := newLeader(t)
-	spec := coPartitioned(counterSpec("count"), 2)
+	spec := coordinator.CoPartitioned(coordinator.CounterSpec("count"), 2)
 	spec.Checkpoint.IntervalMs, spec.Checkpoint.MinPauseMs = 3_600_000, 3_600_000
-	l.must(submit(spec, "", "job"))
-	l.must(splits("job", 0, 0))
+	l.Must(coordinator.Submit(spec, "", "job"))
+	l.Must(coordinator.Splits("job", 0, 0))
 	l.connect("n1", "s1", "i1", "p1")
 	l.connect("n2", "s2", "i2", "p2")
 	l.pass(time.Second)
-	l.status(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
+	l.Status(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
 	return l
 }
 
 func (l *leader) triggered(want uint64) {
-	l.t.Helper()
-	if _, c := l.m.Checkpoints("job"); c.Triggered != want {
-		l.t.Fatalf("%d checkpoints were triggered, want %d", c.Triggered, want)
+	l.T.Helper()
+	if _, c := l.M.Checkpoints("job"); c.Triggered != want {
+		l.T.Fatalf("%d checkpoints were triggered, want %d", c.Triggered, want)
 	}
 }
 
@@ -63,18 +64,18 @@ func TestDriver_TheLastCheckpointBeginsEarly(t *testing.T) {
 	l.pass(200 * time.Millisecond)
 	l.triggered(1)
 	v := l.on("s1")
-	l.must(ready(v.ID, v.Token, 1, 1, 5))
+	l.Must(coordinator.Ready(v.ID, v.Token, 1, 1, 5))
 	w := l.on("s2")
-	l.must(ready(w.ID, w.Token, 1, 1, 5))
+	l.Must(coordinator.Ready(w.ID, w.Token, 1, 1, 5))
 	// They are about to finish; another one would be of no use.
 	l.pass(10 * time.Second)
 	l.triggered(1)
-	l.must(finish(v.ID, v.Token, 2, 5))
+	l.Must(coordinator.Finish(v.ID, v.Token, 2, 5))
 	l.pass(10 * time.Second)
 	l.triggered(1)
-	l.must(finish(w.ID, w.Token, 2, 5))
-	l.status(holdfastv1.JobStatus_JOB_STATUS_FINISHED)
-	if c := l.m.Checkpoint("job", 1); c.Status != holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED {
+	l.Must(coordinator.Finish(w.ID, w.Token, 2, 5))
+	l.Status(holdfastv1.JobStatus_JOB_STATUS_FINISHED)
+	if c := l.M.Checkpoint("job", 1); c.Status != holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED {
 		t.Fatalf("the last checkpoint is %v", c)
 	}
 }
@@ -82,14 +83,14 @@ func TestDriver_TheLastCheckpointBeginsEarly(t *testing.T) {
 // A checkpoint whose cut was before the end of one subtask is followed by another.
 func TestDriver_ACutBeforeTheEndIsNotTheLast(t *testing.T) {
 	l := hourly(t)
-	l.must(begin("job"))
+	l.Must(coordinator.Begin("job"))
 	l.ends("s1", 0)
 	l.ends("s2", 1)
 	l.pass(5 * time.Second)
 	l.triggered(1)
 	for _, s := range []string{"s1", "s2"} {
 		v := l.on(s)
-		l.must(ready(v.ID, v.Token, 1, 1, 5))
+		l.Must(coordinator.Ready(v.ID, v.Token, 1, 1, 5))
 	}
 	l.pass(200 * time.Millisecond)
 	l.triggered(2)
@@ -102,7 +103,7 @@ func TestDriver_TheLastCheckpointIsTriedAgain(t *testing.T) {
 	l.ends("s2", 0)
 	l.pass(200 * time.Millisecond)
 	l.triggered(1)
-	l.must(abort("job", 1))
+	l.Must(coordinator.Abort("job", 1))
 	l.pass(500 * time.Millisecond)
 	l.triggered(1)
 	l.pass(time.Second)
@@ -127,7 +128,7 @@ func TestDriver_TheEndOfAnotherAttemptDoesNotCount(t *testing.T) {
 func TestDriver_TheLastCheckpointWithFinishedSubtasks(t *testing.T) {
 	l := hourly(t)
 	v := l.on("s1")
-	l.must(finish(v.ID, v.Token, 1, 5))
+	l.Must(coordinator.Finish(v.ID, v.Token, 1, 5))
 	l.silent["n2"] = true
 	l.pass(5 * time.Second)
 	l.ends("s2", 0)
@@ -138,8 +139,8 @@ func TestDriver_TheLastCheckpointWithFinishedSubtasks(t *testing.T) {
 	l.pass(200 * time.Millisecond)
 	l.triggered(1)
 	w := l.on("s1")
-	l.must(ready(w.ID, w.Token, 1, 1, 5))
-	if c := l.m.Checkpoint("job", 1); c.Status != holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED {
+	l.Must(coordinator.Ready(w.ID, w.Token, 1, 1, 5))
+	if c := l.M.Checkpoint("job", 1); c.Status != holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED {
 		t.Fatalf("the last checkpoint is %v", c)
 	}
 }

@@ -1,9 +1,13 @@
-package coordinator
+package coordinator_test
 
 import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/driver"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -19,15 +23,15 @@ func (l *leader) join(job, process string) {
 func deployed(t *testing.T) (l *leader, subtask, token uint64) {
 	t.Helper()
 	l = newLeader(t)
-	l.must(l.deploy(counterSpec("count"), "v1", "one"))
-	l.must(splits("one", 100))
+	l.Must(l.Deploy(coordinator.CounterSpec("count"), "v1", "one"))
+	l.Must(coordinator.Splits("one", 100))
 	l.join("one", "old")
 	l.pass(200 * time.Millisecond)
-	v, _ := l.m.Subtask(1)
+	v, _ := l.M.Subtask(1)
 	if v.SessionID != "s-old" {
 		t.Fatalf("the subtask is on %q", v.SessionID)
 	}
-	l.must(l.deploy(counterSpec("count"), "v2", "two"))
+	l.Must(l.Deploy(coordinator.CounterSpec("count"), "v2", "two"))
 	return l, v.ID, v.Token
 }
 
@@ -35,29 +39,29 @@ func deployed(t *testing.T) (l *leader, subtask, token uint64) {
 func TestDriver_CandidateWithoutProcessIsGivenUp(t *testing.T) {
 	l, s, tok := deployed(t)
 	l.pass(30 * time.Second)
-	l.must(flush(s, tok, 1, "a"))
-	if p := l.working("one").Pending; isCut(p) {
+	l.Must(coordinator.Flush(s, tok, 1, "a"))
+	if p := l.Working("one").Pending; coordinator.IsCut(p) {
 		t.Fatal("the old generation is cut for nobody")
 	}
 	l.pass(31 * time.Second)
-	if two := l.m.byID["two"]; !ended(two.Status) || two.Reason.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST {
+	if two := l.M.JobRecord("two"); !coordinator.Ended(two.Status) || two.Reason.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST {
 		t.Fatalf("the candidate is %v: %v", two.Status, two.Reason)
 	}
-	l.must(l.deploy(counterSpec("count"), "v2", "again"))
+	l.Must(l.Deploy(coordinator.CounterSpec("count"), "v2", "again"))
 }
 
 func TestDriver_CutsOnceTheCandidateIsWhole(t *testing.T) {
 	l, s, tok := deployed(t)
-	l.must(flush(s, tok, 1, "a"))
+	l.Must(coordinator.Flush(s, tok, 1, "a"))
 	l.join("two", "new")
 	l.pass(time.Second)
-	p := l.working("one").Pending
-	if !isCut(p) || p.Then != holdfastv1.BarrierThen_BARRIER_THEN_SUSPEND {
+	p := l.Working("one").Pending
+	if !coordinator.IsCut(p) || p.Then != holdfastv1.BarrierThen_BARRIER_THEN_SUSPEND {
 		t.Fatalf("pending is %v", p)
 	}
-	l.must(ready(s, tok, 2, p.Id, 101))
+	l.Must(coordinator.Ready(s, tok, 2, p.Id, 101))
 	l.pass(200 * time.Millisecond)
-	if v, _ := l.m.Subtask(2); l.working("two").Restore.CheckpointId != p.Id || v.SessionID != "s-new" {
+	if v, _ := l.M.Subtask(2); l.Working("two").Restore.CheckpointId != p.Id || v.SessionID != "s-new" {
 		t.Fatalf("the new process has %v", v)
 	}
 }
@@ -65,18 +69,18 @@ func TestDriver_CutsOnceTheCandidateIsWhole(t *testing.T) {
 // Where a checkpoint begins as soon as the one before it has ended, the cut is the next one.
 func TestDriver_CutComesBeforeTheNextPeriodicCheckpoint(t *testing.T) {
 	l, s, tok := deployed(t)
-	l.m.byID["one"].Spec.Checkpoint.IntervalMs = 1
+	l.M.JobRecord("one").Spec.Checkpoint.IntervalMs = 1
 	l.pass(300 * time.Millisecond)
 	l.join("two", "new")
 	for range 3 {
 		l.pass(100 * time.Millisecond)
-		p := l.working("one").Pending
-		if isCut(p) {
+		p := l.Working("one").Pending
+		if coordinator.IsCut(p) {
 			return
 		}
-		l.must(ready(s, tok, 1, p.GetId(), 100))
+		l.Must(coordinator.Ready(s, tok, 1, p.GetId(), 100))
 	}
-	t.Fatalf("pending is %v", l.working("one").Pending)
+	t.Fatalf("pending is %v", l.Working("one").Pending)
 }
 
 // The old program hangs: the new one does not wait for ever, and takes nothing from it that is not complete.
@@ -84,20 +88,20 @@ func TestDriver_TakesOverWithoutACutAfterAWhile(t *testing.T) {
 	l, _, _ := deployed(t)
 	l.join("two", "new")
 	l.pass(29 * time.Second)
-	l.working("one")
+	l.Working("one")
 	l.pass(2 * time.Second)
-	l.working("two")
+	l.Working("two")
 }
 
 // The old process is gone, and had a checkpoint to acknowledge: nobody waits for that.
 func TestDriver_TakesOverAtOnceFromNobody(t *testing.T) {
 	l, s, tok := deployed(t)
-	l.must(begin("one"))
+	l.Must(coordinator.Begin("one"))
 	delete(l.streams, "old")
-	l.must(lose(s, tok))
+	l.Must(coordinator.Lose(s, tok))
 	l.join("two", "new")
 	l.pass(2 * time.Second)
-	l.working("two")
+	l.Working("two")
 }
 
 // The new process dies while the old generation waits at its cut: that continues.
@@ -105,20 +109,20 @@ func TestDriver_CutIsGivenUpWithTheCandidatesProcess(t *testing.T) {
 	l, s, tok := deployed(t)
 	l.join("two", "new")
 	l.pass(time.Second)
-	n := l.working("one").Pending.Id
+	n := l.Working("one").Pending.Id
 	delete(l.streams, "new")
 	l.pass(3 * time.Second)
-	if c := l.m.Checkpoint("one", n); c.Status != holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_ABORTED {
+	if c := l.M.Checkpoint("one", n); c.Status != holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_ABORTED {
 		t.Fatalf("the cut is %v", c.Status)
 	}
-	l.must(flush(s, tok, 1, "a"))
+	l.Must(coordinator.Flush(s, tok, 1, "a"))
 	l.status1(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
 }
 
 func (l *leader) status1(want holdfastv1.JobStatus) {
-	l.t.Helper()
-	if got := l.working("one").Status; got != want {
-		l.t.Fatalf("generation 1 is %v, want %v", got, want)
+	l.T.Helper()
+	if got := l.Working("one").Status; got != want {
+		l.T.Fatalf("generation 1 is %v, want %v", got, want)
 	}
 }
 
@@ -128,19 +132,19 @@ func TestDriver_OldProcessStandsByForAMinute(t *testing.T) {
 	l, s, tok := deployed(t)
 	l.join("two", "new")
 	l.pass(time.Second)
-	l.must(ready(s, tok, 1, l.working("one").Pending.Id, 101))
+	l.Must(coordinator.Ready(s, tok, 1, l.Working("one").Pending.Id, 101))
 	l.pass(time.Second)
 	delete(l.streams, "new")
 	l.pass(50 * time.Second)
-	if v, _ := l.m.Subtask(2); v.SessionID == "s-old" {
+	if v, _ := l.M.Subtask(2); v.SessionID == "s-old" {
 		t.Fatal("old code got the subtask of the new version")
 	}
-	l.refused(l.deploy(counterSpec("count"), "v1", "x"), supersededReason)
+	l.Refused(l.Deploy(coordinator.CounterSpec("count"), "v1", "x"), coordinator.SupersededReason)
 	l.pass(15 * time.Second)
-	l.must(l.deploy(counterSpec("count"), "v1", "three"))
+	l.Must(l.Deploy(coordinator.CounterSpec("count"), "v1", "three"))
 	l.join("three", "old")
 	l.pass(time.Second)
-	if v, _ := l.m.Subtask(3); l.working("three").Generation != 3 || v.SessionID != "s-old" {
+	if v, _ := l.M.Subtask(3); l.Working("three").Generation != 3 || v.SessionID != "s-old" {
 		t.Fatalf("the old process has %v", v)
 	}
 }
@@ -150,24 +154,24 @@ func TestDriver_FailedTrialGoesBack(t *testing.T) {
 	l, s, tok := deployed(t)
 	l.join("two", "new")
 	l.pass(time.Second)
-	n := l.working("one").Pending.Id
-	l.must(ready(s, tok, 1, n, 101))
-	l.log.now = l.now.UnixMilli()
-	l.refused(l.deploy(counterSpec("count"), "v1", "x"), supersededReason)
-	for range trialFailures {
+	n := l.Working("one").Pending.Id
+	l.Must(coordinator.Ready(s, tok, 1, n, 101))
+	l.Log.Now = l.now.UnixMilli()
+	l.Refused(l.Deploy(coordinator.CounterSpec("count"), "v1", "x"), coordinator.SupersededReason)
+	for range 3 { // as often as a new version may fail
 		l.pass(4 * time.Second)
-		v, _ := l.m.Subtask(2)
-		l.must(fail(2, v.Token, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, l.now.UnixMilli()))
+		v, _ := l.M.Subtask(2)
+		l.Must(coordinator.Fail(2, v.Token, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, l.now.UnixMilli()))
 	}
 	l.pass(time.Second)
-	next := l.m.candidateOf(l.working("two"))
+	next := l.M.CandidateOf(l.Working("two"))
 	if next == nil || next.ProgramOf != 1 {
 		t.Fatalf("%v waits", next)
 	}
 	l.join(next.JobId, "old")
 	l.pass(time.Second)
-	if j := l.working(next.JobId); j.Restore.CheckpointId != n || l.m.byID["two"].Reason.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED {
-		t.Fatalf("it begins from %v; the failed one says %v", j.Restore, l.m.byID["two"].Reason)
+	if j := l.Working(next.JobId); j.Restore.CheckpointId != n || l.M.JobRecord("two").Reason.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED {
+		t.Fatalf("it begins from %v; the failed one says %v", j.Restore, l.M.JobRecord("two").Reason)
 	}
 }
 
@@ -176,13 +180,13 @@ func TestDriver_NewLeaderDoesNotBringProcessesBack(t *testing.T) {
 	l, s, tok := deployed(t)
 	l.join("two", "new")
 	l.pass(time.Second)
-	l.must(ready(s, tok, 1, l.working("one").Pending.Id, 101))
+	l.Must(coordinator.Ready(s, tok, 1, l.Working("one").Pending.Id, 101))
 	delete(l.streams, "new")
 	l.pass(62 * time.Second)
-	l.must(l.deploy(counterSpec("count"), "v1", "three"))
-	l.d = NewDriver(DefaultDriverConfig(), l.now)
+	l.Must(l.Deploy(coordinator.CounterSpec("count"), "v1", "three"))
+	l.d = driver.New(driver.DefaultConfig(), l.now)
 	l.pass(200 * time.Millisecond)
-	if !l.working("two").Unattended || !waits(l.m.byID["three"]) {
+	if !l.Working("two").Unattended || !coordinator.IsWaitingCandidate(l.M.JobRecord("three")) {
 		t.Fatal("the version that stands in is sent away for a process that is gone")
 	}
 }
@@ -191,33 +195,88 @@ func TestDriver_NewLeaderDoesNotBringProcessesBack(t *testing.T) {
 func TestDriver_LeaderDiesDuringATakeOver(t *testing.T) {
 	for dies := range 12 {
 		l, s, tok := deployed(t)
-		l.must(flush(s, tok, 1, "a"))
+		l.Must(coordinator.Flush(s, tok, 1, "a"))
 		entries := 0
 		l.applied = func() {
 			if entries++; entries == dies {
-				m, err := RestoreMachine(l.keyed, l.m.Records())
+				m, err := coordinator.RestoreMachine(l.Keyed, l.M.Records())
 				if err != nil {
 					t.Fatal(err)
 				}
-				m.clusterVersion = l.m.clusterVersion
-				l.m, l.d = m, NewDriver(DefaultDriverConfig(), l.now)
+				l.M, l.d = m, driver.New(driver.DefaultConfig(), l.now)
 			}
 		}
 		l.join("two", "new")
 		for range 100 {
 			l.pass(100 * time.Millisecond)
-			if p := l.m.byID["one"].Pending; p != nil && !acked(p, s) {
-				l.must(ready(s, tok, 2, p.Id, 101))
+			if p := l.M.JobRecord("one").Pending; p != nil && !coordinator.HasAcked(p, s) {
+				l.Must(coordinator.Ready(s, tok, 2, p.Id, 101))
 				l.applied()
 			}
 		}
-		two := l.working("two")
-		v, _ := l.m.Subtask(two.Vertices[0].Subtasks[0].Id)
-		if c := two.Restore.GetCheckpointId(); v.SessionID != "s-new" || l.keyed.versions[s][c]["a"] != 1 || *l.m.AssignFrame(v.ID).Splits[0].StartOffset != 101 {
+		two := l.Working("two")
+		v, _ := l.M.Subtask(two.Vertices[0].Subtasks[0].Id)
+		if c := two.Restore.GetCheckpointId(); v.SessionID != "s-new" || l.Keyed.Versions[s][c]["a"] != 1 || *l.M.AssignFrame(v.ID).Splits[0].StartOffset != 101 {
 			t.Errorf("the leader died after %d entries: generation 2 is on %q and begins from %v", dies, v.SessionID, two.Restore)
 		}
 		if entries < 3 {
 			t.Fatalf("there were only %d entries", entries)
 		}
+	}
+}
+
+// A run that fails takes nothing from the one before it: the next one may be a day later.
+func TestKept_OfARunThatFailed(t *testing.T) {
+	for _, c := range []struct {
+		name            string
+		finishes, moves bool
+		stop            *int64
+		want            int64
+	}{
+		{"before its first checkpoint", true, false, nil, 170},
+		{"after a checkpoint", true, true, proto.Int64(190), 180},
+		{"the first run", false, true, proto.Int64(190), 180},
+		{"of a source without an end", false, true, nil, -1},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			l := newLeader(t)
+			spec := coordinator.CounterSpec("count")
+			spec.RestartStrategy = coordinator.NoRestart()
+			run := func(id string) (subtask, token uint64) {
+				l.Must(coordinator.Submit(spec, "", id))
+				r := coordinator.Splits(id, 100)
+				r.GetRecordSplits().Splits[0].StopOffset = c.stop
+				l.Must(r)
+				subtask = l.M.SubtasksOf(id)[0]
+				token = l.Must(coordinator.Assign(id, coordinator.Target(subtask, 0, "s-"+id))).FencingToken
+				if v, _ := l.M.Subtask(subtask); v.Loading {
+					l.Must(coordinator.Load(subtask, token, 1, true, "a"))
+				}
+				return subtask, token
+			}
+			if c.finishes {
+				s, tok := run("monday")
+				l.Must(coordinator.Finish(s, tok, 1, 170))
+			}
+			s, tok := run("tuesday")
+			if c.moves {
+				l.Must(coordinator.Ready(s, tok, 1, l.Must(coordinator.Begin("tuesday")).CheckpointId, 180))
+			}
+			l.Must(coordinator.Fail(s, tok, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, l.now.UnixMilli()))
+			cfg := driver.DefaultConfig()
+			cfg.KeepState = time.Second
+			l.d = driver.New(cfg, l.now)
+			l.pass(3 * time.Second)
+			if c.want < 0 {
+				l.Refused(coordinator.Submit(spec, "", "wednesday"), coordinator.Terminated)
+				return
+			}
+			s, tok = run("wednesday")
+			l.Offsets(s, c.want)
+			l.Must(coordinator.Ready(s, tok, 1, l.Must(coordinator.Begin("wednesday")).CheckpointId, 185))
+			if l.M.JobRecord("tuesday").StateKept {
+				t.Error("what the failed run has left stays for ever")
+			}
+		})
 	}
 }

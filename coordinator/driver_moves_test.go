@@ -1,4 +1,4 @@
-package coordinator
+package coordinator_test
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/coordinator"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -29,8 +30,8 @@ func newCrowd(t testing.TB, jobs int, change func(*holdfastv1.JobSpec) *holdfast
 	}
 	for i := range jobs {
 		job := fmt.Sprintf("job-%d", i)
-		c.must(submit(change(counterSpec(job)), "", job))
-		c.must(splits(job, 0))
+		c.Must(coordinator.Submit(change(coordinator.CounterSpec(job)), "", job))
+		c.Must(coordinator.Splits(job, 0))
 		c.connect("n1", "s-"+job, "i-"+job, "p-"+job)
 		s := c.streams["n1"][i]
 		s.JobId, s.AcceptsMoves = job, true
@@ -40,24 +41,24 @@ func newCrowd(t testing.TB, jobs int, change func(*holdfastv1.JobSpec) *holdfast
 
 // start starts a process of a node.
 func (c *crowd) start(node, incarnation, before string) {
-	c.t.Helper()
-	r := registerHost(node, incarnation, before, "filesystem", "rocksdb")
+	c.T.Helper()
+	r := coordinator.RegisterHost(node, incarnation, before, "filesystem", "rocksdb")
 	r.GetRegisterNode().ClientAddress = node
-	c.must(r)
+	c.Must(r)
 	c.incarnations[node] = incarnation
 	c.streams[node] = append([]*internalv1.OperatorStream{}, c.streams[node]...)
 }
 
 // passMoving is pass with clients that follow.
 func (c *crowd) passMoving(d time.Duration) {
-	c.t.Helper()
+	c.T.Helper()
 	for end := c.now.Add(d); c.now.Before(end); {
 		c.pass(100 * time.Millisecond)
 		for node := range c.streams {
 			if c.silent[node] {
 				continue
 			}
-			moves := append(c.d.Returns(c.now, c.m, node), c.d.Moves(c.now, c.m, node)...)
+			moves := append(c.d.Returns(c.now, c.M, node), c.d.Moves(c.now, c.M, node)...)
 			for _, a := range c.d.Agents(node) {
 				i := slices.IndexFunc(c.streams[node], func(s *internalv1.OperatorStream) bool { return s.SessionId == a.SessionId })
 				c.streams[node][i].Agent = a.Agent
@@ -76,35 +77,35 @@ func (c *crowd) passMoving(d time.Duration) {
 
 // move opens a new stream of a slot on another node. What holds an attempt that ends with its stream loses it.
 func (c *crowd) move(from string, m *internalv1.StreamMove) {
-	c.t.Helper()
+	c.T.Helper()
 	for i, s := range c.streams[from] {
 		if s.SessionId != m.SessionId {
 			continue
 		}
 		c.streams[from] = append(append([]*internalv1.OperatorStream{}, c.streams[from][:i]...), c.streams[from][i+1:]...)
-		v, holds := c.m.SubtaskOfSession(s.SessionId)
+		v, holds := c.M.SubtaskOfSession(s.SessionId)
 		s.SessionId += "'"
 		// The leader hears of the new stream once it is settled what becomes of the attempt.
 		defer func() { c.streams[m.Address] = append(c.streams[m.Address], s) }()
 		switch {
 		case holds && v.Resumable:
-			c.must(&internalv1.Command{Command: &internalv1.Command_ResumeSubtask{ResumeSubtask: &internalv1.ResumeSubtask{
+			c.Must(&internalv1.Command{Command: &internalv1.Command_ResumeSubtask{ResumeSubtask: &internalv1.ResumeSubtask{
 				SubtaskId: v.ID, Attempt: v.Attempt, ExpectedToken: v.Token, InstanceId: v.InstanceID, NodeId: m.Address, SessionId: s.SessionId}}})
 		case holds:
-			c.must(&internalv1.Command{Command: &internalv1.Command_LoseSubtask{LoseSubtask: &internalv1.LoseSubtask{
-				SubtaskId: v.ID, FencingToken: v.Token, GivenUp: true, Error: Failure(holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST, "moved")}}})
+			c.Must(&internalv1.Command{Command: &internalv1.Command_LoseSubtask{LoseSubtask: &internalv1.LoseSubtask{
+				SubtaskId: v.ID, FencingToken: v.Token, GivenUp: true, Error: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST, "moved")}}})
 			c.pass(100 * time.Millisecond)
 		}
 		return
 	}
-	c.t.Fatalf("%s is asked to move %s, which it does not have", from, m.SessionId)
+	c.T.Fatalf("%s is asked to move %s, which it does not have", from, m.SessionId)
 }
 
 func (c *crowd) most(want int) {
-	c.t.Helper()
+	c.T.Helper()
 	for node, streams := range c.streams {
 		if len(streams) > want {
-			c.t.Errorf("%s has %d streams, want at most %d", node, len(streams), want)
+			c.T.Errorf("%s has %d streams, want at most %d", node, len(streams), want)
 		}
 	}
 }
@@ -162,8 +163,8 @@ func TestMoves_WhoCannotGoIsLeftAlone(t *testing.T) {
 
 // State on a host moves at a checkpoint; without checkpoints it stays.
 func TestMoves_StateOnHosts(t *testing.T) {
-	c := newCrowd(t, 6, onDisk)
-	c.m.clusterVersion = 8
+	c := newCrowd(t, 6, coordinator.OnDisk)
+	c.SetVersion(8)
 	c.passMoving(20 * time.Second)
 	if c.asked != 0 {
 		t.Fatalf("%d attempts were moved without a checkpoint", c.asked)
@@ -174,7 +175,7 @@ func TestMoves_StateOnHosts(t *testing.T) {
 	}
 	c.unharmed()
 	home := newCrowd(t, 6, func(s *holdfastv1.JobSpec) *holdfastv1.JobSpec {
-		return onDisk(withoutCheckpoints(s))
+		return coordinator.OnDisk(coordinator.WithoutCheckpoints(s))
 	})
 	home.passMoving(30 * time.Second)
 	if home.asked != 0 {
@@ -186,13 +187,13 @@ func TestMoves_StateOnHosts(t *testing.T) {
 // to go after the next checkpoint, for ever.
 func TestMoves_StateOnHostsFollowsTheStream(t *testing.T) {
 	const jobs = 4
-	c := newCrowd(t, jobs, onDisk)
+	c := newCrowd(t, jobs, coordinator.OnDisk)
 	for i := range 3 * jobs {
 		c.connect("n1", fmt.Sprint("standby-", i), fmt.Sprint("i-", i), fmt.Sprint("p-", i))
 		s := c.streams["n1"][jobs+i]
 		s.JobId, s.AcceptsMoves = fmt.Sprint("job-", i%jobs), true
 	}
-	c.m.clusterVersion = 8
+	c.SetVersion(8)
 	c.work(time.Minute)
 	c.unharmed()
 	if running := c.subtasksBy(byNode); running["n1"] > 2 {
@@ -203,11 +204,11 @@ func TestMoves_StateOnHostsFollowsTheStream(t *testing.T) {
 
 // What the leader does each time that anything has changed, with nothing to do.
 func BenchmarkDriver_StepOf500Jobs(b *testing.B) {
-	l := newCrowd(b, 500, withoutCheckpoints)
+	l := newCrowd(b, 500, coordinator.WithoutCheckpoints)
 	l.pass(time.Second)
 	b.ReportAllocs()
 	for b.Loop() {
-		if cmds := l.d.Step(l.now, l.m); len(cmds) > 0 {
+		if cmds := l.d.Step(l.now, l.M); len(cmds) > 0 {
 			b.Fatalf("%d commands are due", len(cmds))
 		}
 	}
@@ -215,21 +216,21 @@ func BenchmarkDriver_StepOf500Jobs(b *testing.B) {
 
 // A move would pause a healthy job for little gain.
 func TestMoves_AFewJobsWithOutputOnTheirHostStay(t *testing.T) {
-	c := newCrowd(t, 4, withSink)
-	c.m.clusterVersion = 8
+	c := newCrowd(t, 4, coordinator.WithSink)
+	c.SetVersion(8)
 	for _, s := range c.streams["n1"] {
 		s.OperatorUids = append(s.OperatorUids, "sink")
 	}
 	for range 400 {
 		c.passMoving(100 * time.Millisecond)
-		for _, j := range c.m.jobs {
-			if v, _ := c.m.Subtask(j.Vertices[0].Subtasks[0].Id); v.Pending != nil {
-				c.must(ready(v.ID, v.Token, v.LastSeq+1, v.Pending.ID, 100))
-				c.must(ackOutput(v.ID, v.Token, v.Pending.ID, inlineOutput("sink", 0, "")))
+		for _, j := range c.M.JobRecords() {
+			if v, _ := c.M.Subtask(j.Vertices[0].Subtasks[0].Id); v.Pending != nil {
+				c.Must(coordinator.Ready(v.ID, v.Token, v.LastSeq+1, v.Pending.ID, 100))
+				c.Must(coordinator.AckOutput(v.ID, v.Token, v.Pending.ID, coordinator.InlineOutput("sink", 0, "")))
 			}
 		}
 	}
-	if done := c.m.jobs[0].LatestCompleted; c.asked != 0 || done < 2 {
+	if done := c.M.JobRecords()[0].LatestCompleted; c.asked != 0 || done < 2 {
 		t.Errorf("%d attempts were moved in %d checkpoints", c.asked, done)
 	}
 }

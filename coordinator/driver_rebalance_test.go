@@ -1,4 +1,4 @@
-package coordinator
+package coordinator_test
 
 import (
 	"fmt"
@@ -7,25 +7,27 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/driver"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // work is passMoving with subtasks that answer their barriers.
 func (c *crowd) work(d time.Duration) {
-	c.t.Helper()
+	c.T.Helper()
 	for end := c.now.Add(d); c.now.Before(end); {
 		c.passMoving(100 * time.Millisecond)
-		for _, j := range c.m.jobs {
-			forSubtasks(j, func(_ vertexState, st subtaskState) {
-				switch v, _ := c.m.Subtask(st.Id); {
+		for _, j := range c.M.JobRecords() {
+			coordinator.ForSubtasks(j, func(_ *internalv1.Vertex, st *internalv1.Subtask) {
+				switch v, _ := c.M.Subtask(st.Id); {
 				case v.Loading && v.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING:
-					c.must(load(v.ID, v.Token, 1, true))
+					c.Must(coordinator.Load(v.ID, v.Token, 1, true))
 				case v.Pending == nil:
 				case v.OnHost:
-					c.must(ackOnHost(hostAck(v.ID, v.Token, v.Pending.ID, v.Pending.Base)))
+					c.Must(coordinator.AckOnHost(coordinator.HostAck(v.ID, v.Token, v.Pending.ID, v.Pending.Base)))
 				default:
-					c.must(ready(v.ID, v.Token, v.LastSeq+1, v.Pending.ID, 100))
+					c.Must(coordinator.Ready(v.ID, v.Token, v.LastSeq+1, v.Pending.ID, 100))
 				}
 			})
 		}
@@ -35,13 +37,13 @@ func (c *crowd) work(d time.Duration) {
 // newRegions is a crowd of jobs with an exchange. Each has one process, "first", whose streams are on n1.
 func newRegions(t *testing.T, jobs int, version uint32) *crowd {
 	c := newCrowd(t, 0, asIs)
-	c.m.clusterVersion = version
+	c.SetVersion(version)
 	for i := range jobs {
-		spec := wideSpec(t)
+		spec := coordinator.WideSpec(t)
 		spec.Name = fmt.Sprint("job-", i)
-		c.must(submitNormalized(spec, spec.Name))
-		c.must(splits(spec.Name, 100, 100))
-		c.join("n1", spec.Name, "first", wideSubtasks)
+		c.Must(coordinator.SubmitNormalized(spec, spec.Name))
+		c.Must(coordinator.Splits(spec.Name, 100, 100))
+		c.join("n1", spec.Name, "first", coordinator.WideSubtasks)
 	}
 	return c
 }
@@ -58,34 +60,34 @@ func (c *crowd) join(node, job, process string, slots int) {
 
 // unharmed fails unless all jobs run, and none had an exception, a restart or a failed checkpoint.
 func (c *crowd) unharmed() {
-	c.t.Helper()
-	for _, j := range c.m.jobs {
+	c.T.Helper()
+	for _, j := range c.M.JobRecords() {
 		if j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING || len(j.Exceptions) > 0 || j.Restart.Restarts > 0 || j.Counts.Aborted > 0 {
-			c.t.Errorf("%s is %v after %d restarts and %d failed checkpoints: %v", j.JobId, j.Status, j.Restart.Restarts, j.Counts.Aborted, j.Exceptions)
+			c.T.Errorf("%s is %v after %d restarts and %d failed checkpoints: %v", j.JobId, j.Status, j.Restart.Restarts, j.Counts.Aborted, j.Exceptions)
 		}
 	}
 }
 
 // subtasksBy counts the subtasks of all jobs.
-func (c *crowd) subtasksBy(key func(vertexState, subtaskState) string) map[string]int {
+func (c *crowd) subtasksBy(key func(*internalv1.Vertex, *internalv1.Subtask) string) map[string]int {
 	out := map[string]int{}
-	for _, j := range c.m.jobs {
-		forSubtasks(j, func(v vertexState, st subtaskState) { out[key(v, st)]++ })
+	for _, j := range c.M.JobRecords() {
+		coordinator.ForSubtasks(j, func(v *internalv1.Vertex, st *internalv1.Subtask) { out[key(v, st)]++ })
 	}
 	return out
 }
 
-func byNode(_ vertexState, st subtaskState) string    { return st.NodeId }
-func byProcess(_ vertexState, st subtaskState) string { return st.ProcessId }
-func byAttempt(_ vertexState, st subtaskState) string { return fmt.Sprint(st.Attempt) }
+func byNode(_ *internalv1.Vertex, st *internalv1.Subtask) string    { return st.NodeId }
+func byProcess(_ *internalv1.Vertex, st *internalv1.Subtask) string { return st.ProcessId }
+func byAttempt(_ *internalv1.Vertex, st *internalv1.Subtask) string { return fmt.Sprint(st.Attempt) }
 
 // staysPut fails if any subtask begins another attempt.
 func (c *crowd) staysPut(d time.Duration) {
-	c.t.Helper()
+	c.T.Helper()
 	before := c.subtasksBy(byAttempt)
 	c.work(d)
 	if after := c.subtasksBy(byAttempt); !maps.Equal(before, after) {
-		c.t.Errorf("the attempts were %v, and are %v", before, after)
+		c.T.Errorf("the attempts were %v, and are %v", before, after)
 	}
 }
 
@@ -93,7 +95,7 @@ func TestRebalance_RegionsAreSpreadAndThenStay(t *testing.T) {
 	c := newRegions(t, 20, 8)
 	c.work(time.Minute)
 	c.unharmed()
-	if n := slices.Sorted(maps.Values(c.subtasksBy(byNode))); len(n) != 3 || n[2]-n[0] > pauseSlack {
+	if n := slices.Sorted(maps.Values(c.subtasksBy(byNode))); len(n) != 3 || n[2]-n[0] > 8 { // a smaller difference is not worth a pause
 		t.Errorf("the nodes have %v subtasks", n)
 	}
 	c.staysPut(time.Minute)
@@ -102,7 +104,7 @@ func TestRebalance_RegionsAreSpreadAndThenStay(t *testing.T) {
 func TestRebalance_NothingPausesBelowVersion8(t *testing.T) {
 	c := newRegions(t, 4, 7)
 	c.work(time.Second)
-	c.join("n1", "job-0", "second", wideSubtasks)
+	c.join("n1", "job-0", "second", coordinator.WideSubtasks)
 	c.staysPut(time.Minute)
 }
 
@@ -112,16 +114,16 @@ func TestRebalance_ANodeThatCannotBeReachedIsTriedOnce(t *testing.T) {
 	c.behind = "n2"
 	c.work(3 * time.Minute)
 	c.unharmed()
-	c.staysPut(2 * stayTime)
+	c.staysPut(20 * time.Minute) // twice as long as a stream that did not move is left alone
 }
 
 func TestRebalance_ALateProcessGetsItsShare(t *testing.T) {
 	c := newRegions(t, 1, 8)
 	c.work(time.Minute)
-	c.join("n2", "job-0", "second", wideSubtasks)
-	c.staysPut(c.d.cfg.ScaleUp - time.Second)
+	c.join("n2", "job-0", "second", coordinator.WideSubtasks)
+	c.staysPut(driver.DefaultConfig().ScaleUp - time.Second)
 	c.work(5 * time.Second)
-	got := c.subtasksBy(func(v vertexState, st subtaskState) string { return st.ProcessId + " " + v.OperatorUid })
+	got := c.subtasksBy(func(v *internalv1.Vertex, st *internalv1.Subtask) string { return st.ProcessId + " " + v.OperatorUid })
 	if want := map[string]int{"first source": 1, "first counter": 2, "second source": 1, "second counter": 1}; !maps.Equal(got, want) {
 		t.Errorf("the subtasks are at %v, want %v", got, want)
 	}
@@ -146,18 +148,23 @@ func TestRebalance_AProcessWithoutTheCodeGetsNothing(t *testing.T) {
 func TestRebalance_TheTakerDies(t *testing.T) {
 	c := newRegions(t, 1, 8)
 	c.work(time.Second)
-	c.join("n2", "job-0", "second", wideSubtasks)
-	c.work(c.d.cfg.ScaleUp - time.Second)
-	for c.d.planOf("job-0") == nil && c.m.jobs[0].LatestCompleted < 100 {
+	c.join("n2", "job-0", "second", coordinator.WideSubtasks)
+	c.work(driver.DefaultConfig().ScaleUp - time.Second)
+	planned := func() bool {
+		leaves := false
+		coordinator.ForSubtasks(c.M.JobRecord("job-0"), func(_ *internalv1.Vertex, st *internalv1.Subtask) { leaves = leaves || st.LeavesAt != 0 })
+		return leaves
+	}
+	for !planned() && c.M.JobRecords()[0].LatestCompleted < 100 {
 		c.work(100 * time.Millisecond)
 	}
-	if c.d.planOf("job-0") == nil {
+	if !planned() {
 		t.Fatal("no move was planned")
 	}
 	c.exited = []string{"second"}
 	c.work(5 * time.Second)
 	c.unharmed()
-	if got := c.subtasksBy(byProcess); got["first"] != wideSubtasks {
+	if got := c.subtasksBy(byProcess); got["first"] != coordinator.WideSubtasks {
 		t.Errorf("the subtasks are at %v", got)
 	}
 }
@@ -171,17 +178,17 @@ func TestRebalance_ARegionReturnsToItsAgent(t *testing.T) {
 	}
 	c.work(time.Minute)
 	c.unharmed()
-	if got := c.subtasksBy(byNode); got["a1"] != wideSubtasks {
+	if got := c.subtasksBy(byNode); got["a1"] != coordinator.WideSubtasks {
 		t.Errorf("the subtasks are on %v", got)
 	}
 }
 
 // A standby that was asked to move may leave at any moment, and an attempt on it would be lost.
 func TestRebalance_AStreamOnItsWayGetsNoSubtask(t *testing.T) {
-	c := newCrowd(t, 1, onDisk)
+	c := newCrowd(t, 1, coordinator.OnDisk)
 	c.work(time.Second)
 	c.join("n1", "job-0", "leaving", 1)
-	c.d.ask(c.now, c.streams["n1"][1], c.m.node("n2"))
+	c.d.AskToMove(c.now, c.streams["n1"][1], c.M.NodeRecord("n2"))
 	c.streams["n1"], c.exited = c.streams["n1"][1:], []string{"p-job-0"}
 	c.pass(time.Second)
 	c.session("s-job-0") // it waits
@@ -195,7 +202,7 @@ func TestRebalance_ASlowMoveLosesNoAttempt(t *testing.T) {
 	c := newCrowd(t, 1, asIs)
 	c.work(time.Second)
 	streams := c.streams["n1"]
-	c.d.ask(c.now, streams[0], c.m.node("n2"))
+	c.d.AskToMove(c.now, streams[0], c.M.NodeRecord("n2"))
 	c.streams["n1"] = nil
 	c.pass(4 * time.Second)
 	c.streams["n1"] = streams

@@ -1,18 +1,20 @@
-package coordinator
+package coordinator_test
 
 import (
 	"math"
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/driver"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // leader plays a driver over a machine: commands that are due are applied.
 type leader struct {
-	*log
-	d       *Driver
+	*coordinator.Log
+	d       *driver.Driver
 	now     time.Time
 	streams map[string][]*internalv1.OperatorStream
 	exited  []string
@@ -29,8 +31,8 @@ type leader struct {
 
 func newLeader(t testing.TB) *leader {
 	t.Helper()
-	l := &leader{log: newLog(t), now: time.Unix(1000, 0), streams: map[string][]*internalv1.OperatorStream{}, silent: map[string]bool{}}
-	l.d = NewDriver(DefaultDriverConfig(), l.now)
+	l := &leader{Log: coordinator.NewLog(t), now: time.Unix(1000, 0), streams: map[string][]*internalv1.OperatorStream{}, silent: map[string]bool{}}
+	l.d = driver.New(driver.DefaultConfig(), l.now)
 	return l
 }
 
@@ -41,7 +43,7 @@ func (l *leader) connect(node, session, instance, process string) {
 
 // pass lets time go by in small steps, with reports and commands on the way.
 func (l *leader) pass(d time.Duration) {
-	l.t.Helper()
+	l.T.Helper()
 	for end := l.now.Add(d); l.now.Before(end); {
 		l.now = l.now.Add(100 * time.Millisecond)
 		for node, streams := range l.streams {
@@ -50,15 +52,15 @@ func (l *leader) pass(d time.Duration) {
 			}
 		}
 		for i := 0; ; i++ {
-			cmds := l.d.Step(l.now, l.m)
+			cmds := l.d.Step(l.now, l.M)
 			if len(cmds) == 0 {
 				break
 			}
 			if i > 10 {
-				l.t.Fatalf("the driver does not come to rest: %v", cmds)
+				l.T.Fatalf("the driver does not come to rest: %v", cmds)
 			}
 			for _, c := range cmds {
-				l.do(c)
+				l.Do(c)
 				if l.applied != nil {
 					l.applied()
 				}
@@ -67,44 +69,54 @@ func (l *leader) pass(d time.Duration) {
 	}
 }
 
-func (l *leader) session(want string) SubtaskView {
-	l.t.Helper()
-	v, ok := l.m.Subtask(1)
+// due returns the commands of one kind that the driver proposes.
+func due[T any](d *driver.Driver, now time.Time, m *coordinator.Machine, kind func(*internalv1.Command) *T) (out []*internalv1.Command) {
+	for _, c := range d.Step(now, m) {
+		if kind(c) != nil {
+			out = append(out, c)
+		}
+	}
+	return out
+}
+
+func (l *leader) session(want string) coordinator.SubtaskView {
+	l.T.Helper()
+	v, ok := l.M.Subtask(1)
 	if !ok || v.SessionID != want {
-		l.t.Fatalf("the subtask is on %q, want %q (status %v)", v.SessionID, want, v.Status)
+		l.T.Fatalf("the subtask is on %q, want %q (status %v)", v.SessionID, want, v.Status)
 	}
 	return v
 }
 
 func TestDriver_WaitsForSplitsAndSlots(t *testing.T) {
 	l := newLeader(t)
-	l.must(submit(counterSpec("count"), "", "job"))
+	l.Must(coordinator.Submit(coordinator.CounterSpec("count"), "", "job"))
 	l.connect("n1", "s1", "i1", "p1")
 	l.pass(time.Second)
 	l.session("")
-	l.must(splits("job", 0))
+	l.Must(coordinator.Splits("job", 0))
 	l.pass(time.Second)
 	l.session("s1")
-	l.status(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
+	l.Status(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
 }
 
 func TestDriver_FirstAssignmentNeedsASlotForEach(t *testing.T) {
 	l := newLeader(t)
-	l.must(submit(coPartitioned(counterSpec("count"), 2), "", "job"))
-	l.must(splits("job", 0, 0))
+	l.Must(coordinator.Submit(coordinator.CoPartitioned(coordinator.CounterSpec("count"), 2), "", "job"))
+	l.Must(coordinator.Splits("job", 0, 0))
 	l.connect("n1", "s1", "i1", "p1")
 	l.pass(time.Second)
 	l.session("")
 	l.connect("n2", "s2", "i2", "p2")
 	l.pass(time.Second)
-	l.status(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
+	l.Status(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
 }
 
 func started(t *testing.T) *leader {
 	t.Helper()
 	l := newLeader(t)
-	l.must(submit(counterSpec("count"), "", "job"))
-	l.must(splits("job", 0))
+	l.Must(coordinator.Submit(coordinator.CounterSpec("count"), "", "job"))
+	l.Must(coordinator.Splits("job", 0))
 	l.connect("n1", "s1", "i1", "p1")
 	l.pass(200 * time.Millisecond)
 	l.session("s1")
@@ -127,7 +139,7 @@ func TestDriver_ClosedStreamIsNoCrash(t *testing.T) {
 		l := started(t)
 		l.streams["n1"], l.stopped = nil, stopped
 		l.pass(1500 * time.Millisecond)
-		e := l.m.Describe("job").Exceptions
+		e := l.M.Describe("job").Exceptions
 		if len(e) != 1 || (e[0].Error.Metadata["stopped"] == "true") != (stopped != nil) {
 			t.Errorf("%s: the exceptions are %v", name, e)
 		}
@@ -154,7 +166,7 @@ func TestDriver_NewLeaderGrantsTheSessionTimeout(t *testing.T) {
 	l := started(t)
 	l.silent["n1"] = true
 	l.pass(10 * time.Second)
-	l.d = NewDriver(DefaultDriverConfig(), l.now)
+	l.d = driver.New(driver.DefaultConfig(), l.now)
 	l.pass(10 * time.Second)
 	l.session("s1")
 	l.pass(6 * time.Second)
@@ -165,11 +177,11 @@ func TestDriver_LossWaitsForASlotAndCostsNoAttempt(t *testing.T) {
 	l := started(t)
 	l.streams["n1"], l.streams["n2"] = nil, nil
 	l.pass(5 * time.Second)
-	l.status(holdfastv1.JobStatus_JOB_STATUS_RESTARTING)
+	l.Status(holdfastv1.JobStatus_JOB_STATUS_RESTARTING)
 	l.connect("n1", "s3", "i3", "p3")
 	l.pass(200 * time.Millisecond)
 	l.session("s3")
-	if a := l.m.byID["job"].Restart.Attempts; a != 0 {
+	if a := l.M.JobRecord("job").Restart.Attempts; a != 0 {
 		t.Fatalf("a loss counted %d against the restart strategy", a)
 	}
 }
@@ -177,11 +189,11 @@ func TestDriver_LossWaitsForASlotAndCostsNoAttempt(t *testing.T) {
 func TestDriver_FailureWaitsForTheBackoff(t *testing.T) {
 	l := started(t)
 	v := l.session("s1")
-	l.must(fail(1, v.Token, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, l.now.UnixMilli()))
+	l.Must(coordinator.Fail(1, v.Token, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, l.now.UnixMilli()))
 	l.pass(900 * time.Millisecond)
 	l.session("")
 	l.pass(400 * time.Millisecond)
-	if v, _ := l.m.Subtask(1); v.SessionID == "" {
+	if v, _ := l.M.Subtask(1); v.SessionID == "" {
 		t.Fatal("the subtask was not restarted after its backoff")
 	}
 }
@@ -192,13 +204,13 @@ func TestDriver_BackoffSurvivesClockJump(t *testing.T) {
 	for _, ahead := range []time.Duration{time.Hour, -time.Hour, 0} {
 		l := started(t)
 		v := l.session("s1")
-		l.must(fail(1, v.Token, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, l.now.Add(ahead).UnixMilli()))
+		l.Must(coordinator.Fail(1, v.Token, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, l.now.Add(ahead).UnixMilli()))
 		l.pass(800 * time.Millisecond)
-		if v, _ := l.m.Subtask(1); v.SessionID != "" {
+		if v, _ := l.M.Subtask(1); v.SessionID != "" {
 			t.Errorf("%s ahead: the subtask was restarted before its backoff of a second was over", ahead)
 		}
 		l.pass(700 * time.Millisecond)
-		if v, _ := l.m.Subtask(1); v.SessionID == "" {
+		if v, _ := l.M.Subtask(1); v.SessionID == "" {
 			t.Errorf("%s ahead: the backoff followed the wall clock", ahead)
 		}
 	}
@@ -206,17 +218,17 @@ func TestDriver_BackoffSurvivesClockJump(t *testing.T) {
 
 func TestDriver_CheckpointsAtTheIntervalAndExpires(t *testing.T) {
 	l := newLeader(t)
-	spec := counterSpec("count")
+	spec := coordinator.CounterSpec("count")
 	spec.Checkpoint.TimeoutMs = 3000
-	l.must(submit(spec, "", "job"))
-	l.must(splits("job", 0))
+	l.Must(coordinator.Submit(spec, "", "job"))
+	l.Must(coordinator.Splits("job", 0))
 	l.connect("n1", "s1", "i1", "p1")
 	l.pass(1300 * time.Millisecond)
 	v := l.session("s1")
 	if v.Pending == nil || v.Pending.ID != 1 {
 		t.Fatalf("pending: %v", v.Pending)
 	}
-	l.must(ready(1, v.Token, 1, 1, 5))
+	l.Must(coordinator.Ready(1, v.Token, 1, 1, 5))
 	l.pass(1100 * time.Millisecond)
 	v = l.session("s1")
 	if v.Pending == nil || v.Pending.ID != 2 || v.Pending.Base != 1 || v.LatestCompleted != 1 {
@@ -231,27 +243,27 @@ func TestDriver_CheckpointsAtTheIntervalAndExpires(t *testing.T) {
 func TestDriver_RestsWhileSuspended(t *testing.T) {
 	l := started(t)
 	v := l.session("s1")
-	l.do(flush(1, v.Token, 1, "too-large"))
+	l.Do(coordinator.Flush(1, v.Token, 1, "too-large"))
 	l.pass(5 * time.Second)
 	l.session("")
-	l.status(holdfastv1.JobStatus_JOB_STATUS_SUSPENDED)
+	l.Status(holdfastv1.JobStatus_JOB_STATUS_SUSPENDED)
 }
 
 // A host that was out of touch comes back with the stream: its loss is taken
 // back, no rollback, and checkpoints go on although nobody else stands by.
 func TestDriver_StreamThatWasThereAllTheTimeGoesOn(t *testing.T) {
 	l := newLeader(t)
-	l.must(submit(counterSpec("count"), "", "job"))
-	l.must(splits("job", 0))
+	l.Must(coordinator.Submit(coordinator.CounterSpec("count"), "", "job"))
+	l.Must(coordinator.Splits("job", 0))
 	l.connect("n1", "s1", "i1", "p1")
 	l.pass(200 * time.Millisecond)
 	token := l.session("s1").Token
 	l.silent["n1"] = true
 	l.pass(20 * time.Second)
-	l.status(holdfastv1.JobStatus_JOB_STATUS_RESTARTING)
+	l.Status(holdfastv1.JobStatus_JOB_STATUS_RESTARTING)
 	l.silent["n1"] = false
 	l.pass(2 * time.Second)
-	l.status(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
+	l.Status(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
 	if v := l.session("s1"); v.Token != token || v.Pending == nil {
 		t.Fatalf("after the host came back: %+v", v)
 	}
@@ -260,17 +272,17 @@ func TestDriver_StreamThatWasThereAllTheTimeGoesOn(t *testing.T) {
 // Times that mean "never" overflow nothing.
 func TestDriver_LongestTimes(t *testing.T) {
 	l := newLeader(t)
-	spec := counterSpec("count")
+	spec := coordinator.CounterSpec("count")
 	spec.Checkpoint.IntervalMs, spec.Checkpoint.TimeoutMs = math.MaxInt64, math.MaxUint64
-	spec.RestartStrategy = fixed(&holdfastv1.FixedDelay{Attempts: 3, DelayMs: math.MaxUint64})
-	l.must(submit(spec, "", "job"))
-	l.must(splits("job", 0))
+	spec.RestartStrategy = coordinator.Fixed(&holdfastv1.FixedDelay{Attempts: 3, DelayMs: math.MaxUint64})
+	l.Must(coordinator.Submit(spec, "", "job"))
+	l.Must(coordinator.Splits("job", 0))
 	l.connect("n1", "s1", "i1", "p1")
 	l.pass(5 * time.Second)
-	if _, counts := l.m.Checkpoints("job"); counts.Triggered != 0 {
+	if _, counts := l.M.Checkpoints("job"); counts.Triggered != 0 {
 		t.Fatalf("%d checkpoints were triggered", counts.Triggered)
 	}
-	l.must(fail(1, l.session("s1").Token, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, l.now.UnixMilli()))
+	l.Must(coordinator.Fail(1, l.session("s1").Token, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, l.now.UnixMilli()))
 	l.pass(5 * time.Second)
 	l.session("")
 }
@@ -278,17 +290,17 @@ func TestDriver_LongestTimes(t *testing.T) {
 // The pause counts from the end of a checkpoint, so a slow one puts the next off.
 func TestDriver_MinPauseFollowsTheEnd(t *testing.T) {
 	l := newLeader(t)
-	spec := counterSpec("count")
+	spec := coordinator.CounterSpec("count")
 	spec.Checkpoint.MinPauseMs = 2000
-	l.must(submit(spec, "", "job"))
-	l.must(splits("job", 0))
+	l.Must(coordinator.Submit(spec, "", "job"))
+	l.Must(coordinator.Splits("job", 0))
 	l.connect("n1", "s1", "i1", "p1")
 	l.pass(3 * time.Second)
 	v := l.session("s1")
 	if v.Pending == nil {
 		t.Fatal("no first checkpoint")
 	}
-	l.must(ready(1, v.Token, 1, v.Pending.ID, 5))
+	l.Must(coordinator.Ready(1, v.Token, 1, v.Pending.ID, 5))
 	l.pass(1900 * time.Millisecond)
 	if v := l.session("s1"); v.Pending != nil {
 		t.Fatal("the next checkpoint began within the pause")
@@ -303,13 +315,13 @@ func TestDriver_MinPauseFollowsTheEnd(t *testing.T) {
 // from the newest completed one.
 func TestDriver_NoPauseAfterAFailedCheckpoint(t *testing.T) {
 	l := newLeader(t)
-	spec := counterSpec("count")
+	spec := coordinator.CounterSpec("count")
 	spec.Checkpoint.MinPauseMs, spec.Checkpoint.TimeoutMs = 60_000, 500
-	l.must(submit(spec, "", "job"))
-	l.must(splits("job", 0))
+	l.Must(coordinator.Submit(spec, "", "job"))
+	l.Must(coordinator.Splits("job", 0))
 	l.connect("n1", "s1", "i1", "p1")
 	l.pass(5 * time.Second)
-	if _, c := l.m.Checkpoints("job"); c.Aborted < 2 {
+	if _, c := l.M.Checkpoints("job"); c.Aborted < 2 {
 		t.Fatalf("counts: %v", c)
 	}
 	v := l.session("s1")
@@ -317,14 +329,14 @@ func TestDriver_NoPauseAfterAFailedCheckpoint(t *testing.T) {
 		l.pass(100 * time.Millisecond)
 		v = l.session("s1")
 	}
-	l.must(ready(1, v.Token, 1, v.Pending.ID, 5))
-	_, before := l.m.Checkpoints("job")
+	l.Must(coordinator.Ready(1, v.Token, 1, v.Pending.ID, 5))
+	_, before := l.M.Checkpoints("job")
 	l.pass(59 * time.Second)
-	if _, c := l.m.Checkpoints("job"); c.Triggered != before.Triggered {
+	if _, c := l.M.Checkpoints("job"); c.Triggered != before.Triggered {
 		t.Fatalf("the next checkpoint began within the pause: %v", c)
 	}
 	l.pass(3 * time.Second)
-	if _, c := l.m.Checkpoints("job"); c.Triggered == before.Triggered {
+	if _, c := l.M.Checkpoints("job"); c.Triggered == before.Triggered {
 		t.Fatal("no checkpoint after the pause")
 	}
 }
@@ -333,17 +345,17 @@ func TestDriver_NoPauseAfterAFailedCheckpoint(t *testing.T) {
 // pause like any other; a person's checkpoint waits for none.
 func TestDriver_PauseAfterACheckpointNobodySawPending(t *testing.T) {
 	l := newLeader(t)
-	spec := counterSpec("count")
+	spec := coordinator.CounterSpec("count")
 	spec.Checkpoint.MinPauseMs = 60_000
-	l.must(submit(spec, "", "job"))
-	l.must(splits("job", 0))
+	l.Must(coordinator.Submit(spec, "", "job"))
+	l.Must(coordinator.Splits("job", 0))
 	l.connect("n1", "s1", "i1", "p1")
 	l.pass(500 * time.Millisecond)
 	tok := l.session("s1").Token
-	l.must(ready(1, tok, 1, l.must(begin("job")).CheckpointId, 5))
-	l.must(ready(1, tok, 2, l.must(begin("job")).CheckpointId, 6))
+	l.Must(coordinator.Ready(1, tok, 1, l.Must(coordinator.Begin("job")).CheckpointId, 5))
+	l.Must(coordinator.Ready(1, tok, 2, l.Must(coordinator.Begin("job")).CheckpointId, 6))
 	l.pass(10 * time.Second)
-	if _, c := l.m.Checkpoints("job"); c.Triggered != 2 {
+	if _, c := l.M.Checkpoints("job"); c.Triggered != 2 {
 		t.Fatalf("counts: %v", c)
 	}
 }
@@ -354,9 +366,9 @@ func TestDriver_PauseAfterACheckpointNobodySawPending(t *testing.T) {
 func TestDriver_AttemptThatWasGivenUpIsNotTakenBack(t *testing.T) {
 	for _, missed := range []bool{false, true} {
 		l := newLeader(t)
-		l.hosts()
-		l.must(submit(onDisk(counterSpec("count")), "", "job"))
-		l.must(splits("job", 0))
+		l.Hosts()
+		l.Must(coordinator.Submit(coordinator.OnDisk(coordinator.CounterSpec("count")), "", "job"))
+		l.Must(coordinator.Splits("job", 0))
 		l.incarnations = map[string]string{"node": "inc", "other": "inc2"}
 		l.connect("node", "s1", "i1", "p1")
 		l.pass(200 * time.Millisecond)
@@ -364,15 +376,15 @@ func TestDriver_AttemptThatWasGivenUpIsNotTakenBack(t *testing.T) {
 		if missed {
 			l.silent["node"] = true
 			l.pass(20 * time.Second)
-			l.status(holdfastv1.JobStatus_JOB_STATUS_RESTARTING)
+			l.Status(holdfastv1.JobStatus_JOB_STATUS_RESTARTING)
 		} else {
 			l.connect("other", "s2", "i1", "p1")
 			l.pass(300 * time.Millisecond)
 			l.session("s1") // a second stream alone says nothing: the report of it may be old
 		}
-		gone := lose(1, v.Token)
+		gone := coordinator.Lose(1, v.Token)
 		gone.GetLoseSubtask().GivenUp = true
-		l.must(gone)
+		l.Must(gone)
 		if missed {
 			l.connect("other", "s2", "i1", "p1")
 			l.silent["node"] = false

@@ -1,10 +1,12 @@
-package coordinator
+package coordinator_test
 
 import (
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/driver"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -22,31 +24,31 @@ type slowJob struct {
 func newSlowJob(t *testing.T, version uint32) *slowJob {
 	t.Helper()
 	l := &slowJob{leader: newLeader(t)}
-	l.m.clusterVersion = version
-	l.hosts()
+	l.SetVersion(version)
+	l.Hosts()
 	l.incarnations = map[string]string{"node": "inc", "other": "inc2"}
-	spec := onDisk(coPartitioned(counterSpec("count"), 2))
+	spec := coordinator.OnDisk(coordinator.CoPartitioned(coordinator.CounterSpec("count"), 2))
 	spec.Checkpoint.TolerableFailedCheckpoints = 0
-	l.must(submit(spec, "", "job"))
-	l.must(splits("job", 0, 0))
+	l.Must(coordinator.Submit(spec, "", "job"))
+	l.Must(coordinator.Splits("job", 0, 0))
 	l.connect("node", "a", "ia", "pa")
 	l.connect("other", "b", "ib", "pb")
 	l.pass(2 * time.Second)
-	if got := l.m.byID["job"].Spec.Checkpoint.TimeoutMs; got != uint64(defaultTimeout.Milliseconds()) {
+	if got := l.M.JobRecord("job").Spec.Checkpoint.TimeoutMs; got != uint64(defaultTimeout.Milliseconds()) {
 		t.Fatalf("the default timeout is %d ms", got)
 	}
-	l.outcome(1, holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_PENDING)
+	l.Outcome(1, holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_PENDING)
 	return l
 }
 
-func (l *slowJob) subtask(id uint64) subtaskState { return l.m.bySubtask[id].st }
+func (l *slowJob) subtask(id uint64) *internalv1.Subtask { return l.M.SubtaskRecord(id).Subtask }
 
 // work lets time pass while the hosts of some subtasks report progress of the upload for a checkpoint, or of the
 // restore if that is 0. The leader changes halfway.
 func (l *slowJob) work(d time.Duration, checkpoint uint64, subtasks ...uint64) {
 	for i := range int(d / time.Minute) {
 		if i > 0 && i == int(d/time.Minute)/2 {
-			l.d = NewDriver(DefaultDriverConfig(), l.now)
+			l.d = driver.New(driver.DefaultConfig(), l.now)
 		}
 		l.steps++
 		for _, id := range subtasks {
@@ -59,20 +61,20 @@ func (l *slowJob) work(d time.Duration, checkpoint uint64, subtasks ...uint64) {
 }
 
 func (l *slowJob) ack(checkpoint uint64, subtasks ...uint64) {
-	l.t.Helper()
+	l.T.Helper()
 	for _, id := range subtasks {
-		l.must(ackOnHost(hostAck(id, l.subtask(id).FencingToken, checkpoint, 0)))
+		l.Must(coordinator.AckOnHost(coordinator.HostAck(id, l.subtask(id).FencingToken, checkpoint, 0)))
 	}
 }
 
 // restart completes the first checkpoint and fails the first subtask. It returns the token of the next attempt.
 func (l *slowJob) restart() uint64 {
-	l.t.Helper()
+	l.T.Helper()
 	l.ack(1, 1, 2)
-	l.must(fail(1, l.subtask(1).FencingToken, holdfastv1.ErrorReason_ERROR_REASON_INTERNAL, l.log.now))
+	l.Must(coordinator.Fail(1, l.subtask(1).FencingToken, holdfastv1.ErrorReason_ERROR_REASON_INTERNAL, l.Log.Now))
 	l.pass(5 * time.Second)
 	if st := l.subtask(1); st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING || st.RestoredCheckpoint != 1 {
-		l.t.Fatalf("the subtask was not assigned again: %v", st)
+		l.T.Fatalf("the subtask was not assigned again: %v", st)
 	}
 	return l.subtask(1).FencingToken
 }
@@ -86,16 +88,16 @@ func TestLongUpload_CompletesAcrossLeaders(t *testing.T) {
 	l.ack(1, 2)
 	l.work(3*defaultTimeout, 1, 1)
 	l.ack(1, 1)
-	l.outcome(1, holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED)
+	l.Outcome(1, holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED)
 }
 
 func TestLongUpload_ExpiresWithoutProgress(t *testing.T) {
 	l := newSlowJob(t, 8)
 	l.work(2*defaultTimeout, 1, 1, 2)
 	l.pass(defaultTimeout - 2*time.Minute)
-	l.outcome(1, holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_PENDING)
+	l.Outcome(1, holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_PENDING)
 	l.pass(2 * time.Minute)
-	l.outcome(1, holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_ABORTED)
+	l.Outcome(1, holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_ABORTED)
 }
 
 func TestLongUpload_DoesNotHideASubtaskThatHangs(t *testing.T) {
@@ -103,7 +105,7 @@ func TestLongUpload_DoesNotHideASubtaskThatHangs(t *testing.T) {
 	for range 10 { // under one leader
 		l.work(time.Minute, 1, 1)
 	}
-	l.outcome(1, holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_ABORTED)
+	l.Outcome(1, holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_ABORTED)
 }
 
 func TestLongRestore_CompletesAcrossLeaders(t *testing.T) {
@@ -111,21 +113,21 @@ func TestLongRestore_CompletesAcrossLeaders(t *testing.T) {
 	old := l.subtask(1).FencingToken
 	token := l.restart()
 	l.work(3*defaultTimeout, 0, 1)
-	l.refused(stateIsOpen(1, old), holdfastv1.ErrorReason_ERROR_REASON_FENCED)
-	l.refused(begin("job"), holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE)
-	if j := l.m.byID["job"]; l.subtask(1).FencingToken != token || j.Counts.Triggered != 1 {
+	l.Refused(stateIsOpen(1, old), holdfastv1.ErrorReason_ERROR_REASON_FENCED)
+	l.Refused(coordinator.Begin("job"), holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE)
+	if j := l.M.JobRecord("job"); l.subtask(1).FencingToken != token || j.Counts.Triggered != 1 {
 		t.Fatalf("the restore was disturbed: token %d, want %d; %d checkpoints were begun", l.subtask(1).FencingToken, token, j.Counts.Triggered)
 	}
-	d := l.m.Describe("job")
-	l.d.DescribeFlow(l.now, l.m, d)
+	d := l.M.Describe("job")
+	l.d.DescribeFlow(l.now, l.M, d)
 	if got := d.Subtasks[0].Transfer.GetBytes(); got != l.steps || d.Subtasks[1].Transfer != nil {
 		t.Errorf("the description has %v and %v, want %d bytes and nothing", d.Subtasks[0].Transfer, d.Subtasks[1].Transfer, l.steps)
 	}
-	l.must(stateIsOpen(1, token))
-	l.status(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
+	l.Must(stateIsOpen(1, token))
+	l.Status(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
 	l.pass(2 * time.Second)
 	l.ack(2, 1, 2)
-	l.outcome(2, holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED)
+	l.Outcome(2, holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED)
 }
 
 // Checkpoints that continue without a subtask that has no process wait for one that restores.
@@ -134,12 +136,12 @@ func TestLongRestore_HoldsCheckpointsWithStandIns(t *testing.T) {
 	token := l.restart()
 	l.streams[l.subtask(2).NodeId] = nil
 	l.work(2*time.Minute, 0, 1)
-	if n := l.m.byID["job"].Counts.Triggered; n != 1 {
+	if n := l.M.JobRecord("job").Counts.Triggered; n != 1 {
 		t.Fatalf("%d checkpoints were begun, want only the first", n)
 	}
-	l.must(stateIsOpen(1, token))
+	l.Must(stateIsOpen(1, token))
 	l.pass(20 * time.Second)
-	l.outcome(2, holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_PENDING)
+	l.Outcome(2, holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_PENDING)
 }
 
 func TestLongRestore_EndsWithoutProgress(t *testing.T) {
@@ -151,7 +153,7 @@ func TestLongRestore_EndsWithoutProgress(t *testing.T) {
 		t.Fatal("the attempt was ended before the timeout")
 	}
 	l.pass(2 * time.Minute)
-	failures := l.m.byID["job"].Exceptions
+	failures := l.M.JobRecord("job").Exceptions
 	if last := failures[len(failures)-1]; l.subtask(1).FencingToken == token || !strings.Contains(last.Error.Message, "has made no progress for 10m0s") {
 		t.Fatalf("the attempt was not ended; the last failure is %v", last)
 	}
@@ -161,5 +163,5 @@ func TestLongRestore_EndsWithoutProgress(t *testing.T) {
 func TestLongRestore_NotBelowVersion8(t *testing.T) {
 	l := newSlowJob(t, 7)
 	l.restart()
-	l.status(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
+	l.Status(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
 }

@@ -14,21 +14,21 @@ import (
 // A flush that names the key "too-large" is refused.
 type fakeState struct {
 	live     map[uint64]map[string]int
-	versions map[uint64]map[uint64]map[string]int
+	Versions map[uint64]map[uint64]map[string]int
 }
 
 func newFakeState() *fakeState {
-	return &fakeState{live: map[uint64]map[string]int{}, versions: map[uint64]map[uint64]map[string]int{}}
+	return &fakeState{live: map[uint64]map[string]int{}, Versions: map[uint64]map[uint64]map[string]int{}}
 }
 
 func (f *fakeState) Create(id uint64, _ Space) {
 	f.live[id] = map[string]int{}
-	f.versions[id] = map[uint64]map[string]int{}
+	f.Versions[id] = map[uint64]map[string]int{}
 }
 
 func (f *fakeState) Drop(id uint64) {
 	delete(f.live, id)
-	delete(f.versions, id)
+	delete(f.Versions, id)
 }
 
 func (f *fakeState) Apply(id uint64, sections []*holdfastv1.FlushSection, _ int64, _ bool) *holdfastv1.Error {
@@ -48,20 +48,20 @@ func (f *fakeState) Load(id uint64, sections []*holdfastv1.FlushSection) *holdfa
 }
 
 func (f *fakeState) Freeze(id, version uint64) {
-	if _, ok := f.versions[id][version]; ok {
+	if _, ok := f.Versions[id][version]; ok {
 		panic(fmt.Sprintf("version %d of subtask %d is frozen twice", version, id))
 	}
-	f.versions[id][version] = maps.Clone(f.live[id])
+	f.Versions[id][version] = maps.Clone(f.live[id])
 }
 
-func (f *fakeState) DropVersion(id, version uint64) { delete(f.versions[id], version) }
+func (f *fakeState) DropVersion(id, version uint64) { delete(f.Versions[id], version) }
 
 func (f *fakeState) Restore(id, version uint64) bool {
 	if version == 0 {
 		f.live[id] = map[string]int{}
 		return true
 	}
-	v, ok := f.versions[id][version]
+	v, ok := f.Versions[id][version]
 	if ok {
 		f.live[id] = maps.Clone(v)
 	}
@@ -70,56 +70,59 @@ func (f *fakeState) Restore(id, version uint64) bool {
 
 func (f *fakeState) Bytes(id uint64) uint64 { return uint64(len(f.live[id])) }
 
-// log feeds a machine with commands at rising indexes.
-type log struct {
-	t     testing.TB
-	m     *Machine
-	keyed *fakeState
+// Log feeds a machine with commands at rising indexes.
+type Log struct {
+	T     testing.TB
+	M     *Machine
+	Keyed *fakeState
 	index uint64
-	now   int64
+	Now   int64
 }
 
-func newLog(t testing.TB) *log {
+func NewLog(t testing.TB) *Log {
 	t.Helper()
 	k := newFakeState()
 	m := NewMachine(k)
 	m.clusterVersion = 5
-	return &log{t: t, m: m, keyed: k, index: 10, now: 1_000_000}
+	return &Log{T: t, M: m, Keyed: k, index: 10, Now: 1_000_000}
 }
 
-// do applies a command and returns its result.
-func (l *log) do(c *internalv1.Command) *internalv1.CommandResult {
-	l.t.Helper()
+// SetVersion sets the cluster version without a command.
+func (l *Log) SetVersion(version uint32) { l.M.clusterVersion = version }
+
+// Do applies a command and returns its result.
+func (l *Log) Do(c *internalv1.Command) *internalv1.CommandResult {
+	l.T.Helper()
 	l.index++
-	l.now += 10
-	r, err := l.m.Apply(l.index, c)
+	l.Now += 10
+	r, err := l.M.Apply(l.index, c)
 	if err != nil {
-		l.t.Fatalf("index %d: %v", l.index, err)
+		l.T.Fatalf("index %d: %v", l.index, err)
 	}
 	return r
 }
 
-// must is do for a command that has to be taken.
-func (l *log) must(c *internalv1.Command) *internalv1.CommandResult {
-	l.t.Helper()
-	r := l.do(c)
+// Must is do for a command that has to be taken.
+func (l *Log) Must(c *internalv1.Command) *internalv1.CommandResult {
+	l.T.Helper()
+	r := l.Do(c)
 	if r.Error != nil {
-		l.t.Fatalf("index %d: %v was refused: %v", l.index, c, r.Error)
+		l.T.Fatalf("index %d: %v was refused: %v", l.index, c, r.Error)
 	}
 	return r
 }
 
-// refused is do for a command that must be refused with a reason.
-func (l *log) refused(c *internalv1.Command, want holdfastv1.ErrorReason) *internalv1.CommandResult {
-	l.t.Helper()
-	r := l.do(c)
+// Refused is do for a command that must be refused with a reason.
+func (l *Log) Refused(c *internalv1.Command, want holdfastv1.ErrorReason) *internalv1.CommandResult {
+	l.T.Helper()
+	r := l.Do(c)
 	if got := r.GetError().GetReason(); got != want {
-		l.t.Fatalf("index %d: %v gave %v (%s), want %v", l.index, c, got, r.GetError().GetMessage(), want)
+		l.T.Fatalf("index %d: %v gave %v (%s), want %v", l.index, c, got, r.GetError().GetMessage(), want)
 	}
 	return r
 }
 
-func counterSpec(name string) *holdfastv1.JobSpec {
+func CounterSpec(name string) *holdfastv1.JobSpec {
 	return &holdfastv1.JobSpec{
 		Name:       name,
 		Checkpoint: &holdfastv1.CheckpointConfig{IntervalMs: 1000, TolerableFailedCheckpoints: 1000},
@@ -132,13 +135,13 @@ func counterSpec(name string) *holdfastv1.JobSpec {
 	}
 }
 
-func withoutCheckpoints(s *holdfastv1.JobSpec) *holdfastv1.JobSpec {
+func WithoutCheckpoints(s *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 	s.Checkpoint = nil
 	return s
 }
 
-// coPartitioned widens a counter job to several subtasks by source partition.
-func coPartitioned(s *holdfastv1.JobSpec, parallelism uint32) *holdfastv1.JobSpec {
+// CoPartitioned widens a counter job to several subtasks by source partition.
+func CoPartitioned(s *holdfastv1.JobSpec, parallelism uint32) *holdfastv1.JobSpec {
 	for _, o := range s.Operators {
 		o.Parallelism = parallelism
 		for _, in := range o.Inputs {
@@ -148,8 +151,8 @@ func coPartitioned(s *holdfastv1.JobSpec, parallelism uint32) *holdfastv1.JobSpe
 	return s
 }
 
-// submit is what a node proposes that has taken a specification.
-func submit(spec *holdfastv1.JobSpec, submission, id string) *internalv1.Command {
+// Submit is what a node proposes that has taken a specification.
+func Submit(spec *holdfastv1.JobSpec, submission, id string) *internalv1.Command {
 	c := &internalv1.SubmitJob{Spec: spec, SubmissionId: submission, JobId: id, TimeMs: 1}
 	if normalized, refused := specv1.Normalize(spec); refused == "" {
 		c.Spec, c.SpecVersion = normalized, 5
@@ -157,8 +160,8 @@ func submit(spec *holdfastv1.JobSpec, submission, id string) *internalv1.Command
 	return &internalv1.Command{Command: &internalv1.Command_SubmitJob{SubmitJob: c}}
 }
 
-// cancel ends a job and all that it has.
-func cancel(job string) *internalv1.Command {
+// Cancel ends a job and all that it has.
+func Cancel(job string) *internalv1.Command {
 	return &internalv1.Command{Command: &internalv1.Command_CancelJob{CancelJob: &internalv1.CancelJob{JobId: job, Purge: true}}}
 }
 
@@ -171,7 +174,7 @@ func dropState(job string) *internalv1.Command {
 	return &internalv1.Command{Command: &internalv1.Command_DropKeptState{DropKeptState: &internalv1.DropKeptState{JobId: job}}}
 }
 
-func splits(job string, offsets ...int64) *internalv1.Command {
+func Splits(job string, offsets ...int64) *internalv1.Command {
 	r := &internalv1.RecordSplits{JobId: job, OperatorUid: "source"}
 	for i := range offsets {
 		r.Splits = append(r.Splits, &holdfastv1.Split{Topic: "in", Partition: uint32(i), StartOffset: &offsets[i]})
@@ -179,35 +182,35 @@ func splits(job string, offsets ...int64) *internalv1.Command {
 	return &internalv1.Command{Command: &internalv1.Command_RecordSplits{RecordSplits: r}}
 }
 
-func assign(job string, targets ...*internalv1.AssignTarget) *internalv1.Command {
+func Assign(job string, targets ...*internalv1.AssignTarget) *internalv1.Command {
 	return &internalv1.Command{Command: &internalv1.Command_Assign{Assign: &internalv1.Assign{JobId: job, Targets: targets}}}
 }
 
-func target(subtask, token uint64, session string) *internalv1.AssignTarget {
+func Target(subtask, token uint64, session string) *internalv1.AssignTarget {
 	return &internalv1.AssignTarget{SubtaskId: subtask, ExpectedToken: token, NodeId: "node", SessionId: session, InstanceId: "i-" + session, ProcessId: "p-" + session}
 }
 
-func flush(subtask, token, seq uint64, key string) *internalv1.Command {
+func Flush(subtask, token, seq uint64, key string) *internalv1.Command {
 	return &internalv1.Command{Command: &internalv1.Command_Flush{Flush: &internalv1.Flush{
 		SubtaskId: subtask, FencingToken: token, Seq: seq, Sections: []*holdfastv1.FlushSection{{StateId: 1, Keys: []byte(key)}}}}}
 }
 
-func ready(subtask, token, seq, checkpoint uint64, next int64) *internalv1.Command {
+func Ready(subtask, token, seq, checkpoint uint64, next int64) *internalv1.Command {
 	return &internalv1.Command{Command: &internalv1.Command_Ready{Ready: &internalv1.Ready{
 		SubtaskId: subtask, FencingToken: token, Seq: seq, CheckpointId: checkpoint,
 		Positions: []*holdfastv1.Position{{Topic: "in", NextOffset: next}}}}}
 }
 
-func finish(subtask, token, seq uint64, next int64) *internalv1.Command {
+func Finish(subtask, token, seq uint64, next int64) *internalv1.Command {
 	return &internalv1.Command{Command: &internalv1.Command_Finish{Finish: &internalv1.Finish{
 		SubtaskId: subtask, FencingToken: token, Seq: seq, Positions: []*holdfastv1.Position{{Topic: "in", NextOffset: next}}}}}
 }
 
-func begin(job string) *internalv1.Command {
+func Begin(job string) *internalv1.Command {
 	return &internalv1.Command{Command: &internalv1.Command_BeginCheckpoint{BeginCheckpoint: &internalv1.BeginCheckpoint{JobId: job}}}
 }
 
-func abort(job string, id uint64) *internalv1.Command {
+func Abort(job string, id uint64) *internalv1.Command {
 	return &internalv1.Command{Command: &internalv1.Command_AbortCheckpoint{AbortCheckpoint: &internalv1.AbortCheckpoint{JobId: job, CheckpointId: id}}}
 }
 
@@ -216,31 +219,33 @@ func resume(subtask, attempt, token uint64, instance, session string) *internalv
 		SubtaskId: subtask, Attempt: attempt, ExpectedToken: token, InstanceId: instance, NodeId: "other", SessionId: session}}}
 }
 
-func fail(subtask, token uint64, reason holdfastv1.ErrorReason, at int64) *internalv1.Command {
+func Fail(subtask, token uint64, reason holdfastv1.ErrorReason, at int64) *internalv1.Command {
 	return &internalv1.Command{Command: &internalv1.Command_FailSubtask{FailSubtask: &internalv1.FailSubtask{
 		SubtaskId: subtask, FencingToken: token, FailureClass: holdfastv1.FailureClass_FAILURE_CLASS_USER, TimeMs: at,
 		Error: Failure(reason, "boom", "topic", "in", "partition", "0", "offset", "5", "first_offset", "9")}}}
 }
 
 // running brings up a counter job on one subtask and returns its token.
-func (l *log) running(spec *holdfastv1.JobSpec) (subtask, token uint64) {
-	l.t.Helper()
-	l.must(submit(spec, "s1", "job"))
-	l.must(splits("job", 100))
-	r := l.must(assign("job", target(1, 0, "a")))
+func (l *Log) running(spec *holdfastv1.JobSpec) (subtask, token uint64) {
+	l.T.Helper()
+	l.Must(Submit(spec, "s1", "job"))
+	l.Must(Splits("job", 100))
+	r := l.Must(Assign("job", Target(1, 0, "a")))
 	return 1, r.FencingToken
 }
 
-func (l *log) count(subtask uint64, key string, want int) {
-	l.t.Helper()
-	if got := l.keyed.live[subtask][key]; got != want {
-		l.t.Fatalf("index %d: key %q of subtask %d is %d, want %d", l.index, key, subtask, got, want)
+func (l *Log) count(subtask uint64, key string, want int) {
+	l.T.Helper()
+	if got := l.Keyed.live[subtask][key]; got != want {
+		l.T.Fatalf("index %d: key %q of subtask %d is %d, want %d", l.index, key, subtask, got, want)
 	}
 }
 
-func (l *log) status(want holdfastv1.JobStatus) {
-	l.t.Helper()
-	if got, _, _ := l.m.JobStatusOf("job"); got != want {
-		l.t.Fatalf("index %d: the job is %v, want %v", l.index, got, want)
+func (l *Log) Status(want holdfastv1.JobStatus) {
+	l.T.Helper()
+	if got, _, _ := l.M.JobStatusOf("job"); got != want {
+		l.T.Fatalf("index %d: the job is %v, want %v", l.index, got, want)
 	}
 }
+
+func (l *Log) Named(name string) jobState { return l.M.byName[name] }

@@ -18,8 +18,8 @@ const maxFuzzSubtasks = 64
 // to itself, makes a job, and the same submission joins that job.
 func FuzzSubmit(f *testing.F) {
 	for _, s := range []*holdfastv1.JobSpec{
-		counterSpec("count"), withoutCheckpoints(counterSpec("a b")), coPartitioned(counterSpec("wide"), 3), {},
-		onDisk(counterSpec("host")), withoutCheckpoints(onDisk(counterSpec("home"))),
+		CounterSpec("count"), WithoutCheckpoints(CounterSpec("a b")), CoPartitioned(CounterSpec("wide"), 3), {},
+		OnDisk(CounterSpec("host")), WithoutCheckpoints(OnDisk(CounterSpec("home"))),
 		{Name: "x", RestartStrategy: &holdfastv1.RestartStrategy{Strategy: &holdfastv1.RestartStrategy_FailureRate{FailureRate: &holdfastv1.FailureRate{}}}},
 	} {
 		b, err := proto.Marshal(s)
@@ -61,10 +61,10 @@ func live(t *testing.T, in, out *holdfastv1.JobSpec, partitions uint32) {
 	if subtasks > maxFuzzSubtasks {
 		return
 	}
-	l := newLog(t)
-	l.node("node", "", out.StateBackend.Name)
-	l.must(submit(in, "s", "job"))
-	if r := l.must(submit(out, "s", "other")); !r.Joined || r.JobId != "job" {
+	l := NewLog(t)
+	l.Node("node", "", out.StateBackend.Name)
+	l.Must(Submit(in, "s", "job"))
+	if r := l.Must(Submit(out, "s", "other")); !r.Joined || r.JobId != "job" {
 		t.Fatalf("the same job again gave %v", r)
 	}
 	for _, o := range out.Operators {
@@ -75,19 +75,19 @@ func live(t *testing.T, in, out *holdfastv1.JobSpec, partitions uint32) {
 		for p := range partitions {
 			r.Splits = append(r.Splits, &holdfastv1.Split{Topic: "t", Partition: p, StartOffset: proto.Int64(0)})
 		}
-		if l.do(&internalv1.Command{Command: &internalv1.Command_RecordSplits{RecordSplits: r}}).Error != nil {
+		if l.Do(&internalv1.Command{Command: &internalv1.Command_RecordSplits{RecordSplits: r}}).Error != nil {
 			return // such splits end the job
 		}
 	}
 	for s := uint64(1); s <= uint64(subtasks); s++ {
-		l.must(assign("job", target(s, 0, fmt.Sprint("s", s))))
-		if a := l.m.AssignFrame(s); a == nil || a.SubtaskIndex >= a.Parallelism {
+		l.Must(Assign("job", Target(s, 0, fmt.Sprint("s", s))))
+		if a := l.M.AssignFrame(s); a == nil || a.SubtaskIndex >= a.Parallelism {
 			t.Fatalf("subtask %d is assigned as %v", s, a)
 		}
 	}
-	l.status(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
-	l.m.Describe("job")
-	if _, err := RestoreMachine(l.keyed, l.m.Records()); err != nil {
+	l.Status(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
+	l.M.Describe("job")
+	if _, err := RestoreMachine(l.Keyed, l.M.Records()); err != nil {
 		t.Fatal(err)
 	}
 }

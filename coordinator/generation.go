@@ -17,16 +17,16 @@ import (
 // MaxGenerations is how many earlier generations of a job that is alive are remembered.
 const MaxGenerations = 10
 
-// numberOf is the generation that a job is. Those of cluster versions below 4 have no number.
-func numberOf(j jobState) uint32 { return max(j.GetGeneration(), 1) }
+// GenerationOf is the generation that a job is. Those of cluster versions below 4 have no number.
+func GenerationOf(j jobState) uint32 { return max(j.GetGeneration(), 1) }
 
-// waits tells whether a job is a candidate that may still take over.
-func waits(j jobState) bool { return j.Candidate && !ended(j.Status) }
+// IsWaitingCandidate tells whether a job is a candidate that may still take over.
+func IsWaitingCandidate(j jobState) bool { return j.Candidate && !Ended(j.Status) }
 
-// candidateOf finds the candidate that is to take over from a job, nil if there is none.
-func (m *Machine) candidateOf(j jobState) jobState {
+// CandidateOf finds the candidate that is to take over from a job, nil if there is none.
+func (m *Machine) CandidateOf(j jobState) jobState {
 	for _, x := range m.jobs {
-		if x.ReplacesJobId == j.JobId && waits(x) {
+		if x.ReplacesJobId == j.JobId && IsWaitingCandidate(x) {
 			return x
 		}
 	}
@@ -59,7 +59,7 @@ func (m *Machine) sameVersion(j jobState, spec *holdfastv1.JobSpec, release stri
 // judgeVersion answers a submission for a name whose job is alive: it joins that, or the candidate, or is refused. nil: it
 // is a new version.
 func (m *Machine) judgeVersion(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, cur jobState) *internalv1.CommandResult {
-	next := m.candidateOf(cur)
+	next := m.CandidateOf(cur)
 	if j := m.joinedBy(c, spec, cur, next); j != nil {
 		if j.Release == "" {
 			j.Release = c.Release // else no later release could be told from it
@@ -76,7 +76,7 @@ func (m *Machine) judgeVersion(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec
 			unfit = nil // this program never had that state, and the generation that has it keeps it
 		}
 	}
-	switch number := numberOf(cur); {
+	switch number := GenerationOf(cur); {
 	case c.ReplacesGeneration != 0 && c.ReplacesGeneration != number:
 		return refusal(locked(cur, fmt.Sprintf("generation %d of job %q was to be replaced, and generation %d works", c.ReplacesGeneration, spec.Name, number)))
 	case cur.Locked && c.ReplacesGeneration == 0:
@@ -97,9 +97,9 @@ func (m *Machine) follow(j, last jobState) {
 	switch {
 	case last == nil:
 	case m.sameVersion(last, j.Spec, j.Release, false):
-		j.Generation, j.ReplacesJobId = numberOf(last), last.ReplacesJobId
+		j.Generation, j.ReplacesJobId = GenerationOf(last), last.ReplacesJobId
 	default:
-		j.Generation, j.ReplacesJobId = numberOf(last)+1, last.JobId
+		j.Generation, j.ReplacesJobId = GenerationOf(last)+1, last.JobId
 	}
 }
 
@@ -113,7 +113,7 @@ func (m *Machine) stoodBy(c *internalv1.SubmitJob, last jobState) bool {
 }
 
 func locked(j jobState, why string) *holdfastv1.Error {
-	return Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_LOCKED, why, "job_id", j.JobId, "generation", fmt.Sprint(numberOf(j)))
+	return Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_LOCKED, why, "job_id", j.JobId, "generation", fmt.Sprint(GenerationOf(j)))
 }
 
 // rankOf is the number of the newest generation of a version that did not just stand in for a newer one. The job belongs to
@@ -122,7 +122,7 @@ func (m *Machine) rankOf(cur, of jobState) uint32 {
 	rank := uint32(0)
 	for _, x := range m.generationsOf(cur) {
 		if !x.StandsIn && m.sameVersion(x, of.Spec, of.Release, true) {
-			rank = max(rank, numberOf(x))
+			rank = max(rank, GenerationOf(x))
 		}
 	}
 	return rank
@@ -151,13 +151,13 @@ func (m *Machine) standBy(c *internalv1.SubmitJob, was, cur, next jobState) *int
 	case c.Unfit.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE:
 		why = c.Unfit.Message
 	case gone != "" && !c.Fresh:
-		why = fmt.Sprintf("generation %d of job %q has given up the state %s, and this version would begin without it", numberOf(cur), cur.Spec.Name, gone)
+		why = fmt.Sprintf("generation %d of job %q has given up the state %s, and this version would begin without it", GenerationOf(cur), cur.Spec.Name, gone)
 	default:
 		return nil
 	}
 	e := superseded(cur, was)
 	e.Message = fmt.Sprintf("%s. Generation %d has no process, and this version of the program stands by: `holdfast rollback %s --to %d --from-take-over` lets it continue from the state of then",
-		why, numberOf(cur), cur.Spec.Name, numberOf(was))
+		why, GenerationOf(cur), cur.Spec.Name, GenerationOf(was))
 	return refusal(e)
 }
 
@@ -191,7 +191,7 @@ func givenUp(was, cur jobState) string {
 func (m *Machine) earlierVersion(cur jobState, spec *holdfastv1.JobSpec, release string) (was jobState) {
 	for _, exact := range []bool{true, false} {
 		for _, j := range m.generationsOf(cur) {
-			if ended(j.Status) && m.sameVersion(j, spec, release, exact) {
+			if Ended(j.Status) && m.sameVersion(j, spec, release, exact) {
 				was = j
 			}
 		}
@@ -206,34 +206,34 @@ func (m *Machine) earlierVersion(cur jobState, spec *holdfastv1.JobSpec, release
 // not count as ready, or a deployment would go on and end the processes that can do the work.
 func superseded(by, was jobState) *holdfastv1.Error {
 	name := by.Spec.Name
-	kv := []string{"job_id", by.JobId, "generation", fmt.Sprint(numberOf(by))}
+	kv := []string{"job_id", by.JobId, "generation", fmt.Sprint(GenerationOf(by))}
 	if by.Release != "" {
 		kv = append(kv, "release", by.Release)
 	}
 	if gaveWay(was) {
 		kv = append(kv, "trial", "failed")
 	}
-	if numberOf(by) == numberOf(was) {
+	if GenerationOf(by) == GenerationOf(was) {
 		return notApplied(holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED, fmt.Sprintf("job %q has another parallelism, and its processes join it again", name), kv...)
 	}
 	return notApplied(holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED,
 		fmt.Sprintf("generation %d of job %q has replaced this version of the program, which stands by; it continues when the processes of that one are gone for a minute, or at once with `holdfast rollback %s --to %d`",
-			numberOf(by), name, name, numberOf(was)), kv...)
+			GenerationOf(by), name, name, GenerationOf(was)), kv...)
 }
 
 // makeCandidate lets a new job wait for its turn after the one that works. A candidate that waited already makes room.
 func (m *Machine) makeCandidate(index uint64, j, cur jobState, timeMs int64) {
-	number := numberOf(cur)
+	number := GenerationOf(cur)
 	for _, x := range m.generationsOf(cur) {
-		number = max(number, numberOf(x))
+		number = max(number, GenerationOf(x))
 	}
 	if j.Rescales {
-		number = numberOf(cur) - 1
+		number = GenerationOf(cur) - 1
 	}
 	j.Generation, j.ReplacesJobId, j.Candidate = number+1, cur.JobId, true
 	j.Owner = cmp.Or(cur.Owner, j.Owner)
-	if before := m.candidateOf(cur); before != nil {
-		if before.Rescales && !j.Rescales && isCut(cur.Pending) { // which may have what is in flight, and that is not for another version
+	if before := m.CandidateOf(cur); before != nil {
+		if before.Rescales && !j.Rescales && IsCut(cur.Pending) { // which may have what is in flight, and that is not for another version
 			m.abortPending(cur, superseded(j, before), timeMs)
 		}
 		m.endJob(index, before, holdfastv1.JobStatus_JOB_STATUS_CANCELED, superseded(j, before), timeMs)
@@ -242,7 +242,7 @@ func (m *Machine) makeCandidate(index uint64, j, cur jobState, timeMs int64) {
 
 func (m *Machine) applyGiveUpCandidate(index uint64, c *internalv1.GiveUpCandidate) *internalv1.CommandResult {
 	j := m.byID[c.JobId]
-	if j == nil || !waits(j) {
+	if j == nil || !IsWaitingCandidate(j) {
 		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_FENCED, "no such candidate waits"))
 	}
 	m.endJob(index, j, holdfastv1.JobStatus_JOB_STATUS_CANCELED, c.Reason, c.TimeMs)
@@ -251,11 +251,11 @@ func (m *Machine) applyGiveUpCandidate(index uint64, c *internalv1.GiveUpCandida
 
 func (m *Machine) applyMarkUnattended(index uint64, c *internalv1.MarkUnattended) *internalv1.CommandResult {
 	j := m.byID[c.JobId]
-	if j == nil || ended(j.Status) || j.Unattended == c.Unattended && (c.RunningMs == 0 || j.RunningMs != 0) {
+	if j == nil || Ended(j.Status) || j.Unattended == c.Unattended && (c.RunningMs == 0 || j.RunningMs != 0) {
 		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_FENCED, "that is known, or the job has ended"))
 	}
 	j.Unattended, j.RunningMs = c.Unattended, max(j.RunningMs, c.RunningMs)
-	if next := m.candidateOf(j); next != nil && next.StandsIn && !j.Unattended {
+	if next := m.CandidateOf(j); next != nil && next.StandsIn && !j.Unattended {
 		m.endJob(index, next, holdfastv1.JobStatus_JOB_STATUS_CANCELED, superseded(j, next), c.TimeMs)
 	}
 	m.touch(j)
@@ -275,7 +275,7 @@ func (m *Machine) applyLockJob(index uint64, c *internalv1.LockJob) *internalv1.
 	if e != nil {
 		return refusal(e)
 	}
-	if next := m.candidateOf(j); next != nil && next.ProgramOf == 0 && !j.Locked && !c.Unlock { // it may name what it replaces, and submit again
+	if next := m.CandidateOf(j); next != nil && next.ProgramOf == 0 && !j.Locked && !c.Unlock { // it may name what it replaces, and submit again
 		m.endJob(index, next, holdfastv1.JobStatus_JOB_STATUS_CANCELED, locked(j, fmt.Sprintf("job %q was locked while this version waited for its turn", j.Spec.Name)), c.TimeMs)
 	}
 	j.Locked = !c.Unlock
@@ -294,7 +294,7 @@ func (m *Machine) working(id string) (jobState, *holdfastv1.Error) {
 	if cur := m.byName[j.Spec.Name]; cur != nil {
 		j = cur
 	}
-	if ended(j.Status) {
+	if Ended(j.Status) {
 		return nil, jobStateError(j, "it has ended already")
 	}
 	return j, nil
@@ -319,7 +319,7 @@ func (m *Machine) applyRollback(index uint64, c *internalv1.Rollback) *internalv
 		return refusal(e)
 	case c.NewJobId == "" || m.byID[c.NewJobId] != nil:
 		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, "the job id is empty or in use"))
-	case c.Reason != nil && !failsTrial(cur):
+	case c.Reason != nil && !FailsTrial(cur):
 		return refusal(jobStateError(cur, "it is not on trial, or another version waits already"))
 	case c.FromTakeOver && !m.thenIsThere(cur):
 		return refusal(jobStateError(cur, "the state that it began from is not there any more"))
@@ -328,8 +328,8 @@ func (m *Machine) applyRollback(index uint64, c *internalv1.Rollback) *internalv
 		return refusal(e)
 	}
 	j := m.newJob(&internalv1.SubmitJob{JobId: c.NewJobId, SubmissionId: was.SubmissionId, TimeMs: c.TimeMs}, proto.CloneOf(was.Spec))
-	j.Release, j.ProgramOf, j.FromTakeOver, j.Reason = was.Release, numberOf(was), c.FromTakeOver, c.Reason
-	j.Difference = fmt.Sprintf("the program of generation %d", numberOf(was))
+	j.Release, j.ProgramOf, j.FromTakeOver, j.Reason = was.Release, GenerationOf(was), c.FromTakeOver, c.Reason
+	j.Difference = fmt.Sprintf("the program of generation %d", GenerationOf(was))
 	m.makeCandidate(index, j, cur, c.TimeMs)
 	res := m.add(j)
 	m.keepResult(key, cur.JobId, res)
@@ -353,13 +353,13 @@ func (m *Machine) thenIsThere(j jobState) bool {
 func (m *Machine) rollbackTo(cur jobState, number uint32) (was jobState, e *holdfastv1.Error) {
 	shown := ""
 	for _, j := range m.generationsOf(cur) {
-		if j == cur || waits(j) {
+		if j == cur || IsWaitingCandidate(j) {
 			continue
 		}
-		if number != 0 && numberOf(j) == number || number == 0 && !provedBad(j) && !m.sameVersion(j, cur.Spec, cur.Release, true) {
+		if number != 0 && GenerationOf(j) == number || number == 0 && !provedBad(j) && !m.sameVersion(j, cur.Spec, cur.Release, true) {
 			was = j
 		}
-		shown += fmt.Sprintf(" %d", numberOf(j))
+		shown += fmt.Sprintf(" %d", GenerationOf(j))
 	}
 	switch {
 	case was != nil:
@@ -382,10 +382,10 @@ func gaveWay(j jobState) bool {
 	return j.ReplacedByJobId != "" && j.Reason != nil && j.Reason.Reason != holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED
 }
 
-// failsTrial tells whether a new version has failed so often before it had a checkpoint that the one before it continues, if
+// FailsTrial tells whether a new version has failed so often before it had a checkpoint that the one before it continues, if
 // it can.
-func failsTrial(j jobState) bool {
-	return j.OnTrial && !ended(j.Status) && (j.TrialFailures >= trialFailures || j.Status == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED)
+func FailsTrial(j jobState) bool {
+	return j.OnTrial && !Ended(j.Status) && (j.TrialFailures >= trialFailures || j.Status == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED)
 }
 
 // endTrial ends the trial of a version with a checkpoint that has moved: an empty topic proves nothing. A candidate that was
@@ -395,9 +395,9 @@ func (m *Machine) endTrial(j jobState, c *holdfastv1.Checkpoint) {
 		return
 	}
 	j.OnTrial = false
-	if next := m.candidateOf(j); next != nil && next.Reason != nil {
+	if next := m.CandidateOf(j); next != nil && next.Reason != nil {
 		m.endJob(0, next, holdfastv1.JobStatus_JOB_STATUS_CANCELED, // no subtask of it ever had a token
-			Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE, fmt.Sprintf("generation %d works after all", numberOf(j))), c.EndedMs)
+			Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE, fmt.Sprintf("generation %d works after all", GenerationOf(j))), c.EndedMs)
 	}
 }
 
@@ -430,4 +430,12 @@ func hasMoved(j jobState, c *holdfastv1.Checkpoint) bool {
 		}
 	}
 	return false
+}
+
+// AnyRuns reports whether a subtask of the job is running.
+func AnyRuns(j jobState) (yes bool) {
+	ForSubtasks(j, func(_ vertexState, st subtaskState) {
+		yes = yes || st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING
+	})
+	return yes
 }

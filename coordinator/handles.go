@@ -59,7 +59,7 @@ func parseFile(name string) (token, checkpoint, subtask uint64, ok bool) {
 // the checkpoint and the subtask in their names, and files that are shared are named
 // by base too, the ack of the same subtask in a checkpoint that is retained
 // (invariant 12).
-func checkHandles(ref subtaskRef, checkpoint uint64, handles, base []*holdfastv1.StateHandle) *holdfastv1.Error {
+func checkHandles(ref SubtaskRef, checkpoint uint64, handles, base []*holdfastv1.StateHandle) *holdfastv1.Error {
 	if e := checkSize(ref, handles); e != nil {
 		return e
 	}
@@ -77,7 +77,7 @@ func checkHandles(ref subtaskRef, checkpoint uint64, handles, base []*holdfastv1
 		case h.Shared && !namedBy(shared, h):
 			why = "the base does not name this file, with this size and hash"
 		case !h.Shared:
-			why = checkNewFile(h.File, checkpoint, FilePrefix(ref.st.FencingToken, checkpoint, ref.st.Id))
+			why = checkNewFile(h.File, checkpoint, FilePrefix(ref.Subtask.FencingToken, checkpoint, ref.Subtask.Id))
 		}
 		if why != "" {
 			return Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("handle %d, %s: %s", i, Quote(h.File), why), "field", "handles")
@@ -86,9 +86,9 @@ func checkHandles(ref subtaskRef, checkpoint uint64, handles, base []*holdfastv1
 	return nil
 }
 
-func checkSize(ref subtaskRef, handles []*holdfastv1.StateHandle) *holdfastv1.Error {
+func checkSize(ref SubtaskRef, handles []*holdfastv1.StateHandle) *holdfastv1.Error {
 	inline := inlineBytes(handles)
-	where := fmt.Sprintf("subtask %d of %q", ref.st.Index, ref.vertex.OperatorUid)
+	where := fmt.Sprintf("subtask %d of %q", ref.Subtask.Index, ref.Vertex.OperatorUid)
 	switch {
 	case len(handles) > MaxHandles:
 		return Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE,
@@ -114,7 +114,7 @@ func standingInline(j jobState) (n uint64) {
 	for _, p := range j.AckParts {
 		n += inlineBytes(p.Handles)
 	}
-	forSubtasks(j, func(_ vertexState, st subtaskState) { n += inlineBytes(st.FinishedHandles) })
+	ForSubtasks(j, func(_ vertexState, st subtaskState) { n += inlineBytes(st.FinishedHandles) })
 	return n
 }
 

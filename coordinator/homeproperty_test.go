@@ -13,7 +13,7 @@ import (
 // homeWorld is a job without checkpoints on two subtasks and two nodes, whose
 // processes die and come back.
 type homeWorld struct {
-	*log
+	*Log
 	r      *rapid.T
 	nodes  map[string]*process
 	frames []*internalv1.Command // sent once, applied at any later time, again and again
@@ -65,14 +65,14 @@ func TestMachine_HomeInvariants(t *testing.T) {
 
 func newHomeWorld(t *testing.T, r *rapid.T) *homeWorld {
 	t.Helper()
-	w := &homeWorld{log: newLog(t), r: r, nodes: map[string]*process{}, streams: map[string]stream{}}
+	w := &homeWorld{Log: NewLog(t), r: r, nodes: map[string]*process{}, streams: map[string]stream{}}
 	for _, n := range []string{"n1", "n2"} {
 		w.nodes[n] = &process{}
 		w.start(n)
-		w.do(w.frames[len(w.frames)-1])
+		w.Do(w.frames[len(w.frames)-1])
 	}
-	w.must(submit(withoutCheckpoints(onDisk(coPartitioned(counterSpec("count"), 2))), "", "job"))
-	w.must(splits("job", 0, 0))
+	w.Must(Submit(WithoutCheckpoints(OnDisk(CoPartitioned(CounterSpec("count"), 2))), "", "job"))
+	w.Must(Splits("job", 0, 0))
 	return w
 }
 
@@ -86,28 +86,28 @@ func (w *homeWorld) start(node string) {
 
 // sayHello proposes the registration that the node's state machine calls for.
 func (w *homeWorld) sayHello(node string) {
-	if was := w.m.NodeOf(node).GetIncarnation(); was != w.nodes[node].incarnation {
-		w.frames = append(w.frames, registerHost(node, w.nodes[node].incarnation, was, "rocksdb"))
+	if was := w.M.NodeOf(node).GetIncarnation(); was != w.nodes[node].incarnation {
+		w.frames = append(w.frames, RegisterHost(node, w.nodes[node].incarnation, was, "rocksdb"))
 	}
 }
 
 func (w *homeWorld) step() {
 	s := uint64(rapid.IntRange(1, 2).Draw(w.r, "subtask"))
 	node := rapid.SampledFrom([]string{"n1", "n2"}).Draw(w.r, "node")
-	v, _ := w.m.Subtask(s)
+	v, _ := w.M.Subtask(s)
 	switch rapid.IntRange(0, 12).Draw(w.r, "step") {
 	case 0, 1, 2:
 		w.count(s)
 	case 3, 4, 5:
 		// A leader gives the subtask away by what it knows of the node's process.
-		session, incarnation := fmt.Sprint("s", len(w.frames)), w.m.NodeOf(node).GetIncarnation()
+		session, incarnation := fmt.Sprint("s", len(w.frames)), w.M.NodeOf(node).GetIncarnation()
 		w.streams[session] = stream{node, incarnation}
-		w.frames = append(w.frames, assign("job", targetOn(s, v.Token, session, node, incarnation)))
+		w.frames = append(w.frames, Assign("job", targetOn(s, v.Token, session, node, incarnation)))
 		if rapid.Bool().Draw(w.r, "now") {
-			w.do(w.frames[len(w.frames)-1])
+			w.Do(w.frames[len(w.frames)-1])
 		}
 	case 6, 7:
-		w.do(w.frames[rapid.IntRange(0, len(w.frames)-1).Draw(w.r, "frame")])
+		w.Do(w.frames[rapid.IntRange(0, len(w.frames)-1).Draw(w.r, "frame")])
 	case 8:
 		if rapid.IntRange(0, 3).Draw(w.r, "die") == 0 {
 			w.start(node)
@@ -118,11 +118,11 @@ func (w *homeWorld) step() {
 			w.frames = append(w.frames, loseHost(v.Home.NodeID, v.Home.Incarnation, w.index))
 		}
 	case 10:
-		gone := lose(s, v.Token)
+		gone := Lose(s, v.Token)
 		gone.GetLoseSubtask().GivenUp = rapid.Bool().Draw(w.r, "given up")
-		w.do(gone)
+		w.Do(gone)
 	case 11:
-		w.do(fail(s, v.Token, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, 5))
+		w.Do(Fail(s, v.Token, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, 5))
 	case 12:
 		w.resume()
 	}
@@ -130,7 +130,7 @@ func (w *homeWorld) step() {
 
 // count is a flush that the host of the current attempt applied and acknowledged.
 func (w *homeWorld) count(s uint64) {
-	v, _ := w.m.Subtask(s)
+	v, _ := w.M.Subtask(s)
 	p := w.host(v)
 	if p == nil {
 		return
@@ -144,11 +144,11 @@ func (w *homeWorld) count(s uint64) {
 func (w *homeWorld) resume() {
 	lost := [3]bool{}
 	for s := uint64(1); s <= 2; s++ {
-		v, _ := w.m.Subtask(s)
+		v, _ := w.M.Subtask(s)
 		lost[s] = v.Home.Lost
 	}
 	accept := rapid.Bool().Draw(w.r, "accept")
-	r := w.do(resumeJob(accept))
+	r := w.Do(ResumeJob(accept))
 	switch {
 	case r.Error != nil:
 	case !accept && (lost[1] || lost[2]):
@@ -163,7 +163,7 @@ func (w *homeWorld) resume() {
 // open is what hosts do when their state machine shows a new attempt.
 func (w *homeWorld) open() {
 	for s := uint64(1); s <= 2; s++ {
-		v, _ := w.m.Subtask(s)
+		v, _ := w.M.Subtask(s)
 		if v.SessionID == "" || v.Token == w.seen[s] {
 			continue
 		}

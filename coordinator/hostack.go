@@ -10,30 +10,30 @@ import (
 
 // judgeHost judges what the host of a subtask's working state says by its token
 // alone: the order of its frames is the stream's. nil says that it may.
-func (m *Machine) judgeHost(ref subtaskRef, token uint64) *internalv1.CommandResult {
+func (m *Machine) judgeHost(ref SubtaskRef, token uint64) *internalv1.CommandResult {
 	switch {
-	case ref.st == nil:
+	case ref.Subtask == nil:
 		return refusal(jobGone())
-	case !onHost(ref.job):
+	case !OnHost(ref.Job):
 		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, "the state of this job is not on its hosts"))
-	case !tokenIsCurrent(ref.st, token):
-		return m.answer(ref.st, fenced(ref.st))
+	case !tokenIsCurrent(ref.Subtask, token):
+		return m.answer(ref.Subtask, fenced(ref.Subtask))
 	}
 	return nil
 }
 
 // judgeAck is judgeHost for what belongs to a checkpoint: it must wait for this
 // subtask. An ack that stands already is answered as it was.
-func (m *Machine) judgeAck(ref subtaskRef, command string, token, checkpoint uint64) *internalv1.CommandResult {
+func (m *Machine) judgeAck(ref SubtaskRef, command string, token, checkpoint uint64) *internalv1.CommandResult {
 	if r := m.judgeHost(ref, token); r != nil {
 		return r
 	}
-	if c := remembered(ref.job, checkpoint); ackOf(c, ref.st.Id).GetFencingToken() == token && c != nil {
+	if c := remembered(ref.Job, checkpoint); ackOf(c, ref.Subtask.Id).GetFencingToken() == token && c != nil {
 		m.metrics.countUnchanged(command, reasonSecondAck)
-		return m.answer(ref.st, nil)
+		return m.answer(ref.Subtask, nil)
 	}
-	if !waitsFor(ref.job, checkpoint) {
-		return m.answer(ref.st, Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_DECIDED, fmt.Sprintf("checkpoint %d is not pending", checkpoint)))
+	if !waitsFor(ref.Job, checkpoint) {
+		return m.answer(ref.Subtask, Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_DECIDED, fmt.Sprintf("checkpoint %d is not pending", checkpoint)))
 	}
 	return nil
 }
@@ -45,36 +45,36 @@ func (m *Machine) applyAckPart(c *internalv1.AckPart) *internalv1.CommandResult 
 		if r := m.judgeHost(ref, c.FencingToken); r != nil {
 			return r
 		}
-		if ref.st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED {
-			return m.answer(ref.st, nil)
+		if ref.Subtask.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED {
+			return m.answer(ref.Subtask, nil)
 		}
 	} else if r := m.judgeAck(ref, "ack_part", c.FencingToken, c.CheckpointId); r != nil {
 		return r
 	}
-	p := partsOf(ref.job, c.SubtaskId, c.CheckpointId)
+	p := partsOf(ref.Job, c.SubtaskId, c.CheckpointId)
 	switch {
 	case c.Part < p.GetParts():
 		m.metrics.countUnchanged("ack_part", reasonDuplicate)
-		return m.answer(ref.st, nil)
+		return m.answer(ref.Subtask, nil)
 	case c.Part > p.GetParts():
-		return m.answer(ref.st, partsMissing(p.GetParts(), c.Part))
+		return m.answer(ref.Subtask, partsMissing(p.GetParts(), c.Part))
 	case p == nil:
 		p = &internalv1.AckParts{SubtaskId: c.SubtaskId, CheckpointId: c.CheckpointId}
 	}
-	e := checkTotal(ref.job, c.Handles)
+	e := checkTotal(ref.Job, c.Handles)
 	joined := joinHandles(p.Handles, c.Handles)
 	if e == nil {
 		e = checkSize(ref, joined)
 	}
 	if e != nil {
-		return m.answer(ref.st, e)
+		return m.answer(ref.Subtask, e)
 	}
 	if p.Parts == 0 {
-		ref.job.AckParts = append(ref.job.AckParts, p)
+		ref.Job.AckParts = append(ref.Job.AckParts, p)
 	}
 	p.Handles, p.Parts = joined, p.Parts+1
-	countInline(ref.job, c.Handles)
-	return m.answer(ref.st, nil)
+	countInline(ref.Job, c.Handles)
+	return m.answer(ref.Subtask, nil)
 }
 
 func partsMissing(have, want uint32) *holdfastv1.Error {
@@ -102,12 +102,12 @@ func dropParts(j jobState, which func(*internalv1.AckParts) bool) {
 }
 
 // takeHandles puts the parts and the handles of an ack together and judges them.
-func (m *Machine) takeHandles(ref subtaskRef, checkpoint uint64, parts uint32, last []*holdfastv1.StateHandle, base uint64) ([]*holdfastv1.StateHandle, *holdfastv1.Error) {
-	p := partsOf(ref.job, ref.st.Id, checkpoint)
+func (m *Machine) takeHandles(ref SubtaskRef, checkpoint uint64, parts uint32, last []*holdfastv1.StateHandle, base uint64) ([]*holdfastv1.StateHandle, *holdfastv1.Error) {
+	p := partsOf(ref.Job, ref.Subtask.Id, checkpoint)
 	if p.GetParts() != parts {
 		return nil, partsMissing(p.GetParts(), parts)
 	}
-	if e := checkTotal(ref.job, last); e != nil {
+	if e := checkTotal(ref.Job, last); e != nil {
 		return nil, e
 	}
 	all := joinHandles(p.GetHandles(), last)
@@ -121,19 +121,19 @@ func (m *Machine) takeHandles(ref subtaskRef, checkpoint uint64, parts uint32, l
 	if e := checkUnion(ref, all); e != nil {
 		return nil, e
 	}
-	dropParts(ref.job, func(x *internalv1.AckParts) bool { return x == p })
-	countInline(ref.job, all)
+	dropParts(ref.Job, func(x *internalv1.AckParts) bool { return x == p })
+	countInline(ref.Job, all)
 	return all, nil
 }
 
 // baseHandles returns what the ack of a subtask in a base named.
-func baseHandles(ref subtaskRef, base uint64) ([]*holdfastv1.StateHandle, *holdfastv1.Error) {
+func baseHandles(ref SubtaskRef, base uint64) ([]*holdfastv1.StateHandle, *holdfastv1.Error) {
 	if base == 0 {
 		return nil, nil
 	}
-	for _, c := range ref.job.History {
+	for _, c := range ref.Job.History {
 		if c.Id == base && c.Retained {
-			return ackOf(c, ref.st.Id).GetHandles(), nil
+			return ackOf(c, ref.Subtask.Id).GetHandles(), nil
 		}
 	}
 	return nil, Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_NOT_FOUND,
@@ -156,14 +156,14 @@ func (m *Machine) applyAckCheckpoint(c *internalv1.AckCheckpoint) *internalv1.Co
 	if r := m.judgeAck(ref, "ack_checkpoint", c.FencingToken, c.CheckpointId); r != nil {
 		return r
 	}
-	if acked(ref.job.Pending, c.SubtaskId) {
-		return m.answer(ref.st, fenced(ref.st)) // as it finished
+	if HasAcked(ref.Job.Pending, c.SubtaskId) {
+		return m.answer(ref.Subtask, fenced(ref.Subtask)) // as it finished
 	}
 	handles, e := m.takeHandles(ref, c.CheckpointId, c.Parts, c.Handles, c.BaseCheckpointId)
 	if e != nil {
-		return m.answer(ref.st, e)
+		return m.answer(ref.Subtask, e)
 	}
-	res := m.answer(ref.st, nil)
+	res := m.answer(ref.Subtask, nil)
 	m.addAck(ref, &holdfastv1.SubtaskAck{
 		AckedMs: c.TimeMs, Positions: c.Positions, StateBytes: c.StateBytes, FlushedBytes: c.FlushedBytes,
 		UploadedBytes: c.UploadedBytes, Times: c.Times, Handles: handles, KeyTypes: c.KeyTypes, Totals: c.Totals,
@@ -173,26 +173,26 @@ func (m *Machine) applyAckCheckpoint(c *internalv1.AckCheckpoint) *internalv1.Co
 
 // finishOnHost ends a subtask whose state is on its host. There is no seq: one
 // that comes again finds the subtask finished.
-func (m *Machine) finishOnHost(index uint64, ref subtaskRef, c *internalv1.Finish) *internalv1.CommandResult {
+func (m *Machine) finishOnHost(index uint64, ref SubtaskRef, c *internalv1.Finish) *internalv1.CommandResult {
 	if r := m.judgeHost(ref, c.FencingToken); r != nil {
 		return r
 	}
-	if ref.st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED {
+	if ref.Subtask.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED {
 		m.metrics.countUnchanged("finish", reasonDuplicate)
-		return m.answer(ref.st, nil)
+		return m.answer(ref.Subtask, nil)
 	}
-	if ref.st.Loading {
-		return m.answer(ref.st, stillLoading())
+	if ref.Subtask.Loading {
+		return m.answer(ref.Subtask, stillLoading())
 	}
 	handles, e := m.takeHandles(ref, 0, c.Parts, c.Handles, c.BaseCheckpointId)
 	if e != nil {
-		return m.answer(ref.st, e)
+		return m.answer(ref.Subtask, e)
 	}
 	for _, h := range handles {
 		// Every later checkpoint shares them.
 		h.Shared = h.File != ""
 	}
-	ref.st.FinishedHandles, ref.st.FinishedBytes = handles, c.StateBytes
+	ref.Subtask.FinishedHandles, ref.Subtask.FinishedBytes = handles, c.StateBytes
 	return m.finish(index, ref, c)
 }
 

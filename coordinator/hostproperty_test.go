@@ -17,7 +17,7 @@ import (
 // of its own. A state is a count; a file holds a part of it, and the handles of an
 // ack together the whole.
 type hostWorld struct {
-	*log
+	*Log
 	r       *rapid.T
 	storage map[string]int64
 	hosts   [3]hostAttempt                 // by subtask
@@ -50,22 +50,22 @@ func TestMachine_HostInvariants(t *testing.T) {
 			w.step()
 			w.check()
 		}
-		w.do(cancel("job"))
+		w.Do(Cancel("job"))
 		w.check()
 	})
 }
 
 func newHostWorld(t *testing.T, r *rapid.T) *hostWorld {
 	t.Helper()
-	w := &hostWorld{log: newLog(t), r: r, storage: map[string]int64{}, outcome: map[uint64]holdfastv1.CheckpointStatus{}}
-	w.log.hosts()
-	spec := onDisk(coPartitioned(counterSpec("count"), 2))
+	w := &hostWorld{Log: NewLog(t), r: r, storage: map[string]int64{}, outcome: map[uint64]holdfastv1.CheckpointStatus{}}
+	w.Log.Hosts()
+	spec := OnDisk(CoPartitioned(CounterSpec("count"), 2))
 	spec.Checkpoint.NumRetained = uint32(rapid.IntRange(1, 2).Draw(r, "retained"))
 	if rapid.Bool().Draw(r, "retention") {
 		spec.Checkpoint.Retention = retain
 	}
-	w.must(submit(spec, "", "job"))
-	w.must(splits("job", 0, 0))
+	w.Must(Submit(spec, "", "job"))
+	w.Must(Splits("job", 0, 0))
 	w.assign(1)
 	w.assign(2)
 	return w
@@ -83,7 +83,7 @@ func (w *hostWorld) step() {
 	s := uint64(rapid.IntRange(1, 2).Draw(w.r, "subtask"))
 	hostSteps[rapid.IntRange(0, len(hostSteps)-1).Draw(w.r, "step")](w, s)
 	if rapid.IntRange(0, 4).Draw(w.r, "look") == 0 {
-		m, err := RestoreMachine(newFakeState(), w.m.Records())
+		m, err := RestoreMachine(newFakeState(), w.M.Records())
 		if err != nil {
 			w.r.Fatal(err)
 		}
@@ -97,37 +97,37 @@ func (w *hostWorld) count(s uint64) {
 	}
 }
 
-func (w *hostWorld) begin(uint64) { w.do(begin("job")) }
+func (w *hostWorld) begin(uint64) { w.Do(Begin("job")) }
 
-func (w *hostWorld) savepoint(uint64) { w.do(savepoint("file:///mnt/sp", goOn, false)) }
+func (w *hostWorld) savepoint(uint64) { w.Do(Savepoint("file:///mnt/sp", GoOn, false)) }
 
 func (w *hostWorld) abort(uint64) {
-	if p := w.m.byID["job"].Pending; p != nil {
-		w.do(abort("job", p.Id))
+	if p := w.M.byID["job"].Pending; p != nil {
+		w.Do(Abort("job", p.Id))
 	}
 }
 
 // deliver applies any proposal that was ever made.
 func (w *hostWorld) deliver(uint64) {
 	if len(w.frames) > 0 {
-		w.do(w.frames[rapid.IntRange(0, len(w.frames)-1).Draw(w.r, "frame")])
+		w.Do(w.frames[rapid.IntRange(0, len(w.frames)-1).Draw(w.r, "frame")])
 	}
 }
 
 // uploadAll is a checkpoint without trouble.
 func (w *hostWorld) uploadAll(uint64) {
-	w.do(begin("job"))
+	w.Do(Begin("job"))
 	for s := uint64(1); s <= 2; s++ {
 		sent := len(w.frames)
 		w.upload(s)
 		for _, f := range w.frames[sent:] {
-			w.do(f)
+			w.Do(f)
 		}
 	}
 }
 
 func (w *hostWorld) export(uint64) {
-	for _, x := range w.m.Exports() {
+	for _, x := range w.M.Exports() {
 		w.frames = append(w.frames, exported(x.CheckpointID, x.Savepoint, "somewhere", nil))
 	}
 }
@@ -135,17 +135,17 @@ func (w *hostWorld) export(uint64) {
 // assign gives a subtask to a new attempt, which builds its state from the restore
 // point.
 func (w *hostWorld) assign(s uint64) {
-	v, _ := w.m.Subtask(s)
-	r := w.do(assign("job", targetOn(s, v.Token, fmt.Sprint("s", w.index), "node", "inc")))
+	v, _ := w.M.Subtask(s)
+	r := w.Do(Assign("job", targetOn(s, v.Token, fmt.Sprint("s", w.index), "node", "inc")))
 	if r.Error != nil {
 		return
 	}
-	p, ok := w.m.RestorePointOf(s)
+	p, ok := w.M.RestorePointOf(s)
 	if !ok {
 		w.r.Fatalf("subtask %d has no restore point", s)
 	}
 	h := hostAttempt{token: r.FencingToken, value: w.sum(p.Handles, "restore"), base: map[uint64]bool{p.CheckpointID: true}, open: true}
-	for _, split := range w.m.AssignFrame(s).Splits {
+	for _, split := range w.M.AssignFrame(s).Splits {
 		if split.GetStartOffset() != h.value {
 			w.r.Fatalf("subtask %d begins at %d with the state of %d", s, split.GetStartOffset(), h.value)
 		}
@@ -157,23 +157,23 @@ func (w *hostWorld) assign(s uint64) {
 // makes the proposals that tell of it.
 func (w *hostWorld) upload(s uint64) {
 	h := &w.hosts[s]
-	v, _ := w.m.Subtask(s)
+	v, _ := w.M.Subtask(s)
 	if v.Pending == nil || v.Token != h.token || v.Pending.ID <= h.cut || h.finished {
 		return
 	}
 	h.cut = v.Pending.ID
 	base, handles := w.snapshot(s, h.cut)
 	if len(w.acks[s]) > 0 && rapid.IntRange(0, 3).Draw(w.r, "mistaken") == 0 {
-		w.frames = append(w.frames, ackOnHost(w.again(s)))
+		w.frames = append(w.frames, AckOnHost(w.again(s)))
 	}
-	a := hostAck(s, h.token, h.cut, base, handles...)
+	a := HostAck(s, h.token, h.cut, base, handles...)
 	a.Positions = []*holdfastv1.Position{{Topic: "in", Partition: uint32(s - 1), NextOffset: h.value}}
 	h.base[h.cut] = true
 	if len(handles) > 1 && rapid.Bool().Draw(w.r, "parts") {
 		a.Parts, a.Handles = 1, handles[1:]
 		w.frames = append(w.frames, ackPart(s, h.token, h.cut, 0, handles[0]))
 	}
-	w.frames = append(w.frames, ackOnHost(a))
+	w.frames = append(w.frames, AckOnHost(a))
 	whole := proto.CloneOf(a)
 	whole.Handles = handles
 	w.acks[s] = append(w.acks[s], whole)
@@ -192,7 +192,7 @@ func (w *hostWorld) again(s uint64) *internalv1.AckCheckpoint {
 
 func (w *hostWorld) snapshot(s, n uint64) (base uint64, handles []*holdfastv1.StateHandle) {
 	h := &w.hosts[s]
-	id, old := w.m.BaseOf(s)
+	id, old := w.M.BaseOf(s)
 	part := h.value
 	if h.base[id] && id != 0 && rapid.Bool().Draw(w.r, "incremental") {
 		base, part = id, h.value-w.sum(old, "base")
@@ -209,7 +209,7 @@ func (w *hostWorld) snapshot(s, n uint64) (base uint64, handles []*holdfastv1.St
 
 func (w *hostWorld) finish(s uint64) {
 	h := &w.hosts[s]
-	v, _ := w.m.Subtask(s)
+	v, _ := w.M.Subtask(s)
 	if h.finished || v.Token != h.token || s == 2 {
 		return
 	}
@@ -224,7 +224,7 @@ func (w *hostWorld) finish(s uint64) {
 // remove deletes by a list of deletions from any time, as a leader's worker that was
 // cut off in between, and says so at any later time.
 func (w *hostWorld) remove(uint64) {
-	list := w.m.Deletions()
+	list := w.M.Deletions()
 	if len(w.lists) > 0 && rapid.Bool().Draw(w.r, "behind") {
 		list = w.lists[rapid.IntRange(0, len(w.lists)-1).Draw(w.r, "list")]
 	}
@@ -240,7 +240,7 @@ func (w *hostWorld) remove(uint64) {
 }
 
 func (w *hostWorld) collect(uint64) {
-	m := w.m
+	m := w.M
 	if len(w.older) > 0 && rapid.Bool().Draw(w.r, "behind") {
 		m = w.older[rapid.IntRange(0, len(w.older)-1).Draw(w.r, "copy")]
 	}
@@ -262,7 +262,7 @@ func (w *hostWorld) sum(handles []*holdfastv1.StateHandle, what string) (n int64
 }
 
 func (w *hostWorld) check() {
-	j := w.m.byID["job"]
+	j := w.M.byID["job"]
 	for _, c := range j.History {
 		if was, ok := w.outcome[c.Id]; ok && was != c.Status {
 			w.r.Fatalf("checkpoint %d was %v and is %v (invariant 3)", c.Id, was, c.Status)
@@ -275,7 +275,7 @@ func (w *hostWorld) check() {
 			continue
 		}
 		for _, a := range c.Acks {
-			if ended(j.Status) && a.Handles == nil {
+			if Ended(j.Status) && a.Handles == nil {
 				continue // in the metadata
 			}
 			got := w.sum(a.Handles, fmt.Sprintf("checkpoint %d, subtask %d", c.Id, a.SubtaskId))
@@ -288,7 +288,7 @@ func (w *hostWorld) check() {
 		w.r.Fatalf("the restart point went back from %d to %d", w.latest, j.LatestCompleted)
 	}
 	w.latest = j.LatestCompleted
-	if c := completedCheckpoint(j); c != nil && !c.Retained && !ended(j.Status) {
+	if c := completedCheckpoint(j); c != nil && !c.Retained && !Ended(j.Status) {
 		w.r.Fatalf("the restart point %d is not retained", c.Id)
 	}
 	if i := slices.IndexFunc(j.AckParts, func(p *internalv1.AckParts) bool { return p.CheckpointId != 0 && p.CheckpointId != j.Pending.GetId() }); i >= 0 {
@@ -299,7 +299,7 @@ func (w *hostWorld) check() {
 // ofCurrentAttempts checks a checkpoint that has just completed.
 func (w *hostWorld) ofCurrentAttempts(c *holdfastv1.Checkpoint) {
 	for _, a := range c.Acks {
-		if v, ok := w.m.Subtask(a.SubtaskId); ok && !ended(v.JobStatus) && v.Token != a.FencingToken {
+		if v, ok := w.M.Subtask(a.SubtaskId); ok && !Ended(v.JobStatus) && v.Token != a.FencingToken {
 			w.r.Fatalf("checkpoint %d completed with the attempt %d of subtask %d, which is over (invariant 4)", c.Id, a.FencingToken, a.SubtaskId)
 		}
 	}

@@ -34,16 +34,16 @@ type RestorePoint struct {
 // instead. Handles are shared with the machine and must not be changed.
 func (m *Machine) RestorePointOf(subtask uint64) (RestorePoint, bool) {
 	ref, ok := m.bySubtask[subtask]
-	if !ok || ref.st.Attempt == 0 {
+	if !ok || ref.Subtask.Attempt == 0 {
 		return RestorePoint{}, false
 	}
-	j, st := ref.job, ref.st
+	j, st := ref.Job, ref.Subtask
 	switch {
 	case st.RestoredCheckpoint == 0:
 		return RestorePoint{}, true
 	case fromRestore(j, st):
 		return RestorePoint{CheckpointID: st.RestoredCheckpoint, From: proto.CloneOf(j.Restore)}, true
-	case !checkpointsEnabled(j):
+	case !CheckpointsEnabled(j):
 		return RestorePoint{}, true // the state as it is
 	}
 	c := remembered(j, st.RestoredCheckpoint)
@@ -52,7 +52,7 @@ func (m *Machine) RestorePointOf(subtask uint64) (RestorePoint, bool) {
 	}
 	a := ackOf(c, subtask)
 	rp := RestorePoint{CheckpointID: c.Id, Handles: BackendParts(a.GetHandles()), Token: a.GetFencingToken(), InFlight: InFlightPart(a.GetHandles())}
-	for _, x := range ref.vertex.Subtasks {
+	for _, x := range ref.Vertex.Subtasks {
 		rp.OperatorState = append(rp.OperatorState, OperatorStatePart(ackOf(c, x.Id).GetHandles()))
 	}
 	return rp, true
@@ -69,7 +69,7 @@ func (m *Machine) OperatorStatesOf(subtask uint64) []DeclaredOperatorState {
 	if !ok {
 		return nil
 	}
-	return operatorStates(ref.job, ref.vertex)
+	return operatorStates(ref.Job, ref.Vertex)
 }
 
 // BaseOf returns the checkpoint whose files the next ack of a subtask may share, 0
@@ -79,7 +79,7 @@ func (m *Machine) BaseOf(subtask uint64) (id uint64, handles []*holdfastv1.State
 	if !ok {
 		return 0, nil
 	}
-	c := completedCheckpoint(ref.job)
+	c := completedCheckpoint(ref.Job)
 	if c == nil || !c.Retained {
 		return 0, nil
 	}
@@ -92,7 +92,7 @@ func (m *Machine) SpaceOf(subtask uint64) (Space, bool) {
 	if !ok {
 		return Space{}, false
 	}
-	return spaceOf(ref.job, ref.vertex, ref.st), true
+	return spaceOf(ref.Job, ref.Vertex, ref.Subtask), true
 }
 
 // Deletion is what of a job's files is decided to go. Whoever deletes it says so

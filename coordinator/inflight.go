@@ -33,17 +33,17 @@ func InlineInFlight(packed []byte) *holdfastv1.StateHandle {
 
 // inFlightLimit is how many bytes may be on their way to a subtask at its cut of the pending checkpoint; 0: it is aligned, so that a
 // savepoint, and what another version begins from, has state alone.
-func (m *Machine) inFlightLimit(ref subtaskRef) int {
-	j, p := ref.job, ref.job.Pending
-	aligned := isCut(p) && !m.goesOnInFlight(j) || !isCut(p) && stops(p)
-	if aligned || p.Kind == holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT || atLeastOnce(j) || !checkpointsEnabled(j) {
+func (m *Machine) inFlightLimit(ref SubtaskRef) int {
+	j, p := ref.Job, ref.Job.Pending
+	aligned := IsCut(p) && !m.goesOnInFlight(j) || !IsCut(p) && stops(p)
+	if aligned || p.Kind == holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT || atLeastOnce(j) || !CheckpointsEnabled(j) {
 		return 0
 	}
-	share := int(inlineLimit(j)) / 2 / countSubtasks(j)
+	share := int(inlineLimit(j)) / 2 / CountSubtasks(j)
 	switch {
-	case !onHost(j) && len(operatorStates(j, ref.vertex)) > 0:
+	case !OnHost(j) && len(operatorStates(j, ref.Vertex)) > 0:
 		return min(share, maxInFlightInLog-MaxOperatorStateInLog)
-	case !onHost(j):
+	case !OnHost(j):
 		return min(share, maxInFlightInLog)
 	case j.Spec.Checkpoint.GetStorage() != holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM:
 		return min(share, MaxInlineBytes/4)
@@ -55,7 +55,7 @@ func (m *Machine) inFlightLimit(ref subtaskRef) int {
 // on the same edges. With event time it does not: all subtasks have come equally far at an aligned cut, so that none fires again what
 // another one has.
 func (m *Machine) goesOnInFlight(j jobState) bool {
-	next := m.candidateOf(j)
+	next := m.CandidateOf(j)
 	return next.GetRescales() && !EventTime(j.Spec) && len(lostEdges(next.Spec, next.Vertices, j.Vertices, m.ClusterVersion())) == 0
 }
 
@@ -112,7 +112,7 @@ func withChains(spec *holdfastv1.JobSpec, uids []string, version uint32) *holdfa
 	for _, o := range out.Operators {
 		o.StartsChain = o.StartsChain || slices.Contains(uids, o.Uid)
 	}
-	if len(uids) == 0 || !feature.LiveRescale.EnabledAt(version) || checkGraph(out, version) != nil {
+	if len(uids) == 0 || !feature.LiveRescale.EnabledAt(version) || CheckGraph(out, version) != nil {
 		return nil
 	}
 	return out
@@ -125,7 +125,7 @@ func KeepEdges(spec *holdfastv1.JobSpec, flying []*holdfastv1.InFlightRecords, v
 	for _, r := range flying {
 		edges.Inputs = append(edges.Inputs, &internalv1.Edge{OperatorUid: r.OperatorUid, Input: r.Input, FromUid: r.FromUid})
 	}
-	if with := withChains(spec, lostEdges(spec, buildVertices(spec, version), []vertexState{edges}, version), version); with != nil {
+	if with := withChains(spec, lostEdges(spec, BuildVertices(spec, version), []vertexState{edges}, version), version); with != nil {
 		spec.Operators = with.Operators
 	}
 }
@@ -152,13 +152,13 @@ func (m *Machine) keepFlyingEdges(j jobState, r *internalv1.Restore) {
 	added := m.byID[j.JobId] == j
 	if added {
 		m.unindex(j)
-		forSubtasks(j, func(v vertexState, st subtaskState) {
-			if !onHost(j) && !hasSource(v) {
+		ForSubtasks(j, func(v vertexState, st subtaskState) {
+			if !OnHost(j) && !hasSource(v) {
 				m.keyed.Drop(st.Id)
 			}
 		})
 	}
-	j.Spec, j.Vertices = spec, buildVertices(spec, m.ClusterVersion())
+	j.Spec, j.Vertices = spec, BuildVertices(spec, m.ClusterVersion())
 	if !added {
 		return // add does the rest
 	}
@@ -178,10 +178,10 @@ func (m *Machine) StreamsOf(jobID string) int {
 	if j == nil {
 		return 0
 	}
-	if old := m.byID[j.ReplacesJobId]; old != nil && waits(j) {
+	if old := m.byID[j.ReplacesJobId]; old != nil && IsWaitingCandidate(j) {
 		if spec := withChains(j.Spec, lostEdges(j.Spec, j.Vertices, old.Vertices, m.ClusterVersion()), m.ClusterVersion()); spec != nil {
-			return countSubtasks(&internalv1.Job{Vertices: buildVertices(spec, m.ClusterVersion())})
+			return CountSubtasks(&internalv1.Job{Vertices: BuildVertices(spec, m.ClusterVersion())})
 		}
 	}
-	return countSubtasks(j)
+	return CountSubtasks(j)
 }

@@ -27,11 +27,11 @@ func TestInFlight_Limit(t *testing.T) {
 		"a take-over":   {func(j jobState) { j.Pending.Trigger = holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_TAKE_OVER }, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := newLog(t)
-			l.runningWide(wideSpec(t))
-			l.must(begin("job"))
-			x.change(l.m.byID["job"])
-			if v, _ := l.m.Subtask(wideSubtasks); v.Pending.InFlight != x.want {
+			l := NewLog(t)
+			l.runningWide(WideSpec(t))
+			l.Must(Begin("job"))
+			x.change(l.M.byID["job"])
+			if v, _ := l.M.Subtask(WideSubtasks); v.Pending.InFlight != x.want {
 				t.Errorf("%d bytes, want %d", v.Pending.InFlight, x.want)
 			}
 		})

@@ -34,7 +34,7 @@ func (m *Machine) applySubmit(index uint64, c *internalv1.SubmitJob) *internalv1
 	if e := m.checkBackend(spec); e != nil {
 		return refusal(e)
 	}
-	if cur := m.byName[spec.Name]; cur != nil && !ended(cur.Status) {
+	if cur := m.byName[spec.Name]; cur != nil && !Ended(cur.Status) {
 		return m.submitNext(index, c, spec, cur)
 	}
 	last := m.lastOf(spec.Name)
@@ -46,7 +46,7 @@ func (m *Machine) applySubmit(index uint64, c *internalv1.SubmitJob) *internalv1
 	if from != nil && from == last && m.sameVersion(last, spec, c.Release, false) {
 		j = m.submitted(c, spec, last)
 	}
-	if e := m.admitSubtasks(j, nil); e != nil {
+	if e := m.AdmitSubtasks(j, nil); e != nil {
 		return refusal(e)
 	}
 	j.NextCheckpointId, j.Restore = restore.GetCheckpointId()+1, withoutSinks(restore)
@@ -72,7 +72,7 @@ func (m *Machine) submitNext(index uint64, c *internalv1.SubmitJob, spec *holdfa
 		return refusal(c.NoTakeOver)
 	}
 	j := m.submitted(c, spec, cur)
-	if e := m.admitSubtasks(j, cur); e != nil {
+	if e := m.AdmitSubtasks(j, cur); e != nil {
 		return refusal(e)
 	}
 	j.Release, j.Difference, j.Rescales = c.Release, c.Difference, m.rescales(c, cur, spec)
@@ -92,7 +92,7 @@ func (m *Machine) submitted(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, b
 		return m.newJob(c, spec)
 	}
 	overrides := keptOverrides(spec, before.GetOverrides(), m.ClusterVersion())
-	j := m.newJob(c, scaled(spec, overrides))
+	j := m.newJob(c, ScaledSpec(spec, overrides))
 	j.Overrides, j.OwnParallelism, j.DeclaredBy = overrides, c.OwnParallelism, slices.Clone(before.GetDeclaredBy())
 	m.noteDeclaration(j, declaration(c, spec))
 	return j
@@ -106,7 +106,7 @@ func (m *Machine) newJob(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec) jobS
 	}
 	return &internalv1.Job{
 		Owner: owner, JobId: c.JobId, Spec: spec, SubmissionId: c.SubmissionId, Status: holdfastv1.JobStatus_JOB_STATUS_CREATED,
-		CreatedMs: c.TimeMs, Vertices: buildVertices(spec, m.ClusterVersion()), NextCheckpointId: 1,
+		CreatedMs: c.TimeMs, Vertices: BuildVertices(spec, m.ClusterVersion()), NextCheckpointId: 1,
 		Counts: &holdfastv1.CheckpointCounts{}, Restart: &internalv1.RestartState{},
 	}
 }
@@ -133,7 +133,7 @@ func (m *Machine) add(j jobState) *internalv1.CommandResult {
 // has normalized. In entries of version 1 it is as the program sent it.
 func (m *Machine) specOf(c *internalv1.SubmitJob) (*holdfastv1.JobSpec, *holdfastv1.Error) {
 	if feature.NormalizedSpecs.EnabledAt(c.SpecVersion) && m.Has(feature.NormalizedSpecs) {
-		return c.Spec, checkGraph(c.Spec, m.ClusterVersion())
+		return c.Spec, CheckGraph(c.Spec, m.ClusterVersion())
 	}
 	spec, refused := specv1.Normalize(c.Spec)
 	if refused != "" {
@@ -147,11 +147,11 @@ func (m *Machine) specOf(c *internalv1.SubmitJob) (*holdfastv1.JobSpec, *holdfas
 func (m *Machine) judgeName(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec) *internalv1.CommandResult {
 	if old := m.byName[spec.Name]; old != nil {
 		switch {
-		case !ended(old.Status) && m.Has(feature.TakeOver):
+		case !Ended(old.Status) && m.Has(feature.TakeOver):
 			return m.judgeVersion(c, spec, old)
-		case !ended(old.Status) && proto.Equal(old.Spec, spec):
+		case !Ended(old.Status) && proto.Equal(old.Spec, spec):
 			return &internalv1.CommandResult{JobId: old.JobId, Joined: true}
-		case !ended(old.Status):
+		case !Ended(old.Status):
 			return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_SPEC_DIFFERS,
 				fmt.Sprintf("a job %q runs with another specification, and a new version takes it over only once every node of the cluster has this release (docs/upgrades.md)", spec.Name), "job_id", old.JobId))
 		}
@@ -177,10 +177,10 @@ func (m *Machine) applyCancel(index uint64, c *internalv1.CancelJob) *internalv1
 	case c.Purge && j.StateKept:
 		m.purge(j)
 		return &internalv1.CommandResult{JobStatus: j.Status}
-	case ended(j.Status):
+	case Ended(j.Status):
 		return refusal(jobStateError(j, "it has ended already"))
 	}
-	if next := m.candidateOf(j); next != nil { // else the job would come back by it
+	if next := m.CandidateOf(j); next != nil { // else the job would come back by it
 		m.endJob(index, next, holdfastv1.JobStatus_JOB_STATUS_CANCELED, nil, c.TimeMs)
 	}
 	m.endJob(index, j, holdfastv1.JobStatus_JOB_STATUS_CANCELED, nil, c.TimeMs)
@@ -271,8 +271,8 @@ func (m *Machine) gapOf(e *holdfastv1.Error) *holdfastv1.Position {
 // whose refusal must go on answering its attempt.
 func (m *Machine) suspend(index uint64, j jobState, keep subtaskState, reason *holdfastv1.Error) {
 	m.abortPending(j, reason, 0)
-	done := finishedForGood(j)
-	forSubtasks(j, func(v vertexState, st subtaskState) {
+	done := FinishedForGood(j)
+	ForSubtasks(j, func(v vertexState, st subtaskState) {
 		switch {
 		case done(v, st):
 		case st == keep:
@@ -290,11 +290,11 @@ func (m *Machine) suspend(index uint64, j jobState, keep subtaskState, reason *h
 // endJob ends a job for good: tokens die, and its state goes. What becomes of its
 // checkpoints settleEnded says.
 func (m *Machine) endJob(index uint64, j jobState, status holdfastv1.JobStatus, reason *holdfastv1.Error, timeMs int64) {
-	if !checkpointsEnabled(j) && m.candidateOf(j) != nil {
+	if !CheckpointsEnabled(j) && m.CandidateOf(j) != nil {
 		m.saveAsItIs(j, timeMs)
 	}
 	m.abortPending(j, Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE, "the job ended"), timeMs)
-	forSubtasks(j, func(_ vertexState, st subtaskState) {
+	ForSubtasks(j, func(_ vertexState, st subtaskState) {
 		switch {
 		case st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED:
 		case st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FAILED && status == holdfastv1.JobStatus_JOB_STATUS_FAILED:
@@ -318,11 +318,11 @@ func (m *Machine) endJob(index uint64, j jobState, status holdfastv1.JobStatus, 
 
 // settleStatus derives CREATED, RUNNING and RESTARTING from the subtasks.
 func (m *Machine) settleStatus(j jobState) {
-	if !assignable(j.Status) {
+	if !Assignable(j.Status) {
 		return
 	}
 	all := true
-	forSubtasks(j, func(_ vertexState, st subtaskState) {
+	ForSubtasks(j, func(_ vertexState, st subtaskState) {
 		all = all && (st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING && !st.Loading || st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED)
 	})
 	switch {
@@ -333,11 +333,13 @@ func (m *Machine) settleStatus(j jobState) {
 	}
 }
 
-func assignable(s holdfastv1.JobStatus) bool {
+// Assignable reports whether the subtasks of a job with this status can be assigned.
+func Assignable(s holdfastv1.JobStatus) bool {
 	return s == holdfastv1.JobStatus_JOB_STATUS_CREATED || s == holdfastv1.JobStatus_JOB_STATUS_RUNNING || s == holdfastv1.JobStatus_JOB_STATUS_RESTARTING
 }
 
-func ended(s holdfastv1.JobStatus) bool {
+// Ended reports whether a job with this status has ended.
+func Ended(s holdfastv1.JobStatus) bool {
 	return s == holdfastv1.JobStatus_JOB_STATUS_FINISHED || s == holdfastv1.JobStatus_JOB_STATUS_CANCELED || s == holdfastv1.JobStatus_JOB_STATUS_FAILED
 }
 
@@ -348,7 +350,8 @@ func jobStateError(j jobState, why string) *holdfastv1.Error {
 		fmt.Sprintf("job %q is %s: %s", j.Spec.Name, statusName(j.Status), why), "status", statusName(j.Status))
 }
 
-func forSubtasks(j jobState, f func(vertexState, subtaskState)) {
+// ForSubtasks calls f for each subtask of a job.
+func ForSubtasks(j jobState, f func(vertexState, subtaskState)) {
 	for _, v := range j.Vertices {
 		for _, st := range v.Subtasks {
 			f(v, st)
@@ -356,7 +359,8 @@ func forSubtasks(j jobState, f func(vertexState, subtaskState)) {
 	}
 }
 
-func countSubtasks(j jobState) int {
+// CountSubtasks returns the number of subtasks of a job.
+func CountSubtasks(j jobState) int {
 	n := 0
 	for _, v := range j.Vertices {
 		n += len(v.Subtasks)
@@ -366,7 +370,7 @@ func countSubtasks(j jobState) int {
 
 func allFinished(j jobState) bool {
 	all := true
-	forSubtasks(j, func(_ vertexState, st subtaskState) {
+	ForSubtasks(j, func(_ vertexState, st subtaskState) {
 		all = all && st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED
 	})
 	return all
@@ -375,7 +379,7 @@ func allFinished(j jobState) bool {
 // numberSubtasks gives the subtasks of a new job their ids, in the order of the
 // specification, so that every node gives the same ones (invariant 7).
 func (m *Machine) numberSubtasks(j jobState) {
-	forSubtasks(j, func(_ vertexState, st subtaskState) {
+	ForSubtasks(j, func(_ vertexState, st subtaskState) {
 		st.Id = m.nextSubtaskID
 		m.nextSubtaskID++
 	})

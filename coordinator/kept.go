@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
@@ -26,8 +25,8 @@ func (m *Machine) keepState(j jobState) {
 	if j.StateKept = m.Has(feature.KeptState) && m.leavesAnything(j); !j.StateKept {
 		return
 	}
-	forSubtasks(j, func(v vertexState, st subtaskState) {
-		if v.SplitsRecorded && !onHost(j) && completedCheckpoint(j).GetRetained() {
+	ForSubtasks(j, func(v vertexState, st subtaskState) {
+		if v.SplitsRecorded && !OnHost(j) && completedCheckpoint(j).GetRetained() {
 			m.keyed.Restore(st.Id, j.LatestCompleted) // what came after it takes no memory
 		}
 	})
@@ -38,8 +37,8 @@ func (m *Machine) keepState(j jobState) {
 // Where a host could not write that, as without checkpoints and a directory, there is none.
 func (m *Machine) completeEnd(j jobState, timeMs int64) {
 	whole := m.Has(feature.KeptState)
-	forSubtasks(j, func(_ vertexState, st subtaskState) {
-		whole = whole && (!onHost(j) || st.FinishedBytes == 0 || len(st.FinishedHandles) > 0)
+	ForSubtasks(j, func(_ vertexState, st subtaskState) {
+		whole = whole && (!OnHost(j) || st.FinishedBytes == 0 || len(st.FinishedHandles) > 0)
 	})
 	if !whole {
 		return
@@ -48,7 +47,7 @@ func (m *Machine) completeEnd(j jobState, timeMs int64) {
 	m.beginPending(j, &holdfastv1.Checkpoint{
 		Kind: holdfastv1.CheckpointKind_CHECKPOINT_KIND_CHECKPOINT, Trigger: holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_PERIODIC, TriggeredMs: timeMs,
 	})
-	forSubtasks(j, func(v vertexState, st subtaskState) { m.ackFinished(subtaskRef{j, v, st}, timeMs) })
+	ForSubtasks(j, func(v vertexState, st subtaskState) { m.ackFinished(SubtaskRef{j, v, st}, timeMs) })
 }
 
 // leavesAnything tells whether there is something that another job could continue: a checkpoint, what the job itself began
@@ -87,7 +86,7 @@ func keptBytes(j jobState) (n uint64) {
 			continue
 		}
 		for _, a := range c.Acks {
-			if onHost(j) {
+			if OnHost(j) {
 				n += inlineBytes(a.Handles)
 			} else {
 				n += a.StateBytes
@@ -107,20 +106,20 @@ func (m *Machine) worthOfState(j jobState) int {
 	switch {
 	case j.ReplacedByJobId != "":
 		return 0
-	case m.untilNextRun(j):
+	case m.KeepsUntilNextRun(j):
 		return 2
 	}
 	return 1
 }
 
-// untilNextRun tells whether the state of an ended job stays until the next run of its program, which may be a day later:
+// KeepsUntilNextRun tells whether the state of an ended job stays until the next run of its program, which may be a day later:
 // the job came to its own end, or failed on the way there.
-func (m *Machine) untilNextRun(j jobState) bool {
+func (m *Machine) KeepsUntilNextRun(j jobState) bool {
 	if ranOut(j) || j.Status == holdfastv1.JobStatus_JOB_STATUS_FAILED && hasEnd(j) {
 		return true
 	}
 	from := m.byID[originOf(j)] // it failed before it had anything of its own
-	return j.Status == holdfastv1.JobStatus_JOB_STATUS_FAILED && from != nil && from.Spec.Name == j.Spec.Name && m.untilNextRun(from)
+	return j.Status == holdfastv1.JobStatus_JOB_STATUS_FAILED && from != nil && from.Spec.Name == j.Spec.Name && m.KeepsUntilNextRun(from)
 }
 
 // hasEnd tells whether the sources of a job come to an end by themselves.
@@ -163,7 +162,7 @@ func (m *Machine) dropEarlierRuns(newest jobState) {
 		if j == newest {
 			break // what follows is newer
 		}
-		if j.StateKept && j.Spec.Name == newest.Spec.Name && m.untilNextRun(j) {
+		if j.StateKept && j.Spec.Name == newest.Spec.Name && m.KeepsUntilNextRun(j) {
 			earlier = append(earlier, j)
 		}
 	}
@@ -187,23 +186,11 @@ func (m *Machine) applyDropKeptState(c *internalv1.DropKeptState) *internalv1.Co
 	switch {
 	case j == nil:
 		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND, fmt.Sprintf("no job %q", c.JobId)))
-	case !ended(j.Status):
+	case !Ended(j.Status):
 		return refusal(jobStateError(j, "its state is deleted when it has ended"))
 	}
 	m.dropState(j)
 	res := &internalv1.CommandResult{JobStatus: j.Status}
 	m.keepResult(key, j.JobId, res)
 	return res
-}
-
-// dropExpired proposes to let go of states that were kept for their time.
-func (d *Driver) dropExpired(now time.Time, m *Machine) (out []*internalv1.Command) {
-	for _, j := range m.jobs {
-		if j.StateKept && !m.untilNextRun(j) && now.UnixMilli()-j.EndedMs >= d.cfg.KeepState.Milliseconds() {
-			out = append(out, &internalv1.Command{Command: &internalv1.Command_DropKeptState{DropKeptState: &internalv1.DropKeptState{
-				JobId: j.JobId, TimeMs: now.UnixMilli(),
-			}}})
-		}
-	}
-	return out
 }

@@ -93,14 +93,14 @@ func (m *Machine) KeyTypesOf(jobID string) []*holdfastv1.KeyType {
 
 // keyTypesOf are the types of the keys by which the current attempt of a subtask has state. Without checkpoints nothing is known
 // but what the job began with.
-func (m *Machine) keyTypesOf(ref subtaskRef) (out []*holdfastv1.KeyType) {
-	j, st := ref.job, ref.st
+func (m *Machine) keyTypesOf(ref SubtaskRef) (out []*holdfastv1.KeyType) {
+	j, st := ref.Job, ref.Subtask
 	from := j.Restore.GetKeyTypes()
-	if checkpointsEnabled(j) && !fromRestore(j, st) {
+	if CheckpointsEnabled(j) && !fromRestore(j, st) {
 		from = ackOf(remembered(j, st.RestoredCheckpoint), st.Id).GetKeyTypes()
 	}
 	for _, k := range from {
-		if slices.Contains(ref.vertex.Chain, k.OperatorUid) {
+		if slices.Contains(ref.Vertex.Chain, k.OperatorUid) {
 			out = append(out, proto.CloneOf(k))
 		}
 	}

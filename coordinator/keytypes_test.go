@@ -7,60 +7,60 @@ import (
 )
 
 // assignedKeys is the type that the keys of the counter have where a subtask begins.
-func (l *log) assignedKeys(subtask uint64) string {
-	l.t.Helper()
-	types := l.m.AssignFrame(subtask).KeyTypes
+func (l *Log) assignedKeys(subtask uint64) string {
+	l.T.Helper()
+	types := l.M.AssignFrame(subtask).KeyTypes
 	switch {
 	case len(types) == 0:
 		return ""
 	case len(types) > 1 || types[0].OperatorUid != "counter":
-		l.t.Fatalf("subtask %d is told %v", subtask, types)
+		l.T.Fatalf("subtask %d is told %v", subtask, types)
 	}
 	return types[0].Type
 }
 
 // readyWith acks with the type that the keys had, "" for none.
-func (l *log) readyWith(subtask, token, seq, checkpoint uint64, keys string) {
-	l.t.Helper()
-	c := ready(subtask, token, seq, checkpoint, 101)
+func (l *Log) readyWith(subtask, token, seq, checkpoint uint64, keys string) {
+	l.T.Helper()
+	c := Ready(subtask, token, seq, checkpoint, 101)
 	if keys != "" {
 		c.GetReady().KeyTypes = []*holdfastv1.KeyType{{OperatorUid: "counter", Type: keys}}
 	}
-	l.must(c)
+	l.Must(c)
 }
 
 // What keys were is told to the next attempt, and to that of the next version; one without a checkpoint passes it on.
 func TestKeyTypes_AreToldToLaterAttempts(t *testing.T) {
 	for _, version := range []uint32{5, 6} {
 		want := map[uint32]string{6: "int64"}[version]
-		l := newLog(t)
-		l.m.clusterVersion = version
-		l.must(l.deploy(counterSpec("count"), "v1", "one"))
-		l.must(splits("one", 100))
-		tok := l.must(assign("one", target(1, 0, "a"))).FencingToken
+		l := NewLog(t)
+		l.M.clusterVersion = version
+		l.Must(l.Deploy(CounterSpec("count"), "v1", "one"))
+		l.Must(Splits("one", 100))
+		tok := l.Must(Assign("one", Target(1, 0, "a"))).FencingToken
 		if got := l.assignedKeys(1); got != "" {
 			t.Fatalf("version %d: a job without state has keys of the type %q", version, got)
 		}
-		l.readyWith(1, tok, 1, l.must(begin("one")).CheckpointId, "int64")
-		l.must(fail(1, tok, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, l.now))
-		l.now += 1_000_000
-		v, _ := l.m.Subtask(1)
-		l.must(assign("one", target(1, v.Token, "b")))
+		l.readyWith(1, tok, 1, l.Must(Begin("one")).CheckpointId, "int64")
+		l.Must(Fail(1, tok, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, l.Now))
+		l.Now += 1_000_000
+		v, _ := l.M.Subtask(1)
+		l.Must(Assign("one", Target(1, v.Token, "b")))
 		if got := l.assignedKeys(1); got != want {
 			t.Errorf("version %d: the next attempt is told %q, want %q", version, got, want)
 		}
 		for i, next := range []string{"two", "three"} {
 			working := []string{"one", "two"}[i]
-			l.must(l.deploy(counterSpec("count"), next, next))
-			l.must(takeOver(working, next, l.m.byID[working].LatestCompleted))
-			id := l.m.SubtasksOf(next)[0]
-			v, _ = l.m.Subtask(id)
-			l.must(assign(next, target(id, v.Token, next)))
+			l.Must(l.Deploy(CounterSpec("count"), next, next))
+			l.Must(TakeOver(working, next, l.M.byID[working].LatestCompleted))
+			id := l.M.SubtasksOf(next)[0]
+			v, _ = l.M.Subtask(id)
+			l.Must(Assign(next, Target(id, v.Token, next)))
 			if got := l.assignedKeys(id); got != want {
 				t.Errorf("version %d: generation %s is told %q, want %q", version, next, got, want)
 			}
 		}
-		if _, err := RestoreMachine(l.keyed, l.m.Records()); err != nil {
+		if _, err := RestoreMachine(l.Keyed, l.M.Records()); err != nil {
 			t.Error(err)
 		}
 	}
@@ -69,31 +69,31 @@ func TestKeyTypes_AreToldToLaterAttempts(t *testing.T) {
 // Some programs have keys of several types, each in subtasks of its own: each goes on as it was, and no other version is told one.
 func TestKeyTypes_OfSeveralSubtasks(t *testing.T) {
 	for _, c := range []struct{ first, second, next string }{{"string", "int64", ""}, {"string", "", "string"}, {"string", "string", "string"}} {
-		l := newLog(t)
-		l.m.clusterVersion = 6
-		l.must(l.deploy(coPartitioned(counterSpec("count"), 2), "v1", "one"))
-		l.must(splits("one", 100, 100))
-		tok := l.must(assign("one", target(1, 0, "a"), target(2, 0, "b"))).FencingToken
-		n := l.must(begin("one")).CheckpointId
+		l := NewLog(t)
+		l.M.clusterVersion = 6
+		l.Must(l.Deploy(CoPartitioned(CounterSpec("count"), 2), "v1", "one"))
+		l.Must(Splits("one", 100, 100))
+		tok := l.Must(Assign("one", Target(1, 0, "a"), Target(2, 0, "b"))).FencingToken
+		n := l.Must(Begin("one")).CheckpointId
 		l.readyWith(1, tok, 1, n, c.first)
-		r := ready(2, tok, 1, n, 101)
+		r := Ready(2, tok, 1, n, 101)
 		r.GetReady().Positions[0].Partition = 1
 		if c.second != "" {
 			r.GetReady().KeyTypes = []*holdfastv1.KeyType{{OperatorUid: "counter", Type: c.second}}
 		}
-		l.must(r)
-		l.must(fail(2, tok, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, l.now))
-		v, _ := l.m.Subtask(2)
-		l.now += 1_000_000
-		l.must(assign("one", target(2, v.Token, "c")))
+		l.Must(r)
+		l.Must(Fail(2, tok, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, l.Now))
+		v, _ := l.M.Subtask(2)
+		l.Now += 1_000_000
+		l.Must(Assign("one", Target(2, v.Token, "c")))
 		if got := l.assignedKeys(2); got != c.second {
 			t.Errorf("%v: the second subtask is told %q", c, got)
 		}
-		l.must(l.deploy(coPartitioned(counterSpec("count"), 2), "v2", "two"))
-		l.must(takeOver("one", "two", n))
-		for _, id := range l.m.SubtasksOf("two") {
-			v, _ := l.m.Subtask(id)
-			l.must(assign("two", target(id, v.Token, string(rune('d'+id)))))
+		l.Must(l.Deploy(CoPartitioned(CounterSpec("count"), 2), "v2", "two"))
+		l.Must(TakeOver("one", "two", n))
+		for _, id := range l.M.SubtasksOf("two") {
+			v, _ := l.M.Subtask(id)
+			l.Must(Assign("two", Target(id, v.Token, string(rune('d'+id)))))
 			if got := l.assignedKeys(id); got != c.next {
 				t.Errorf("%v: the next version is told %q", c, got)
 			}
@@ -103,7 +103,7 @@ func TestKeyTypes_OfSeveralSubtasks(t *testing.T) {
 
 // A state that the new version does not have any more says nothing of its keys.
 func TestRestoredKeyTypes(t *testing.T) {
-	was, now := counterSpec("count").Operators, counterSpec("count").Operators
+	was, now := CounterSpec("count").Operators, CounterSpec("count").Operators
 	seen := map[string]string{"counter": "string"}
 	if got := RestoredKeyTypes(was, now, seen); len(got) != 1 || got[0].Type != "string" {
 		t.Errorf("got %v", got)

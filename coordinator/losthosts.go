@@ -19,22 +19,22 @@ const (
 )
 
 // countLostHost counts the loss of a subtask's host against its job. The error suspends the job.
-func (m *Machine) countLostHost(index uint64, ref subtaskRef, timeMs int64) *holdfastv1.Error {
-	j := ref.job
-	if !m.Has(feature.LostHostLimit) || !checkpointsEnabled(j) || !assignable(j.Status) {
+func (m *Machine) countLostHost(index uint64, ref SubtaskRef, timeMs int64) *holdfastv1.Error {
+	j := ref.Job
+	if !m.Has(feature.LostHostLimit) || !CheckpointsEnabled(j) || !Assignable(j.Status) {
 		return nil
 	}
 	if j.LostHosts == nil {
 		j.LostHosts = &internalv1.LostHosts{}
 	}
 	lost := j.LostHosts
-	if ref.st.FencingToken < lost.Index {
+	if ref.Subtask.FencingToken < lost.Index {
 		return nil // it was there before the last loss, so it has not moved there because of it
 	}
 	for len(lost.TimesMs) > 0 && timeMs-lost.TimesMs[0] > fatalWithinMs {
 		lost.Names, lost.TimesMs = lost.Names[1:], lost.TimesMs[1:]
 	}
-	lost.Names, lost.TimesMs = append(lost.Names, m.nodeName(ref.st.NodeId)), append(lost.TimesMs, timeMs)
+	lost.Names, lost.TimesMs = append(lost.Names, m.NodeName(ref.Subtask.NodeId)), append(lost.TimesMs, timeMs)
 	lost.Index, lost.Checkpointed = index, false
 	if len(lost.Names) < fatalHosts {
 		return nil
@@ -49,12 +49,12 @@ func (m *Machine) countLostHost(index uint64, ref subtaskRef, timeMs int64) *hol
 // countRestartedHost counts a node that has started again against the jobs whose subtasks still ran there.
 func (m *Machine) countRestartedHost(index uint64, node string, timeMs int64) {
 	for _, j := range m.jobs {
-		forSubtasks(j, func(v vertexState, st subtaskState) {
+		ForSubtasks(j, func(v vertexState, st subtaskState) {
 			if st.NodeId != node || st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING {
 				return
 			}
-			if e := m.countLostHost(index, subtaskRef{j, v, st}, timeMs); e != nil {
-				m.remember(subtaskRef{j, v, st}, e, holdfastv1.ExceptionClass_EXCEPTION_CLASS_LOST, timeMs)
+			if e := m.countLostHost(index, SubtaskRef{j, v, st}, timeMs); e != nil {
+				m.remember(SubtaskRef{j, v, st}, e, holdfastv1.ExceptionClass_EXCEPTION_CLASS_LOST, timeMs)
 				m.suspend(index, j, nil, e)
 			}
 		})
@@ -68,7 +68,7 @@ func forgetLostHosts(j jobState, p *holdfastv1.Checkpoint) {
 		return
 	}
 	progress := j.LostHosts.Checkpointed
-	forSubtasks(j, func(v vertexState, st subtaskState) {
+	ForSubtasks(j, func(v vertexState, st subtaskState) {
 		progress = progress || hasSource(v) && slices.ContainsFunc(p.Acks, func(a *holdfastv1.SubtaskAck) bool {
 			return a.SubtaskId == st.Id && moved(startSplits(j, v, st), a.Positions)
 		})

@@ -77,11 +77,11 @@ type (
 	subtaskState = *internalv1.Subtask
 )
 
-// subtaskRef finds a subtask and what it belongs to.
-type subtaskRef struct {
-	job    jobState
-	vertex vertexState
-	st     subtaskState
+// SubtaskRef finds a subtask and what it belongs to.
+type SubtaskRef struct {
+	Job     jobState
+	Vertex  vertexState
+	Subtask subtaskState
 }
 
 // Machine is the replicated half of the coordinator.
@@ -104,7 +104,7 @@ type Machine struct {
 	// Indexes over the above, rebuilt by Restore.
 	byID      map[string]jobState
 	byName    map[string]jobState // the newest of each name that is no candidate
-	bySubtask map[uint64]subtaskRef
+	bySubtask map[uint64]SubtaskRef
 	bySession map[string]uint64
 	byRequest map[string]*internalv1.Request
 

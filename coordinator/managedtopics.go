@@ -80,7 +80,7 @@ func (m *Machine) settleTopics(j jobState) {
 	}
 	j.TopicsSettled = true
 	j.DeleteTopics = !j.SavepointMade && j.NamedSavepoint == "" && j.Restore.GetFrom().GetPath() == "" && !slices.ContainsFunc(m.jobs, func(x jobState) bool {
-		alive := !ended(x.Status) || outputWaits(x) || m.stateNeeded(x) || keepsCheckpoints(x) && len(kept(x)) > 0
+		alive := !Ended(x.Status) || outputWaits(x) || m.stateNeeded(x) || keepsCheckpoints(x) && len(kept(x)) > 0
 		return x != j && alive && sharesTopic(x, topics)
 	})
 }
@@ -94,7 +94,7 @@ func (m *Machine) keepTopics(j jobState) {
 			x.DeleteTopics = false
 			m.touch(x)
 		}
-		if spared || x.Spec.Name == j.Spec.Name || x.JobId == j.Restore.GetJobId() && ended(x.Status) {
+		if spared || x.Spec.Name == j.Spec.Name || x.JobId == j.Restore.GetJobId() && Ended(x.Status) {
 			m.noteCreated(j, x.CreatedTopics)
 		}
 	}

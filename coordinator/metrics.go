@@ -185,10 +185,10 @@ func (m *Machine) StateMetrics() []prometheus.Metric {
 	jobs, subtasks := map[holdfastv1.JobStatus]int{}, map[holdfastv1.SubtaskStatus]int{}
 	for _, j := range m.jobs {
 		jobs[j.Status]++
-		if ended(j.Status) {
+		if Ended(j.Status) {
 			continue
 		}
-		forSubtasks(j, func(_ vertexState, st subtaskState) { subtasks[st.Status]++ })
+		ForSubtasks(j, func(_ vertexState, st subtaskState) { subtasks[st.Status]++ })
 		out = append(out, jobMetrics(j)...)
 	}
 	for _, s := range values(holdfastv1.JobStatus(0).Descriptor()) {
@@ -223,7 +223,7 @@ func jobMetrics(j jobState) []prometheus.Metric {
 		counter(triggeredDesc, j.Counts.Triggered), counter(completedDesc, j.Counts.Completed), counter(abortedDesc, j.Counts.Aborted),
 		gauge(failedInARowDesc, float64(j.FailedInARow)), gauge(runningDesc, running),
 	}
-	if !checkpointsEnabled(j) {
+	if !CheckpointsEnabled(j) {
 		return out
 	}
 	c := completedCheckpoint(j)
@@ -289,7 +289,7 @@ func (m *Machine) JobName(id string) string { return m.byID[id].GetSpec().GetNam
 func (m *Machine) States() []StateRef {
 	var out []StateRef
 	for _, j := range m.jobs {
-		if ended(j.Status) || onHost(j) {
+		if Ended(j.Status) || OnHost(j) {
 			continue
 		}
 		for _, v := range j.Vertices {
@@ -312,7 +312,7 @@ func (m *Machine) sinkMetrics() (out []prometheus.Metric) {
 	var names []string
 	by := map[string]*waiting{}
 	for _, j := range m.jobs {
-		if len(j.Sinks) == 0 || ended(j.Status) && !outputWaits(j) {
+		if len(j.Sinks) == 0 || Ended(j.Status) && !outputWaits(j) {
 			continue
 		}
 		w := by[j.Spec.Name]

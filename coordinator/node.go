@@ -23,7 +23,7 @@ func (m *Machine) applyRegisterNode(index uint64, c *internalv1.RegisterNode) *i
 	if m.Has(feature.Agents) {
 		rec.Agent = c.Agent
 	}
-	was := m.node(c.NodeId)
+	was := m.NodeRecord(c.NodeId)
 	another := was.GetIncarnation() != c.Incarnation
 	if another && was.GetIncarnation() != c.PreviousIncarnation {
 		return refusal(notApplied(holdfastv1.ErrorReason_ERROR_REASON_FENCED, "another process of the node has registered meanwhile",
@@ -46,7 +46,7 @@ func (m *Machine) applyRegisterNode(index uint64, c *internalv1.RegisterNode) *i
 // keeps its token: the node may serve until its operators have gone elsewhere. But
 // what state it alone has counts as lost.
 func (m *Machine) applyForgetNode(index uint64, c *internalv1.ForgetNode) *internalv1.CommandResult {
-	was := m.node(c.NodeId)
+	was := m.NodeRecord(c.NodeId)
 	m.nodes = slices.DeleteFunc(m.nodes, func(n *internalv1.Node) bool { return n.NodeId == c.NodeId })
 	m.loseHomes(index, c.TimeMs, processGone(was), func(st subtaskState) bool { return st.HomeNodeId == c.NodeId })
 	m.endRegionsOf(index, c.NodeId, c.TimeMs, finishedThere(was))
@@ -59,9 +59,10 @@ func finishedThere(was *internalv1.Node) *holdfastv1.Error {
 }
 
 // NodeOf returns what a member registered, nil if it has not.
-func (m *Machine) NodeOf(id string) *internalv1.Node { return proto.CloneOf(m.node(id)) }
+func (m *Machine) NodeOf(id string) *internalv1.Node { return proto.CloneOf(m.NodeRecord(id)) }
 
-func (m *Machine) node(id string) *internalv1.Node {
+// NodeRecord returns the machine's own record of a node, or nil.
+func (m *Machine) NodeRecord(id string) *internalv1.Node {
 	for _, n := range m.nodes {
 		if n.NodeId == id {
 			return n
@@ -70,8 +71,8 @@ func (m *Machine) node(id string) *internalv1.Node {
 	return nil
 }
 
-// nodeName is the name that a member registered, "" if it has not.
-func (m *Machine) nodeName(id string) string {
+// NodeName is the name that a member registered, "" if it has not.
+func (m *Machine) NodeName(id string) string {
 	for _, n := range m.nodes {
 		if n.NodeId == id {
 			return n.Name
@@ -84,7 +85,7 @@ func (m *Machine) nodeName(id string) string {
 // often no other machine reaches them.
 func (m *Machine) ClientAddresses() []string {
 	var out []string
-	for _, n := range m.sortedNodes() {
+	for _, n := range m.SortedNodes() {
 		if !n.Agent {
 			out = append(out, n.ClientAddress)
 		}
@@ -99,8 +100,8 @@ const MemoryBackend = "memory"
 // oldNames are told beside the names that they stand for.
 var oldNames = map[string]string{MemoryBackend: "jobmanager", "filesystem": "hashmap"}
 
-// onHost tells whether the working state of a job is on the hosts of its subtasks.
-func onHost(j jobState) bool { return j.Spec.GetStateBackend().GetName() != MemoryBackend }
+// OnHost tells whether the working state of a job is on the hosts of its subtasks.
+func OnHost(j jobState) bool { return j.Spec.GetStateBackend().GetName() != MemoryBackend }
 
 // checkBackend refuses a job whose backend a registered node does not have: each of
 // them may become the host of its subtasks.
@@ -110,7 +111,7 @@ func (m *Machine) checkBackend(s *holdfastv1.JobSpec) *holdfastv1.Error {
 		return nil
 	}
 	var lacking []string
-	for _, n := range m.sortedNodes() {
+	for _, n := range m.SortedNodes() {
 		if !slices.Contains(n.StateBackends, name) {
 			lacking = append(lacking, n.Name)
 		}
@@ -172,14 +173,14 @@ func (m *Machine) Refound(index uint64) {
 			// What a person has said was about Kafka as it was then.
 			s.Resolved, s.Problem = nil, nil
 		}
-		if ended(j.Status) {
+		if Ended(j.Status) {
 			continue
 		}
 		if p := j.Pending; p != nil {
 			m.abortPending(j, Failure(holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST, "the cluster was restored from a snapshot"), p.TriggeredMs)
 		}
 		j.NextCheckpointId += CheckpointIDStep
-		forSubtasks(j, func(_ vertexState, st subtaskState) {
+		ForSubtasks(j, func(_ vertexState, st subtaskState) {
 			switch {
 			case st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED:
 				// It is done for good, but no stream of the lost cluster may find it.
@@ -199,11 +200,11 @@ func (m *Machine) Refound(index uint64) {
 // SubtasksOf are the ids of a job's subtasks, none of an ended job.
 func (m *Machine) SubtasksOf(jobID string) []uint64 {
 	j := m.byID[jobID]
-	if j == nil || ended(j.Status) {
+	if j == nil || Ended(j.Status) {
 		return nil
 	}
 	var ids []uint64
-	forSubtasks(j, func(_ vertexState, st subtaskState) { ids = append(ids, st.Id) })
+	ForSubtasks(j, func(_ vertexState, st subtaskState) { ids = append(ids, st.Id) })
 	return ids
 }
 

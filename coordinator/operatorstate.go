@@ -95,7 +95,7 @@ func InlineOperatorState(packed []byte) *holdfastv1.StateHandle {
 
 // checkInLog judges the parts that a subtask of the memory backend acks: its operator
 // state and what was in flight, inline.
-func checkInLog(ref subtaskRef, handles []*holdfastv1.StateHandle) *holdfastv1.Error {
+func checkInLog(ref SubtaskRef, handles []*holdfastv1.StateHandle) *holdfastv1.Error {
 	for _, h := range handles {
 		known := h == OperatorStatePart(handles) || h == InFlightPart(handles) // each once
 		if !known || h.File != "" || h.Size != uint64(len(h.Inline)) {
@@ -105,7 +105,7 @@ func checkInLog(ref subtaskRef, handles []*holdfastv1.StateHandle) *holdfastv1.E
 	if e := checkUnion(ref, handles); e != nil {
 		return e
 	}
-	return checkTotal(ref.job, handles)
+	return checkTotal(ref.Job, handles)
 }
 
 // Bounds of what attempts begin with of the operator state.
@@ -134,25 +134,25 @@ func UnionState(declared []DeclaredOperatorState) *DeclaredOperatorState {
 
 // checkUnion refuses the part of a subtask with which the chain would have more than an
 // attempt can begin with: nobody could restore such a checkpoint.
-func checkUnion(ref subtaskRef, handles []*holdfastv1.StateHandle) *holdfastv1.Error {
+func checkUnion(ref SubtaskRef, handles []*holdfastv1.StateHandle) *holdfastv1.Error {
 	own := OperatorStatePart(handles)
 	if own == nil {
 		return nil
 	}
-	union := UnionState(operatorStates(ref.job, ref.vertex))
+	union := UnionState(operatorStates(ref.Job, ref.Vertex))
 	if union == nil {
 		return nil
 	}
 	// What others have in the pending checkpoint, and in those after it, for which the
 	// end of a subtask counts that has acked this one before.
 	acked, ended := uint64(0), uint64(0)
-	for _, a := range ref.job.Pending.GetAcks() {
-		if isAckOf(ref.vertex, a) && a.SubtaskId != ref.st.Id {
+	for _, a := range ref.Job.Pending.GetAcks() {
+		if isAckOf(ref.Vertex, a) && a.SubtaskId != ref.Subtask.Id {
 			acked += OperatorStatePart(a.Handles).GetSize()
 		}
 	}
-	for _, st := range ref.vertex.Subtasks {
-		if st.Id != ref.st.Id {
+	for _, st := range ref.Vertex.Subtasks {
+		if st.Id != ref.Subtask.Id {
 			ended += OperatorStatePart(st.FinishedHandles).GetSize()
 		}
 	}

@@ -222,7 +222,7 @@ func keeping(s *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 }
 
 func readyKeeping(subtask, token, seq, checkpoint uint64, packed string) *internalv1.Command {
-	c := ready(subtask, token, seq, checkpoint, 150)
+	c := Ready(subtask, token, seq, checkpoint, 150)
 	c.GetReady().Handles = []*holdfastv1.StateHandle{InlineOperatorState([]byte(packed))}
 	return c
 }
@@ -237,23 +237,23 @@ func partsIn(r RestorePoint) (out []string) {
 // The operator state of a memory job is in its ack, and every attempt of the chain
 // begins with what all subtasks had.
 func TestOperatorState_InTheAck(t *testing.T) {
-	l := newLog(t)
-	l.must(submit(keeping(coPartitioned(counterSpec("count"), 2)), "", "job"))
-	l.must(splits("job", 0, 0))
-	tok := l.must(assign("job", target(1, 0, "a"), target(2, 0, "b"))).FencingToken
-	n := l.must(begin("job")).CheckpointId
-	l.must(readyKeeping(1, tok, 1, n, "one"))
-	l.must(readyKeeping(1, tok, 1, n, "again")) // the first ack stands
-	l.must(readyKeeping(2, tok, 1, n, "two"))
-	l.must(assign("job", target(2, tok, "c")))
-	r, ok := l.m.RestorePointOf(2)
+	l := NewLog(t)
+	l.Must(Submit(keeping(CoPartitioned(CounterSpec("count"), 2)), "", "job"))
+	l.Must(Splits("job", 0, 0))
+	tok := l.Must(Assign("job", Target(1, 0, "a"), Target(2, 0, "b"))).FencingToken
+	n := l.Must(Begin("job")).CheckpointId
+	l.Must(readyKeeping(1, tok, 1, n, "one"))
+	l.Must(readyKeeping(1, tok, 1, n, "again")) // the first ack stands
+	l.Must(readyKeeping(2, tok, 1, n, "two"))
+	l.Must(Assign("job", Target(2, tok, "c")))
+	r, ok := l.M.RestorePointOf(2)
 	if got := partsIn(r); !ok || !slices.Equal(got, []string{"one", "two"}) || len(r.Handles) != 0 {
 		t.Fatalf("restore point: %v, %v", got, r.Handles)
 	}
-	if c := l.m.Checkpoint("job", n); c.Acks[0].StateBytes != 3 || len(c.Acks[0].Handles) != 0 {
+	if c := l.M.Checkpoint("job", n); c.Acks[0].StateBytes != 3 || len(c.Acks[0].Handles) != 0 {
 		t.Fatalf("described: %v", c.Acks[0])
 	}
-	restored, err := RestoreMachine(l.keyed, l.m.Records())
+	restored, err := RestoreMachine(l.Keyed, l.M.Records())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -264,23 +264,23 @@ func TestOperatorState_InTheAck(t *testing.T) {
 
 // What a subtask has at its end stands for it in later checkpoints.
 func TestOperatorState_OfAFinishedSubtask(t *testing.T) {
-	l := newLog(t)
-	l.must(submit(keeping(coPartitioned(counterSpec("count"), 2)), "", "job"))
-	l.must(splits("job", 0, 0))
-	tok := l.must(assign("job", target(1, 0, "a"), target(2, 0, "b"))).FencingToken
-	f := finish(1, tok, 1, 100)
+	l := NewLog(t)
+	l.Must(Submit(keeping(CoPartitioned(CounterSpec("count"), 2)), "", "job"))
+	l.Must(Splits("job", 0, 0))
+	tok := l.Must(Assign("job", Target(1, 0, "a"), Target(2, 0, "b"))).FencingToken
+	f := Finish(1, tok, 1, 100)
 	f.GetFinish().Handles = []*holdfastv1.StateHandle{InlineOperatorState([]byte("end"))}
-	l.must(f)
+	l.Must(f)
 	for range 2 {
-		n := l.must(begin("job")).CheckpointId
-		pending := inlineTotal(l.m.byID["job"])
-		l.must(readyKeeping(2, tok, n, n, "goes on"))
-		if decided := inlineTotal(l.m.byID["job"]); pending != uint64(len("end")) || decided != pending {
+		n := l.Must(Begin("job")).CheckpointId
+		pending := inlineTotal(l.M.byID["job"])
+		l.Must(readyKeeping(2, tok, n, n, "goes on"))
+		if decided := inlineTotal(l.M.byID["job"]); pending != uint64(len("end")) || decided != pending {
 			t.Fatalf("%d inline bytes are counted while the checkpoint is pending, %d behind it", pending, decided)
 		}
 	}
-	l.must(assign("job", target(2, tok, "c")))
-	if r, _ := l.m.RestorePointOf(2); !slices.Equal(partsIn(r), []string{"end", "goes on"}) {
+	l.Must(Assign("job", Target(2, tok, "c")))
+	if r, _ := l.M.RestorePointOf(2); !slices.Equal(partsIn(r), []string{"end", "goes on"}) {
 		t.Fatalf("restore point: %v", partsIn(r))
 	}
 }
@@ -288,48 +288,48 @@ func TestOperatorState_OfAFinishedSubtask(t *testing.T) {
 // The same of the memory backend: all ends fit where all acks did.
 func TestOperatorState_EndsBetweenCheckpoints(t *testing.T) {
 	const n = 30
-	l := newLog(t)
-	spec := keeping(coPartitioned(counterSpec("count"), n))
+	l := NewLog(t)
+	spec := keeping(CoPartitioned(CounterSpec("count"), n))
 	spec.Checkpoint.NumRetained = 100
-	l.must(submit(spec, "", "job"))
-	l.must(splits("job", 0, 0))
+	l.Must(Submit(spec, "", "job"))
+	l.Must(Splits("job", 0, 0))
 	full, tokens := string(make([]byte, MaxOperatorStateInLog)), map[uint64]uint64{}
 	for i := uint64(1); i <= n; i++ {
-		tokens[i] = l.must(assign("job", target(i, 0, fmt.Sprint("stream", i)))).FencingToken
+		tokens[i] = l.Must(Assign("job", Target(i, 0, fmt.Sprint("stream", i)))).FencingToken
 	}
-	id := l.must(begin("job")).CheckpointId
+	id := l.Must(Begin("job")).CheckpointId
 	for i := uint64(1); i <= n; i++ {
-		l.must(readyKeeping(i, tokens[i], 1, id, full))
+		l.Must(readyKeeping(i, tokens[i], 1, id, full))
 	}
 	for i := uint64(1); i <= n; i++ {
-		f := finish(i, tokens[i], 2, 100)
+		f := Finish(i, tokens[i], 2, 100)
 		f.GetFinish().Handles = []*holdfastv1.StateHandle{InlineOperatorState([]byte(full))}
-		if e := l.do(f).Error; e != nil {
+		if e := l.Do(f).Error; e != nil {
 			t.Fatalf("the end of subtask %d: %s", i, e.Message)
 		}
 	}
-	l.status(holdfastv1.JobStatus_JOB_STATUS_FINISHED)
+	l.Status(holdfastv1.JobStatus_JOB_STATUS_FINISHED)
 }
 
 // By default, as in Flink, no failed checkpoint is tolerated, and a declined one is one:
 // the job restarts, and the reason says why and what to do.
 func TestReady_DeclinedByDefault(t *testing.T) {
-	l := newLog(t)
-	spec := keeping(counterSpec("count"))
+	l := NewLog(t)
+	spec := keeping(CounterSpec("count"))
 	spec.Checkpoint.TolerableFailedCheckpoints = 0
 	s, tok := l.running(spec)
-	n := l.must(begin("job")).CheckpointId
-	c := ready(s, tok, 1, n, 150)
+	n := l.Must(Begin("job")).CheckpointId
+	c := Ready(s, tok, 1, n, 150)
 	c.GetReady().Declined = OperatorStateTooLarge(1<<20, MaxOperatorStateInLog)
-	l.must(c)
-	l.status(holdfastv1.JobStatus_JOB_STATUS_RESTARTING)
-	r := l.m.byID["job"].Reason
+	l.Must(c)
+	l.Status(holdfastv1.JobStatus_JOB_STATUS_RESTARTING)
+	r := l.M.byID["job"].Reason
 	if r.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED ||
 		!strings.Contains(r.Message, "0 are tolerated (execution.checkpointing.tolerable-failed-checkpoints)") || !strings.Contains(r.Message, "1048576 bytes, at most 131072 are allowed") {
 		t.Fatalf("the reason of the restart: %v", r)
 	}
-	l.refused(flush(s, tok, 2, "k"), fencedReason)
-	if e := l.m.byID["job"].Exceptions; len(e) != 1 || e[0].Error.Message != r.Message {
+	l.Refused(Flush(s, tok, 2, "k"), fencedReason)
+	if e := l.M.byID["job"].Exceptions; len(e) != 1 || e[0].Error.Message != r.Message {
 		t.Fatalf("exceptions: %v", e)
 	}
 }
@@ -337,64 +337,64 @@ func TestReady_DeclinedByDefault(t *testing.T) {
 // Where some are tolerated, a declined checkpoint is aborted with the reason, its Ready takes
 // its seq, and the job goes on. A subtask that has acked cannot decline any more.
 func TestReady_Declined(t *testing.T) {
-	l := newLog(t)
-	l.must(submit(keeping(coPartitioned(counterSpec("count"), 2)), "", "job"))
-	l.must(splits("job", 0, 0))
-	tok := l.must(assign("job", target(1, 0, "a"), target(2, 0, "b"))).FencingToken
-	n := l.must(begin("job")).CheckpointId
+	l := NewLog(t)
+	l.Must(Submit(keeping(CoPartitioned(CounterSpec("count"), 2)), "", "job"))
+	l.Must(Splits("job", 0, 0))
+	tok := l.Must(Assign("job", Target(1, 0, "a"), Target(2, 0, "b"))).FencingToken
+	n := l.Must(Begin("job")).CheckpointId
 	decline := func(subtask, seq uint64) *internalv1.Command {
-		c := ready(subtask, tok, seq, n, 150)
+		c := Ready(subtask, tok, seq, n, 150)
 		c.GetReady().Declined = OperatorStateTooLarge(1<<20, MaxOperatorStateInLog)
 		return c
 	}
-	l.must(readyKeeping(1, tok, 1, n, "one"))
-	l.must(decline(1, 2))
-	if l.m.byID["job"].Pending == nil {
+	l.Must(readyKeeping(1, tok, 1, n, "one"))
+	l.Must(decline(1, 2))
+	if l.M.byID["job"].Pending == nil {
 		t.Fatal("a subtask declined what it had acked")
 	}
-	l.must(decline(2, 1))
-	c := l.m.Checkpoint("job", n)
+	l.Must(decline(2, 1))
+	c := l.M.Checkpoint("job", n)
 	if c.Status != holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_ABORTED || c.Reason.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE ||
 		!strings.Contains(c.Reason.Message, "1048576 bytes, at most 131072 are allowed") {
 		t.Fatalf("checkpoint: %v", c)
 	}
-	l.status(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
-	l.must(flush(2, tok, 2, "k"))
-	if got := l.m.byID["job"].FailedInARow; got != 1 {
+	l.Status(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
+	l.Must(Flush(2, tok, 2, "k"))
+	if got := l.M.byID["job"].FailedInARow; got != 1 {
 		t.Fatalf("%d failed checkpoints are counted", got)
 	}
 }
 
 // Nothing else than an operator state is in the acks of the memory backend.
 func TestReady_OtherPartsAreDeclined(t *testing.T) {
-	l := newLog(t)
-	s, tok := l.running(keeping(counterSpec("count")))
-	n := l.must(begin("job")).CheckpointId
+	l := NewLog(t)
+	s, tok := l.running(keeping(CounterSpec("count")))
+	n := l.Must(Begin("job")).CheckpointId
 	c := readyKeeping(s, tok, 1, n, "x")
 	c.GetReady().Handles[0].Format = "canonical"
-	l.must(c)
-	if r := l.m.Checkpoint("job", n).Reason; r.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST {
+	l.Must(c)
+	if r := l.M.Checkpoint("job", n).Reason; r.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST {
 		t.Fatalf("reason: %v", r)
 	}
-	f := finish(s, tok, 2, 100)
+	f := Finish(s, tok, 2, 100)
 	f.GetFinish().Handles = []*holdfastv1.StateHandle{{Format: OperatorStateFormat, File: "shared/x", Size: 1}}
-	l.refused(f, holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST)
+	l.Refused(f, holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST)
 }
 
 // On hosts it is one more part of the snapshot, which no state backend is given.
 func TestOperatorState_OnHosts(t *testing.T) {
 	l, tok := onHosts(t, func(s *holdfastv1.JobSpec) { keeping(s) })
-	n := l.must(begin("job")).CheckpointId
+	n := l.Must(Begin("job")).CheckpointId
 	for _, s := range []uint64{1, 2} {
 		own := file(fmt.Sprintf("chk-%d/%sstate", n, FilePrefix(tok, n, s)), false)
-		l.must(ackOnHost(hostAck(s, tok, n, 0, own, InlineOperatorState([]byte(fmt.Sprint("of ", s))))))
+		l.Must(AckOnHost(HostAck(s, tok, n, 0, own, InlineOperatorState([]byte(fmt.Sprint("of ", s))))))
 	}
-	l.must(assign("job", targetOn(1, tok, "c", "node", "inc")))
-	r, ok := l.m.RestorePointOf(1)
+	l.Must(Assign("job", targetOn(1, tok, "c", "node", "inc")))
+	r, ok := l.M.RestorePointOf(1)
 	if !ok || len(r.Handles) != 1 || r.Handles[0].File == "" || !slices.Equal(partsIn(r), []string{"of 1", "of 2"}) {
 		t.Fatalf("restore point: %+v", r)
 	}
-	if _, base := l.m.BaseOf(1); len(base) != 1 {
+	if _, base := l.M.BaseOf(1); len(base) != 1 {
 		t.Fatalf("base: %v", base)
 	}
 }

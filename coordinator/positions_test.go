@@ -14,9 +14,9 @@ import (
 func oneID(b byte) []byte { return append(make([]byte, 15), b) }
 
 // from are the splits of Assign with what they are of, as "partition@offset epoch topic cluster".
-func (l *log) from(subtask uint64) string {
+func (l *Log) from(subtask uint64) string {
 	var out []string
-	for _, s := range l.m.AssignFrame(subtask).Splits {
+	for _, s := range l.M.AssignFrame(subtask).Splits {
 		id := byte(0)
 		if len(s.TopicId) > 0 {
 			id = s.TopicId[15]
@@ -33,31 +33,31 @@ func (l *log) from(subtask uint64) string {
 // The next attempt is told what its start offsets are of: the ids and epochs of the newest checkpoint, and of
 // discovery where there is none.
 func TestPositions_AttemptsKnowWhatTheyAreOf(t *testing.T) {
-	l := newLog(t)
-	l.must(submit(counterSpec("count"), "s1", "job"))
-	c := splits("job", 100, 200)
+	l := NewLog(t)
+	l.Must(Submit(CounterSpec("count"), "s1", "job"))
+	c := Splits("job", 100, 200)
 	for _, s := range c.GetRecordSplits().Splits {
 		s.TopicId, s.ClusterId, s.LeaderEpoch = oneID(1), "one", proto.Int32(3)
 	}
 	ShortenSplits(c.GetRecordSplits().Splits, 3)
-	l.must(c)
-	tok := l.must(assign("job", target(1, 0, "a"))).FencingToken
+	l.Must(c)
+	tok := l.Must(Assign("job", Target(1, 0, "a"))).FencingToken
 	if got := l.from(1); got != "[0@100 3 1 one 1@200 3 1 one]" {
 		t.Fatalf("the first attempt begins with %s", got)
 	}
-	n := l.must(begin("job")).CheckpointId
-	r := ready(1, tok, 1, n, 0)
+	n := l.Must(Begin("job")).CheckpointId
+	r := Ready(1, tok, 1, n, 0)
 	r.GetReady().Positions = []*holdfastv1.Position{
 		{Topic: "in", NextOffset: 150, LeaderEpoch: 4, TopicId: oneID(2), ClusterId: "two"},
 		{Topic: "in", Partition: 1, NextOffset: 250, LeaderEpoch: -1, TopicId: oneID(2), ClusterId: "two"},
 	}
 	ShortenPositions(r.GetReady().Positions, 3)
-	l.must(r)
-	l.must(assign("job", target(1, tok, "b")))
+	l.Must(r)
+	l.Must(Assign("job", Target(1, tok, "b")))
 	if got := l.from(1); got != "[0@150 4 2 two 1@250 -1 2 two]" {
 		t.Fatalf("the second attempt begins with %s", got)
 	}
-	if p := l.m.Describe("job").Subtasks[0].Positions; len(p) != 2 || p[1].ClusterId != "two" || len(p[1].TopicId) != 16 {
+	if p := l.M.Describe("job").Subtasks[0].Positions; len(p) != 2 || p[1].ClusterId != "two" || len(p[1].TopicId) != 16 {
 		t.Fatalf("described %v", p)
 	}
 }
@@ -101,19 +101,19 @@ func TestPositions_ShortOnesOfSeveralTopics(t *testing.T) {
 
 // Positions of a restored snapshot say what they are of, and not what discovery found.
 func TestPositions_ARestoreKeepsWhatTheyAreOf(t *testing.T) {
-	l := newLog(t)
-	c := submit(counterSpec("count"), "s1", "job")
+	l := NewLog(t)
+	c := Submit(CounterSpec("count"), "s1", "job")
 	c.GetSubmitJob().Restore = &internalv1.Restore{
 		From: &holdfastv1.RestoreFrom{Path: "file:///x"}, CheckpointId: 4, MetadataSha256: make([]byte, 32),
 		Positions: []*internalv1.RestorePositions{{OperatorUid: "source", Positions: []*holdfastv1.Position{{Topic: "in", NextOffset: 42, LeaderEpoch: 1, TopicId: oneID(1), ClusterId: "one"}}}},
 	}
-	l.must(c)
-	r := splits("job", 0, 5)
+	l.Must(c)
+	r := Splits("job", 0, 5)
 	r.GetRecordSplits().Splits[0].StartOffset = nil
 	for _, s := range r.GetRecordSplits().Splits {
 		s.TopicId, s.ClusterId = oneID(2), "two"
 	}
-	l.must(r)
+	l.Must(r)
 	if got := l.from(1); got != "[0@42 1 1 one 1@5 -1 2 two]" {
 		t.Fatalf("splits %s", got)
 	}
@@ -121,21 +121,21 @@ func TestPositions_ARestoreKeepsWhatTheyAreOf(t *testing.T) {
 
 // One yes is for all partitions, until a checkpoint has positions after the gap.
 func TestPositions_AcceptedGap(t *testing.T) {
-	l := newLog(t)
-	s, tok := l.running(counterSpec("count"))
-	if l.m.AssignFrame(s).AcceptGap {
+	l := NewLog(t)
+	s, tok := l.running(CounterSpec("count"))
+	if l.M.AssignFrame(s).AcceptGap {
 		t.Fatal("nobody accepted a gap")
 	}
-	l.must(fail(s, tok, holdfastv1.ErrorReason_ERROR_REASON_OFFSET_OUT_OF_RANGE, 1))
-	l.must(&internalv1.Command{Command: &internalv1.Command_ResumeJob{ResumeJob: &internalv1.ResumeJob{JobId: "job", AcceptGap: true}}})
-	v, _ := l.m.Subtask(s)
-	tok = l.must(assign("job", target(s, v.Token, "b"))).FencingToken
-	if a := l.m.AssignFrame(s); !a.AcceptGap || a.Splits[0].GetStartOffset() != 9 || a.Splits[0].ClusterId != "" {
+	l.Must(Fail(s, tok, holdfastv1.ErrorReason_ERROR_REASON_OFFSET_OUT_OF_RANGE, 1))
+	l.Must(&internalv1.Command{Command: &internalv1.Command_ResumeJob{ResumeJob: &internalv1.ResumeJob{JobId: "job", AcceptGap: true}}})
+	v, _ := l.M.Subtask(s)
+	tok = l.Must(Assign("job", Target(s, v.Token, "b"))).FencingToken
+	if a := l.M.AssignFrame(s); !a.AcceptGap || a.Splits[0].GetStartOffset() != 9 || a.Splits[0].ClusterId != "" {
 		t.Fatalf("assigned %v", a)
 	}
-	n := l.must(begin("job")).CheckpointId
-	l.must(ready(s, tok, 1, n, 10))
-	if a := l.m.AssignFrame(s); a.AcceptGap || a.Splits[0].GetStartOffset() != 10 {
+	n := l.Must(Begin("job")).CheckpointId
+	l.Must(Ready(s, tok, 1, n, 10))
+	if a := l.M.AssignFrame(s); a.AcceptGap || a.Splits[0].GetStartOffset() != 10 {
 		t.Fatalf("after a checkpoint %v", a)
 	}
 }
@@ -143,16 +143,16 @@ func TestPositions_AcceptedGap(t *testing.T) {
 // The offset in the error is for the position at which the attempt failed. Its state begins from the checkpoint, and the client
 // finds out what is missing from there: perhaps nothing.
 func TestPositions_AcceptedGapBeginsFromTheCheckpoint(t *testing.T) {
-	l := newLog(t)
-	s, tok := l.running(counterSpec("count"))
-	n := l.must(begin("job")).CheckpointId
-	l.must(ready(s, tok, 1, n, 50))
+	l := NewLog(t)
+	s, tok := l.running(CounterSpec("count"))
+	n := l.Must(Begin("job")).CheckpointId
+	l.Must(Ready(s, tok, 1, n, 50))
 	e := Failure(holdfastv1.ErrorReason_ERROR_REASON_OFFSET_OUT_OF_RANGE, "cut", "topic", "in", "partition", "0", "offset", "100", "first_offset", "80", "gap", "truncated")
-	l.must(&internalv1.Command{Command: &internalv1.Command_FailSubtask{FailSubtask: &internalv1.FailSubtask{SubtaskId: s, FencingToken: tok, Error: e}}})
-	l.must(resumeJob(true))
-	v, _ := l.m.Subtask(s)
-	l.must(assign("job", target(s, v.Token, "b")))
-	if a := l.m.AssignFrame(s); !a.AcceptGap || a.Splits[0].GetStartOffset() != 50 {
+	l.Must(&internalv1.Command{Command: &internalv1.Command_FailSubtask{FailSubtask: &internalv1.FailSubtask{SubtaskId: s, FencingToken: tok, Error: e}}})
+	l.Must(ResumeJob(true))
+	v, _ := l.M.Subtask(s)
+	l.Must(Assign("job", Target(s, v.Token, "b")))
+	if a := l.M.AssignFrame(s); !a.AcceptGap || a.Splits[0].GetStartOffset() != 50 {
 		t.Errorf("the records from offset 50 to 80 are there, and not in the state; assigned %v", a)
 	}
 }

@@ -28,8 +28,8 @@ type sent struct{ cmd *internalv1.Command }
 // once (6). The counter in the state is compared with a model of its own.
 func TestMachine_Invariants(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
-		l := newLog(t)
-		s, tok := l.running(counterSpec("count"))
+		l := NewLog(t)
+		s, tok := l.running(CounterSpec("count"))
 		h := &history{outcome: map[uint64]holdfastv1.CheckpointStatus{}, token: tok}
 		m := &counterModel{token: tok, versions: map[uint64]int{}}
 		var frames []sent
@@ -38,31 +38,31 @@ func TestMachine_Invariants(t *testing.T) {
 			switch rapid.IntRange(0, 8).Draw(r, "step") {
 			case 0, 1:
 				seq++
-				frames = append(frames, sent{flush(s, tok, seq, "k")})
+				frames = append(frames, sent{Flush(s, tok, seq, "k")})
 			case 2:
-				if p := l.m.byID["job"].Pending; p != nil {
+				if p := l.M.byID["job"].Pending; p != nil {
 					seq++
-					frames = append(frames, sent{ready(s, tok, seq, p.Id, int64(seq))})
+					frames = append(frames, sent{Ready(s, tok, seq, p.Id, int64(seq))})
 				}
 			case 3, 4, 5:
 				if len(frames) > 0 {
 					c := frames[rapid.IntRange(0, len(frames)-1).Draw(r, "frame")].cmd
-					l.do(c)
+					l.Do(c)
 					m.frame(c)
 				}
 			case 6:
-				l.do(begin("job"))
+				l.Do(Begin("job"))
 			case 7:
-				if p := l.m.byID["job"].Pending; p != nil && rapid.Bool().Draw(r, "abort") {
-					l.do(abort("job", p.Id))
+				if p := l.M.byID["job"].Pending; p != nil && rapid.Bool().Draw(r, "abort") {
+					l.Do(Abort("job", p.Id))
 				}
 			case 8:
-				v, _ := l.m.Subtask(s)
+				v, _ := l.M.Subtask(s)
 				if rapid.Bool().Draw(r, "resume") {
-					tok = l.must(resume(s, v.Attempt, v.Token, v.InstanceID, "x")).FencingToken
+					tok = l.Must(resume(s, v.Attempt, v.Token, v.InstanceID, "x")).FencingToken
 					m.token = tok
 				} else {
-					tok = l.must(assign("job", target(s, v.Token, "x"))).FencingToken
+					tok = l.Must(Assign("job", Target(s, v.Token, "x"))).FencingToken
 					seq = 0
 					m.assign(tok, v.LatestCompleted)
 				}
@@ -102,9 +102,9 @@ func (m *counterModel) assign(token, restored uint64) {
 	m.token, m.lastSeq, m.count = token, 0, m.versions[restored]
 }
 
-func (h *history) check(r *rapid.T, l *log, m *counterModel) {
-	j := l.m.byID["job"]
-	v, _ := l.m.Subtask(1)
+func (h *history) check(r *rapid.T, l *Log, m *counterModel) {
+	j := l.M.byID["job"]
+	v, _ := l.M.Subtask(1)
 	if v.Token < h.token {
 		r.Fatalf("the token fell from %d to %d", h.token, v.Token)
 	}
@@ -127,10 +127,10 @@ func (h *history) check(r *rapid.T, l *log, m *counterModel) {
 		r.Fatalf("the restart point went back from %d to %d", h.latest, j.LatestCompleted)
 	}
 	h.latest = j.LatestCompleted
-	if got := l.keyed.live[1]["k"]; got != m.count || v.LastSeq != m.lastSeq {
+	if got := l.Keyed.live[1]["k"]; got != m.count || v.LastSeq != m.lastSeq {
 		r.Fatalf("state %d at seq %d, want %d at %d", got, v.LastSeq, m.count, m.lastSeq)
 	}
-	if h.latest != 0 && l.keyed.versions[1][h.latest]["k"] != m.versions[h.latest] {
-		r.Fatalf("version %d is %d, want %d", h.latest, l.keyed.versions[1][h.latest]["k"], m.versions[h.latest])
+	if h.latest != 0 && l.Keyed.Versions[1][h.latest]["k"] != m.versions[h.latest] {
+		r.Fatalf("version %d is %d, want %d", h.latest, l.Keyed.Versions[1][h.latest]["k"], m.versions[h.latest])
 	}
 }

@@ -97,13 +97,13 @@ func (m *Machine) applySetQuota(c *internalv1.SetQuota) *internalv1.CommandResul
 // grantWhatIsInUse keeps the default quotas from suspending jobs that ran before there were any: they may grow to twice their size.
 func (m *Machine) grantWhatIsInUse() {
 	grant := func(subject string, used uint64) {
-		if 2*used > m.limit(subject, logBytes) {
+		if 2*used > m.QuotaLimit(subject, logBytes) {
 			m.quotas = withQuota(m.quotas, &holdfastv1.Quota{Subject: subject, LogBytes: proto.Uint64(2 * used)}, false)
 		}
 	}
 	var all uint64
-	for j := range m.counted() {
-		used := m.used(j, logBytes)
+	for j := range m.CountedJobs() {
+		used := m.QuotaUse(j, logBytes)
 		grant(JobSubject+j.Spec.Name, used)
 		all += used
 	}
@@ -125,8 +125,8 @@ func (m *Machine) Quotas() []*holdfastv1.Quota {
 	return slices.SortedFunc(slices.Values(append(rest, all...)), func(a, b *holdfastv1.Quota) int { return strings.Compare(a.Subject, b.Subject) })
 }
 
-// limit is how much of a resource a subject may use, 0 for any amount.
-func (m *Machine) limit(subject string, r holdfastv1.Resource) uint64 {
+// QuotaLimit is how much of a resource a subject may use, 0 for any amount.
+func (m *Machine) QuotaLimit(subject string, r holdfastv1.Resource) uint64 {
 	if !m.Has(feature.Quotas) {
 		return 0
 	}
@@ -150,30 +150,31 @@ func limitIn(quotas []*holdfastv1.Quota, subject string, r holdfastv1.Resource) 
 	return quotas[i].Subtasks
 }
 
-// admitSubtasks refuses a new job, or the next generation of cur, whose subtasks would exceed a quota. One that has no more subtasks than
+// AdmitSubtasks refuses a new job, or the next generation of cur, whose subtasks would exceed a quota. One that has no more subtasks than
 // cur is always admitted, so a lower quota does not keep a job from being fixed.
-func (m *Machine) admitSubtasks(j, cur jobState) *holdfastv1.Error {
-	wanted, had := m.used(j, subtaskCount), uint64(countSubtasks(cmp.Or(cur, &internalv1.Job{})))
-	for _, subject := range subjectsOf(&internalv1.Job{Spec: j.Spec, Owner: cmp.Or(cur.GetOwner(), j.Owner)}) {
-		limit := m.limit(subject, subtaskCount)
+func (m *Machine) AdmitSubtasks(j, cur jobState) *holdfastv1.Error {
+	wanted, had := m.QuotaUse(j, subtaskCount), uint64(CountSubtasks(cmp.Or(cur, &internalv1.Job{})))
+	for _, subject := range QuotaSubjects(&internalv1.Job{Spec: j.Spec, Owner: cmp.Or(cur.GetOwner(), j.Owner)}) {
+		limit := m.QuotaLimit(subject, subtaskCount)
 		if limit == 0 || wanted <= had {
 			continue
 		}
 		used := wanted
-		for other := range m.counted() {
-			if other != cur && slices.Contains(subjectsOf(other), subject) {
-				used += m.used(other, subtaskCount)
+		for other := range m.CountedJobs() {
+			if other != cur && slices.Contains(QuotaSubjects(other), subject) {
+				used += m.QuotaUse(other, subtaskCount)
 			}
 		}
 		if u := (&holdfastv1.Usage{Subject: subject, Resource: subtaskCount, Used: used, Limit: limit}); used > limit {
-			return quotaExceeded(u, fmt.Sprintf("with the %d subtasks of job %q, %s would have %d, and the quota is %d. Lower the parallelism, or ask an administrator for `%s`",
-				wanted, j.Spec.Name, subjectText(subject), used, limit, raiseCommand(u)))
+			return QuotaExceeded(u, fmt.Sprintf("with the %d subtasks of job %q, %s would have %d, and the quota is %d. Lower the parallelism, or ask an administrator for `%s`",
+				wanted, j.Spec.Name, SubjectText(subject), used, limit, RaiseCommand(u)))
 		}
 	}
 	return nil
 }
 
-func quotaExceeded(u *holdfastv1.Usage, message string) *holdfastv1.Error {
+// QuotaExceeded returns the error for a job that exceeds a quota.
+func QuotaExceeded(u *holdfastv1.Usage, message string) *holdfastv1.Error {
 	return Failure(holdfastv1.ErrorReason_ERROR_REASON_QUOTA_EXCEEDED, message,
 		"subject", u.Subject, "resource", ResourceName(u.Resource), "used", fmt.Sprint(u.Used), "limit", fmt.Sprint(u.Limit))
 }
@@ -183,8 +184,8 @@ func ResourceName(r holdfastv1.Resource) string {
 	return strings.ToLower(strings.TrimPrefix(r.String(), "RESOURCE_"))
 }
 
-// subjectText names the jobs of a subject in a sentence.
-func subjectText(subject string) string {
+// SubjectText names the jobs of a subject in a sentence.
+func SubjectText(subject string) string {
 	if user, ok := strings.CutPrefix(subject, UserSubject); ok {
 		return fmt.Sprintf("the jobs of user %q", user)
 	}
@@ -194,8 +195,8 @@ func subjectText(subject string) string {
 	return "the job"
 }
 
-// raiseCommand is the command line that raises a quota. It has placeholders, so that no name of a user's choice gets into a shell.
-func raiseCommand(u *holdfastv1.Usage) string {
+// RaiseCommand is the command line that raises a quota. It has placeholders, so that no name of a user's choice gets into a shell.
+func RaiseCommand(u *holdfastv1.Usage) string {
 	subject, value := u.Subject, "SIZE"
 	if kind, _, named := strings.Cut(subject, ":"); named {
 		subject = kind + ":NAME"

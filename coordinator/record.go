@@ -83,7 +83,7 @@ func numberVertices(j jobState) {
 func (m *Machine) reindex() {
 	m.byID = map[string]jobState{}
 	m.byName = map[string]jobState{}
-	m.bySubtask = map[uint64]subtaskRef{}
+	m.bySubtask = map[uint64]SubtaskRef{}
 	m.bySession = map[string]uint64{}
 	m.byRequest = map[string]*internalv1.Request{}
 	m.touched = map[string]struct{}{}
@@ -101,8 +101,8 @@ func (m *Machine) index(j jobState) {
 	if !j.Candidate {
 		m.byName[j.Spec.Name] = j
 	}
-	forSubtasks(j, func(v vertexState, st subtaskState) {
-		m.bySubtask[st.Id] = subtaskRef{j, v, st}
+	ForSubtasks(j, func(v vertexState, st subtaskState) {
+		m.bySubtask[st.Id] = SubtaskRef{j, v, st}
 		if st.SessionId != "" {
 			m.bySession[st.SessionId] = st.Id
 		}
@@ -114,11 +114,11 @@ func (m *Machine) unindex(j jobState) {
 	if m.byName[j.Spec.Name] == j {
 		delete(m.byName, j.Spec.Name)
 	}
-	forSubtasks(j, func(_ vertexState, st subtaskState) { delete(m.bySubtask, st.Id) })
+	ForSubtasks(j, func(_ vertexState, st subtaskState) { delete(m.bySubtask, st.Id) })
 }
 
-// sortedNodes returns the registered nodes by id.
-func (m *Machine) sortedNodes() []*internalv1.Node {
+// SortedNodes returns the registered nodes by id.
+func (m *Machine) SortedNodes() []*internalv1.Node {
 	return slices.SortedFunc(slices.Values(m.nodes), func(a, b *internalv1.Node) int { return strings.Compare(a.NodeId, b.NodeId) })
 }
 
@@ -142,7 +142,7 @@ func handlesOf(j jobState) (out []*[]*holdfastv1.StateHandle) {
 	for _, c := range j.History {
 		of(c)
 	}
-	forSubtasks(j, func(_ vertexState, st subtaskState) { out = append(out, &st.FinishedHandles) })
+	ForSubtasks(j, func(_ vertexState, st subtaskState) { out = append(out, &st.FinishedHandles) })
 	return out
 }
 

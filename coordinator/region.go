@@ -3,7 +3,6 @@ package coordinator
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
@@ -14,8 +13,8 @@ import (
 // the others (rule X1 of docs/exchange.md). So the index of that entry is the fencing token of each, and tells records of one
 // attempt from those of another.
 
-// forRegion visits the subtasks of a vertex's region, those of the vertex too; none if it is in no region.
-func forRegion(j jobState, v vertexState, f func(vertexState, subtaskState)) {
+// ForRegion visits the subtasks of a vertex's region, those of the vertex too; none if it is in no region.
+func ForRegion(j jobState, v vertexState, f func(vertexState, subtaskState)) {
 	if v.Region == 0 {
 		return
 	}
@@ -29,11 +28,11 @@ func forRegion(j jobState, v vertexState, f func(vertexState, subtaskState)) {
 	}
 }
 
-// finishedForGood tells of the subtasks of a job whether they have finished and are not assigned again: in a region that is so
+// FinishedForGood tells of the subtasks of a job whether they have finished and are not assigned again: in a region that is so
 // once all have.
-func finishedForGood(j jobState) func(vertexState, subtaskState) bool {
+func FinishedForGood(j jobState) func(vertexState, subtaskState) bool {
 	goesOn := map[uint32]bool{}
-	forSubtasks(j, func(v vertexState, st subtaskState) {
+	ForSubtasks(j, func(v vertexState, st subtaskState) {
 		if v.Region != 0 && st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED {
 			goesOn[v.Region] = true
 		}
@@ -44,9 +43,9 @@ func finishedForGood(j jobState) func(vertexState, subtaskState) bool {
 }
 
 // endRegion ends the attempts of the rest of a subtask's region with its own. They did not fail, and wait.
-func (m *Machine) endRegion(index uint64, ref subtaskRef) {
-	forRegion(ref.job, ref.vertex, func(_ vertexState, st subtaskState) {
-		if st != ref.st {
+func (m *Machine) endRegion(index uint64, ref SubtaskRef) {
+	ForRegion(ref.Job, ref.Vertex, func(_ vertexState, st subtaskState) {
+		if st != ref.Subtask {
 			m.fence(index, st, holdfastv1.SubtaskStatus_SUBTASK_STATUS_WAITING)
 		}
 	})
@@ -56,84 +55,84 @@ func (m *Machine) endRegion(index uint64, ref subtaskRef) {
 // may not have brought all that the subtask put out to the others.
 func (m *Machine) endRegionsOf(index uint64, node string, timeMs int64, why *holdfastv1.Error) {
 	for _, j := range m.jobs {
-		if !assignable(j.Status) || !slices.ContainsFunc(j.Vertices, func(v vertexState) bool { return v.Region != 0 }) {
+		if !Assignable(j.Status) || !slices.ContainsFunc(j.Vertices, func(v vertexState) bool { return v.Region != 0 }) {
 			continue
 		}
-		done := finishedForGood(j)
-		forSubtasks(j, func(v vertexState, st subtaskState) {
+		done := FinishedForGood(j)
+		ForSubtasks(j, func(v vertexState, st subtaskState) {
 			if st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED && st.NodeId == node && !done(v, st) {
-				m.loseRegion(index, subtaskRef{j, v, st}, why, timeMs)
+				m.loseRegion(index, SubtaskRef{j, v, st}, why, timeMs)
 			}
 		})
 	}
 }
 
 // loseRegion ends the attempts of a region because a process of one of its subtasks is gone.
-func (m *Machine) loseRegion(index uint64, ref subtaskRef, why *holdfastv1.Error, timeMs int64) {
+func (m *Machine) loseRegion(index uint64, ref SubtaskRef, why *holdfastv1.Error, timeMs int64) {
 	m.remember(ref, why, holdfastv1.ExceptionClass_EXCEPTION_CLASS_LOST, timeMs)
-	m.fence(index, ref.st, holdfastv1.SubtaskStatus_SUBTASK_STATUS_WAITING)
+	m.fence(index, ref.Subtask, holdfastv1.SubtaskStatus_SUBTASK_STATUS_WAITING)
 	m.endRegion(index, ref)
-	m.settleStatus(ref.job)
-	m.touch(ref.job)
+	m.settleStatus(ref.Job)
+	m.touch(ref.Job)
 }
 
 // applyLoseOfRegion is applyLose for a subtask of a region. One that has finished counts as running as long as others do.
-func (m *Machine) applyLoseOfRegion(index uint64, ref subtaskRef, c *internalv1.LoseSubtask) *internalv1.CommandResult {
-	running := func(ref subtaskRef, token uint64) bool {
-		return ref.st != nil && ref.st.FencingToken == token && assignable(ref.job.Status) &&
-			(ref.st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING || ref.st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED)
+func (m *Machine) applyLoseOfRegion(index uint64, ref SubtaskRef, c *internalv1.LoseSubtask) *internalv1.CommandResult {
+	running := func(ref SubtaskRef, token uint64) bool {
+		return ref.Subtask != nil && ref.Subtask.FencingToken == token && Assignable(ref.Job.Status) &&
+			(ref.Subtask.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING || ref.Subtask.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED)
 	}
-	if !running(ref, c.FencingToken) || finishedForGood(ref.job)(ref.vertex, ref.st) {
+	if !running(ref, c.FencingToken) || FinishedForGood(ref.Job)(ref.Vertex, ref.Subtask) {
 		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_FENCED, "the attempt is not running"))
 	}
 	lost := append([]*internalv1.LostSubtask{{SubtaskId: c.SubtaskId, FencingToken: c.FencingToken, Died: c.Died, InHand: c.InHand}}, c.Others...)
 	lost = slices.DeleteFunc(lost, func(x *internalv1.LostSubtask) bool {
 		return !x.Died || !running(m.bySubtask[x.SubtaskId], x.FencingToken)
 	})
-	if other, e := m.countEnds(ref.job, lost, c.TimeMs); e != nil {
+	if other, e := m.countEnds(ref.Job, lost, c.TimeMs); e != nil {
 		m.remember(other, c.Error, holdfastv1.ExceptionClass_EXCEPTION_CLASS_LOST, c.TimeMs)
-		m.suspend(index, ref.job, nil, e)
-		return m.answer(ref.st, nil)
+		m.suspend(index, ref.Job, nil, e)
+		return m.answer(ref.Subtask, nil)
 	}
 	m.loseRegion(index, ref, c.Error, c.TimeMs)
-	return m.answer(ref.st, nil)
+	return m.answer(ref.Subtask, nil)
 }
 
 // countEnds counts the ends of attempts whose processes died. A process may have had several records in hand, of which one ended it: at
 // most one is passed over for each death, and one that came on an edge first, since sources are ahead of the subtasks behind them.
-func (m *Machine) countEnds(j jobState, lost []*internalv1.LostSubtask, timeMs int64) (subtaskRef, *holdfastv1.Error) {
+func (m *Machine) countEnds(j jobState, lost []*internalv1.LostSubtask, timeMs int64) (SubtaskRef, *holdfastv1.Error) {
 	behindEdges := m.Has(feature.FatalAfterEdges)
 	if behindEdges {
 		slices.SortStableFunc(lost, func(a, b *internalv1.LostSubtask) int {
-			edges := func(x *internalv1.LostSubtask) int { return min(len(m.bySubtask[x.SubtaskId].vertex.Inputs), 1) }
+			edges := func(x *internalv1.LostSubtask) int { return min(len(m.bySubtask[x.SubtaskId].Vertex.Inputs), 1) }
 			return edges(b) - edges(a)
 		})
 	}
 	found := map[string]bool{} // by process
 	for _, x := range lost {
 		ref := m.bySubtask[x.SubtaskId]
-		switch process := ref.st.ProcessId; {
+		switch process := ref.Subtask.ProcessId; {
 		case !behindEdges && takesFromOthers(j, ref):
 		case found[process]:
 			if x.InHand != nil {
-				s := suspected(ref.st, x.InHand)
-				ref.st.Suspected = slices.DeleteFunc(ref.st.Suspected, func(o *internalv1.SuspectedRecord) bool { return o == s })
+				s := suspected(ref.Subtask, x.InHand)
+				ref.Subtask.Suspected = slices.DeleteFunc(ref.Subtask.Suspected, func(o *internalv1.SuspectedRecord) bool { return o == s })
 			}
 		default:
 			if e := m.countEnd(ref, end{record: x.InHand, timeMs: timeMs}); e != nil {
 				return ref, e
 			}
-			found[process] = behindEdges && x.InHand != nil && suspected(ref.st, x.InHand) == nil
+			found[process] = behindEdges && x.InHand != nil && suspected(ref.Subtask, x.InHand) == nil
 		}
 	}
-	return subtaskRef{}, nil
+	return SubtaskRef{}, nil
 }
 
 // takesFromOthers tells whether the process of a subtask also runs one of the region that gets its records on edges. If it dies
 // that one may have done it, and no record of a source is to be blamed: in the end it would be left out.
-func takesFromOthers(j jobState, ref subtaskRef) (yes bool) {
-	forRegion(j, ref.vertex, func(v vertexState, st subtaskState) {
-		yes = yes || !hasSource(v) && st.ProcessId == ref.st.ProcessId
+func takesFromOthers(j jobState, ref SubtaskRef) (yes bool) {
+	ForRegion(j, ref.Vertex, func(v vertexState, st subtaskState) {
+		yes = yes || !hasSource(v) && st.ProcessId == ref.Subtask.ProcessId
 	})
 	return yes
 }
@@ -146,12 +145,12 @@ func (m *Machine) checkRegions(j jobState, targets []*internalv1.AssignTarget) *
 	}
 	seen := map[uint32]bool{}
 	for _, t := range targets {
-		v, missing := m.bySubtask[t.SubtaskId].vertex, 0
+		v, missing := m.bySubtask[t.SubtaskId].Vertex, 0
 		if seen[v.Region] {
 			continue
 		}
 		seen[v.Region] = true
-		forRegion(j, v, func(_ vertexState, st subtaskState) {
+		ForRegion(j, v, func(_ vertexState, st subtaskState) {
 			if !named[st.Id] {
 				missing++
 			}
@@ -162,37 +161,4 @@ func (m *Machine) checkRegions(j jobState, targets []*internalv1.AssignTarget) *
 		}
 	}
 	return nil
-}
-
-// waitForOthers are the processes of which some streams have ended, while of others that is not known yet. Where attempts report their
-// records a loss waits a moment for all of them, since any may have had the one that ended the process.
-func (d *Driver) waitForOthers(now time.Time, j jobState) map[string]bool {
-	if !anyReports(j) {
-		return nil
-	}
-	gone, there := map[string]bool{}, map[string]bool{}
-	forSubtasks(j, func(v vertexState, st subtaskState) {
-		if v.Region == 0 || st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING {
-			return
-		}
-		if d.lost(now, subtaskRef{j, v, st}) != "" {
-			gone[st.ProcessId] = true
-		} else {
-			there[st.ProcessId] = true
-		}
-	})
-	waits := map[string]bool{}
-	for process := range there {
-		key := "process " + process
-		first, known := d.missing[key]
-		switch {
-		case !gone[process]:
-			delete(d.missing, key)
-		case !known:
-			d.missing[key], waits[process] = now, true
-		default:
-			waits[process] = now.Sub(first) < 2*d.cfg.ReconnectGrace
-		}
-	}
-	return waits
 }

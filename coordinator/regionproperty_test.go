@@ -16,82 +16,82 @@ import (
 func TestRegion_NoCheckpointMixesAttempts(t *testing.T) {
 	completed := 0
 	rapid.Check(t, func(r *rapid.T) {
-		l := newLog(t)
+		l := NewLog(t)
 		spec := graphSpec(t, "count", source("source", 2), step("counter", 2, "source", byKey), source("other", 1), step("all", 1, "other", broadcast), source("alone", 1))
-		l.must(submitNormalized(spec, "job"))
+		l.Must(SubmitNormalized(spec, "job"))
 		for _, uid := range []string{"source", "other", "alone"} {
-			c := splits("job", 100, 100)
+			c := Splits("job", 100, 100)
 			c.GetRecordSplits().OperatorUid = uid
-			l.must(c)
+			l.Must(c)
 		}
 		const subtasks = 7
-		j := l.m.byID["job"]
+		j := l.M.byID["job"]
 		seqs := map[uint64]uint64{} // by subtask
 		var frames []*internalv1.Command
 		pick := func(name string) (*internalv1.Subtask, *internalv1.Vertex) {
-			ref := l.m.bySubtask[uint64(rapid.IntRange(1, subtasks).Draw(r, name))]
-			return ref.st, ref.vertex
+			ref := l.M.bySubtask[uint64(rapid.IntRange(1, subtasks).Draw(r, name))]
+			return ref.Subtask, ref.Vertex
 		}
-		l.must(assign("job", l.all(subtasks)...))
+		l.Must(Assign("job", l.All(subtasks)...))
 		for range rapid.IntRange(40, 150).Draw(r, "steps") {
 			switch rapid.IntRange(0, 11).Draw(r, "step") {
 			case 0, 1: // what does not run, or any subtasks, which is refused where they lack a part of a region
 				var targets []*internalv1.AssignTarget
 				any := rapid.IntRange(0, 4).Draw(r, "any") == 0
-				done := finishedForGood(j)
+				done := FinishedForGood(j)
 				for id := uint64(1); id <= subtasks; id++ {
-					ref := l.m.bySubtask[id]
-					idle := !done(ref.vertex, ref.st)
-					if v := ref.vertex; v.Region != 0 {
-						forRegion(j, v, func(_ vertexState, st subtaskState) {
+					ref := l.M.bySubtask[id]
+					idle := !done(ref.Vertex, ref.Subtask)
+					if v := ref.Vertex; v.Region != 0 {
+						ForRegion(j, v, func(_ vertexState, st subtaskState) {
 							idle = idle && st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING
 						})
 					} else {
-						idle = idle && ref.st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING
+						idle = idle && ref.Subtask.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING
 					}
 					if any && rapid.Bool().Draw(r, "named") || !any && idle {
-						targets = append(targets, target(id, ref.st.FencingToken, fmt.Sprint("s", id)))
+						targets = append(targets, Target(id, ref.Subtask.FencingToken, fmt.Sprint("s", id)))
 					}
 				}
 				if len(targets) == 0 {
 					break
 				}
-				if res := l.do(assign("job", targets...)); res.Error == nil {
+				if res := l.Do(Assign("job", targets...)); res.Error == nil {
 					for _, x := range targets {
 						seqs[x.SubtaskId] = 0
 					}
 				}
 			case 2, 3, 4, 5:
 				for id := uint64(1); id <= subtasks; id++ { // most checkpoints complete
-					if st := l.m.bySubtask[id].st; j.Pending != nil && st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING && !acked(j.Pending, id) && rapid.IntRange(0, 9).Draw(r, "acks") > 0 {
+					if st := l.M.bySubtask[id].Subtask; j.Pending != nil && st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING && !HasAcked(j.Pending, id) && rapid.IntRange(0, 9).Draw(r, "acks") > 0 {
 						seqs[id]++
-						frames = append(frames, ready(id, st.FencingToken, seqs[id], j.Pending.Id, 110))
+						frames = append(frames, Ready(id, st.FencingToken, seqs[id], j.Pending.Id, 110))
 						if rapid.IntRange(0, 9).Draw(r, "at once") > 0 {
-							l.do(frames[len(frames)-1])
+							l.Do(frames[len(frames)-1])
 						}
 					}
 				}
 			case 6:
 				if len(frames) > 0 {
-					l.do(frames[rapid.IntRange(0, len(frames)-1).Draw(r, "frame")])
+					l.Do(frames[rapid.IntRange(0, len(frames)-1).Draw(r, "frame")])
 				}
 			case 7, 8:
-				l.do(begin("job"))
+				l.Do(Begin("job"))
 			case 9:
 				st, _ := pick("ended")
 				if rapid.Bool().Draw(r, "fails") {
-					l.do(fail(st.Id, st.FencingToken, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, l.now))
+					l.Do(Fail(st.Id, st.FencingToken, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, l.Now))
 				} else {
-					l.do(lose(st.Id, st.FencingToken))
+					l.Do(Lose(st.Id, st.FencingToken))
 				}
 			case 10:
 				if st, _ := pick("finished"); rapid.IntRange(0, 3).Draw(r, "finishes") == 0 && st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING {
 					seqs[st.Id]++
-					l.do(finish(st.Id, st.FencingToken, seqs[st.Id], 110))
+					l.Do(Finish(st.Id, st.FencingToken, seqs[st.Id], 110))
 				}
 			case 11:
 				if st, _ := pick("resumed"); rapid.Bool().Draw(r, "another stream") {
-					l.do(resume(st.Id, st.Attempt, st.FencingToken, st.InstanceId, fmt.Sprint("again ", l.index)))
+					l.Do(resume(st.Id, st.Attempt, st.FencingToken, st.InstanceId, fmt.Sprint("again ", l.index)))
 				}
 			}
 			checkRegionAttempts(r, j)
@@ -107,11 +107,11 @@ func TestRegion_NoCheckpointMixesAttempts(t *testing.T) {
 func checkRegionAttempts(r *rapid.T, j jobState) {
 	tokens, region := map[uint32]uint64{}, map[uint64]uint32{}
 	running := map[uint32]bool{}
-	forSubtasks(j, func(v vertexState, st subtaskState) {
+	ForSubtasks(j, func(v vertexState, st subtaskState) {
 		region[st.Id] = v.Region
 		running[v.Region] = running[v.Region] || st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING
 	})
-	forSubtasks(j, func(v vertexState, st subtaskState) {
+	ForSubtasks(j, func(v vertexState, st subtaskState) {
 		if v.Region == 0 || !running[v.Region] {
 			return
 		}

@@ -18,8 +18,8 @@ import (
 // maxDeclaredBy is how many submissions are remembered that have declared a parallelism.
 const maxDeclaredBy = 32
 
-// overrideOf finds the override of an operator, nil for none.
-func overrideOf(list []*holdfastv1.ParallelismOverride, uid string) *holdfastv1.ParallelismOverride {
+// OverrideOf finds the override of an operator, nil for none.
+func OverrideOf(list []*holdfastv1.ParallelismOverride, uid string) *holdfastv1.ParallelismOverride {
 	for _, x := range list {
 		if x.OperatorUid == uid {
 			return x
@@ -28,9 +28,9 @@ func overrideOf(list []*holdfastv1.ParallelismOverride, uid string) *holdfastv1.
 	return nil
 }
 
-// declaredBy is the parallelism that the program of a job declares for an operator.
-func declaredBy(j jobState, o *holdfastv1.Operator) uint32 {
-	if x := overrideOf(j.Overrides, o.Uid); x != nil {
+// DeclaredBy is the parallelism that the program of a job declares for an operator.
+func DeclaredBy(j jobState, o *holdfastv1.Operator) uint32 {
+	if x := OverrideOf(j.Overrides, o.Uid); x != nil {
 		return x.Declared
 	}
 	return o.Parallelism
@@ -41,18 +41,18 @@ func Declared(spec *holdfastv1.JobSpec, overrides []*holdfastv1.ParallelismOverr
 	out := proto.CloneOf(spec)
 	for _, o := range out.Operators {
 		o.StartsChain = false
-		if x := overrideOf(overrides, o.Uid); x != nil {
+		if x := OverrideOf(overrides, o.Uid); x != nil {
 			o.Parallelism = x.Declared
 		}
 	}
 	return out
 }
 
-// scaled is a declared specification with overrides.
-func scaled(spec *holdfastv1.JobSpec, overrides []*holdfastv1.ParallelismOverride) *holdfastv1.JobSpec {
+// ScaledSpec is a declared specification with overrides.
+func ScaledSpec(spec *holdfastv1.JobSpec, overrides []*holdfastv1.ParallelismOverride) *holdfastv1.JobSpec {
 	out := proto.CloneOf(spec)
 	for _, o := range out.Operators {
-		if x := overrideOf(overrides, o.Uid); x != nil {
+		if x := OverrideOf(overrides, o.Uid); x != nil {
 			o.Parallelism = x.Parallelism
 		}
 	}
@@ -85,18 +85,18 @@ func ScaleGroups(operators []*holdfastv1.Operator) map[string]string {
 func keptOverrides(spec *holdfastv1.JobSpec, before []*holdfastv1.ParallelismOverride, version uint32) (out []*holdfastv1.ParallelismOverride) {
 	groups, to := ScaleGroups(spec.Operators), map[string]uint32{}
 	for _, o := range spec.Operators {
-		if x := overrideOf(before, o.Uid); x != nil && x.Declared == o.Parallelism && (o.AutoParallelism || !x.Auto) {
+		if x := OverrideOf(before, o.Uid); x != nil && x.Declared == o.Parallelism && (o.AutoParallelism || !x.Auto) {
 			to[groups[o.Uid]] = x.Parallelism
 		}
 	}
 	for _, o := range spec.Operators {
 		if p := to[groups[o.Uid]]; p != 0 && p != o.Parallelism {
 			out = append(out, &holdfastv1.ParallelismOverride{
-				OperatorUid: o.Uid, Parallelism: p, Declared: o.Parallelism, Auto: o.AutoParallelism && overrideOf(before, o.Uid).GetAuto(),
+				OperatorUid: o.Uid, Parallelism: p, Declared: o.Parallelism, Auto: o.AutoParallelism && OverrideOf(before, o.Uid).GetAuto(),
 			})
 		}
 	}
-	if checkGraph(scaled(spec, out), version) != nil {
+	if CheckGraph(ScaledSpec(spec, out), version) != nil {
 		return nil
 	}
 	return out
@@ -132,7 +132,7 @@ func SameShape(a, b *holdfastv1.JobSpec) bool {
 // declaresAlike tells whether a submission of the version of a job declares the same parallelism.
 func declaresAlike(j jobState, spec *holdfastv1.JobSpec) bool {
 	for i, o := range spec.Operators {
-		if is := j.Spec.Operators[i]; declaredBy(j, is) != o.Parallelism || is.AutoParallelism != o.AutoParallelism {
+		if is := j.Spec.Operators[i]; DeclaredBy(j, is) != o.Parallelism || is.AutoParallelism != o.AutoParallelism {
 			return false
 		}
 	}
@@ -199,11 +199,11 @@ func (m *Machine) applyRescale(index uint64, c *internalv1.RescaleJob) *internal
 	if e != nil {
 		return refusal(e)
 	}
-	spec := scaled(Declared(cur.Spec, cur.Overrides), c.Overrides)
-	if e := checkGraph(spec, m.ClusterVersion()); e != nil {
+	spec := ScaledSpec(Declared(cur.Spec, cur.Overrides), c.Overrides)
+	if e := CheckGraph(spec, m.ClusterVersion()); e != nil {
 		return refusal(e)
 	}
-	next := m.candidateOf(cur)
+	next := m.CandidateOf(cur)
 	if proto.Equal(spec, cur.Spec) {
 		if next != nil { // it is wanted no more
 			m.endJob(index, next, holdfastv1.JobStatus_JOB_STATUS_CANCELED, superseded(cur, next), c.TimeMs)
@@ -211,7 +211,7 @@ func (m *Machine) applyRescale(index uint64, c *internalv1.RescaleJob) *internal
 		return &internalv1.CommandResult{JobId: cur.JobId}
 	}
 	j := m.newJob(&internalv1.SubmitJob{JobId: c.NewJobId, SubmissionId: cur.SubmissionId, TimeMs: c.TimeMs}, spec)
-	if e := m.admitSubtasks(j, cur); e != nil {
+	if e := m.AdmitSubtasks(j, cur); e != nil {
 		return refusal(e)
 	}
 	j.Release, j.Rescales, j.Overrides = cur.Release, true, c.Overrides
@@ -223,7 +223,7 @@ func (m *Machine) applyRescale(index uint64, c *internalv1.RescaleJob) *internal
 }
 
 func (m *Machine) mayRescale(cur jobState, c *internalv1.RescaleJob) *holdfastv1.Error {
-	next := m.candidateOf(cur)
+	next := m.CandidateOf(cur)
 	switch {
 	case cur.JobId != c.JobId:
 		return notApplied(holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE, fmt.Sprintf("job %q has changed meanwhile; try again", cur.Spec.Name), "compared", c.JobId)
@@ -231,8 +231,8 @@ func (m *Machine) mayRescale(cur jobState, c *internalv1.RescaleJob) *holdfastv1
 		return locked(cur, fmt.Sprintf("job %q is locked, and keeps its parallelism; `holdfast unlock %s` ends that", cur.Spec.Name, cur.Spec.Name))
 	case next != nil && !next.Rescales:
 		return notApplied(holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE,
-			fmt.Sprintf("generation %d of job %q waits to take over, with the parallelism of its program; rescale the job after that", numberOf(next), cur.Spec.Name), "status", statusName(cur.Status))
-	case next != nil && isCut(cur.Pending):
+			fmt.Sprintf("generation %d of job %q waits to take over, with the parallelism of its program; rescale the job after that", GenerationOf(next), cur.Spec.Name), "status", statusName(cur.Status))
+	case next != nil && IsCut(cur.Pending):
 		return notApplied(holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE,
 			fmt.Sprintf("job %q is being rescaled already; try again when `holdfast describe %s` shows the new parallelism", cur.Spec.Name, cur.Spec.Name), "status", statusName(cur.Status))
 	case cur.Stopping:

@@ -31,7 +31,7 @@ func steps(delays ...uint64) (out []failureStep) {
 	return out
 }
 
-func noRestart() *holdfastv1.RestartStrategy {
+func NoRestart() *holdfastv1.RestartStrategy {
 	return &holdfastv1.RestartStrategy{Strategy: &holdfastv1.RestartStrategy_None{None: &holdfastv1.NoRestart{}}}
 }
 
@@ -41,13 +41,13 @@ func TestRestart_StrategiesAsInFlink(t *testing.T) {
 		strategy *holdfastv1.RestartStrategy
 		steps    []failureStep
 	}{
-		"none": {noRestart(), []failureStep{{atMs: 1, exhausted: true}}},
+		"none": {NoRestart(), []failureStep{{atMs: 1, exhausted: true}}},
 		"fixed-delay, defaults: one restart after a second": {
-			fixed(&holdfastv1.FixedDelay{}),
+			Fixed(&holdfastv1.FixedDelay{}),
 			[]failureStep{{atMs: 1, delayMs: 1000}, {atMs: 10 * hour, exhausted: true}},
 		},
 		"fixed-delay: time heals nothing, and failures do not join": {
-			fixed(&holdfastv1.FixedDelay{Attempts: 3, DelayMs: 500}),
+			Fixed(&holdfastv1.FixedDelay{Attempts: 3, DelayMs: 500}),
 			[]failureStep{{atMs: 1, delayMs: 500}, {atMs: 2, delayMs: 500, backingOff: true}, {atMs: 9 * hour, delayMs: 500}, {atMs: 99 * hour, exhausted: true}},
 		},
 		"failure-rate, defaults: the second failure in a minute is one too many": {
@@ -98,11 +98,11 @@ func TestRestart_StrategiesAsInFlink(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			spec := counterSpec("count")
+			spec := CounterSpec("count")
 			spec.RestartStrategy = c.strategy
-			l := newLog(t)
+			l := NewLog(t)
 			l.running(spec)
-			j := l.m.byID["job"]
+			j := l.M.byID["job"]
 			for i, s := range c.steps {
 				d, ok := nextRestart(j, failedAt{nowMs: s.atMs, jitter: s.jitter, backingOff: s.backingOff})
 				if ok == s.exhausted || ok && d != s.delayMs {
@@ -118,59 +118,59 @@ func TestRestart_StrategiesAsInFlink(t *testing.T) {
 
 func TestRestart_ExhaustedStrategyFailsTheJob(t *testing.T) {
 	for name, strategy := range map[string]*holdfastv1.RestartStrategy{
-		"none":              noRestart(),
-		"fixed-delay":       fixed(&holdfastv1.FixedDelay{Attempts: 2}),
+		"none":              NoRestart(),
+		"fixed-delay":       Fixed(&holdfastv1.FixedDelay{Attempts: 2}),
 		"failure-rate":      failureRate(&holdfastv1.FailureRate{MaxFailuresPerInterval: 2}),
 		"exponential-delay": exponential(&holdfastv1.ExponentialDelay{AttemptsBeforeResetBackoff: 2}),
 	} {
 		t.Run(name, func(t *testing.T) {
-			spec := counterSpec("count")
+			spec := CounterSpec("count")
 			spec.RestartStrategy = strategy
-			l := newLog(t)
+			l := NewLog(t)
 			s, tok := l.running(spec)
 			if strategy.GetNone() == nil {
 				for i := range int64(2) {
-					l.must(fail(s, tok, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, 1000+10_000*i))
-					l.status(holdfastv1.JobStatus_JOB_STATUS_RESTARTING)
+					l.Must(Fail(s, tok, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, 1000+10_000*i))
+					l.Status(holdfastv1.JobStatus_JOB_STATUS_RESTARTING)
 					tok = l.again(s)
 				}
 			}
-			l.must(fail(s, tok, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, 30_000))
-			l.status(holdfastv1.JobStatus_JOB_STATUS_FAILED)
+			l.Must(Fail(s, tok, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, 30_000))
+			l.Status(holdfastv1.JobStatus_JOB_STATUS_FAILED)
 		})
 	}
 }
 
 // again assigns a subtask anew and returns its token.
-func (l *log) again(subtask uint64) uint64 {
-	l.t.Helper()
-	v, _ := l.m.Subtask(subtask)
-	return l.must(assign("job", target(subtask, v.Token, "b"))).FencingToken
+func (l *Log) again(subtask uint64) uint64 {
+	l.T.Helper()
+	v, _ := l.M.Subtask(subtask)
+	return l.Must(Assign("job", Target(subtask, v.Token, "b"))).FencingToken
 }
 
-func lose(subtask, token uint64) *internalv1.Command {
+func Lose(subtask, token uint64) *internalv1.Command {
 	return &internalv1.Command{Command: &internalv1.Command_LoseSubtask{LoseSubtask: &internalv1.LoseSubtask{
 		SubtaskId: subtask, FencingToken: token, TimeMs: 5, Error: Failure(holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST, "gone")}}}
 }
 
 // Losing processes, however often, costs no attempt; a failure does.
 func TestRestart_LossesCostNoAttempt(t *testing.T) {
-	spec := counterSpec("count")
-	spec.RestartStrategy = fixed(&holdfastv1.FixedDelay{Attempts: 1})
-	l := newLog(t)
+	spec := CounterSpec("count")
+	spec.RestartStrategy = Fixed(&holdfastv1.FixedDelay{Attempts: 1})
+	l := NewLog(t)
 	s, tok := l.running(spec)
 	for range 20 {
-		l.must(lose(s, tok))
+		l.Must(Lose(s, tok))
 		tok = l.again(s)
 	}
-	l.status(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
-	l.must(fail(s, tok, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, 1000))
-	l.status(holdfastv1.JobStatus_JOB_STATUS_RESTARTING)
+	l.Status(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
+	l.Must(Fail(s, tok, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, 1000))
+	l.Status(holdfastv1.JobStatus_JOB_STATUS_RESTARTING)
 	tok = l.again(s)
-	l.must(lose(s, tok))
+	l.Must(Lose(s, tok))
 	tok = l.again(s)
-	l.must(fail(s, tok, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, 2000))
-	l.status(holdfastv1.JobStatus_JOB_STATUS_FAILED)
+	l.Must(Fail(s, tok, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, 2000))
+	l.Status(holdfastv1.JobStatus_JOB_STATUS_FAILED)
 }
 
 // When a job ends its subtasks are what became of them: the one that failed FAILED,
@@ -182,21 +182,21 @@ func TestEnd_SubtasksAreWhatBecameOfThem(t *testing.T) {
 		canceled = holdfastv1.SubtaskStatus_SUBTASK_STATUS_CANCELED
 	)
 	for end, want := range map[string][]holdfastv1.SubtaskStatus{"fail": {finished, failed, canceled, canceled}, "cancel": {finished, canceled, canceled, canceled}} {
-		spec := coPartitioned(counterSpec("count"), 4)
+		spec := CoPartitioned(CounterSpec("count"), 4)
 		spec.RestartStrategy = &holdfastv1.RestartStrategy{Strategy: &holdfastv1.RestartStrategy_None{None: &holdfastv1.NoRestart{}}}
-		l := newLog(t)
-		l.must(submit(spec, "", "job"))
-		l.must(splits("job", 0, 0, 0, 0))
-		tok := l.must(assign("job", target(1, 0, "a"), target(2, 0, "b"), target(3, 0, "c"), target(4, 0, "d"))).FencingToken
-		l.must(finish(1, tok, 1, 7))
-		l.must(lose(4, tok))
+		l := NewLog(t)
+		l.Must(Submit(spec, "", "job"))
+		l.Must(Splits("job", 0, 0, 0, 0))
+		tok := l.Must(Assign("job", Target(1, 0, "a"), Target(2, 0, "b"), Target(3, 0, "c"), Target(4, 0, "d"))).FencingToken
+		l.Must(Finish(1, tok, 1, 7))
+		l.Must(Lose(4, tok))
 		if end == "fail" {
-			l.must(fail(2, tok, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, 1000))
+			l.Must(Fail(2, tok, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, 1000))
 		} else {
-			l.must(&internalv1.Command{Command: &internalv1.Command_CancelJob{CancelJob: &internalv1.CancelJob{JobId: "job", RequestId: "c"}}})
+			l.Must(&internalv1.Command{Command: &internalv1.Command_CancelJob{CancelJob: &internalv1.CancelJob{JobId: "job", RequestId: "c"}}})
 		}
 		var got []holdfastv1.SubtaskStatus
-		for _, st := range l.m.Describe("job").Subtasks {
+		for _, st := range l.M.Describe("job").Subtasks {
 			got = append(got, st.Status)
 		}
 		if !slices.Equal(got, want) {
@@ -207,34 +207,34 @@ func TestEnd_SubtasksAreWhatBecameOfThem(t *testing.T) {
 
 // Subtasks that fail together wait together: one attempt of exponential-delay.
 func TestRestart_FailuresOfSeveralSubtasksAreOneAttempt(t *testing.T) {
-	spec := coPartitioned(counterSpec("count"), 3)
+	spec := CoPartitioned(CounterSpec("count"), 3)
 	spec.RestartStrategy = exponential(&holdfastv1.ExponentialDelay{AttemptsBeforeResetBackoff: 1})
-	l := newLog(t)
-	l.must(submit(spec, "", "job"))
-	l.must(splits("job", 0, 0, 0))
-	tok := l.must(assign("job", target(1, 0, "a"), target(2, 0, "b"), target(3, 0, "c"))).FencingToken
+	l := NewLog(t)
+	l.Must(Submit(spec, "", "job"))
+	l.Must(Splits("job", 0, 0, 0))
+	tok := l.Must(Assign("job", Target(1, 0, "a"), Target(2, 0, "b"), Target(3, 0, "c"))).FencingToken
 	for i := range uint64(3) {
-		l.must(fail(i+1, tok, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, 1000+int64(i)*100))
-		l.status(holdfastv1.JobStatus_JOB_STATUS_RESTARTING)
+		l.Must(Fail(i+1, tok, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, 1000+int64(i)*100))
+		l.Status(holdfastv1.JobStatus_JOB_STATUS_RESTARTING)
 	}
-	r := l.m.byID["job"].Restart
+	r := l.M.byID["job"].Restart
 	if r.Attempts != 1 || r.NotBeforeMs != 2000 {
 		t.Fatalf("restart state: %v", r)
 	}
-	if n := len(l.m.Describe("job").Exceptions); n != 3 {
+	if n := len(l.M.Describe("job").Exceptions); n != 3 {
 		t.Fatalf("%d exceptions are remembered, want all 3", n)
 	}
 }
 
 // What failed, where, and whose fault it was; a loss is told from a failure.
 func TestExceptions_TellWhoWhereAndWhat(t *testing.T) {
-	l := newLog(t)
-	l.must(&internalv1.Command{Command: &internalv1.Command_RegisterNode{RegisterNode: &internalv1.RegisterNode{NodeId: "node", Name: "n1"}}})
-	s, tok := l.running(counterSpec("count"))
-	l.must(lose(s, tok))
+	l := NewLog(t)
+	l.Must(&internalv1.Command{Command: &internalv1.Command_RegisterNode{RegisterNode: &internalv1.RegisterNode{NodeId: "node", Name: "n1"}}})
+	s, tok := l.running(CounterSpec("count"))
+	l.Must(Lose(s, tok))
 	tok = l.again(s)
-	l.must(fail(s, tok, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, 7))
-	x := l.m.Describe("job").Exceptions
+	l.Must(Fail(s, tok, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, 7))
+	x := l.M.Describe("job").Exceptions
 	if len(x) != 2 || x[0].ExceptionClass != holdfastv1.ExceptionClass_EXCEPTION_CLASS_LOST || x[0].ProcessId != "p-a" {
 		t.Fatalf("exceptions: %v", x)
 	}
@@ -244,15 +244,15 @@ func TestExceptions_TellWhoWhereAndWhat(t *testing.T) {
 		t.Fatalf("the failure: %v", e)
 	}
 	for range 3 * MaxExceptions {
-		l.must(lose(s, l.again(s)))
+		l.Must(Lose(s, l.again(s)))
 	}
-	if n := len(l.m.Describe("job").Exceptions); n != MaxExceptions {
+	if n := len(l.M.Describe("job").Exceptions); n != MaxExceptions {
 		t.Fatalf("%d exceptions are remembered, the bound is %d", n, MaxExceptions)
 	}
 }
 
-// fixed, failureRate and exponential are strategies with their defaults.
-func fixed(f *holdfastv1.FixedDelay) *holdfastv1.RestartStrategy {
+// Fixed, failureRate and exponential are strategies with their defaults.
+func Fixed(f *holdfastv1.FixedDelay) *holdfastv1.RestartStrategy {
 	return normalized(&holdfastv1.RestartStrategy{Strategy: &holdfastv1.RestartStrategy_FixedDelay{FixedDelay: f}})
 }
 
@@ -265,7 +265,7 @@ func exponential(e *holdfastv1.ExponentialDelay) *holdfastv1.RestartStrategy {
 }
 
 func normalized(s *holdfastv1.RestartStrategy) *holdfastv1.RestartStrategy {
-	spec := counterSpec("count")
+	spec := CounterSpec("count")
 	spec.RestartStrategy = s
 	spec, _ = specv1.Normalize(spec)
 	return spec.RestartStrategy

@@ -26,16 +26,16 @@ func (m *Machine) checkRestore(r *internalv1.Restore) *holdfastv1.Error {
 			fmt.Sprintf("the snapshot %s %s by job %q (%s), which deletes it when it needs it no more; take a savepoint of that job, and begin from it", Quote(path), how, j.Spec.Name, j.JobId), "job_id", j.JobId)
 	}
 	for _, j := range m.jobs {
-		if j.JobId == r.OwnerJobId && (!ended(j.Status) || m.directoryGoes(j)) {
+		if j.JobId == r.OwnerJobId && (!Ended(j.Status) || m.directoryGoes(j)) {
 			return owned(j, "is owned")
 		}
 		if j.Restore.GetFrom().GetPath() != path {
 			continue
 		}
 		switch {
-		case claims(j) && (!ended(j.Status) || j.DeleteRestored):
+		case claims(j) && (!Ended(j.Status) || j.DeleteRestored):
 			return owned(j, "was claimed")
-		case r.From.ClaimMode == holdfastv1.ClaimMode_CLAIM_MODE_CLAIM && !ended(j.Status) && j.LatestCompleted == 0:
+		case r.From.ClaimMode == holdfastv1.ClaimMode_CLAIM_MODE_CLAIM && !Ended(j.Status) && j.LatestCompleted == 0:
 			return Failure(holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED,
 				fmt.Sprintf("the snapshot %s cannot be claimed: job %q (%s) restores from it and has completed no checkpoint of its own yet", Quote(path), j.Spec.Name, j.JobId), "job_id", j.JobId)
 		}
@@ -51,11 +51,11 @@ func (m *Machine) SnapshotNeeded(path, owner string) *holdfastv1.Error {
 		why := ""
 		restored := j.Restore.GetFrom().GetPath() == path
 		switch {
-		case owner != "" && j.JobId == owner && (!ended(j.Status) || m.directoryGoes(j)):
+		case owner != "" && j.JobId == owner && (!Ended(j.Status) || m.directoryGoes(j)):
 			why = "is a checkpoint of"
-		case restored && claims(j) && (!ended(j.Status) || j.DeleteRestored):
+		case restored && claims(j) && (!Ended(j.Status) || j.DeleteRestored):
 			why = "was claimed by"
-		case restored && !ended(j.Status) && j.LatestCompleted == 0:
+		case restored && !Ended(j.Status) && j.LatestCompleted == 0:
 			why = "is what a restart would begin from of"
 		default:
 			continue
@@ -85,18 +85,18 @@ func subsumeRestored(j jobState) {
 // newest completed one, and before that what the job was submitted with. Without
 // them it is that for the first attempt that gets as far as having it, and later the state as it is, with the positions of
 // a cut where the job stands at one.
-func (m *Machine) beginRestore(index uint64, ref subtaskRef) {
-	st, j := ref.st, ref.job
+func (m *Machine) beginRestore(index uint64, ref SubtaskRef) {
+	st, j := ref.Subtask, ref.Job
 	st.LoadedChunks = 0
-	hostLoads := onHost(j) && m.Has(feature.HostRestores) // rule L1
+	hostLoads := OnHost(j) && m.Has(feature.HostRestores) // rule L1
 	switch {
-	case checkpointsEnabled(j) && (j.LatestCompleted != 0 || j.Restore == nil):
+	case CheckpointsEnabled(j) && (j.LatestCompleted != 0 || j.Restore == nil):
 		st.RestoredCheckpoint, st.Loading = j.LatestCompleted, hostLoads && j.LatestCompleted != 0
-	case checkpointsEnabled(j):
-		st.RestoredCheckpoint, st.Loading = j.Restore.CheckpointId, (hostLoads || !onHost(j)) && j.Restore.CheckpointId != 0
+	case CheckpointsEnabled(j):
+		st.RestoredCheckpoint, st.Loading = j.Restore.CheckpointId, (hostLoads || !OnHost(j)) && j.Restore.CheckpointId != 0
 	case j.Restore != nil && (st.RestoredAttempt == 0 || st.Loading):
 		st.RestoredCheckpoint, st.RestoredAttempt, st.Loading = j.Restore.CheckpointId, index, j.Restore.CheckpointId != 0
-		if !onHost(j) {
+		if !OnHost(j) {
 			m.keyed.Restore(st.Id, 0)
 		}
 	default:
@@ -108,7 +108,7 @@ func (m *Machine) beginRestore(index uint64, ref subtaskRef) {
 // hosts only the last one comes, without entries, when the state is open.
 func (m *Machine) applyLoad(index uint64, c *internalv1.LoadState) *internalv1.CommandResult {
 	ref := m.bySubtask[c.SubtaskId]
-	st := ref.st
+	st := ref.Subtask
 	switch {
 	case st == nil:
 		return refusal(jobGone())
@@ -122,27 +122,27 @@ func (m *Machine) applyLoad(index uint64, c *internalv1.LoadState) *internalv1.C
 	case c.Chunk != st.LoadedChunks+1:
 		return m.answer(st, notApplied(holdfastv1.ErrorReason_ERROR_REASON_SEQ_GAP,
 			fmt.Sprintf("chunk %d does not follow %d; send again from there", c.Chunk, st.LoadedChunks), "chunk", fmt.Sprint(st.LoadedChunks)))
-	case onHost(ref.job) && len(c.Sections) > 0:
+	case OnHost(ref.Job) && len(c.Sections) > 0:
 		return m.answer(st, Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, "the state of this job is on its hosts and not in the log"))
 	}
-	if !onHost(ref.job) {
+	if !OnHost(ref.Job) {
 		if e := m.keyed.Load(c.SubtaskId, c.Sections); e != nil {
 			m.nameState(ref, e)
-			m.suspend(index, ref.job, nil, e)
+			m.suspend(index, ref.Job, nil, e)
 			return m.answer(st, e)
 		}
 	}
 	st.LoadedChunks, st.Loading = c.Chunk, !c.Last
 	if c.Last {
-		m.settleOrigin(ref.job)
-		m.settleStatus(ref.job)
-		m.touch(ref.job)
+		m.settleOrigin(ref.Job)
+		m.settleStatus(ref.Job)
+		m.touch(ref.Job)
 	}
 	return m.answer(st, nil)
 }
 
-// restoring reports whether a subtask has an attempt whose state is not open yet.
-func restoring(st subtaskState) bool {
+// Restoring reports whether a subtask has an attempt whose state is not open yet.
+func Restoring(st subtaskState) bool {
 	return st.Loading && st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING
 }
 
@@ -156,7 +156,7 @@ func fromRestore(j jobState, st subtaskState) bool {
 	switch {
 	case j.Restore == nil:
 		return false
-	case checkpointsEnabled(j):
+	case CheckpointsEnabled(j):
 		return j.LatestCompleted == 0
 	}
 	return st.RestoredAttempt == 0 || st.RestoredAttempt == st.Attempt

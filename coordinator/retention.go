@@ -15,7 +15,7 @@ import (
 // oldest first. The snapshot that a job claimed is the oldest of all.
 func (m *Machine) subsume(j jobState) {
 	retained, most := uint32(0), j.Spec.Checkpoint.NumRetained
-	if allFinished(j) || isCut(completedCheckpoint(j)) || stands(j) {
+	if allFinished(j) || IsCut(completedCheckpoint(j)) || stands(j) {
 		most = max(most, 1) // also without checkpoints: see completeEnd, and saveAsItIs
 	}
 	for i := len(j.History) - 1; i >= 0; i-- {
@@ -106,7 +106,7 @@ func neededFiles(j jobState) map[string]bool {
 	for _, a := range j.Pending.GetAcks() {
 		add(a.Handles)
 	}
-	forSubtasks(j, func(_ vertexState, st subtaskState) { add(st.FinishedHandles) })
+	ForSubtasks(j, func(_ vertexState, st subtaskState) { add(st.FinishedHandles) })
 	outputFiles(j, needed)
 	return needed
 }
@@ -186,9 +186,9 @@ func (m *Machine) settleEnded(j jobState) {
 	for _, c := range j.History {
 		dropHandles(c) // their metadata has them
 	}
-	forSubtasks(j, func(_ vertexState, st subtaskState) {
+	ForSubtasks(j, func(_ vertexState, st subtaskState) {
 		st.FinishedHandles = nil
-		if !onHost(j) {
+		if !OnHost(j) {
 			m.keyed.Drop(st.Id)
 		}
 	})
@@ -214,7 +214,7 @@ func (m *Machine) trimEnded() {
 	origins := map[string]bool{}
 	for _, j := range m.jobs {
 		origins[originOf(j)] = true
-		if !ended(j.Status) { // by its earlier generations a program that starts again is known
+		if !Ended(j.Status) { // by its earlier generations a program that starts again is known
 			for i, before := 0, m.byID[j.ReplacesJobId]; i < MaxGenerations && before != nil; i++ {
 				origins[before.JobId] = true
 				before = m.byID[before.ReplacesJobId]
@@ -222,7 +222,7 @@ func (m *Machine) trimEnded() {
 		}
 	}
 	forgettable := func(j jobState) bool {
-		return ended(j.Status) && !outputWaits(j) && !j.StateKept && !origins[j.JobId]
+		return Ended(j.Status) && !outputWaits(j) && !j.StateKept && !origins[j.JobId]
 	}
 	for _, j := range m.jobs {
 		if forgettable(j) {
@@ -257,8 +257,8 @@ func (m *Machine) forget(j jobState) {
 		m.endedNames.keep(n)
 	}
 	m.unindex(j)
-	if !onHost(j) {
-		forSubtasks(j, func(_ vertexState, st subtaskState) { m.keyed.Drop(st.Id) })
+	if !OnHost(j) {
+		ForSubtasks(j, func(_ vertexState, st subtaskState) { m.keyed.Drop(st.Id) })
 	}
 }
 
@@ -275,7 +275,7 @@ func (m *Machine) endRetention(j jobState, c *holdfastv1.Checkpoint) {
 // spares uploads that are about to fail.
 func (m *Machine) Orphans(jobID string, files []string) []string {
 	j := m.byID[jobID]
-	if j == nil || ended(j.Status) && !j.DeleteDirectory {
+	if j == nil || Ended(j.Status) && !j.DeleteDirectory {
 		return nil // what is kept is in the metadata, and not remembered here
 	}
 	needed := neededFiles(j)
@@ -298,7 +298,7 @@ func (m *Machine) orphan(j jobState, file string, needed map[string]bool) bool {
 		return false
 	}
 	if checkpoint == 0 {
-		st := m.bySubtask[subtask].st
+		st := m.bySubtask[subtask].Subtask
 		if st == nil || token >= st.FencingToken && st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED {
 			return false
 		}
@@ -330,7 +330,7 @@ func (m *Machine) OrphansOfEnded(jobID string, files []string, named map[string]
 // keepsDirectory tells whether a job has ended and keeps checkpoints, all with their
 // manifests, and nothing of it is still to be written or deleted.
 func keepsDirectory(j jobState) bool {
-	return ended(j.Status) && keepsCheckpoints(j) && !outstanding(j) && len(kept(j)) > 0
+	return Ended(j.Status) && keepsCheckpoints(j) && !outstanding(j) && len(kept(j)) > 0
 }
 
 // kept are the checkpoints that are retained.
@@ -373,7 +373,7 @@ func (m *Machine) JobDirectories() []JobDirectory {
 		d := JobDirectory{JobID: j.JobId, Directory: j.Spec.Checkpoint.GetDirectory(), TimeoutMs: j.Spec.Checkpoint.GetTimeoutMs()}
 		switch {
 		case d.Directory == "":
-		case !ended(j.Status):
+		case !Ended(j.Status):
 			out = append(out, d)
 		case keepsDirectory(j):
 			d.Kept = kept(j)

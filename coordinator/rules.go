@@ -41,8 +41,8 @@ func (m *Machine) NameOf(job string) (name string, known bool) {
 // JobsOfProcess names the jobs of which a process holds a subtask, once for each subtask.
 func (m *Machine) JobsOfProcess(id string) (names []string) {
 	for _, j := range m.jobs {
-		forSubtasks(j, func(_ vertexState, st subtaskState) {
-			if st.ProcessId == id && !ended(j.Status) {
+		ForSubtasks(j, func(_ vertexState, st subtaskState) {
+			if st.ProcessId == id && !Ended(j.Status) {
 				names = append(names, j.Spec.Name)
 			}
 		})

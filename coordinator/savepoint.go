@@ -27,7 +27,7 @@ func (m *Machine) savepointDirectory(j jobState, c *internalv1.BeginCheckpoint) 
 	known := c.Then >= 0 && c.Then <= holdfastv1.BarrierThen_BARRIER_THEN_DRAIN
 	savepoint := c.Kind == holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT
 	if c.Trigger == holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_TAKE_OVER && !savepoint && m.Has(feature.TakeOver) {
-		if m.candidateOf(j) == nil {
+		if m.CandidateOf(j) == nil {
 			return "", jobStateError(j, "no new version waits to take it over")
 		}
 		return "", nil
@@ -74,11 +74,11 @@ func mayBeginSavepoint(j jobState) *holdfastv1.Error {
 // it from running. Below version 4 it has to be suspended, or to wait for a restart.
 func (m *Machine) savesNewest(j jobState, c *internalv1.BeginCheckpoint) bool {
 	if c.Kind != holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT || !m.Has(feature.IdleSavepoints) ||
-		j == nil || !checkpointsEnabled(j) || j.Pending != nil || j.Stopping {
+		j == nil || !CheckpointsEnabled(j) || j.Pending != nil || j.Stopping {
 		return false
 	}
-	waits := assignable(j.Status) && j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING && m.Has(feature.WaitingSavepoints)
-	return j.Status == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED || assignable(j.Status) && anyFailed(j) || waits
+	waits := Assignable(j.Status) && j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING && m.Has(feature.WaitingSavepoints)
+	return j.Status == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED || Assignable(j.Status) && anyFailed(j) || waits
 }
 
 // saveNewest makes that checkpoint a savepoint, which is then written like any other.
@@ -132,9 +132,9 @@ func stops(c *holdfastv1.Checkpoint) bool {
 	return c.GetThen() > holdfastv1.BarrierThen_BARRIER_THEN_CONTINUE
 }
 
-// stopped tells whether the last checkpoint of a job is completed and only its
+// HasStopped tells whether the last checkpoint of a job is completed and only its
 // savepoint is to be written: nothing is processed any more.
-func stopped(j jobState) bool { return j.Stopping && j.Pending == nil }
+func HasStopped(j jobState) bool { return j.Stopping && j.Pending == nil }
 
 func stopStatus(j jobState) holdfastv1.JobStatus {
 	if j.StopCancels {
@@ -147,10 +147,10 @@ func stopStatus(j jobState) holdfastv1.JobStatus {
 // process nothing after the cut, so each subtask begins again from there.
 func (m *Machine) stopFailed(index uint64, j jobState) {
 	j.Stopping, j.StopCancels = false, false
-	if !assignable(j.Status) {
+	if !Assignable(j.Status) {
 		return
 	}
-	forSubtasks(j, func(_ vertexState, st subtaskState) {
+	ForSubtasks(j, func(_ vertexState, st subtaskState) {
 		if st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING {
 			m.fence(index, st, holdfastv1.SubtaskStatus_SUBTASK_STATUS_WAITING)
 		}
@@ -189,10 +189,10 @@ func (m *Machine) cutsWithout(c *internalv1.BeginCheckpoint) bool {
 
 // standAt notes that nothing is processed behind a cut, so that the next attempts read on from there if the job continues.
 func standAt(j jobState, c *holdfastv1.Checkpoint) {
-	if checkpointsEnabled(j) || !stops(c) {
+	if CheckpointsEnabled(j) || !stops(c) {
 		return
 	}
-	forSubtasks(j, func(_ vertexState, st subtaskState) {
+	ForSubtasks(j, func(_ vertexState, st subtaskState) {
 		if st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED {
 			st.StandsAt = c.Id
 		}
@@ -201,7 +201,7 @@ func standAt(j jobState, c *holdfastv1.Checkpoint) {
 
 // stands tells whether subtasks stand at a cut.
 func stands(j jobState) (found bool) {
-	forSubtasks(j, func(_ vertexState, st subtaskState) { found = found || st.StandsAt != 0 })
+	ForSubtasks(j, func(_ vertexState, st subtaskState) { found = found || st.StandsAt != 0 })
 	return found
 }
 
@@ -216,19 +216,20 @@ func FilesOf(job *holdfastv1.CheckpointConfig, c *holdfastv1.Checkpoint) *holdfa
 	}
 }
 
-// unfinishable tells whether the pending checkpoint waits for a subtask that has no process.
-func unfinishable(j jobState) (found bool) {
+// Unfinishable tells whether the pending checkpoint waits for a subtask that has no process.
+func Unfinishable(j jobState) (found bool) {
 	if j.Pending == nil {
 		return false
 	}
-	forSubtasks(j, func(_ vertexState, st subtaskState) {
+	ForSubtasks(j, func(_ vertexState, st subtaskState) {
 		runs := st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING || st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED
-		found = found || !runs && !acked(j.Pending, st.Id)
+		found = found || !runs && !HasAcked(j.Pending, st.Id)
 	})
 	return found
 }
 
-func processGoneBefore() *holdfastv1.Error {
+// ProcessGoneBefore returns the error for a checkpoint whose subtask lost its process before the cut.
+func ProcessGoneBefore() *holdfastv1.Error {
 	return Failure(holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST, "a process that had not acknowledged the checkpoint is gone")
 }
 
@@ -241,7 +242,7 @@ func anyFinishedOf(j jobState) (found bool) {
 
 // metadataDue tells whether the _metadata of a checkpoint is still to be written.
 func metadataDue(j jobState, c *holdfastv1.Checkpoint) bool {
-	stays := !ended(j.Status) || keepsCheckpoints(j)
+	stays := !Ended(j.Status) || keepsCheckpoints(j)
 	return c.Retained && stays && c.ExternalPath == "" && j.Spec.Checkpoint.GetDirectory() != ""
 }
 
@@ -270,7 +271,7 @@ func (m *Machine) applyRecordExport(index uint64, c *internalv1.RecordExport) *i
 func (m *Machine) metadataWritten(j jobState, chk *holdfastv1.Checkpoint, c *internalv1.RecordExport) *internalv1.CommandResult {
 	switch {
 	case !chk.Retained:
-		if !ended(j.Status) && c.Error == nil {
+		if !Ended(j.Status) && c.Error == nil {
 			newDeletionList(j).add(CheckpointDir(chk.Id))
 			m.touch(j)
 		}
@@ -282,7 +283,7 @@ func (m *Machine) metadataWritten(j jobState, chk *holdfastv1.Checkpoint, c *int
 	if chk.Kind != holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT {
 		chk.ExportError = c.Error
 	}
-	if ended(j.Status) && c.Error == nil {
+	if Ended(j.Status) && c.Error == nil {
 		m.settleEnded(j)
 	}
 	m.touch(j)
@@ -302,7 +303,7 @@ func (m *Machine) savepointWritten(index uint64, j jobState, chk *holdfastv1.Che
 	j.SavepointMade = j.SavepointMade || c.Path != "" && m.Has(feature.ManagedTopics)
 	m.touch(j)
 	switch {
-	case ended(j.Status):
+	case Ended(j.Status):
 		m.settleEnded(j)
 	case stops(chk) && j.Stopping && c.Error == nil:
 		m.endJob(index, j, stopStatus(j), nil, c.TimeMs)

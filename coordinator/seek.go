@@ -24,11 +24,11 @@ func (m *Machine) applySeek(c *internalv1.SeekSource) *internalv1.CommandResult 
 	if e := maySeek(j, c); e != nil {
 		return refusal(e)
 	}
-	if unfinishable(j) {
-		m.abortPending(j, processGoneBefore(), c.TimeMs)
+	if Unfinishable(j) {
+		m.abortPending(j, ProcessGoneBefore(), c.TimeMs)
 	}
 	res := &internalv1.CommandResult{}
-	if j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING || j.Pending != nil || !checkpointsEnabled(j) {
+	if j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING || j.Pending != nil || !CheckpointsEnabled(j) {
 		begin := &internalv1.BeginCheckpoint{
 			JobId: c.JobId, TimeMs: c.TimeMs, Trigger: holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_MANUAL, Then: holdfastv1.BarrierThen_BARRIER_THEN_SUSPEND,
 		}
@@ -49,7 +49,7 @@ func maySeek(j jobState, c *internalv1.SeekSource) *holdfastv1.Error {
 	switch {
 	case j == nil:
 		return Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND, fmt.Sprintf("no job %q", c.JobId))
-	case ended(j.Status):
+	case Ended(j.Status):
 		return jobStateError(j, "it has ended")
 	}
 	v := vertexOf(j, c.OperatorUid)

@@ -50,12 +50,12 @@ func sinksOf(j jobState, v vertexState) (out []*holdfastv1.Operator) {
 }
 
 // hasOutput tells whether a subtask puts out what hosts publish.
-func hasOutput(ref subtaskRef) bool { return len(sinksOf(ref.job, ref.vertex)) > 0 }
+func hasOutput(ref SubtaskRef) bool { return len(sinksOf(ref.Job, ref.Vertex)) > 0 }
 
-// resumable tells whether another stream may go on with an attempt: what belongs to the
+// Resumable tells whether another stream may go on with an attempt: what belongs to the
 // stream itself, a working state or a spool (rule E5), is not there, nor records of other subtasks.
-func resumable(ref subtaskRef) bool {
-	return !onHost(ref.job) && !hasOutput(ref) && ref.vertex.Region == 0
+func Resumable(ref SubtaskRef) bool {
+	return !OnHost(ref.Job) && !hasOutput(ref) && ref.Vertex.Region == 0
 }
 
 // makeSinks makes the records of a job's own sinks, after those that it took over.
@@ -79,16 +79,16 @@ func sinkOf(j jobState, id string) sinkState {
 	return nil
 }
 
-// takenOver tells whether a sink belongs to a job that this one was restored from: it
+// IsTakenOver tells whether a sink belongs to a job that this one was restored from: it
 // has that job's specification of it.
-func takenOver(s sinkState) bool { return s.Spec != nil }
+func IsTakenOver(s sinkState) bool { return s.Spec != nil }
 
 // sinkSpec is what a sink publishes with.
 func sinkSpec(j jobState, s sinkState) *holdfastv1.SinkSpec {
 	if s.Redirected != nil {
 		return s.Redirected
 	}
-	if takenOver(s) {
+	if IsTakenOver(s) {
 		return s.Spec
 	}
 	for _, o := range j.Spec.Operators {
@@ -121,21 +121,21 @@ func newestHash(s sinkState) []byte {
 	return s.PublishedSequenceSha256
 }
 
-// publishes tells whether there is something for a publisher to do: of a job that goes on
+// Publishes tells whether there is something for a publisher to do: of a job that goes on
 // to mark the beginning at least, of one that has ended only what is left. A sink that was
 // taken over stays as long as it is in the record, but one that stands after others has no
 // publisher yet: its marker may be ahead of what would be handed out.
-func publishes(j jobState, s sinkState) bool {
-	if takenOver(s) {
+func Publishes(j jobState, s sinkState) bool {
+	if IsTakenOver(s) {
 		return handedOut(j, s)
 	}
-	return !ended(j.Status) || len(s.Units) > 0
+	return !Ended(j.Status) || len(s.Units) > 0
 }
 
 // outputWaits tells whether a job has sinks that are not finished. What they need stays,
 // whatever became of the job.
 func outputWaits(j jobState) bool {
-	return slices.ContainsFunc(j.Sinks, func(s sinkState) bool { return takenOver(s) || len(s.Units) > 0 })
+	return slices.ContainsFunc(j.Sinks, func(s sinkState) bool { return IsTakenOver(s) || len(s.Units) > 0 })
 }
 
 // emptyBehind is how many units of a sink may wait before no more empty ones are made: they would fill MaxUnits while
@@ -163,7 +163,7 @@ func (m *Machine) makeUnits(j jobState, p *holdfastv1.Checkpoint) {
 			j.OutputInlineBytes -= outputInline(o.Outputs)
 			continue
 		}
-		st := m.bySubtask[o.SubtaskId].st
+		st := m.bySubtask[o.SubtaskId].Subtask
 		ack := acks[o.SubtaskId]
 		for _, x := range o.Outputs {
 			s := sinks[SinkID(j.JobId, x.OperatorUid, st.Index)]

@@ -85,7 +85,7 @@ func (m *Machine) waitingSink(job, sink string) (j jobState, s sinkState, e *hol
 	if j = m.byID[job]; j == nil {
 		return nil, nil, Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND, fmt.Sprintf("no job %q", job))
 	}
-	if s = sinkOf(j, sink); s == nil || ended(j.Status) && !takenOver(s) && len(s.Units) == 0 {
+	if s = sinkOf(j, sink); s == nil || Ended(j.Status) && !IsTakenOver(s) && len(s.Units) == 0 {
 		return nil, nil, Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("job %q has no sink %s that is not finished; `holdfast sink list` shows them", j.Spec.Name, Quote(sink)), "field", "sink_id")
 	}
 	return j, s, nil
@@ -97,7 +97,7 @@ func (m *Machine) discardUnits(j jobState, s sinkState, checkpoint uint64) *hold
 	if through < 0 {
 		through = len(s.Units)
 	}
-	if through == len(s.Units) && takenOver(s) {
+	if through == len(s.Units) && IsTakenOver(s) {
 		m.dropTakenOver(j, s, true)
 		return nil
 	}

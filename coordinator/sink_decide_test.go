@@ -31,39 +31,39 @@ func toKafka(s *holdfastv1.JobSpec) {
 
 // Rule E16: where a sink was never opened nothing was published, and nothing that a publisher does for the old place counts.
 func TestRedirectSink_NeverOpened(t *testing.T) {
-	l, tok, p := publishing(t, toKafka)
-	l.put(tok, 1, inlineOutput("sink", 1, "a"))
-	next := l.must(redirectSink("job", "job/sink/0", "better", "new:1", false, "r")).FencingToken
-	l.refused(sinkOpened("job", "job/sink/0", p), fencedReason)
-	got, ok := l.m.PublicationOf("job", "job/sink/0", next)
+	l, tok, p := Publishing(t, toKafka)
+	l.Put(tok, 1, InlineOutput("sink", 1, "a"))
+	next := l.Must(redirectSink("job", "job/sink/0", "better", "new:1", false, "r")).FencingToken
+	l.Refused(sinkOpened("job", "job/sink/0", p), fencedReason)
+	got, ok := l.M.PublicationOf("job", "job/sink/0", next)
 	if !ok || got.Spec.Topics[0] != "better" || got.Spec.Properties["bootstrap.servers"] != "new:1" || len(got.Units) != 1 || got.Opened || got.Resolved != nil || len(got.MarkerTopics) > 0 {
 		t.Fatalf("the publisher has %+v", got)
 	}
-	if again := l.must(redirectSink("job", "job/sink/0", "other", "new:1", false, "r")).FencingToken; again != next {
+	if again := l.Must(redirectSink("job", "job/sink/0", "other", "new:1", false, "r")).FencingToken; again != next {
 		t.Fatalf("the same request again gave %d, want %d", again, next)
 	}
-	l.refused(redirectSink("job", "job/sink/1", "better", "new:1", false, "s"), invalidReason)
-	l.refused(redirectSink("gone", "job/sink/0", "better", "new:1", false, "s"), holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND)
+	l.Refused(redirectSink("job", "job/sink/1", "better", "new:1", false, "s"), invalidReason)
+	l.Refused(redirectSink("gone", "job/sink/0", "better", "new:1", false, "s"), holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND)
 }
 
 // Rule E16: a sink that was opened finds its marker where only topics change; where the brokers do, a person has to say that
 // something may be there twice.
 func TestRedirectSink_Opened(t *testing.T) {
-	l, tok, p := publishing(t, toKafka)
-	l.must(sinkOpened("job", "job/sink/0", p))
-	first := l.put(tok, 1, inlineOutput("sink", 1, "a"))
-	l.must(sinkPublished("job", "job/sink/0", p, first))
-	l.put(tok, 2, inlineOutput("sink", 1, "b"))
-	next := l.must(redirectSink("job", "job/sink/0", "better", "old:1", false, "r")).FencingToken
-	if got, _ := l.m.PublicationOf("job", "job/sink/0", next); fmt.Sprint(got.MarkerTopics) != "[out]" || got.Resolved != nil || !got.Opened {
+	l, tok, p := Publishing(t, toKafka)
+	l.Must(sinkOpened("job", "job/sink/0", p))
+	first := l.Put(tok, 1, InlineOutput("sink", 1, "a"))
+	l.Must(SinkPublished("job", "job/sink/0", p, first))
+	l.Put(tok, 2, InlineOutput("sink", 1, "b"))
+	next := l.Must(redirectSink("job", "job/sink/0", "better", "old:1", false, "r")).FencingToken
+	if got, _ := l.M.PublicationOf("job", "job/sink/0", next); fmt.Sprint(got.MarkerTopics) != "[out]" || got.Resolved != nil || !got.Opened {
 		t.Fatalf("the publisher has %+v", got)
 	}
-	r := l.refused(redirectSink("job", "job/sink/0", "better", "new:1", false, "s"), inThisState)
+	r := l.Refused(redirectSink("job", "job/sink/0", "better", "new:1", false, "s"), inThisState)
 	if !strings.Contains(r.Error.Message, `has published to "old:1", and the first output that waits may be there, too`) {
 		t.Errorf("the error is %q", r.Error.Message)
 	}
-	next = l.must(redirectSink("job", "job/sink/0", "better", "new:1", true, "s")).FencingToken
-	got, _ := l.m.PublicationOf("job", "job/sink/0", next)
+	next = l.Must(redirectSink("job", "job/sink/0", "better", "new:1", true, "s")).FencingToken
+	got, _ := l.M.PublicationOf("job", "job/sink/0", next)
 	if got.Resolved == nil || *got.Resolved != first || len(got.Units) != 1 {
 		t.Fatalf("the publisher has %+v", got)
 	}
@@ -74,35 +74,35 @@ func TestRedirectSink_Opened(t *testing.T) {
 
 // Rule E16: where nothing waits nothing can be there twice. The marker is still to be written to the new brokers.
 func TestRedirectSink_NothingWaits(t *testing.T) {
-	l, tok, p := publishing(t, toKafka)
-	l.must(sinkOpened("job", "job/sink/0", p))
-	first := l.put(tok, 1, inlineOutput("sink", 1, "a"))
-	l.must(sinkPublished("job", "job/sink/0", p, first))
-	next := l.must(redirectSink("job", "job/sink/0", "out", "new:1", false, "r")).FencingToken
-	l.put(tok, 2, inlineOutput("sink", 1, "b"))
-	if got, _ := l.m.PublicationOf("job", "job/sink/0", next); got.Resolved == nil || *got.Resolved != first || len(got.Units) != 1 {
+	l, tok, p := Publishing(t, toKafka)
+	l.Must(sinkOpened("job", "job/sink/0", p))
+	first := l.Put(tok, 1, InlineOutput("sink", 1, "a"))
+	l.Must(SinkPublished("job", "job/sink/0", p, first))
+	next := l.Must(redirectSink("job", "job/sink/0", "out", "new:1", false, "r")).FencingToken
+	l.Put(tok, 2, InlineOutput("sink", 1, "b"))
+	if got, _ := l.M.PublicationOf("job", "job/sink/0", next); got.Resolved == nil || *got.Resolved != first || len(got.Units) != 1 {
 		t.Fatalf("the publisher has %+v", got)
 	}
 }
 
 // Rule E16: a restore from a snapshot that was taken before finishes the old sink where it went since.
 func TestRedirectSink_RestoreFromBefore(t *testing.T) {
-	l, tok, _ := publishing(t, toKafka)
-	n := l.put(tok, 1, inlineOutput("sink", 3, "abc"))
-	before, _ := l.m.SnapshotOf("job", n)
-	l.must(discardOutput("job", "job/sink/0", n, 2))
-	l.must(redirectSink("job", "job/sink/0", "better", "new:1", false, "r"))
-	after, _ := l.m.SnapshotOf("job", n)
+	l, tok, _ := Publishing(t, toKafka)
+	n := l.Put(tok, 1, InlineOutput("sink", 3, "abc"))
+	before, _ := l.M.SnapshotOf("job", n)
+	l.Must(discardOutput("job", "job/sink/0", n, 2))
+	l.Must(redirectSink("job", "job/sink/0", "better", "new:1", false, "r"))
+	after, _ := l.M.SnapshotOf("job", n)
 	if k := after.Sinks[0]; k.Spec.Topics[0] != "better" || fmt.Sprint(k.Units[0].Discarded) != "[2]" {
 		t.Fatalf("the snapshot has %v", k)
 	}
-	l.must(cancel("job"))
-	l.must(restoreOf(before, "new", unsaid))
-	s := l.m.byID["new"].Sinks[0]
+	l.Must(Cancel("job"))
+	l.Must(restoreOf(before, "new", unsaid))
+	s := l.M.byID["new"].Sinks[0]
 	if s.Id != "job/sink/0" || sinkSpec(nil, s).Topics[0] != "better" || fmt.Sprint(s.Units[0].Discarded) != "[2]" {
 		t.Fatalf("the sink that was taken over is %v", s)
 	}
-	if own := l.m.byID["new"].Sinks[1]; own.Redirected != nil {
+	if own := l.M.byID["new"].Sinks[1]; own.Redirected != nil {
 		t.Fatalf("the job's own sink is %v", own)
 	}
 }
@@ -110,21 +110,21 @@ func TestRedirectSink_RestoreFromBefore(t *testing.T) {
 // Rule E16: what was published elsewhere, or given up, does not come back with a second restore from the same snapshot.
 func TestRedirectSink_RestoredTwice(t *testing.T) {
 	for _, discard := range []bool{false, true} {
-		l, tok, p := publishing(t, toKafka)
-		l.must(sinkOpened("job", "job/sink/0", p))
-		n := l.put(tok, 1, inlineOutput("sink", 3, "abc"))
-		before, _ := l.m.SnapshotOf("job", n)
-		l.must(cancel("job"))
-		l.must(restoreOf(before, "new", unsaid))
+		l, tok, p := Publishing(t, toKafka)
+		l.Must(sinkOpened("job", "job/sink/0", p))
+		n := l.Put(tok, 1, InlineOutput("sink", 3, "abc"))
+		before, _ := l.M.SnapshotOf("job", n)
+		l.Must(Cancel("job"))
+		l.Must(restoreOf(before, "new", unsaid))
 		if discard {
-			l.must(discardOutput("new", "job/sink/0", n))
+			l.Must(discardOutput("new", "job/sink/0", n))
 		} else {
-			token := l.must(redirectSink("new", "job/sink/0", "better", "old:1", false, "r")).FencingToken
-			l.must(sinkPublished("new", "job/sink/0", token, n))
-			l.must(sinkClosed("new", "job/sink/0", token))
+			token := l.Must(redirectSink("new", "job/sink/0", "better", "old:1", false, "r")).FencingToken
+			l.Must(SinkPublished("new", "job/sink/0", token, n))
+			l.Must(sinkClosed("new", "job/sink/0", token))
 		}
-		l.must(cancel("new"))
-		l.must(restoreOf(before, "third", unsaid))
+		l.Must(Cancel("new"))
+		l.Must(restoreOf(before, "third", unsaid))
 		l.sinks("third", "third/sink/0")
 	}
 }
@@ -133,13 +133,13 @@ func TestRedirectSink_RestoredTwice(t *testing.T) {
 // releases do not record them.
 func TestRestore_MarkerTopicsBelowVersion3(t *testing.T) {
 	for version, want := range map[uint32]string{2: "[]", 3: "[first]"} {
-		l, tok, _ := publishing(t, toKafka)
-		snapshot, _ := l.m.SnapshotOf("job", l.put(tok, 1, inlineOutput("sink", 1, "a")))
+		l, tok, _ := Publishing(t, toKafka)
+		snapshot, _ := l.M.SnapshotOf("job", l.Put(tok, 1, InlineOutput("sink", 1, "a")))
 		snapshot.Sinks[0].MarkerTopics = []string{"first"}
-		l.must(cancel("job"))
-		l.m.clusterVersion = version
-		l.must(restoreOf(snapshot, "new", unsaid))
-		if got := fmt.Sprint(l.m.byID["new"].Sinks[0].MarkerTopics); got != want {
+		l.Must(Cancel("job"))
+		l.M.clusterVersion = version
+		l.Must(restoreOf(snapshot, "new", unsaid))
+		if got := fmt.Sprint(l.M.byID["new"].Sinks[0].MarkerTopics); got != want {
 			t.Errorf("version %d has the topics %s, want %s", version, got, want)
 		}
 	}
@@ -147,57 +147,57 @@ func TestRestore_MarkerTopicsBelowVersion3(t *testing.T) {
 
 // Rule E16: the job's own output waits for no sink of which everything was given up, although nobody can close it.
 func TestDiscardOutput_OfASinkTakenOver(t *testing.T) {
-	l, tok, p := publishing(t, toKafka)
-	l.must(sinkOpened("job", "job/sink/0", p))
-	first := l.put(tok, 1, inlineOutput("sink", 1, "a"))
-	second := l.put(tok, 2, inlineOutput("sink", 1, "b"))
-	snapshot, _ := l.m.SnapshotOf("job", second)
-	l.must(cancel("job"))
-	l.must(restoreOf(snapshot, "new", unsaid))
-	l.must(discardOutput("new", "job/sink/0", first))
+	l, tok, p := Publishing(t, toKafka)
+	l.Must(sinkOpened("job", "job/sink/0", p))
+	first := l.Put(tok, 1, InlineOutput("sink", 1, "a"))
+	second := l.Put(tok, 2, InlineOutput("sink", 1, "b"))
+	snapshot, _ := l.M.SnapshotOf("job", second)
+	l.Must(Cancel("job"))
+	l.Must(restoreOf(snapshot, "new", unsaid))
+	l.Must(discardOutput("new", "job/sink/0", first))
 	l.sinks("new", "job/sink/0 close", "new/sink/0")
-	if s := l.m.byID["new"].Sinks[0]; len(s.Units) != 1 || s.Published != first {
+	if s := l.M.byID["new"].Sinks[0]; len(s.Units) != 1 || s.Published != first {
 		t.Fatalf("the sink is %v", s)
 	}
-	l.must(discardOutput("new", "job/sink/0", second))
+	l.Must(discardOutput("new", "job/sink/0", second))
 	l.sinks("new", "new/sink/0")
 }
 
 func TestDiscardOutput_UnitsAndRecords(t *testing.T) {
-	l, tok, p := publishing(t, toKafka)
-	l.must(sinkOpened("job", "job/sink/0", p))
-	first := l.put(tok, 1, inlineOutput("sink", 3, "abc"))
-	second := l.put(tok, 2, inlineOutput("sink", 1, "b"))
-	inline := l.m.byID["job"].OutputInlineBytes
-	l.refused(discardOutput("job", "job/sink/0", first, 4), invalidReason)
-	l.refused(discardOutput("job", "job/sink/0", first, 0), invalidReason)
-	l.refused(discardOutput("job", "job/sink/0", second+1, 1), invalidReason)
-	l.must(discardOutput("job", "job/sink/0", first, 3, 1))
-	next := l.must(discardOutput("job", "job/sink/0", first, 1)).FencingToken
-	got, _ := l.m.PublicationOf("job", "job/sink/0", next)
+	l, tok, p := Publishing(t, toKafka)
+	l.Must(sinkOpened("job", "job/sink/0", p))
+	first := l.Put(tok, 1, InlineOutput("sink", 3, "abc"))
+	second := l.Put(tok, 2, InlineOutput("sink", 1, "b"))
+	inline := l.M.byID["job"].OutputInlineBytes
+	l.Refused(discardOutput("job", "job/sink/0", first, 4), invalidReason)
+	l.Refused(discardOutput("job", "job/sink/0", first, 0), invalidReason)
+	l.Refused(discardOutput("job", "job/sink/0", second+1, 1), invalidReason)
+	l.Must(discardOutput("job", "job/sink/0", first, 3, 1))
+	next := l.Must(discardOutput("job", "job/sink/0", first, 1)).FencingToken
+	got, _ := l.M.PublicationOf("job", "job/sink/0", next)
 	if fmt.Sprint(got.Units[0].Discarded) != "[1 3]" || got.Units[0].Records != 3 || got.Resolved != nil {
 		t.Fatalf("the publisher has %+v", got)
 	}
 	last := proto.CloneOf(got.Units[0])
-	next = l.must(discardOutput("job", "job/sink/0", first)).FencingToken
-	got, _ = l.m.PublicationOf("job", "job/sink/0", next)
-	if got.Published != first || *got.Resolved != first || len(got.Units) != 1 || string(got.PublishedHash) != string(last.SequenceSha256) || l.m.byID["job"].OutputInlineBytes != inline-3 {
+	next = l.Must(discardOutput("job", "job/sink/0", first)).FencingToken
+	got, _ = l.M.PublicationOf("job", "job/sink/0", next)
+	if got.Published != first || *got.Resolved != first || len(got.Units) != 1 || string(got.PublishedHash) != string(last.SequenceSha256) || l.M.byID["job"].OutputInlineBytes != inline-3 {
 		t.Fatalf("the publisher has %+v", got)
 	}
-	l.must(discardOutput("job", "job/sink/0", second))
-	l.refused(discardOutput("job", "job/sink/0", second+1), invalidReason)
+	l.Must(discardOutput("job", "job/sink/0", second))
+	l.Refused(discardOutput("job", "job/sink/0", second+1), invalidReason)
 }
 
 // TestMakeUnits_EmptyOnesDoNotPileUp: a sink that nobody can publish for takes no more empty units than a few, and each unit
 // still names the one before it.
 func TestMakeUnits_EmptyOnesDoNotPileUp(t *testing.T) {
-	l, tok, _ := publishing(t, nil)
+	l, tok, _ := Publishing(t, nil)
 	last := uint64(0)
 	for i := range emptyBehind + 20 {
-		last = l.put(tok, uint64(i+1), inlineOutput("sink", 0, ""))
+		last = l.Put(tok, uint64(i+1), InlineOutput("sink", 0, ""))
 	}
-	full := l.put(tok, emptyBehind+21, inlineOutput("sink", 1, "a"))
-	units := l.m.byID["job"].Sinks[0].Units
+	full := l.Put(tok, emptyBehind+21, InlineOutput("sink", 1, "a"))
+	units := l.M.byID["job"].Sinks[0].Units
 	if n := len(units); n != emptyBehind+1 || units[n-1].CheckpointId != full || units[n-1].Prev != units[n-2].CheckpointId || units[n-2].CheckpointId >= last {
 		t.Fatalf("%d units, the last is %v", n, units[n-1])
 	}
@@ -205,17 +205,17 @@ func TestMakeUnits_EmptyOnesDoNotPileUp(t *testing.T) {
 
 // TestSummary_SaysWhyCheckpointsAreHeld, with the problem of the sink.
 func TestSummary_SaysWhyCheckpointsAreHeld(t *testing.T) {
-	l, _, p := publishing(t, nil)
-	l.must(sinkProblem("job", "job/sink/0", p, holdfastv1.ErrorReason_ERROR_REASON_EXTERNAL))
-	if why := l.m.Summaries()[0].CheckpointsHeld; why != "" {
+	l, _, p := Publishing(t, nil)
+	l.Must(sinkProblem("job", "job/sink/0", p, holdfastv1.ErrorReason_ERROR_REASON_EXTERNAL))
+	if why := l.M.Summaries()[0].CheckpointsHeld; why != "" {
 		t.Errorf("checkpoints are held: %s", why)
 	}
-	s := l.m.byID["job"].Sinks[0]
+	s := l.M.byID["job"].Sinks[0]
 	for i := range MaxUnits {
 		s.Units = append(s.Units, &holdfastv1.OutputUnit{CheckpointId: uint64(i + 1)})
 	}
 	const want = "no periodic checkpoint begins: the output of 1024 checkpoints waits in the sink job/sink/0: the marker is gone"
-	if why := l.m.Summaries()[0].CheckpointsHeld; why != want {
+	if why := l.M.Summaries()[0].CheckpointsHeld; why != want {
 		t.Errorf("checkpoints are held: %q", why)
 	}
 }

@@ -12,14 +12,14 @@ func publishedSink(topics ...string) *holdfastv1.SinkSpec {
 	return &holdfastv1.SinkSpec{Connector: "kafka", Topics: topics, DeliveryGuarantee: holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE}
 }
 
-// withSink puts such a sink behind the counter of a job.
-func withSink(s *holdfastv1.JobSpec) *holdfastv1.JobSpec {
+// WithSink puts such a sink behind the counter of a job.
+func WithSink(s *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 	addSink(s, publishedSink("out"))
 	return s
 }
 
-// inlineOutput is output in the log.
-func inlineOutput(uid string, records uint64, content string) *internalv1.SinkOutputHandle {
+// InlineOutput is output in the log.
+func InlineOutput(uid string, records uint64, content string) *internalv1.SinkOutputHandle {
 	sum := sha256.Sum256([]byte(content))
 	return &internalv1.SinkOutputHandle{OperatorUid: uid, Records: records, Content: &holdfastv1.StateHandle{
 		Name: uid, Format: OutputFormat, Size: uint64(len(content)), Sha256: sum[:], Inline: []byte(content)}}
@@ -27,13 +27,13 @@ func inlineOutput(uid string, records uint64, content string) *internalv1.SinkOu
 
 // fileOutput is output in a file of the storage.
 func fileOutput(uid string, records uint64, name, content string) *internalv1.SinkOutputHandle {
-	o := inlineOutput(uid, records, content)
+	o := InlineOutput(uid, records, content)
 	o.Content.File, o.Content.Inline = name, nil
 	return o
 }
 
-// ackOutput is the whole output of a subtask in one part.
-func ackOutput(subtask, token, n uint64, outputs ...*internalv1.SinkOutputHandle) *internalv1.Command {
+// AckOutput is the whole output of a subtask in one part.
+func AckOutput(subtask, token, n uint64, outputs ...*internalv1.SinkOutputHandle) *internalv1.Command {
 	return outputPart(subtask, token, n, 0, true, outputs...)
 }
 
@@ -64,7 +64,7 @@ func sinkOpened(job, sink string, token uint64) *internalv1.Command {
 	return sinkCommand(r)
 }
 
-func sinkPublished(job, sink string, token, n uint64) *internalv1.Command {
+func SinkPublished(job, sink string, token, n uint64) *internalv1.Command {
 	r := recordSink(job, sink, token)
 	r.What = &internalv1.RecordSink_Published{Published: n}
 	return sinkCommand(r)

@@ -20,13 +20,13 @@ func (m *Machine) applyAckOutput(c *internalv1.AckOutput) *internalv1.CommandRes
 	if r := m.judgeOutput(ref, c); r != nil {
 		return r
 	}
-	j, have := ref.job, outputOf(ref.job, c.SubtaskId)
+	j, have := ref.Job, outputOf(ref.Job, c.SubtaskId)
 	switch {
 	case have.GetComplete() || c.Part < have.GetParts():
 		m.metrics.countUnchanged("ack_output", reasonDuplicate)
-		return m.answer(ref.st, nil)
+		return m.answer(ref.Subtask, nil)
 	case c.Part > have.GetParts():
-		return m.answer(ref.st, partsMissing(have.GetParts(), c.Part))
+		return m.answer(ref.Subtask, partsMissing(have.GetParts(), c.Part))
 	}
 	joined := joinOutputs(have.GetOutputs(), c.Outputs)
 	e := checkOutputSize(ref, joined, outputInline(c.Outputs))
@@ -34,7 +34,7 @@ func (m *Machine) applyAckOutput(c *internalv1.AckOutput) *internalv1.CommandRes
 		e = checkOutputs(ref, c.CheckpointId, joined)
 	}
 	if e != nil {
-		return m.answer(ref.st, e)
+		return m.answer(ref.Subtask, e)
 	}
 	if have == nil {
 		have = &internalv1.AckedOutput{SubtaskId: c.SubtaskId}
@@ -42,7 +42,7 @@ func (m *Machine) applyAckOutput(c *internalv1.AckOutput) *internalv1.CommandRes
 	}
 	have.Outputs, have.Parts, have.Complete = joined, have.Parts+1, c.Last
 	j.OutputInlineBytes += outputInline(c.Outputs)
-	res := m.answer(ref.st, nil)
+	res := m.answer(ref.Subtask, nil)
 	if c.Last {
 		m.touch(j)
 		m.completeIfDue(j, c.TimeMs)
@@ -52,22 +52,22 @@ func (m *Machine) applyAckOutput(c *internalv1.AckOutput) *internalv1.CommandRes
 
 // judgeOutput judges by token and checkpoint; nil says that it may be taken. What stands
 // already is answered as it was, also when its checkpoint has completed.
-func (m *Machine) judgeOutput(ref subtaskRef, c *internalv1.AckOutput) *internalv1.CommandResult {
+func (m *Machine) judgeOutput(ref SubtaskRef, c *internalv1.AckOutput) *internalv1.CommandResult {
 	switch {
-	case ref.st == nil:
+	case ref.Subtask == nil:
 		return refusal(jobGone())
 	case !hasOutput(ref):
 		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, "the subtask has no sink of the guarantee EXACTLY_ONCE"))
-	case !tokenIsCurrent(ref.st, c.FencingToken):
-		return m.answer(ref.st, fenced(ref.st))
-	case waitsFor(ref.job, c.CheckpointId):
+	case !tokenIsCurrent(ref.Subtask, c.FencingToken):
+		return m.answer(ref.Subtask, fenced(ref.Subtask))
+	case waitsFor(ref.Job, c.CheckpointId):
 		return nil
 	}
-	if x := remembered(ref.job, c.CheckpointId); x.GetStatus() == holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED && ackOf(x, ref.st.Id).GetFencingToken() == c.FencingToken {
+	if x := remembered(ref.Job, c.CheckpointId); x.GetStatus() == holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED && ackOf(x, ref.Subtask.Id).GetFencingToken() == c.FencingToken {
 		m.metrics.countUnchanged("ack_output", reasonSecondAck)
-		return m.answer(ref.st, nil)
+		return m.answer(ref.Subtask, nil)
 	}
-	return m.answer(ref.st, Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_DECIDED, fmt.Sprintf("checkpoint %d is not pending", c.CheckpointId)))
+	return m.answer(ref.Subtask, Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_DECIDED, fmt.Sprintf("checkpoint %d is not pending", c.CheckpointId)))
 }
 
 func outputOf(j jobState, subtask uint64) *internalv1.AckedOutput {
@@ -105,11 +105,11 @@ func outputInline(outputs []*internalv1.SinkOutputHandle) (n uint64) {
 }
 
 // checkOutputSize bounds what a subtask and its job have of output in the log.
-func checkOutputSize(ref subtaskRef, all []*internalv1.SinkOutputHandle, more uint64) *holdfastv1.Error {
-	where := fmt.Sprintf("subtask %d of %q", ref.st.Index, ref.vertex.OperatorUid)
+func checkOutputSize(ref SubtaskRef, all []*internalv1.SinkOutputHandle, more uint64) *holdfastv1.Error {
+	where := fmt.Sprintf("subtask %d of %q", ref.Subtask.Index, ref.Vertex.OperatorUid)
 	const remedy = "set a directory (execution.checkpointing.dir), or take checkpoints more often"
-	sinks := len(sinksOf(ref.job, ref.vertex))
-	switch mine, total := outputInline(all), ref.job.OutputInlineBytes+more; {
+	sinks := len(sinksOf(ref.Job, ref.Vertex))
+	switch mine, total := outputInline(all), ref.Job.OutputInlineBytes+more; {
 	case len(all) > sinks:
 		return badOutput(len(all)-1, "", fmt.Sprintf("the subtask has %d sinks", sinks))
 	case mine > MaxInlineBytes:
@@ -126,8 +126,8 @@ func checkOutputSize(ref subtaskRef, all []*internalv1.SinkOutputHandle, more ui
 
 // checkOutputs judges the whole output of a subtask for a checkpoint: one for each sink,
 // in their order, in files of this attempt and this checkpoint or inline.
-func checkOutputs(ref subtaskRef, checkpoint uint64, all []*internalv1.SinkOutputHandle) *holdfastv1.Error {
-	sinks := sinksOf(ref.job, ref.vertex)
+func checkOutputs(ref SubtaskRef, checkpoint uint64, all []*internalv1.SinkOutputHandle) *holdfastv1.Error {
+	sinks := sinksOf(ref.Job, ref.Vertex)
 	if len(all) != len(sinks) {
 		return badOutput(len(all), "", fmt.Sprintf("the subtask has %d sinks", len(sinks)))
 	}
@@ -140,7 +140,7 @@ func checkOutputs(ref subtaskRef, checkpoint uint64, all []*internalv1.SinkOutpu
 }
 
 // checkOutput tells what is wrong with the output for a sink of this number.
-func checkOutput(ref subtaskRef, checkpoint uint64, number int, uid string, o *internalv1.SinkOutputHandle) string {
+func checkOutput(ref SubtaskRef, checkpoint uint64, number int, uid string, o *internalv1.SinkOutputHandle) string {
 	h := o.GetContent()
 	switch {
 	case o.GetOperatorUid() != uid || h.GetName() != uid || h.GetFormat() != OutputFormat:
@@ -156,7 +156,7 @@ func checkOutput(ref subtaskRef, checkpoint uint64, number int, uid string, o *i
 	case len(h.Inline) > 0:
 		return "it has a file and bytes inline"
 	}
-	if want := OutputFile(ref.st.FencingToken, checkpoint, ref.st.Id, uint32(number)); h.File != want {
+	if want := OutputFile(ref.Subtask.FencingToken, checkpoint, ref.Subtask.Id, uint32(number)); h.File != want {
 		return "its file is named " + want
 	}
 	return ""

@@ -20,8 +20,8 @@ func (m *Machine) applyAssignPublishers(index uint64, c *internalv1.AssignPublis
 	}
 	given := false
 	for _, t := range c.Targets {
-		s, n := sinkOf(j, t.SinkId), m.node(t.NodeId)
-		if s == nil || s.Token != t.ExpectedToken || !publishes(j, s) || n == nil || n.Incarnation != t.Incarnation {
+		s, n := sinkOf(j, t.SinkId), m.NodeRecord(t.NodeId)
+		if s == nil || s.Token != t.ExpectedToken || !Publishes(j, s) || n == nil || n.Incarnation != t.Incarnation {
 			continue
 		}
 		s.NodeId, s.Incarnation, s.Token, s.Problem = t.NodeId, t.Incarnation, index, nil
@@ -81,7 +81,7 @@ func (m *Machine) applyRecordSink(c *internalv1.RecordSink) *internalv1.CommandR
 // rises, and only to a unit that there is; or, where another job goes on with the sink,
 // to anything after the border.
 func (m *Machine) published(j jobState, s sinkState, n uint64) (e *holdfastv1.Error, changed bool) {
-	known := takenOver(s) && n >= s.Border || slices.ContainsFunc(s.Units, func(u *holdfastv1.OutputUnit) bool { return u.CheckpointId == n })
+	known := IsTakenOver(s) && n >= s.Border || slices.ContainsFunc(s.Units, func(u *holdfastv1.OutputUnit) bool { return u.CheckpointId == n })
 	switch {
 	case n <= s.Published:
 		changed = s.Resolved != nil || !s.Opened
@@ -123,10 +123,10 @@ func (m *Machine) opened(s sinkState) {
 // outside this cluster has taken it over from a job that has ended.
 func (m *Machine) closed(j jobState, s sinkState) (e *holdfastv1.Error, changed bool) {
 	switch {
-	case takenOver(s):
+	case IsTakenOver(s):
 		m.dropTakenOver(j, s, s.Redirected != nil)
 		return nil, true
-	case !ended(j.Status):
+	case !Ended(j.Status):
 		return jobStateError(j, fmt.Sprintf("its sink %s is not closed", Quote(s.Id))), false
 	}
 	m.releaseUnits(j, s, s.Units)
@@ -147,11 +147,11 @@ func (m *Machine) dropTakenOver(j jobState, s sinkState, decided bool) {
 // settleSinks takes sinks that are finished from the record, and lets go of what an ended
 // job kept for them.
 func (m *Machine) settleSinks(j jobState) {
-	done := func(s sinkState) bool { return takenOver(s) && !s.Close && s.Published >= s.Border }
+	done := func(s sinkState) bool { return IsTakenOver(s) && !s.Close && s.Published >= s.Border }
 	if slices.ContainsFunc(j.Sinks, done) {
 		j.Sinks = slices.DeleteFunc(slices.Clone(j.Sinks), done)
 	}
-	if ended(j.Status) {
+	if Ended(j.Status) {
 		m.settleEnded(j)
 	}
 	m.touch(j)
@@ -181,7 +181,7 @@ func (m *Machine) applyResolveSink(index uint64, c *internalv1.ResolveSink) *int
 		s.Published, s.PublishedSequenceSha256, s.Units = newestUnit(s), newestHash(s), nil
 	}
 	s.Resolved, s.Opened, s.OpenedUnknown, s.Problem, s.Token = proto.Uint64(s.Published), true, false, nil, index
-	if ended(j.Status) {
+	if Ended(j.Status) {
 		m.settleEnded(j)
 	}
 	m.touch(j)

@@ -11,31 +11,31 @@ import (
 // lost one has published since, and nobody of that one speaks for a sink. What a person
 // had decided was about Kafka as it was before.
 func TestRefound_SinksDoNotGuess(t *testing.T) {
-	l, tok, p := publishing(t, nil)
-	l.must(sinkOpened("job", "job/sink/0", p))
-	first := l.put(tok, 1, inlineOutput("sink", 1, "a"))
-	l.must(sinkProblem("job", "job/sink/0", p, markerLost))
-	l.must(resolveSink("job", "job/sink/0", false, "r"))
-	pending := l.must(begin("job")).CheckpointId
-	l.must(ackOutput(1, tok, pending, inlineOutput("sink", 1, "never completed")))
-	second := l.m.byID["job"].Sinks[0].Token
+	l, tok, p := Publishing(t, nil)
+	l.Must(sinkOpened("job", "job/sink/0", p))
+	first := l.Put(tok, 1, InlineOutput("sink", 1, "a"))
+	l.Must(sinkProblem("job", "job/sink/0", p, markerLost))
+	l.Must(resolveSink("job", "job/sink/0", false, "r"))
+	pending := l.Must(Begin("job")).CheckpointId
+	l.Must(AckOutput(1, tok, pending, InlineOutput("sink", 1, "never completed")))
+	second := l.M.byID["job"].Sinks[0].Token
 
 	l.index += 1 << 40
-	l.m.Refound(l.index)
-	s := l.m.byID["job"].Sinks[0]
+	l.M.Refound(l.index)
+	s := l.M.byID["job"].Sinks[0]
 	if s.NodeId != "" || s.Incarnation != "" || s.Token != l.index || s.Resolved != nil || s.Problem != nil || !s.Opened || s.Published != 0 {
 		t.Fatalf("the sink is %v", s)
 	}
-	if j := l.m.byID["job"]; len(j.AckedOutputs) != 0 || j.OutputInlineBytes != 1 {
+	if j := l.M.byID["job"]; len(j.AckedOutputs) != 0 || j.OutputInlineBytes != 1 {
 		t.Fatalf("output of the aborted checkpoint is left: %v, %d bytes", j.AckedOutputs, j.OutputInlineBytes)
 	}
 	for _, old := range []uint64{p, second} {
-		l.refused(sinkPublished("job", "job/sink/0", old, first), fencedReason)
+		l.Refused(SinkPublished("job", "job/sink/0", old, first), fencedReason)
 	}
-	l.hosts() // the nodes of the new cluster
-	l.must(assignPublishers("job", publisher("job/sink/0", s.Token, "node", "inc")))
-	tok = l.must(assign("job", target(1, l.m.byID["job"].Vertices[0].Subtasks[0].FencingToken, "a"))).FencingToken
-	next := l.put(tok, 1, inlineOutput("sink", 1, "b"))
+	l.Hosts() // the nodes of the new cluster
+	l.Must(assignPublishers("job", publisher("job/sink/0", s.Token, "node", "inc")))
+	tok = l.Must(Assign("job", Target(1, l.M.byID["job"].Vertices[0].Subtasks[0].FencingToken, "a"))).FencingToken
+	next := l.Put(tok, 1, InlineOutput("sink", 1, "b"))
 	if next <= pending+CheckpointIDStep-1 {
 		t.Fatalf("checkpoint %d may be one of the lost cluster", next)
 	}
@@ -44,15 +44,15 @@ func TestRefound_SinksDoNotGuess(t *testing.T) {
 
 // Publishing outlives the job, so it does in a new cluster.
 func TestRefound_SinksOfEndedJobs(t *testing.T) {
-	l, tok, _ := publishing(t, nil)
-	n := l.put(tok, 1, inlineOutput("sink", 1, "a"))
-	l.must(cancel("job"))
+	l, tok, _ := Publishing(t, nil)
+	n := l.Put(tok, 1, InlineOutput("sink", 1, "a"))
+	l.Must(Cancel("job"))
 	l.index += 1 << 40
-	l.m.Refound(l.index)
-	token := l.m.byID["job"].Sinks[0].Token
-	l.hosts()
-	p := l.must(assignPublishers("job", publisher("job/sink/0", token, "node", "inc")))
-	if got := l.m.Publications("node", "inc"); len(got) != 1 || len(got[0].Units) != 1 || got[0].Units[0].CheckpointId != n || got[0].Token != p.FencingToken {
+	l.M.Refound(l.index)
+	token := l.M.byID["job"].Sinks[0].Token
+	l.Hosts()
+	p := l.Must(assignPublishers("job", publisher("job/sink/0", token, "node", "inc")))
+	if got := l.M.Publications("node", "inc"); len(got) != 1 || len(got[0].Units) != 1 || got[0].Units[0].CheckpointId != n || got[0].Token != p.FencingToken {
 		t.Fatalf("to be published is %+v", got)
 	}
 }
@@ -61,15 +61,15 @@ func TestRefound_SinksOfEndedJobs(t *testing.T) {
 // behind other output is another one.
 func TestRefound_SequencesAreToldApart(t *testing.T) {
 	timeline := func(records uint64, content string) []*holdfastv1.OutputUnit {
-		l, _, p := publishing(t, nil)
-		l.must(sinkOpened("job", "job/sink/0", p))
+		l, _, p := Publishing(t, nil)
+		l.Must(sinkOpened("job", "job/sink/0", p))
 		l.index += 1 << 40
-		l.m.Refound(l.index)
-		l.hosts()
-		tok := l.must(assign("job", target(1, l.m.byID["job"].Vertices[0].Subtasks[0].FencingToken, "a"))).FencingToken
-		l.put(tok, 1, inlineOutput("sink", records, content))
-		l.put(tok, 2, inlineOutput("sink", 0, ""))
-		return l.m.byID["job"].Sinks[0].Units
+		l.M.Refound(l.index)
+		l.Hosts()
+		tok := l.Must(Assign("job", Target(1, l.M.byID["job"].Vertices[0].Subtasks[0].FencingToken, "a"))).FencingToken
+		l.Put(tok, 1, InlineOutput("sink", records, content))
+		l.Put(tok, 2, InlineOutput("sink", 0, ""))
+		return l.M.byID["job"].Sinks[0].Units
 	}
 	lost, found, again := timeline(0, ""), timeline(1, "a"), timeline(1, "a")
 	for i, u := range lost {

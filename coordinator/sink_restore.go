@@ -31,7 +31,7 @@ func (m *Machine) checkOutputMode(r *internalv1.Restore) *holdfastv1.Error {
 	case from == nil && r.From.OutputMode == holdfastv1.OutputMode_OUTPUT_MODE_UNSPECIFIED:
 		return restoreRefused(r.JobId, fmt.Sprintf("the snapshot %s has output for sinks of the guarantee EXACTLY_ONCE, and this cluster cannot tell whether the job that made it (%s) has ended; "+
 			"say --take-over if it has, for good, or --fork if it continues", path, r.JobId))
-	case from != nil && !ended(from.Status) && !forks(r):
+	case from != nil && !Ended(from.Status) && !forks(r):
 		return restoreRefused(r.JobId, fmt.Sprintf("the snapshot %s has output for sinks of the guarantee EXACTLY_ONCE, and the job that made it, %q (%s), is %s; end that job first (`holdfast stop` keeps its state), or say --fork to let both continue",
 			path, from.Spec.Name, from.JobId, statusName(from.Status)))
 	}
@@ -58,7 +58,7 @@ func (m *Machine) checkHeir(r *internalv1.Restore, from jobState) *holdfastv1.Er
 	for _, heir := range m.jobs {
 		switch {
 		case !m.goesOnWith(heir, r.JobId):
-		case !ended(heir.Status):
+		case !Ended(heir.Status):
 			return restoreRefused(heir.JobId, fmt.Sprintf("the snapshot %s has output for sinks of the guarantee EXACTLY_ONCE, and job %q (%s), which was restored from the same job, has taken them over and is %s; end that job first (`holdfast stop` keeps its state), or say --fork to let both continue",
 				Quote(r.From.Path), heir.Spec.Name, heir.JobId, statusName(heir.Status)))
 		case outputWaits(heir):

@@ -13,7 +13,7 @@ import (
 // it: one that completed from the unit on until now (rule E12). Of sinks that were taken
 // over the files are another's.
 func (m *Machine) releaseUnits(j jobState, s sinkState, units []*holdfastv1.OutputUnit) {
-	if takenOver(s) {
+	if IsTakenOver(s) {
 		return
 	}
 	for _, u := range units {
@@ -56,7 +56,7 @@ func outputFiles(j jobState, needed map[string]bool) {
 		}
 	}
 	for _, s := range j.Sinks {
-		if takenOver(s) {
+		if IsTakenOver(s) {
 			continue
 		}
 		for _, u := range s.Units {

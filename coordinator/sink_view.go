@@ -1,6 +1,8 @@
 package coordinator
 
 import (
+	"slices"
+
 	"google.golang.org/protobuf/proto"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -14,7 +16,7 @@ func (m *Machine) SinksOf(subtask uint64) []*holdfastv1.SinkId {
 		return nil
 	}
 	var out []*holdfastv1.SinkId
-	for i, o := range sinksOf(ref.job, ref.vertex) {
+	for i, o := range sinksOf(ref.Job, ref.Vertex) {
 		out = append(out, &holdfastv1.SinkId{OperatorUid: o.Uid, Id: uint32(i + 1)})
 	}
 	return out
@@ -38,7 +40,7 @@ func (m *Machine) OutputBoundsOf(subtask uint64) OutputBounds {
 	if !ok {
 		return OutputBounds{}
 	}
-	j := ref.job
+	j := ref.Job
 	return OutputBounds{
 		Inline: outputInlineOf(j), Files: j.Spec.Checkpoint.GetStorage() == holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM,
 		Threshold: int(j.Spec.Checkpoint.GetInlineThreshold()), Full: j.OutputInlineBytes >= maxOutputInline/2,
@@ -99,7 +101,7 @@ func (m *Machine) Publications(nodeID, incarnation string) []Publication {
 	var out []Publication
 	for _, j := range m.jobs {
 		for _, s := range j.Sinks {
-			if s.NodeId == nodeID && s.Incarnation == incarnation && s.Token != 0 && publishes(j, s) {
+			if s.NodeId == nodeID && s.Incarnation == incarnation && s.Token != 0 && Publishes(j, s) {
 				out = append(out, publicationOf(j, s))
 			}
 		}
@@ -111,7 +113,7 @@ func (m *Machine) Publications(nodeID, incarnation string) []Publication {
 func (m *Machine) PublicationOf(jobID, sinkID string, token uint64) (Publication, bool) {
 	j := m.byID[jobID]
 	s := sinkOf(j, sinkID)
-	if s == nil || !sinkTokenIsCurrent(s, token) || !publishes(j, s) {
+	if s == nil || !sinkTokenIsCurrent(s, token) || !Publishes(j, s) {
 		return Publication{}, false
 	}
 	return publicationOf(j, s), true
@@ -135,7 +137,7 @@ func publicationOf(j jobState, s sinkState) Publication {
 // baseURL is the directory that files of a sink's units are relative to.
 func baseURL(j jobState, s sinkState) string {
 	switch {
-	case takenOver(s):
+	case IsTakenOver(s):
 		return s.BaseUrl
 	case j.Spec.Checkpoint.GetDirectory() == "":
 		return ""
@@ -154,7 +156,7 @@ func snapshotSinks(j jobState, checkpoint uint64) []*holdfastv1.SinkSnapshot {
 		}
 		for _, u := range s.Units {
 			switch {
-			case takenOver(s):
+			case IsTakenOver(s):
 				x.Units = append(x.Units, absolute(s.BaseUrl, u))
 			case u.CheckpointId <= checkpoint:
 				x.Units = append(x.Units, u)
@@ -192,7 +194,7 @@ func (m *Machine) describeSinks(j jobState) []*holdfastv1.SinkDescription {
 	for _, s := range j.Sinks {
 		d := &holdfastv1.SinkDescription{
 			Id: s.Id, OperatorUid: s.OperatorUid, SubtaskIndex: s.SubtaskIndex, Opened: s.Opened, Published: s.Published,
-			Units: uint32(len(s.Units)), NodeId: s.NodeId, NodeName: m.nodeName(s.NodeId), Problem: proto.CloneOf(s.Problem), Border: s.Border,
+			Units: uint32(len(s.Units)), NodeId: s.NodeId, NodeName: m.NodeName(s.NodeId), Problem: proto.CloneOf(s.Problem), Border: s.Border,
 			Topics: sinkSpec(j, s).GetTopics(), BootstrapServers: sinkSpec(j, s).GetProperties()[bootstrapServers],
 		}
 		if len(s.Units) > 0 {
@@ -206,3 +208,15 @@ func (m *Machine) describeSinks(j jobState) []*holdfastv1.SinkDescription {
 	}
 	return out
 }
+
+// held is the sink for which no periodic checkpoint begins; nil: there is none.
+func held(j jobState) sinkState {
+	if i := slices.IndexFunc(j.Sinks, func(s sinkState) bool { return len(s.Units) >= MaxUnits }); i >= 0 {
+		return j.Sinks[i]
+	}
+	return nil
+}
+
+// OutputBacklog tells whether a sink has so many units that wait for Kafka that no more
+// should come: spools fill up instead, and clients wait.
+func OutputBacklog(j jobState) bool { return held(j) != nil }

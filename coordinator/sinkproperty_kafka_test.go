@@ -86,7 +86,7 @@ func (w *sinkWorld) commitLate(string, uint64) {
 
 // assignPublisher gives a sink to a node, at once or late.
 func (w *sinkWorld) assignPublisher(job string, _ uint64) {
-	sinks := w.m.byID[job].Sinks
+	sinks := w.M.byID[job].Sinks
 	if len(sinks) == 0 {
 		return
 	}
@@ -99,19 +99,19 @@ func (w *sinkWorld) assignPublisher(job string, _ uint64) {
 // redirect sends the output of a sink to another topic of the same brokers (E16): epochs and marker are those that it had.
 // Two jobs that publish for one sink id would have two places.
 func (w *sinkWorld) redirect(job string, _ uint64) {
-	sinks := w.m.byID[job].Sinks
+	sinks := w.M.byID[job].Sinks
 	if len(sinks) == 0 {
 		return
 	}
 	s := sinks[rapid.IntRange(0, len(sinks)-1).Draw(w.r, "sink")]
-	if len(w.m.sinksOfID(s.Id)) > 1 {
+	if len(w.M.sinksOfID(s.Id)) > 1 {
 		return
 	}
 	topic := rapid.SampledFrom([]string{"out", "other"}).Draw(w.r, "topic")
 	c := redirectSink(job, s.Id, topic, "", false, fmt.Sprint("redirect", w.index))
 	c.GetRedirectSink().Spec.Properties = nil
 	w.frames = append(w.frames, c)
-	if r := w.do(c); r.Error == nil {
+	if r := w.Do(c); r.Error == nil {
 		w.pubs = append(w.pubs, &sinkPublisher{job: job, sink: s.Id, token: r.FencingToken})
 	}
 }
@@ -126,7 +126,7 @@ func (w *sinkWorld) publish(string, uint64) {
 	} else if !p.known || rapid.Bool().Draw(w.r, "told") {
 		// It is told that it is over, or has not been told of it yet.
 		p.over = p.over || p.known
-		p.last, p.known = w.m.PublicationOf(p.job, p.sink, p.token)
+		p.last, p.known = w.M.PublicationOf(p.job, p.sink, p.token)
 	}
 	if !p.over && p.known {
 		w.stepPublisher(p, func(c *kafkaCommit) bool {
@@ -179,7 +179,7 @@ func (w *sinkWorld) goOn(p *sinkPublisher, commit func(*kafkaCommit, *internalv1
 	if w.follow(p, p.last, commit) {
 		return
 	}
-	v, ok := w.m.PublicationOf(p.job, p.sink, p.token)
+	v, ok := w.M.PublicationOf(p.job, p.sink, p.token)
 	if p.last, p.known, p.over = v, ok, !ok; ok && !w.follow(p, v, commit) {
 		w.r.Fatalf("the publisher %d of %s in job %s finds the marker %d and does not know it; it has published %d, and the units %v up to %d (E10)",
 			p.token, p.sink, p.job, p.marker.marker, v.Published, v.Units, v.Newest)
@@ -188,7 +188,7 @@ func (w *sinkWorld) goOn(p *sinkPublisher, commit func(*kafkaCommit, *internalv1
 
 // noMarker is rule E13.
 func (w *sinkWorld) noMarker(p *sinkPublisher, commit func(*kafkaCommit, *internalv1.Command)) {
-	v, ok := w.m.PublicationOf(p.job, p.sink, p.token)
+	v, ok := w.M.PublicationOf(p.job, p.sink, p.token)
 	switch {
 	case !ok:
 		p.over = true
@@ -202,7 +202,7 @@ func (w *sinkWorld) noMarker(p *sinkPublisher, commit func(*kafkaCommit, *intern
 // follow tells whether the marker is known, and does what follows.
 func (w *sinkWorld) follow(p *sinkPublisher, v Publication, commit func(*kafkaCommit, *internalv1.Command)) bool {
 	n := p.marker.marker
-	said := sinkPublished(p.job, p.sink, p.token, n)
+	said := SinkPublished(p.job, p.sink, p.token, n)
 	if v.Border > 0 && n >= v.Border {
 		if v.Close {
 			commit(&kafkaCommit{marker: n, closed: true}, sinkClosed(p.job, p.sink, p.token))
@@ -230,7 +230,7 @@ func (w *sinkWorld) publishUnit(p *sinkPublisher, v Publication, u *holdfastv1.O
 	if !ok {
 		return // by what it knows; check looks whether it is needed
 	}
-	commit(&kafkaCommit{marker: u.CheckpointId, unit: &sinkUnit{u.CheckpointId, content}}, sinkPublished(p.job, p.sink, p.token, u.CheckpointId))
+	commit(&kafkaCommit{marker: u.CheckpointId, unit: &sinkUnit{u.CheckpointId, content}}, SinkPublished(p.job, p.sink, p.token, u.CheckpointId))
 }
 
 // settle lets publishers without trouble do what is left.
@@ -249,7 +249,7 @@ func (w *sinkWorld) settle() {
 				break
 			}
 			sent := len(w.frames)
-			if p.last, p.known = w.m.PublicationOf(p.job, p.sink, p.token); !p.known {
+			if p.last, p.known = w.M.PublicationOf(p.job, p.sink, p.token); !p.known {
 				break
 			}
 			w.stepPublisher(p, w.commit)
@@ -270,8 +270,8 @@ func (w *sinkWorld) unfinished() (string, sinkState) {
 	var all []sinkState
 	var of []string
 	for _, job := range w.jobs {
-		for _, s := range w.m.byID[job].Sinks {
-			if publishes(w.m.byID[job], s) && (takenOver(s) || len(s.Units) > 0) && handedOut(w.m.byID[job], s) {
+		for _, s := range w.M.byID[job].Sinks {
+			if Publishes(w.M.byID[job], s) && (IsTakenOver(s) || len(s.Units) > 0) && handedOut(w.M.byID[job], s) {
 				all, of = append(all, s), append(of, job)
 			}
 		}
@@ -287,7 +287,7 @@ func (w *sinkWorld) unfinished() (string, sinkState) {
 // a snapshot from which another job took over.
 func (w *sinkWorld) allIsSeen() {
 	for _, job := range w.jobs {
-		j := w.m.byID[job]
+		j := w.M.byID[job]
 		for i := range uint32(2) {
 			id := SinkID(job, "sink", i)
 			k, all := w.at(id), w.units[id]

@@ -76,7 +76,7 @@ func (w *sinkWorld) written(s *sinkManifest, v *Snapshot) bool {
 func (w *sinkWorld) named(job string) map[string]bool {
 	out := map[string]bool{}
 	for _, s := range w.snapshot {
-		c := remembered(w.m.byID[s.job], s.n)
+		c := remembered(w.M.byID[s.job], s.n)
 		if s.job != job || s.savepoint || !c.GetRetained() || c.ExternalPath == "" {
 			continue
 		}
@@ -105,7 +105,7 @@ func (w *sinkWorld) checkManifests() {
 
 // remove deletes by a list of deletions from any time.
 func (w *sinkWorld) remove(string, uint64) {
-	list := w.m.Deletions()
+	list := w.M.Deletions()
 	if len(w.lists) > 0 && rapid.Bool().Draw(w.r, "behind") {
 		list = w.lists[rapid.IntRange(0, len(w.lists)-1).Draw(w.r, "list")]
 	}
@@ -140,7 +140,7 @@ func (w *sinkWorld) collect(job string, _ uint64) {
 		return
 	}
 	// What is known of manifests is newer than the list.
-	for _, f := range append(m.Orphans(job, files), w.m.OrphansOfEnded(job, files, named)...) {
+	for _, f := range append(m.Orphans(job, files), w.M.OrphansOfEnded(job, files, named)...) {
 		delete(w.storage, dir+f)
 	}
 }
@@ -162,7 +162,7 @@ func (w *sinkWorld) restore(string, uint64) {
 		return
 	}
 	id := fmt.Sprint("restored", len(w.jobs))
-	c := submit(w.spec(id), "", id)
+	c := Submit(w.spec(id), "", id)
 	r := &internalv1.Restore{
 		From: &holdfastv1.RestoreFrom{
 			Path: s.path, OutputMode: holdfastv1.OutputMode(rapid.IntRange(0, 2).Draw(w.r, "mode")), ClaimMode: holdfastv1.ClaimMode(rapid.IntRange(0, 2).Draw(w.r, "claim")),
@@ -177,7 +177,7 @@ func (w *sinkWorld) restore(string, uint64) {
 		r.Sinks = append(r.Sinks, proto.CloneOf(x))
 	}
 	c.GetSubmitJob().Restore = r
-	if w.do(c).Error == nil {
+	if w.Do(c).Error == nil {
 		w.begun(id)
 	}
 }
@@ -192,7 +192,7 @@ func (w *sinkWorld) base(s *sinkManifest) string {
 // bordersOf is up to where the sinks are to be finished that a job took over.
 func (w *sinkWorld) bordersOf(job string) map[string]uint64 {
 	out := map[string]uint64{}
-	r := w.m.byID[job].Restore
+	r := w.M.byID[job].Restore
 	for _, s := range w.snapshot {
 		if s.path != r.GetFrom().GetPath() || s.n != r.GetCheckpointId() {
 			continue

@@ -17,7 +17,7 @@ import (
 // storage, a Kafka, and any number of publishers that believe in themselves. A record is
 // its position and the attempt that put it out.
 type sinkWorld struct {
-	*log
+	*Log
 	r        *rapid.T
 	jobs     []string
 	hosts    map[uint64]*outputHost // the newest of each subtask
@@ -76,29 +76,29 @@ func TestMachine_SinkInvariants(t *testing.T) {
 func newSinkWorld(t *testing.T, r *rapid.T) *sinkWorld {
 	t.Helper()
 	w := &sinkWorld{
-		log: newLog(t), r: r, hosts: map[uint64]*outputHost{}, storage: map[string]string{}, kafka: map[string]*kafkaSink{},
+		Log: NewLog(t), r: r, hosts: map[uint64]*outputHost{}, storage: map[string]string{}, kafka: map[string]*kafkaSink{},
 		units: map[string][]sinkUnit{}, seen: map[string]uint64{}, start: map[uint64]int64{},
 	}
-	w.log.hosts()
-	w.do(submit(w.spec("job"), "", "job"))
+	w.Log.Hosts()
+	w.Do(Submit(w.spec("job"), "", "job"))
 	w.begun("job")
 	return w
 }
 
 func (w *sinkWorld) spec(name string) *holdfastv1.JobSpec {
-	spec := onDisk(coPartitioned(counterSpec(name), 2))
+	spec := OnDisk(CoPartitioned(CounterSpec(name), 2))
 	spec.Checkpoint.NumRetained = uint32(rapid.IntRange(1, 2).Draw(w.r, "retained"))
 	if rapid.Bool().Draw(w.r, "retention") {
 		spec.Checkpoint.Retention = retain
 	}
-	return withSink(spec)
+	return WithSink(spec)
 }
 
 // begun lets a job that was submitted run.
 func (w *sinkWorld) begun(job string) {
 	w.jobs = append(w.jobs, job)
-	w.must(splits(job, 0, 0))
-	forSubtasks(w.m.byID[job], func(_ vertexState, st subtaskState) {
+	w.Must(Splits(job, 0, 0))
+	ForSubtasks(w.M.byID[job], func(_ vertexState, st subtaskState) {
 		w.assignTo(job, st.Id)
 		w.start[st.Id] = w.hosts[st.Id].pos
 	})
@@ -117,10 +117,10 @@ var sinkSteps = []func(w *sinkWorld, job string, s uint64){
 
 func (w *sinkWorld) step() {
 	job := w.jobs[rapid.IntRange(0, len(w.jobs)-1).Draw(w.r, "job")]
-	st := w.m.byID[job].Vertices[0].Subtasks[rapid.IntRange(0, 1).Draw(w.r, "subtask")]
+	st := w.M.byID[job].Vertices[0].Subtasks[rapid.IntRange(0, 1).Draw(w.r, "subtask")]
 	sinkSteps[rapid.IntRange(0, len(sinkSteps)-1).Draw(w.r, "step")](w, job, st.Id)
 	if rapid.IntRange(0, 4).Draw(w.r, "look") == 0 {
-		m, err := RestoreMachine(newFakeState(), w.m.Records())
+		m, err := RestoreMachine(newFakeState(), w.M.Records())
 		if err != nil {
 			w.r.Fatal(err)
 		}
@@ -130,7 +130,7 @@ func (w *sinkWorld) step() {
 
 // apply is do for what may make publishers.
 func (w *sinkWorld) apply(c *internalv1.Command) *internalv1.CommandResult {
-	r := w.do(c)
+	r := w.Do(c)
 	if a := c.GetAssignPublishers(); a != nil && r.Error == nil {
 		for _, t := range a.Targets {
 			w.pubs = append(w.pubs, &sinkPublisher{job: a.JobId, sink: t.SinkId, token: r.FencingToken})
@@ -144,7 +144,7 @@ func (w *sinkWorld) view() *Machine {
 	if len(w.older) > 0 && rapid.Bool().Draw(w.r, "behind") {
 		return w.older[rapid.IntRange(0, len(w.older)-1).Draw(w.r, "copy")]
 	}
-	return w.m
+	return w.M
 }
 
 // host is the newest attempt of a subtask, or one that is over and does not know it.
@@ -162,17 +162,17 @@ func (w *sinkWorld) put(_ string, s uint64) {
 	}
 }
 
-func (w *sinkWorld) begin(job string, _ uint64) { w.do(begin(job)) }
+func (w *sinkWorld) begin(job string, _ uint64) { w.Do(Begin(job)) }
 
 func (w *sinkWorld) savepoint(job string, _ uint64) {
-	c := savepoint("file:///mnt/sp", goOn, false)
+	c := Savepoint("file:///mnt/sp", GoOn, false)
 	c.GetBeginCheckpoint().JobId = job
-	w.do(c)
+	w.Do(c)
 }
 
 func (w *sinkWorld) abort(job string, _ uint64) {
-	if p := w.m.byID[job].Pending; p != nil {
-		w.do(abort(job, p.Id))
+	if p := w.M.byID[job].Pending; p != nil {
+		w.Do(Abort(job, p.Id))
 	}
 }
 
@@ -185,15 +185,15 @@ func (w *sinkWorld) deliver(string, uint64) {
 
 // assignTo gives a subtask to a new attempt, which begins with an empty spool.
 func (w *sinkWorld) assignTo(job string, s uint64) {
-	v, _ := w.m.Subtask(s)
-	r := w.do(assign(job, targetOn(s, v.Token, fmt.Sprint("s", w.index), "node", "inc")))
+	v, _ := w.M.Subtask(s)
+	r := w.Do(Assign(job, targetOn(s, v.Token, fmt.Sprint("s", w.index), "node", "inc")))
 	if r.Error != nil {
 		return
 	}
 	if old := w.hosts[s]; old != nil {
 		w.zombies = append(w.zombies, old)
 	}
-	a := w.m.AssignFrame(s)
+	a := w.M.AssignFrame(s)
 	w.hosts[s] = &outputHost{job: job, subtask: s, token: r.FencingToken, pos: a.Splits[0].GetStartOffset(), cuts: map[uint64]int{a.RestoredCheckpointId: 0}}
 }
 
@@ -201,7 +201,7 @@ func (w *sinkWorld) assignTo(job string, s uint64) {
 // completed one is acked for it, whatever was acked for others.
 func (w *sinkWorld) pass(_ string, s uint64) {
 	h := w.host(s)
-	j := w.m.byID[h.job]
+	j := w.M.byID[h.job]
 	if j.Pending == nil || j.Pending.Id <= h.cut || h.finished {
 		return
 	}
@@ -209,31 +209,31 @@ func (w *sinkWorld) pass(_ string, s uint64) {
 	h.cut, h.cuts[n] = n, len(h.spool)
 	content := strings.Join(h.spool[h.cuts[j.LatestCompleted]:], " ")
 	records := uint64(len(h.spool) - h.cuts[j.LatestCompleted])
-	ack := hostAck(h.subtask, h.token, n, 0)
+	ack := HostAck(h.subtask, h.token, n, 0)
 	ack.Positions = w.positions(h)
-	w.frames = append(w.frames, ackOnHost(ack))
+	w.frames = append(w.frames, AckOnHost(ack))
 	inFile := records > 0 && rapid.Bool().Draw(w.r, "file")
-	switch o := inlineOutput("sink", records, content); {
+	switch o := InlineOutput("sink", records, content); {
 	case inFile:
 		name := OutputFile(h.token, n, h.subtask, 1)
 		w.storage[w.url(h.job, name)] = content
-		w.frames = append(w.frames, ackOutput(h.subtask, h.token, n, fileOutput("sink", records, name, content)))
+		w.frames = append(w.frames, AckOutput(h.subtask, h.token, n, fileOutput("sink", records, name, content)))
 	case records > 0 && rapid.Bool().Draw(w.r, "parts"):
-		first, last := inlineOutput("sink", records, content), o
+		first, last := InlineOutput("sink", records, content), o
 		first.Content.Inline, last.Content.Inline = o.Content.Inline[:1], o.Content.Inline[1:]
 		w.frames = append(w.frames, outputPart(h.subtask, h.token, n, 0, false, first), outputPart(h.subtask, h.token, n, 1, true, last))
 	default:
-		w.frames = append(w.frames, ackOutput(h.subtask, h.token, n, o))
+		w.frames = append(w.frames, AckOutput(h.subtask, h.token, n, o))
 	}
 }
 
 func (w *sinkWorld) positions(h *outputHost) []*holdfastv1.Position {
-	return []*holdfastv1.Position{{Topic: "in", Partition: w.m.bySubtask[h.subtask].st.Index, NextOffset: h.pos}}
+	return []*holdfastv1.Position{{Topic: "in", Partition: w.M.bySubtask[h.subtask].Subtask.Index, NextOffset: h.pos}}
 }
 
 // passAll is a checkpoint without trouble.
 func (w *sinkWorld) passAll(job string, _ uint64) {
-	w.do(begin(job))
+	w.Do(Begin(job))
 	w.passPending(job)
 }
 
@@ -249,7 +249,7 @@ func (w *sinkWorld) snapshotAll(job string, _ uint64) {
 }
 
 func (w *sinkWorld) passPending(job string) {
-	forSubtasks(w.m.byID[job], func(_ vertexState, st subtaskState) {
+	ForSubtasks(w.M.byID[job], func(_ vertexState, st subtaskState) {
 		sent := len(w.frames)
 		w.pass(job, st.Id)
 		for _, f := range w.frames[sent:] {
@@ -261,7 +261,7 @@ func (w *sinkWorld) passPending(job string) {
 // finish ends a subtask that has nothing behind the newest completed checkpoint (protocol
 // 12.5).
 func (w *sinkWorld) finish(job string, s uint64) {
-	h, j := w.hosts[s], w.m.byID[job]
+	h, j := w.hosts[s], w.M.byID[job]
 	cut, known := h.cuts[j.LatestCompleted]
 	if h.finished || !known || cut != len(h.spool) || rapid.IntRange(0, 3).Draw(w.r, "end") > 0 {
 		return
@@ -274,14 +274,14 @@ func (w *sinkWorld) finish(job string, s uint64) {
 
 func (w *sinkWorld) end(job string, _ uint64) {
 	if rapid.Bool().Draw(w.r, "now") {
-		w.do(cancel(job))
+		w.Do(Cancel(job))
 	}
 }
 
 // check looks at what is new, and that everything that is needed is there.
 func (w *sinkWorld) check() {
 	for _, job := range w.jobs {
-		j := w.m.byID[job]
+		j := w.M.byID[job]
 		if c := completedCheckpoint(j); c != nil && c.Id > w.seen[job] {
 			w.seen[job] = c.Id
 			w.completed(j, c)
@@ -293,7 +293,7 @@ func (w *sinkWorld) check() {
 		for _, s := range j.Sinks {
 			for _, u := range s.Units {
 				w.mustRead(j, s, u, "a unit that waits")
-				if !takenOver(s) {
+				if !IsTakenOver(s) {
 					inline += uint64(len(u.Content.GetInline()))
 				}
 			}

@@ -21,7 +21,7 @@ const maxSplitBytes = 192 << 10
 // subtasks' state. What later ones find beside it is added.
 func (m *Machine) applyRecordSplits(index uint64, c *internalv1.RecordSplits) *internalv1.CommandResult {
 	j := m.byID[c.JobId]
-	if j == nil || ended(j.Status) {
+	if j == nil || Ended(j.Status) {
 		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND, "no such running job"))
 	}
 	if len(c.CreatedTopics) > 0 {
@@ -59,7 +59,7 @@ func (m *Machine) applyRecordSplits(index uint64, c *internalv1.RecordSplits) *i
 
 // failAtStart fails a job whose source cannot be read. A snapshot that it claimed stays: nothing has taken its place.
 func (m *Machine) failAtStart(index uint64, j jobState, v vertexState, e *holdfastv1.Error, timeMs int64) {
-	m.remember(subtaskRef{j, v, &internalv1.Subtask{}}, e, holdfastv1.ExceptionClass_EXCEPTION_CLASS_EXTERNAL, timeMs)
+	m.remember(SubtaskRef{j, v, &internalv1.Subtask{}}, e, holdfastv1.ExceptionClass_EXCEPTION_CLASS_EXTERNAL, timeMs)
 	if claims(j) && m.Has(feature.RestoreFailures) {
 		j.RestoreSubsumed = true
 	}
@@ -93,7 +93,7 @@ func startAtRestore(j jobState, v vertexState, splits []*holdfastv1.Split) {
 // restorePositions are those of a source in what the job was submitted with, in a job
 // with checkpoints.
 func restorePositions(j jobState, uid string) []*holdfastv1.Position {
-	if !checkpointsEnabled(j) {
+	if !CheckpointsEnabled(j) {
 		return nil
 	}
 	for _, r := range j.Restore.GetPositions() {
@@ -111,7 +111,7 @@ func (m *Machine) addSplits(index uint64, j jobState, v vertexState, c *internal
 	var added []*holdfastv1.Split
 	for _, s := range c.Splits {
 		if !slices.ContainsFunc(v.Splits, func(x *holdfastv1.Split) bool { return sameSplit(x, s) }) {
-			if !checkpointsEnabled(j) {
+			if !CheckpointsEnabled(j) {
 				s.StartOffset = nil // each attempt resolves it
 			}
 			added = append(added, s)
@@ -119,7 +119,7 @@ func (m *Machine) addSplits(index uint64, j jobState, v vertexState, c *internal
 	}
 	all := slices.Concat(v.Splits, added)
 	switch {
-	case !v.SplitsRecorded || !assignable(j.Status):
+	case !v.SplitsRecorded || !Assignable(j.Status):
 		return refusal(jobStateError(j, "splits are added to a job that runs"))
 	case len(added) == 0:
 		return &internalv1.CommandResult{Joined: true}
@@ -183,12 +183,12 @@ func (m *Machine) SplitsOf(subtask uint64) (out SplitsOf) {
 	if !ok {
 		return out
 	}
-	v := ref.vertex
+	v := ref.Vertex
 	var o origins
 	for i, s := range v.Splits {
 		topicID, cluster := o.next(s.Topic, s.TopicId, s.ClusterId)
 		switch {
-		case !hasSplit(v, ref.st, i):
+		case !hasSplit(v, ref.Subtask, i):
 		case i < int(v.FirstSplits):
 			out.First++
 		default:
@@ -197,8 +197,8 @@ func (m *Machine) SplitsOf(subtask uint64) (out SplitsOf) {
 			out.Added = append(out.Added, added)
 		}
 	}
-	if ref.st.Index == 0 && assignable(ref.job.Status) {
-		out.Discover = time.Duration(sourceOf(ref.job, v).GetDiscoveryIntervalMs()) * time.Millisecond
+	if ref.Subtask.Index == 0 && Assignable(ref.Job.Status) {
+		out.Discover = time.Duration(sourceOf(ref.Job, v).GetDiscoveryIntervalMs()) * time.Millisecond
 	}
 	return out
 }
@@ -236,7 +236,7 @@ func (m *Machine) refuseSplits(index uint64, j jobState, v vertexState, added []
 		return refusal(e)
 	}
 	v.RefusedSplits = uint32(len(added))
-	m.remember(subtaskRef{j, v, &internalv1.Subtask{}}, e, holdfastv1.ExceptionClass_EXCEPTION_CLASS_EXTERNAL, timeMs)
+	m.remember(SubtaskRef{j, v, &internalv1.Subtask{}}, e, holdfastv1.ExceptionClass_EXCEPTION_CLASS_EXTERNAL, timeMs)
 	if m.Has(feature.PartitionChecks) {
 		e.Metadata[partitioningKey] = partitionsAdded
 		m.suspend(index, j, nil, e)

@@ -47,7 +47,7 @@ func missingAcks(j jobState, c *holdfastv1.Checkpoint) (out []*holdfastv1.Subtas
 	if c.Status == holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED {
 		return nil
 	}
-	forSubtasks(j, func(v vertexState, st subtaskState) {
+	ForSubtasks(j, func(v vertexState, st subtaskState) {
 		if !slices.ContainsFunc(c.Acks, func(a *holdfastv1.SubtaskAck) bool { return a.SubtaskId == st.Id }) {
 			out = append(out, &holdfastv1.SubtaskName{OperatorUid: v.OperatorUid, SubtaskIndex: st.Index})
 		}

@@ -11,12 +11,12 @@ import (
 
 // takeSeq judges a frame by token and seq (invariants 1 and 6). A result that
 // is not nil is the answer; nil says that the frame is the next one.
-func (m *Machine) takeSeq(ref subtaskRef, command string, token, seq uint64) *internalv1.CommandResult {
-	st := ref.st
+func (m *Machine) takeSeq(ref SubtaskRef, command string, token, seq uint64) *internalv1.CommandResult {
+	st := ref.Subtask
 	switch {
 	case st == nil:
 		return refusal(jobGone())
-	case onHost(ref.job):
+	case OnHost(ref.Job):
 		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, "the state of this job is on its hosts and not in the log"))
 	case !tokenIsCurrent(st, token):
 		return m.answer(st, fenced(st))
@@ -50,22 +50,22 @@ func (m *Machine) applyFlush(index uint64, c *internalv1.Flush) *internalv1.Comm
 		m.nameState(ref, e)
 		// What the state does not take is the program's doing.
 		m.remember(ref, e, holdfastv1.ExceptionClass_EXCEPTION_CLASS_USER, c.TimeMs)
-		ref.st.Refusal = e
-		m.abortPending(ref.job, e, c.TimeMs)
-		m.suspend(index, ref.job, ref.st, e)
-		return m.answer(ref.st, e)
+		ref.Subtask.Refusal = e
+		m.abortPending(ref.Job, e, c.TimeMs)
+		m.suspend(index, ref.Job, ref.Subtask, e)
+		return m.answer(ref.Subtask, e)
 	}
-	ref.st.LastSeq = c.Seq
-	ref.st.FlushedBytes += sectionBytes(c.Sections)
-	return m.answer(ref.st, nil)
+	ref.Subtask.LastSeq = c.Seq
+	ref.Subtask.FlushedBytes += sectionBytes(c.Sections)
+	return m.answer(ref.Subtask, nil)
 }
 
 // nameState puts the name of the state before a refusal that has its number, and says what lets the job continue with all that
 // it has.
-func (m *Machine) nameState(ref subtaskRef, e *holdfastv1.Error) {
+func (m *Machine) nameState(ref SubtaskRef, e *holdfastv1.Error) {
 	key := e.Metadata["key"]
 	delete(e.Metadata, "key")
-	for _, s := range ref.vertex.StateIds {
+	for _, s := range ref.Vertex.StateIds {
 		if e.Metadata["state_id"] != strconv.FormatUint(uint64(s.Id), 10) {
 			continue
 		}
@@ -90,24 +90,24 @@ func (m *Machine) applyReady(index uint64, c *internalv1.Ready) *internalv1.Comm
 	if r := m.takeSeq(ref, "ready", c.FencingToken, c.Seq); r != nil {
 		return r
 	}
-	ref.st.LastSeq = c.Seq
-	res := m.answer(ref.st, nil)
-	if !waitsFor(ref.job, c.CheckpointId) {
+	ref.Subtask.LastSeq = c.Seq
+	res := m.answer(ref.Subtask, nil)
+	if !waitsFor(ref.Job, c.CheckpointId) {
 		m.metrics.countUnchanged("ready", reasonDecided)
 		return res
 	}
-	if !acked(ref.job.Pending, ref.st.Id) {
+	if !HasAcked(ref.Job.Pending, ref.Subtask.Id) {
 		declined := c.Declined
 		if declined == nil {
 			declined = checkInLog(ref, c.Handles)
 		}
 		if declined != nil {
 			m.applyAbort(index, &internalv1.AbortCheckpoint{
-				JobId: ref.job.JobId, CheckpointId: c.CheckpointId, Reason: declined, TimeMs: c.TimeMs, Jitter: c.Jitter,
+				JobId: ref.Job.JobId, CheckpointId: c.CheckpointId, Reason: declined, TimeMs: c.TimeMs, Jitter: c.Jitter,
 			})
 			return res
 		}
-		countInline(ref.job, c.Handles)
+		countInline(ref.Job, c.Handles)
 	}
 	m.ack(ref, &holdfastv1.SubtaskAck{AckedMs: c.TimeMs, Positions: c.Positions, Handles: c.Handles, Times: c.Times, KeyTypes: c.KeyTypes, Totals: c.Totals})
 	return res
@@ -117,37 +117,37 @@ func (m *Machine) applyReady(index uint64, c *internalv1.Ready) *internalv1.Comm
 // pending checkpoint and in all later ones.
 func (m *Machine) applyFinish(index uint64, c *internalv1.Finish) *internalv1.CommandResult {
 	ref := m.bySubtask[c.SubtaskId]
-	if ref.st != nil && onHost(ref.job) {
+	if ref.Subtask != nil && OnHost(ref.Job) {
 		return m.finishOnHost(index, ref, c)
 	}
 	if r := m.takeSeq(ref, "finish", c.FencingToken, c.Seq); r != nil {
 		return r
 	}
 	if e := checkInLog(ref, c.Handles); e != nil {
-		return m.answer(ref.st, e)
+		return m.answer(ref.Subtask, e)
 	}
-	ref.st.LastSeq, ref.st.FinishedHandles = c.Seq, c.Handles
-	countInline(ref.job, c.Handles)
+	ref.Subtask.LastSeq, ref.Subtask.FinishedHandles = c.Seq, c.Handles
+	countInline(ref.Job, c.Handles)
 	return m.finish(index, ref, c)
 }
 
-func (m *Machine) finish(index uint64, ref subtaskRef, c *internalv1.Finish) *internalv1.CommandResult {
-	st := ref.st
+func (m *Machine) finish(index uint64, ref SubtaskRef, c *internalv1.Finish) *internalv1.CommandResult {
+	st := ref.Subtask
 	st.Status = holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED
 	st.FinishedPositions, st.Totals = c.Positions, m.countedBy(st, c.Totals)
 	m.setSession(st, "")
-	m.touch(ref.job)
+	m.touch(ref.Job)
 	res := m.answer(st, nil)
-	dropParts(ref.job, func(p *internalv1.AckParts) bool { return p.SubtaskId == st.Id })
-	if ref.job.Pending != nil {
+	dropParts(ref.Job, func(p *internalv1.AckParts) bool { return p.SubtaskId == st.Id })
+	if ref.Job.Pending != nil {
 		m.ackFinished(ref, c.TimeMs)
-		m.completeIfDue(ref.job, c.TimeMs) // which waits for no output of it any more
+		m.completeIfDue(ref.Job, c.TimeMs) // which waits for no output of it any more
 	}
-	if allFinished(ref.job) {
-		m.completeEnd(ref.job, c.TimeMs)
-		m.endJob(index, ref.job, holdfastv1.JobStatus_JOB_STATUS_FINISHED, nil, c.TimeMs)
+	if allFinished(ref.Job) {
+		m.completeEnd(ref.Job, c.TimeMs)
+		m.endJob(index, ref.Job, holdfastv1.JobStatus_JOB_STATUS_FINISHED, nil, c.TimeMs)
 	} else {
-		m.settleStatus(ref.job)
+		m.settleStatus(ref.Job)
 	}
 	return res
 }
@@ -161,25 +161,25 @@ func (m *Machine) applyAssign(index uint64, c *internalv1.Assign) *internalv1.Co
 		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND, "no job "+c.JobId))
 	}
 	switch {
-	case !assignable(j.Status), j.Candidate:
+	case !Assignable(j.Status), j.Candidate:
 		return refusal(jobStateError(j, "its subtasks are not assigned"))
-	case stopped(j):
+	case HasStopped(j):
 		return refusal(jobStateError(j, "it ends once its savepoint is written"))
 	}
-	done := finishedForGood(j)
+	done := FinishedForGood(j)
 	for _, t := range c.Targets {
 		ref := m.bySubtask[t.SubtaskId]
-		if ref.job != j {
+		if ref.Job != j {
 			return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, "a target is no subtask of the job"))
 		}
-		if ref.st.FencingToken != t.ExpectedToken || done(ref.vertex, ref.st) || !ref.vertex.SplitsRecorded {
-			return m.answer(ref.st, fenced(ref.st))
+		if ref.Subtask.FencingToken != t.ExpectedToken || done(ref.Vertex, ref.Subtask) || !ref.Vertex.SplitsRecorded {
+			return m.answer(ref.Subtask, fenced(ref.Subtask))
 		}
 		if other, ok := m.bySession[t.SessionId]; ok && other != t.SubtaskId {
 			return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, "the stream has another subtask"))
 		}
 		if e := m.checkHome(ref, t); e != nil {
-			return m.answer(ref.st, e)
+			return m.answer(ref.Subtask, e)
 		}
 	}
 	if e := m.checkRegions(j, c.Targets); e != nil {
@@ -199,7 +199,7 @@ func (m *Machine) applyAssign(index uint64, c *internalv1.Assign) *internalv1.Co
 	if stood && !stands(j) {
 		m.subsume(j)
 	}
-	if checkpointsEnabled(j) && (j.LatestCompleted != 0 || j.Restore != nil) {
+	if CheckpointsEnabled(j) && (j.LatestCompleted != 0 || j.Restore != nil) {
 		j.Counts.Restored++
 	}
 	m.settleStatus(j)
@@ -207,8 +207,8 @@ func (m *Machine) applyAssign(index uint64, c *internalv1.Assign) *internalv1.Co
 	return &internalv1.CommandResult{FencingToken: index, Attempt: index}
 }
 
-func (m *Machine) assignOne(index uint64, ref subtaskRef, t *internalv1.AssignTarget) *holdfastv1.Error {
-	st, j := ref.st, ref.job
+func (m *Machine) assignOne(index uint64, ref SubtaskRef, t *internalv1.AssignTarget) *holdfastv1.Error {
+	st, j := ref.Subtask, ref.Job
 	st.Attempt, st.FencingToken, st.Refusal = index, index, nil
 	st.LastSeq = 0 // the client of a new attempt counts from 1 (invariant 6)
 	st.NodeId, st.InstanceId, st.ProcessId = t.NodeId, t.InstanceId, t.ProcessId
@@ -219,10 +219,10 @@ func (m *Machine) assignOne(index uint64, ref subtaskRef, t *internalv1.AssignTa
 	dropParts(j, func(p *internalv1.AckParts) bool { return p.SubtaskId == st.Id })
 	makeHome(index, ref, t)
 	m.beginRestore(index, ref)
-	if checkpointsEnabled(j) {
+	if CheckpointsEnabled(j) {
 		st.Totals = addTotals(ackOf(completedCheckpoint(j), st.Id).GetTotals())
 	}
-	if !checkpointsEnabled(j) || onHost(j) {
+	if !CheckpointsEnabled(j) || OnHost(j) {
 		return nil
 	}
 	if !m.keyed.Restore(st.Id, j.LatestCompleted) {
@@ -237,8 +237,8 @@ func countRestarts(m *Machine, j jobState, targets []*internalv1.AssignTarget) {
 	counted := map[uint32]bool{}
 	for _, t := range targets {
 		ref := m.bySubtask[t.SubtaskId]
-		if st := ref.st; (st.NodeId != "" || st.RestoredCheckpoint != 0 || st.Attempt != 0) && !st.Moved && !counted[ref.vertex.Region] {
-			counted[ref.vertex.Region] = ref.vertex.Region != 0
+		if st := ref.Subtask; (st.NodeId != "" || st.RestoredCheckpoint != 0 || st.Attempt != 0) && !st.Moved && !counted[ref.Vertex.Region] {
+			counted[ref.Vertex.Region] = ref.Vertex.Region != 0
 			j.Restart.Restarts++
 		}
 	}
@@ -249,7 +249,7 @@ func countRestarts(m *Machine, j jobState, targets []*internalv1.AssignTarget) {
 // its loss is taken back.
 func (m *Machine) applyResumeSubtask(index uint64, c *internalv1.ResumeSubtask) *internalv1.CommandResult {
 	ref := m.bySubtask[c.SubtaskId]
-	st := ref.st
+	st := ref.Subtask
 	if st == nil {
 		return refusal(jobGone())
 	}
@@ -257,7 +257,7 @@ func (m *Machine) applyResumeSubtask(index uint64, c *internalv1.ResumeSubtask) 
 	if st.Attempt != c.Attempt || st.InstanceId != c.InstanceId || st.FencingToken != c.ExpectedToken || !running || st.GivenUp {
 		return m.answer(st, fenced(st))
 	}
-	if other, ok := m.bySession[c.SessionId]; ok && other != st.Id || !resumable(ref) && c.SessionId != st.SessionId {
+	if other, ok := m.bySession[c.SessionId]; ok && other != st.Id || !Resumable(ref) && c.SessionId != st.SessionId {
 		// State on a host belongs to the attempt, or to the home, and so does output that
 		// is in no checkpoint: another stream gets it by an Assign.
 		return m.answer(st, fenced(st))
@@ -268,8 +268,8 @@ func (m *Machine) applyResumeSubtask(index uint64, c *internalv1.ResumeSubtask) 
 		m.setSession(st, c.SessionId)
 	}
 	st.Status = holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING
-	m.settleStatus(ref.job)
-	m.touch(ref.job)
+	m.settleStatus(ref.Job)
+	m.touch(ref.Job)
 	return m.answer(st, nil)
 }
 
@@ -277,58 +277,58 @@ func (m *Machine) applyResumeSubtask(index uint64, c *internalv1.ResumeSubtask) 
 // current until the next Assign, so it may still resume, unless its operator gave it up.
 func (m *Machine) applyLose(index uint64, c *internalv1.LoseSubtask) *internalv1.CommandResult {
 	ref := m.bySubtask[c.SubtaskId]
-	if c.HostSilent && ref.st.GetStatus() == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING && ref.st.FencingToken == c.FencingToken {
+	if c.HostSilent && ref.Subtask.GetStatus() == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING && ref.Subtask.FencingToken == c.FencingToken {
 		if e := m.countLostHost(index, ref, c.TimeMs); e != nil {
 			m.remember(ref, c.Error, holdfastv1.ExceptionClass_EXCEPTION_CLASS_LOST, c.TimeMs)
-			m.suspend(index, ref.job, nil, e)
-			return m.answer(ref.st, nil)
+			m.suspend(index, ref.Job, nil, e)
+			return m.answer(ref.Subtask, nil)
 		}
 	}
-	if ref.vertex.GetRegion() != 0 {
+	if ref.Vertex.GetRegion() != 0 {
 		return m.applyLoseOfRegion(index, ref, c)
 	}
-	if waits := ref.st.GetStatus() == holdfastv1.SubtaskStatus_SUBTASK_STATUS_WAITING; waits && c.GivenUp && ref.st.FencingToken == c.FencingToken {
-		ref.st.GivenUp = true // the loss is known, and is not to be taken back
-		m.touch(ref.job)
-		return m.answer(ref.st, nil)
+	if waits := ref.Subtask.GetStatus() == holdfastv1.SubtaskStatus_SUBTASK_STATUS_WAITING; waits && c.GivenUp && ref.Subtask.FencingToken == c.FencingToken {
+		ref.Subtask.GivenUp = true // the loss is known, and is not to be taken back
+		m.touch(ref.Job)
+		return m.answer(ref.Subtask, nil)
 	}
-	if ref.st == nil || ref.st.FencingToken != c.FencingToken || ref.st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING {
+	if ref.Subtask == nil || ref.Subtask.FencingToken != c.FencingToken || ref.Subtask.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING {
 		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_FENCED, "the attempt is not running"))
 	}
 	m.remember(ref, c.Error, holdfastv1.ExceptionClass_EXCEPTION_CLASS_LOST, c.TimeMs)
 	if c.Died {
 		if e := m.countEnd(ref, end{record: c.InHand, timeMs: c.TimeMs}); e != nil {
-			m.suspend(index, ref.job, nil, e)
-			return m.answer(ref.st, nil)
+			m.suspend(index, ref.Job, nil, e)
+			return m.answer(ref.Subtask, nil)
 		}
 	}
-	ref.st.Status, ref.st.GivenUp = holdfastv1.SubtaskStatus_SUBTASK_STATUS_WAITING, c.GivenUp
-	m.settleStatus(ref.job)
-	m.touch(ref.job)
-	return m.answer(ref.st, nil)
+	ref.Subtask.Status, ref.Subtask.GivenUp = holdfastv1.SubtaskStatus_SUBTASK_STATUS_WAITING, c.GivenUp
+	m.settleStatus(ref.Job)
+	m.touch(ref.Job)
+	return m.answer(ref.Subtask, nil)
 }
 
 // applyFail ends an attempt that reported a failure, once for its token, and
 // asks the restart strategy.
 func (m *Machine) applyFail(index uint64, c *internalv1.FailSubtask) *internalv1.CommandResult {
 	ref := m.bySubtask[c.SubtaskId]
-	if ref.st == nil || ref.st.FencingToken != c.FencingToken || !assignable(ref.job.Status) || ref.st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED {
+	if ref.Subtask == nil || ref.Subtask.FencingToken != c.FencingToken || !Assignable(ref.Job.Status) || ref.Subtask.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED {
 		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_FENCED, "the attempt has ended"))
 	}
-	j := ref.job
-	if hasHome(j) && c.Error.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_STATE_LOST {
-		ref.st.HomeLost = true
+	j := ref.Job
+	if HasHome(j) && c.Error.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_STATE_LOST {
+		ref.Subtask.HomeLost = true
 	}
 	m.remember(ref, c.Error, exceptionClass(c.FailureClass), c.TimeMs)
 	m.failTrial(j)
 	backingOff := anyFailed(j)
 	m.abortPending(j, Failure(c.Error.GetReason(), "a subtask failed"), c.TimeMs)
-	m.fence(index, ref.st, holdfastv1.SubtaskStatus_SUBTASK_STATUS_FAILED)
+	m.fence(index, ref.Subtask, holdfastv1.SubtaskStatus_SUBTASK_STATUS_FAILED)
 	m.endRegion(index, ref)
 	m.touch(j)
 	if m.suspends(j, c.Error) {
 		m.suspend(index, j, nil, c.Error)
-		return m.answer(ref.st, nil)
+		return m.answer(ref.Subtask, nil)
 	}
 	if c.InHand != nil {
 		e := end{record: c.InHand, timeMs: c.TimeMs}
@@ -337,21 +337,21 @@ func (m *Machine) applyFail(index uint64, c *internalv1.FailSubtask) *internalv1
 		}
 		if e := m.countEnd(ref, e); e != nil {
 			m.suspend(index, j, nil, e)
-			return m.answer(ref.st, nil)
+			return m.answer(ref.Subtask, nil)
 		}
 	}
 	m.restart(index, j, c.Error, failedAt{nowMs: c.TimeMs, jitter: c.Jitter, backingOff: backingOff})
-	return m.answer(ref.st, nil)
+	return m.answer(ref.Subtask, nil)
 }
 
 // failAll ends the attempts of a whole job for a failure that is not one
 // subtask's, and asks the restart strategy.
 func (m *Machine) failAll(index uint64, j jobState, e *holdfastv1.Error, timeMs int64, jitter float64) {
-	m.remember(subtaskRef{job: j, vertex: &internalv1.Vertex{}, st: &internalv1.Subtask{}}, e,
+	m.remember(SubtaskRef{Job: j, Vertex: &internalv1.Vertex{}, Subtask: &internalv1.Subtask{}}, e,
 		holdfastv1.ExceptionClass_EXCEPTION_CLASS_INTERNAL, timeMs)
 	backingOff := anyFailed(j)
-	done := finishedForGood(j)
-	forSubtasks(j, func(v vertexState, st subtaskState) {
+	done := FinishedForGood(j)
+	ForSubtasks(j, func(v vertexState, st subtaskState) {
 		if !done(v, st) {
 			m.fence(index, st, holdfastv1.SubtaskStatus_SUBTASK_STATUS_FAILED)
 		}
@@ -375,7 +375,7 @@ func (m *Machine) restart(index uint64, j jobState, e *holdfastv1.Error, at fail
 
 // anyFailed tells whether a subtask of the job waits for its restart.
 func anyFailed(j jobState) (found bool) {
-	forSubtasks(j, func(_ vertexState, st subtaskState) {
+	ForSubtasks(j, func(_ vertexState, st subtaskState) {
 		found = found || st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FAILED
 	})
 	return found
@@ -401,14 +401,14 @@ func (m *Machine) setSession(st subtaskState, session string) {
 
 // remember adds to the exception history of a job. It comes before fence, which
 // forgets who had the attempt.
-func (m *Machine) remember(ref subtaskRef, e *holdfastv1.Error, class holdfastv1.ExceptionClass, timeMs int64) {
+func (m *Machine) remember(ref SubtaskRef, e *holdfastv1.Error, class holdfastv1.ExceptionClass, timeMs int64) {
 	m.metrics.failures.WithLabelValues(ReasonName(e.GetReason())).Inc()
-	ref.job.Exceptions = append(ref.job.Exceptions, &holdfastv1.ExceptionRecord{
-		TimeMs: timeMs, OperatorUid: ref.vertex.OperatorUid, SubtaskIndex: ref.st.Index, Attempt: ref.st.Attempt,
-		NodeId: ref.st.NodeId, NodeName: m.nodeName(ref.st.NodeId), ProcessId: ref.st.ProcessId, Error: e, ExceptionClass: class,
+	ref.Job.Exceptions = append(ref.Job.Exceptions, &holdfastv1.ExceptionRecord{
+		TimeMs: timeMs, OperatorUid: ref.Vertex.OperatorUid, SubtaskIndex: ref.Subtask.Index, Attempt: ref.Subtask.Attempt,
+		NodeId: ref.Subtask.NodeId, NodeName: m.NodeName(ref.Subtask.NodeId), ProcessId: ref.Subtask.ProcessId, Error: e, ExceptionClass: class,
 	})
-	if n := len(ref.job.Exceptions); n > MaxExceptions {
-		ref.job.Exceptions = ref.job.Exceptions[n-MaxExceptions:]
+	if n := len(ref.Job.Exceptions); n > MaxExceptions {
+		ref.Job.Exceptions = ref.Job.Exceptions[n-MaxExceptions:]
 	}
 }
 
@@ -424,7 +424,7 @@ func (m *Machine) suspends(j jobState, e *holdfastv1.Error) bool {
 		return m.Has(feature.FailedRecords)
 	case holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE, holdfastv1.ErrorReason_ERROR_REASON_VALUE_TOO_LARGE:
 		// What a flush is refused with, where the host judges it, or what a node says that has no room for the job.
-		return onHost(j) || e.Metadata["node"] != "" && m.Has(feature.MemorySuspension)
+		return OnHost(j) || e.Metadata["node"] != "" && m.Has(feature.MemorySuspension)
 	case holdfastv1.ErrorReason_ERROR_REASON_QUOTA_EXCEEDED:
 		return m.Has(feature.Quotas)
 	}

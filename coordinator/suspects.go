@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
@@ -37,12 +36,12 @@ type end struct {
 
 // countEnd counts the end of an attempt against the record that it had in hand. The error suspends the job: the record ends
 // attempt after attempt, and the program does not let records fail.
-func (m *Machine) countEnd(ref subtaskRef, e end) *holdfastv1.Error {
-	st := ref.st
-	if !m.Has(feature.FailedRecords) || !checkpointsEnabled(ref.job) && e.why == nil {
+func (m *Machine) countEnd(ref SubtaskRef, e end) *holdfastv1.Error {
+	st := ref.Subtask
+	if !m.Has(feature.FailedRecords) || !CheckpointsEnabled(ref.Job) && e.why == nil {
 		return nil // without checkpoints nobody knows when records need not be reported any more
 	}
-	if !hasSource(ref.vertex) && !m.Has(feature.FatalAfterEdges) {
+	if !hasSource(ref.Vertex) && !m.Has(feature.FatalAfterEdges) {
 		return nil
 	}
 	if e.record == nil {
@@ -60,7 +59,7 @@ func (m *Machine) countEnd(ref subtaskRef, e end) *holdfastv1.Error {
 		return nil
 	}
 	st.Suspected = slices.DeleteFunc(st.Suspected, func(x *internalv1.SuspectedRecord) bool { return x == s })
-	if ref.job.Spec.RecordErrorAction == holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_UNSPECIFIED {
+	if ref.Job.Spec.RecordErrorAction == holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_UNSPECIFIED {
 		return recordEndsAttempts(ref, s, e.why)
 	}
 	passOver(ref, e.record)
@@ -69,15 +68,15 @@ func (m *Machine) countEnd(ref subtaskRef, e end) *holdfastv1.Error {
 
 // passOver lets a record fail in the next attempts: where it is read and, if it ended attempts behind an edge, in all subtasks to which
 // what comes from it may be on its way.
-func passOver(ref subtaskRef, record *holdfastv1.RecordPlace) {
+func passOver(ref SubtaskRef, record *holdfastv1.RecordPlace) {
 	add := func(st subtaskState) {
 		st.FailedRecords = append(st.FailedRecords, record)
 	}
-	if hasSource(ref.vertex) {
-		add(ref.st)
+	if hasSource(ref.Vertex) {
+		add(ref.Subtask)
 		return
 	}
-	forRegion(ref.job, ref.vertex, func(v vertexState, st subtaskState) {
+	ForRegion(ref.Job, ref.Vertex, func(v vertexState, st subtaskState) {
 		reads := v.OperatorUid == record.OperatorUid && slices.ContainsFunc(splitsOf(v, st), func(s *holdfastv1.Split) bool {
 			return s.Topic == record.Topic && s.Partition == record.Partition
 		})
@@ -97,9 +96,9 @@ func suspected(st subtaskState, p *holdfastv1.RecordPlace) *internalv1.Suspected
 	return nil
 }
 
-func recordEndsAttempts(ref subtaskRef, s *internalv1.SuspectedRecord, why *holdfastv1.Error) *holdfastv1.Error {
-	p, name := s.Record, ref.job.Spec.Name
-	source := cmp.Or(p.OperatorUid, ref.vertex.OperatorUid)
+func recordEndsAttempts(ref SubtaskRef, s *internalv1.SuspectedRecord, why *holdfastv1.Error) *holdfastv1.Error {
+	p, name := s.Record, ref.Job.Spec.Name
+	source := cmp.Or(p.OperatorUid, ref.Vertex.OperatorUid)
 	what := "its process died with it, or it took longer than a checkpoint may"
 	if why != nil {
 		what = why.Message
@@ -111,22 +110,13 @@ func recordEndsAttempts(ref subtaskRef, s *internalv1.SuspectedRecord, why *hold
 		"topic", p.Topic, "partition", fmt.Sprint(p.Partition), "offset", fmt.Sprint(p.Offset))
 }
 
-// reportsRecords tells whether the next attempt of a subtask says which record it takes.
-func reportsRecords(st subtaskState) bool { return st.EndsWithoutCheckpoint >= silentEnds }
-
-// reportedFor is how long an attempt that says which records it takes waits for a checkpoint: until then it is slow.
-const reportedFor = 30 * time.Second
-
-// anyReports tells whether an attempt of the job says which records it takes.
-func anyReports(j jobState) (found bool) {
-	forSubtasks(j, func(_ vertexState, st subtaskState) { found = found || reportsRecords(st) })
-	return found
-}
+// ReportsRecords tells whether the next attempt of a subtask says which record it takes.
+func ReportsRecords(st subtaskState) bool { return st.EndsWithoutCheckpoint >= silentEnds }
 
 // passRecords forgets what a completed checkpoint has got past, before it becomes the newest one. One that has the positions
 // of the checkpoint before it proves nothing: a barrier may come before the first record.
 func passRecords(j jobState, p *holdfastv1.Checkpoint) {
-	forSubtasks(j, func(v vertexState, st subtaskState) {
+	ForSubtasks(j, func(v vertexState, st subtaskState) {
 		if st.EndsWithoutCheckpoint == 0 && len(st.Suspected)+len(st.FailedRecords) == 0 {
 			return
 		}
@@ -159,7 +149,7 @@ func isPast(positions []*holdfastv1.Position, r *holdfastv1.RecordPlace) bool {
 
 // regionMoved tells whether a source from which a vertex gets its records is further in a checkpoint than in the one before.
 func regionMoved(j jobState, v vertexState, p *holdfastv1.Checkpoint) (yes bool) {
-	forRegion(j, v, func(v vertexState, st subtaskState) {
+	ForRegion(j, v, func(v vertexState, st subtaskState) {
 		if yes || !hasSource(v) {
 			return
 		}
@@ -179,10 +169,10 @@ func moved(from []*holdfastv1.Split, to []*holdfastv1.Position) bool {
 }
 
 // silentlyEnded are the subtasks for which a checkpoint that is given up still waits.
-func silentlyEnded(j jobState) (refs []subtaskRef) {
-	forSubtasks(j, func(v vertexState, st subtaskState) {
-		if st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED && !acked(j.Pending, st.Id) {
-			refs = append(refs, subtaskRef{j, v, st})
+func silentlyEnded(j jobState) (refs []SubtaskRef) {
+	ForSubtasks(j, func(v vertexState, st subtaskState) {
+		if st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED && !HasAcked(j.Pending, st.Id) {
+			refs = append(refs, SubtaskRef{j, v, st})
 		}
 	})
 	return refs

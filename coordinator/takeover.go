@@ -16,8 +16,8 @@ import (
 // ends that generation for another reason, or TakeOver. So no leader can die in between, and there is always one of the two
 // that may have its subtasks assigned.
 
-// isCut tells whether a checkpoint is the cut at which a candidate takes over.
-func isCut(c *holdfastv1.Checkpoint) bool {
+// IsCut tells whether a checkpoint is the cut at which a candidate takes over.
+func IsCut(c *holdfastv1.Checkpoint) bool {
 	return c.GetTrigger() == holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_TAKE_OVER
 }
 
@@ -26,14 +26,14 @@ func (m *Machine) settleGenerations(index uint64) {
 	for len(m.handsOver) > 0 {
 		old := m.handsOver[0]
 		m.handsOver = m.handsOver[1:]
-		next := m.candidateOf(old)
+		next := m.CandidateOf(old)
 		switch {
 		case next != nil:
 			timeMs := max(old.EndedMs, completedCheckpoint(old).GetEndedMs())
-			if e := m.takeOver(index, old, next, timeMs); e != nil && ended(old.Status) {
+			if e := m.takeOver(index, old, next, timeMs); e != nil && Ended(old.Status) {
 				m.endJob(index, next, holdfastv1.JobStatus_JOB_STATUS_CANCELED, e, timeMs) // it does not begin empty without a word
 			}
-		case !ended(old.Status) && stopped(old):
+		case !Ended(old.Status) && HasStopped(old):
 			m.stopFailed(index, old) // nobody is left to take over: it continues from its cut
 		}
 	}
@@ -55,7 +55,7 @@ func (m *Machine) takeOver(index uint64, old, next jobState, timeMs int64) *hold
 		r = then(old, r)
 	}
 	next.StoppedMs = stoppedAt(old, timeMs)
-	next.Candidate, next.BeganMs, next.Locked, next.OnTrial = false, timeMs, old.Locked, next.Reason == nil && checkpointsEnabled(next)
+	next.Candidate, next.BeganMs, next.Locked, next.OnTrial = false, timeMs, old.Locked, next.Reason == nil && CheckpointsEnabled(next)
 	old.ReplacedByJobId = next.JobId
 	if next.Rescales {
 		m.continueGeneration(next, old)
@@ -63,7 +63,7 @@ func (m *Machine) takeOver(index uint64, old, next jobState, timeMs int64) *hold
 	missing := withoutTopic(old)
 	next.Restore = withoutSinks(r) // so that it stays when old ends
 	m.byName[next.Spec.Name] = next
-	if !ended(old.Status) {
+	if !Ended(old.Status) {
 		why := superseded(next, old)
 		if next.Reason != nil {
 			why = next.Reason
@@ -88,7 +88,7 @@ func (m *Machine) takeOver(index uint64, old, next jobState, timeMs int64) *hold
 
 // cutOnly tells whether a job can be taken over at a cut alone: without checkpoints only its hosts have its state.
 func cutOnly(j jobState) bool {
-	return hasHome(j) && everAssigned(j) && !ended(j.Status) && !standsStill(j)
+	return HasHome(j) && everAssigned(j) && !Ended(j.Status) && !standsStill(j)
 }
 
 func needsCut(j jobState) *holdfastv1.Error {
@@ -98,9 +98,9 @@ func needsCut(j jobState) *holdfastv1.Error {
 // stoppedAt is when a job processed its last record: at its cut, or when it lost or failed the attempt that ran last.
 func stoppedAt(j jobState, timeMs int64) int64 {
 	switch c := completedCheckpoint(j); {
-	case isCut(c):
+	case IsCut(c):
 		return c.TriggeredMs
-	case !ended(j.Status) && anyRuns(j), len(j.Exceptions) == 0:
+	case !Ended(j.Status) && AnyRuns(j), len(j.Exceptions) == 0:
 		return timeMs
 	}
 	return j.Exceptions[len(j.Exceptions)-1].TimeMs
@@ -119,22 +119,22 @@ func then(old jobState, newest *internalv1.Restore) *internalv1.Restore {
 // saveAsItIs makes a checkpoint of a job that runs without them, where its state is in the log. Its sources begin as after any
 // restart of such a job, unless it stands at a cut.
 func (m *Machine) saveAsItIs(j jobState, timeMs int64) {
-	if checkpointsEnabled(j) || onHost(j) || ended(j.Status) || !everAssigned(j) || beginsFromRestore(j) || standsStill(j) {
+	if CheckpointsEnabled(j) || OnHost(j) || Ended(j.Status) || !everAssigned(j) || beginsFromRestore(j) || standsStill(j) {
 		return
 	}
 	m.abortPending(j, Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE, "a new version of the program takes over"), timeMs)
 	m.beginPending(j, &holdfastv1.Checkpoint{
 		Kind: holdfastv1.CheckpointKind_CHECKPOINT_KIND_CHECKPOINT, Trigger: holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_TAKE_OVER, TriggeredMs: timeMs,
 	})
-	forSubtasks(j, func(v vertexState, st subtaskState) {
-		m.ack(subtaskRef{j, v, st}, &holdfastv1.SubtaskAck{AckedMs: timeMs, Positions: st.FinishedPositions, Handles: st.FinishedHandles})
+	ForSubtasks(j, func(v vertexState, st subtaskState) {
+		m.ack(SubtaskRef{j, v, st}, &holdfastv1.SubtaskAck{AckedMs: timeMs, Positions: st.FinishedPositions, Handles: st.FinishedHandles})
 	})
 }
 
 // standsStill tells whether nothing was processed after the newest cut of a job without checkpoints.
 func standsStill(j jobState) bool {
 	still := j.LatestCompleted != 0
-	forSubtasks(j, func(_ vertexState, st subtaskState) { still = still && st.StandsAt == j.LatestCompleted })
+	ForSubtasks(j, func(_ vertexState, st subtaskState) { still = still && st.StandsAt == j.LatestCompleted })
 	return still
 }
 
@@ -157,7 +157,7 @@ func withoutTopic(j jobState) map[string]bool {
 func correctSinks(j jobState, missing map[string]bool) {
 	for _, s := range j.Sinks {
 		i := slices.IndexFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return o.Uid == s.OperatorUid })
-		if !takenOver(s) || i < 0 {
+		if !IsTakenOver(s) || i < 0 {
 			continue
 		}
 		was, is := sinkSpec(j, s), j.Spec.Operators[i].Sink
@@ -177,11 +177,11 @@ func correctSinks(j jobState, missing map[string]bool) {
 	}
 }
 
-// outputFirst tells whether a job waits until output that it took over is published: a sink that writes by itself would put
+// OutputFirst tells whether a job waits until output that it took over is published: a sink that writes by itself would put
 // newer records before it.
-func outputFirst(j jobState) bool {
+func OutputFirst(j jobState) bool {
 	return slices.ContainsFunc(j.Sinks, func(s sinkState) bool {
-		return takenOver(s) && len(s.Units) > 0 && slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool {
+		return IsTakenOver(s) && len(s.Units) > 0 && slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool {
 			return o.Uid == s.OperatorUid && o.Sink != nil && !exactlyOnce(o)
 		})
 	})
@@ -216,7 +216,7 @@ func (m *Machine) recordSplits(j jobState, v vertexState, splits []*holdfastv1.S
 
 // createState makes the keyed state of the subtasks of a vertex, where the log has it.
 func (m *Machine) createState(j jobState, v vertexState) {
-	if onHost(j) {
+	if OnHost(j) {
 		return
 	}
 	for _, st := range v.Subtasks {
@@ -243,11 +243,11 @@ func readsAlike(a, b *holdfastv1.SourceSpec) bool {
 func (m *Machine) applyTakeOver(index uint64, c *internalv1.TakeOver) *internalv1.CommandResult {
 	old, next := m.byID[c.ReplacesJobId], m.byID[c.JobId]
 	switch {
-	case old == nil || next == nil || !waits(next) || next.ReplacesJobId != old.JobId || ended(old.Status):
+	case old == nil || next == nil || !IsWaitingCandidate(next) || next.ReplacesJobId != old.JobId || Ended(old.Status):
 		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_FENCED, "no such candidate waits for this job"))
 	case old.LatestCompleted != c.CheckpointId:
 		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_FENCED, fmt.Sprintf("the newest checkpoint of job %q is %d", old.Spec.Name, old.LatestCompleted)))
-	case old.Stopping && !isCut(old.Pending):
+	case old.Stopping && !IsCut(old.Pending):
 		return refusal(jobStateError(old, "it is being stopped with a savepoint, from which the new version begins"))
 	case next.StandsIn && !old.Unattended:
 		return refusal(jobStateError(old, "its processes are back"))

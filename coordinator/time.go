@@ -24,8 +24,8 @@ func (m *Machine) WatermarksOf(subtask uint64) *holdfastv1.WatermarkStrategy {
 	if !ok {
 		return nil
 	}
-	for _, o := range ref.job.Spec.Operators {
-		if o.Uid == ref.vertex.OperatorUid {
+	for _, o := range ref.Job.Spec.Operators {
+		if o.Uid == ref.Vertex.OperatorUid {
 			return proto.CloneOf(o.Watermarks)
 		}
 	}
@@ -49,7 +49,7 @@ func (m *Machine) RestoredTimeOf(subtask uint64) RestoredTime {
 	if !ok {
 		return out
 	}
-	j, v, st := ref.job, ref.vertex, ref.st
+	j, v, st := ref.Job, ref.Vertex, ref.Subtask
 	out.MaxIdleLag, out.Settles = maxIdleLag(j.Spec), m.Has(feature.DataTime)
 	newest := map[splitKey]int64{}
 	for _, p := range restoredPositions(j, v, st) {
@@ -67,7 +67,7 @@ func (m *Machine) RestoredTimeOf(subtask uint64) RestoredTime {
 	switch {
 	case fromRestore(j, st):
 		out.Watermark, out.DataTime = restoredTimes(j.Restore, v.Chain)
-	case checkpointsEnabled(j) && st.RestoredCheckpoint != 0:
+	case CheckpointsEnabled(j) && st.RestoredCheckpoint != 0:
 		if t := ackOf(remembered(j, st.RestoredCheckpoint), st.Id).GetTimes(); t != nil && t.WatermarkMs != nil {
 			out.Watermark, out.DataTime = *t.WatermarkMs, dataTimeOr(t.DataTimeMs, *t.WatermarkMs)
 		}

@@ -11,11 +11,11 @@ import (
 )
 
 // timed completes a checkpoint in which subtask n has come to the time 1000 + n, and the splits of the source to 2000.
-func (l *log) timed(token uint64) (checkpoint uint64) {
-	l.t.Helper()
-	n := l.must(begin("job")).CheckpointId
-	for id := uint64(1); id <= wideSubtasks; id++ {
-		c := ready(id, token, 1, n, 110)
+func (l *Log) timed(token uint64) (checkpoint uint64) {
+	l.T.Helper()
+	n := l.Must(Begin("job")).CheckpointId
+	for id := uint64(1); id <= WideSubtasks; id++ {
+		c := Ready(id, token, 1, n, 110)
 		r := c.GetReady()
 		r.Times = &holdfastv1.SubtaskCheckpointTimes{WatermarkMs: new(int64(1000 + id))}
 		if id > 2 {
@@ -23,32 +23,32 @@ func (l *log) timed(token uint64) (checkpoint uint64) {
 		} else {
 			r.Positions[0].Partition, r.Positions[0].MaxTimestampMs = uint32(id-1), new(int64(2000))
 		}
-		l.must(c)
+		l.Must(c)
 	}
 	return n
 }
 
-func (l *log) wantsTime(subtask uint64, watermark int64, newest ...int64) {
-	l.t.Helper()
-	if got := l.m.RestoredTimeOf(subtask); got.Watermark != watermark || !slices.Equal(got.Newest, newest) {
-		l.t.Errorf("subtask %d continues at %d with the splits at %v, want %d and %v", subtask, got.Watermark, got.Newest, watermark, newest)
+func (l *Log) wantsTime(subtask uint64, watermark int64, newest ...int64) {
+	l.T.Helper()
+	if got := l.M.RestoredTimeOf(subtask); got.Watermark != watermark || !slices.Equal(got.Newest, newest) {
+		l.T.Errorf("subtask %d continues at %d with the splits at %v, want %d and %v", subtask, got.Watermark, got.Newest, watermark, newest)
 	}
 }
 
 func TestTime_ContinuesWithTheCheckpoint(t *testing.T) {
-	l := newLog(t)
-	spec := wideSpec(t)
+	l := NewLog(t)
+	spec := WideSpec(t)
 	spec.Operators[0].Watermarks = &holdfastv1.WatermarkStrategy{}
 	token := l.runningWide(spec)
 	l.wantsTime(1, math.MinInt64, math.MinInt64)
 	n := l.timed(token)
-	l.must(lose(4, token))
-	l.must(assign("job", l.all(wideSubtasks)...))
+	l.Must(Lose(4, token))
+	l.Must(Assign("job", l.All(WideSubtasks)...))
 	l.wantsTime(1, 1001, 2000)
 	l.wantsTime(4, 1004)
 
 	// Another job, or another parallelism, begins with the slowest subtask of each operator.
-	r, e := l.m.restoreOfJob(l.m.byID["job"], n)
+	r, e := l.M.restoreOfJob(l.M.byID["job"], n)
 	if e != nil {
 		t.Fatal(e)
 	}
@@ -62,14 +62,14 @@ func TestTime_ContinuesWithTheCheckpoint(t *testing.T) {
 
 // What is read again would be late.
 func TestTime_BeginsAnewWhereTheSourceIsMoved(t *testing.T) {
-	l := newLog(t)
-	spec := wideSpec(t)
+	l := NewLog(t)
+	spec := WideSpec(t)
 	spec.Operators[0].Watermarks = &holdfastv1.WatermarkStrategy{}
 	n := l.timed(l.runningWide(spec))
-	chk := remembered(l.m.byID["job"], n)
-	j := l.m.byID["job"]
+	chk := remembered(l.M.byID["job"], n)
+	j := l.M.byID["job"]
 	j.SoughtUid, j.Sought = "source", []*holdfastv1.Position{at(0, 5)}
-	l.m.takeSought(j, chk)
+	l.M.takeSought(j, chk)
 	if least := LeastWatermark(chk, "counter"); least != nil {
 		t.Errorf("the counters continue at %d", *least)
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -94,14 +93,14 @@ func ofJob(j jobState, totals []*holdfastv1.OperatorTotals) (out []*holdfastv1.O
 	return append(out, slices.DeleteFunc(totals, func(t *holdfastv1.OperatorTotals) bool { return t.Late+t.Skipped+t.DeadLettered == 0 })...)
 }
 
-// currentTotals returns the totals of a job as far as they are known. reported gives what the running attempt of a subtask has counted; it may be nil.
-func currentTotals(j jobState, reported func(subtaskState) []*holdfastv1.OperatorTotals) []*holdfastv1.OperatorTotals {
+// CurrentTotals returns the totals of a job as far as they are known. reported gives what the running attempt of a subtask has counted; it may be nil.
+func CurrentTotals(j jobState, reported func(subtaskState) []*holdfastv1.OperatorTotals) []*holdfastv1.OperatorTotals {
 	acked := map[uint64][]*holdfastv1.OperatorTotals{}
 	for _, a := range completedCheckpoint(j).GetAcks() {
 		acked[a.SubtaskId] = a.Totals
 	}
 	lists := [][]*holdfastv1.OperatorTotals{j.Restore.GetTotals()}
-	forSubtasks(j, func(_ vertexState, st subtaskState) {
+	ForSubtasks(j, func(_ vertexState, st subtaskState) {
 		live := st.Totals
 		if reported != nil {
 			live = addTotals(live, reported(st))
@@ -111,8 +110,8 @@ func currentTotals(j jobState, reported func(subtaskState) []*holdfastv1.Operato
 	return ofJob(j, addTotals(lists...))
 }
 
-// sumLosses sets the counts of a summary.
-func sumLosses(s *holdfastv1.JobSummary, totals []*holdfastv1.OperatorTotals) {
+// SumLosses sets the counts of a summary.
+func SumLosses(s *holdfastv1.JobSummary, totals []*holdfastv1.OperatorTotals) {
 	s.Late, s.Skipped, s.DeadLettered = 0, 0, 0
 	for _, t := range totals {
 		s.Late, s.Skipped, s.DeadLettered = s.Late+t.Late, s.Skipped+t.Skipped, s.DeadLettered+t.DeadLettered
@@ -128,24 +127,7 @@ func (m *Machine) countedBy(st subtaskState, attempt []*holdfastv1.OperatorTotal
 }
 
 // ChainOf returns the uids of the operators that a subtask runs. They must not be changed.
-func (m *Machine) ChainOf(subtask uint64) []string { return m.bySubtask[subtask].vertex.GetChain() }
-
-// Totals returns those of the jobs that work, by name, with what the attempts have reported to the driver if there is one.
-func (m *Machine) Totals(d *Driver, now time.Time) map[string][]*holdfastv1.OperatorTotals {
-	out := map[string][]*holdfastv1.OperatorTotals{}
-	for _, j := range m.jobs {
-		if ended(j.Status) || waits(j) {
-			continue
-		}
-		var reported func(subtaskState) []*holdfastv1.OperatorTotals
-		if d != nil {
-			flowOf := d.flows(now, j)
-			reported = func(st subtaskState) []*holdfastv1.OperatorTotals { return flowOf(st).GetTotals() }
-		}
-		out[j.Spec.Name] = currentTotals(j, reported)
-	}
-	return out
-}
+func (m *Machine) ChainOf(subtask uint64) []string { return m.bySubtask[subtask].Vertex.GetChain() }
 
 // DropReasons words the counts of dropped records that are not 0, such as "3 late, 1 skipped".
 func DropReasons(late, skipped, deadLettered uint64) string {

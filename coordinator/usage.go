@@ -11,34 +11,34 @@ import (
 // resources are those that have quotas.
 var resources = []holdfastv1.Resource{logBytes, storageBytes, subtaskCount}
 
-// counted yields the jobs that count against quotas: the current generation of each job that has not ended.
-func (m *Machine) counted() iter.Seq[jobState] {
+// CountedJobs yields the jobs that count against quotas: the current generation of each job that has not ended.
+func (m *Machine) CountedJobs() iter.Seq[jobState] {
 	return func(yield func(jobState) bool) {
 		for _, j := range m.jobs {
-			if !ended(j.Status) && !j.Candidate && !yield(j) {
+			if !Ended(j.Status) && !j.Candidate && !yield(j) {
 				return
 			}
 		}
 	}
 }
 
-// subjectsOf lists the quotas that a job counts against, the narrowest first.
-func subjectsOf(j jobState) []string {
+// QuotaSubjects lists the quotas that a job counts against, the narrowest first.
+func QuotaSubjects(j jobState) []string {
 	if j.Owner == "" {
 		return []string{JobSubject + j.Spec.Name, ClusterSubject}
 	}
 	return []string{JobSubject + j.Spec.Name, UserSubject + j.Owner, ClusterSubject}
 }
 
-// used is how much of a resource a job has.
-func (m *Machine) used(j jobState, r holdfastv1.Resource) (n uint64) {
+// QuotaUse is how much of a resource a job has.
+func (m *Machine) QuotaUse(j jobState, r holdfastv1.Resource) (n uint64) {
 	switch {
 	case r == subtaskCount:
-		return uint64(countSubtasks(j))
+		return uint64(CountSubtasks(j))
 	case r == storageBytes:
 		return storedBytes(j)
-	case !onHost(j):
-		forSubtasks(j, func(_ vertexState, st subtaskState) { n += m.keyed.Bytes(st.Id) })
+	case !OnHost(j):
+		ForSubtasks(j, func(_ vertexState, st subtaskState) { n += m.keyed.Bytes(st.Id) })
 	}
 	return n
 }
@@ -70,14 +70,14 @@ func (m *Machine) Usage() []*holdfastv1.Usage {
 	var all []*holdfastv1.Usage
 	for _, r := range resources {
 		used := map[string]uint64{ClusterSubject: 0}
-		for j := range m.counted() {
-			n := m.used(j, r)
-			for _, subject := range subjectsOf(j) {
+		for j := range m.CountedJobs() {
+			n := m.QuotaUse(j, r)
+			for _, subject := range QuotaSubjects(j) {
 				used[subject] += n
 			}
 		}
 		for subject, n := range used {
-			all = append(all, &holdfastv1.Usage{Subject: subject, Resource: r, Used: n, Limit: m.limit(subject, r)})
+			all = append(all, &holdfastv1.Usage{Subject: subject, Resource: r, Used: n, Limit: m.QuotaLimit(subject, r)})
 		}
 	}
 	slices.SortFunc(all, func(a, b *holdfastv1.Usage) int {
@@ -89,19 +89,19 @@ func (m *Machine) Usage() []*holdfastv1.Usage {
 // UsageOf lists what a job uses, and of its owner and the cluster what has a quota. Resources that the job does not use are left out.
 func (m *Machine) UsageOf(jobID string) (all []*holdfastv1.Usage) {
 	j := m.byID[jobID]
-	if j == nil || ended(j.Status) || j.Candidate {
+	if j == nil || Ended(j.Status) || j.Candidate {
 		return nil
 	}
 	for _, r := range resources {
-		own := m.used(j, r)
-		for i, subject := range subjectsOf(j) {
-			u := &holdfastv1.Usage{Subject: subject, Resource: r, Used: own, Limit: m.limit(subject, r)}
+		own := m.QuotaUse(j, r)
+		for i, subject := range QuotaSubjects(j) {
+			u := &holdfastv1.Usage{Subject: subject, Resource: r, Used: own, Limit: m.QuotaLimit(subject, r)}
 			if own == 0 || i > 0 && u.Limit == 0 {
 				continue
 			}
-			for other := range m.counted() {
+			for other := range m.CountedJobs() {
 				if i > 0 && other != j && (subject == ClusterSubject || other.Owner == j.Owner) {
-					u.Used += m.used(other, r)
+					u.Used += m.QuotaUse(other, r)
 				}
 			}
 			all = append(all, u)
@@ -115,11 +115,11 @@ func (m *Machine) JobsInLog() iter.Seq2[string, []uint64] {
 	return func(yield func(string, []uint64) bool) {
 		var ids []uint64
 		for _, j := range m.jobs {
-			if onHost(j) {
+			if OnHost(j) {
 				continue
 			}
 			ids = ids[:0]
-			forSubtasks(j, func(_ vertexState, st subtaskState) { ids = append(ids, st.Id) })
+			ForSubtasks(j, func(_ vertexState, st subtaskState) { ids = append(ids, st.Id) })
 			if !yield(j.JobId, ids) {
 				return
 			}
@@ -130,5 +130,5 @@ func (m *Machine) JobsInLog() iter.Seq2[string, []uint64] {
 // Runs reports whether the subtasks of a job run, or may be assigned.
 func (m *Machine) Runs(jobID string) bool {
 	j := m.byID[jobID]
-	return j != nil && assignable(j.Status) && !j.Candidate
+	return j != nil && Assignable(j.Status) && !j.Candidate
 }

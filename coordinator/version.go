@@ -108,7 +108,7 @@ func Admit(c *internalv1.Command, cluster uint32) *holdfastv1.Error {
 func (m *Machine) ClusterVersionDue(members []string) *internalv1.Command {
 	to := MaxVersion
 	for _, id := range members {
-		n := m.node(id)
+		n := m.NodeRecord(id)
 		if n == nil {
 			return nil
 		}
@@ -123,7 +123,7 @@ func (m *Machine) ClusterVersionDue(members []string) *internalv1.Command {
 // VersionRises tells whether the cluster version is about to be raised, as in a cluster that was just made.
 func (m *Machine) VersionRises(members []string) bool {
 	for _, id := range members {
-		if m.node(id) == nil {
+		if m.NodeRecord(id) == nil {
 			return m.ClusterVersion() < MaxVersion // it registers when it has started
 		}
 	}

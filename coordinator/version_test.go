@@ -40,13 +40,13 @@ func TestVersion_EveryCommandHasOne(t *testing.T) {
 	}
 }
 
-func register(id string, lowest, highest uint32) *internalv1.Command {
+func Register(id string, lowest, highest uint32) *internalv1.Command {
 	return &internalv1.Command{Command: &internalv1.Command_RegisterNode{RegisterNode: &internalv1.RegisterNode{
 		NodeId: id, Name: id, MinClusterVersion: lowest, MaxClusterVersion: highest,
 	}}}
 }
 
-func setVersion(v uint32) *internalv1.Command {
+func SetVersion(v uint32) *internalv1.Command {
 	return &internalv1.Command{Command: &internalv1.Command_SetClusterVersion{SetClusterVersion: &internalv1.SetClusterVersion{Version: v}}}
 }
 
@@ -60,12 +60,12 @@ func nobodysCommand() *internalv1.Command {
 // A node that meets a command it does not know halts, and so it does at a
 // cluster version above its own: what follows may be such commands.
 func TestVersion_OldNodeHalts(t *testing.T) {
-	for name, c := range map[string]*internalv1.Command{"command": nobodysCommand(), "version": setVersion(MaxVersion + 1)} {
+	for name, c := range map[string]*internalv1.Command{"command": nobodysCommand(), "version": SetVersion(MaxVersion + 1)} {
 		if r, err := NewMachine(newFakeState()).Apply(1, c); err == nil {
 			t.Errorf("%s: an old node went on with %v", name, r)
 		}
 	}
-	_, err := NewMachine(newFakeState()).Apply(1, setVersion(MaxVersion+1))
+	_, err := NewMachine(newFakeState()).Apply(1, SetVersion(MaxVersion+1))
 	if !errors.Is(err, ErrClusterVersion) {
 		t.Errorf("the reason is %v", err)
 	}
@@ -77,17 +77,17 @@ func TestVersion_LeaderAdmitsOnlyWhatItKnows(t *testing.T) {
 	if e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED || e.Outcome != holdfastv1.Outcome_OUTCOME_FINAL {
 		t.Errorf("an unknown command is answered with %v", e)
 	}
-	if e := Admit(setVersion(1), FirstVersion); e != nil {
+	if e := Admit(SetVersion(1), FirstVersion); e != nil {
 		t.Errorf("a command of version 1 is answered with %v", e)
 	}
 }
 
 // A cluster version is never taken back, whatever is proposed.
 func TestVersion_NeverFalls(t *testing.T) {
-	l := newLog(t)
-	l.m.clusterVersion = MaxVersion
-	l.must(setVersion(1))
-	if got := l.m.ClusterVersion(); got != MaxVersion {
+	l := NewLog(t)
+	l.M.clusterVersion = MaxVersion
+	l.Must(SetVersion(1))
+	if got := l.M.ClusterVersion(); got != MaxVersion {
 		t.Errorf("the cluster version is %d after a lower one was set", got)
 	}
 }
@@ -127,36 +127,36 @@ func TestVersions_CheckNamesBothAndTheRemedy(t *testing.T) {
 
 // The version that a node registered is state: it is in every snapshot.
 func TestVersion_IsInTheRecords(t *testing.T) {
-	l := newLog(t)
-	l.must(register("a", 1, 7))
-	l.m.clusterVersion = MaxVersion
-	back, err := RestoreMachine(newFakeState(), l.m.Records())
+	l := NewLog(t)
+	l.Must(Register("a", 1, 7))
+	l.M.clusterVersion = MaxVersion
+	back, err := RestoreMachine(newFakeState(), l.M.Records())
 	if err != nil {
 		t.Fatal(err)
 	}
 	if n := back.NodeOf("a"); back.ClusterVersion() != MaxVersion || n.MinClusterVersion != 1 || n.MaxClusterVersion != 7 {
 		t.Errorf("version %d, node %v after a restore", back.ClusterVersion(), n)
 	}
-	if !proto.Equal(back.Records()[0], l.m.Records()[0]) {
-		t.Errorf("records %v and %v", back.Records()[0], l.m.Records()[0])
+	if !proto.Equal(back.Records()[0], l.M.Records()[0]) {
+		t.Errorf("records %v and %v", back.Records()[0], l.M.Records()[0])
 	}
 }
 
 // Vertices have ids of their own. Records of version 1 have none, so that nodes of that version have equal ones.
 func TestVersion_VerticesHaveIDs(t *testing.T) {
 	for _, version := range []uint32{FirstVersion, 2} {
-		l := newLog(t)
-		l.m.clusterVersion = version
-		spec := counterSpec("count")
+		l := NewLog(t)
+		l.M.clusterVersion = version
+		spec := CounterSpec("count")
 		spec.Operators = append(spec.Operators, &holdfastv1.Operator{Uid: "more", Parallelism: 1, Source: &holdfastv1.SourceSpec{Connector: "kafka"}})
-		l.must(submit(spec, "", "job"))
-		back, err := RestoreMachine(newFakeState(), l.m.Records())
+		l.Must(Submit(spec, "", "job"))
+		back, err := RestoreMachine(newFakeState(), l.M.Records())
 		if err != nil {
 			t.Fatal(err)
 		}
 		for i := range 2 {
-			recorded, restored, id := l.m.Records()[1].GetJob().Vertices[i].Id, back.byID["job"].Vertices[i].Id, uint32(i+1)
-			if (recorded == id) != (version >= 2) || restored != id || l.m.byID["job"].Vertices[i].Id != id {
+			recorded, restored, id := l.M.Records()[1].GetJob().Vertices[i].Id, back.byID["job"].Vertices[i].Id, uint32(i+1)
+			if (recorded == id) != (version >= 2) || restored != id || l.M.byID["job"].Vertices[i].Id != id {
 				t.Errorf("version %d: vertex %d has the id %d in its record, %d after a restore", version, id, recorded, restored)
 			}
 		}
@@ -172,10 +172,10 @@ func TestSubmit_NotNormalized(t *testing.T) {
 		"unknown input":  func(s *internalv1.SubmitJob) { s.Spec.Operators[1].Inputs[0].OperatorUid = "x" },
 		"no parallelism": func(s *internalv1.SubmitJob) { s.Spec.Operators[0].Parallelism = 0 },
 	} {
-		l := newLog(t)
-		c := submit(counterSpec("count"), "", "job")
+		l := NewLog(t)
+		c := Submit(CounterSpec("count"), "", "job")
 		spoil(c.GetSubmitJob())
-		if e := l.refused(c, holdfastv1.ErrorReason_ERROR_REASON_INVALID_JOB_SPEC); len(l.m.jobs) != 0 {
+		if e := l.Refused(c, holdfastv1.ErrorReason_ERROR_REASON_INVALID_JOB_SPEC); len(l.M.jobs) != 0 {
 			t.Errorf("%s: %v, and there is a job", name, e)
 		}
 	}

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"fmt"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -20,8 +21,8 @@ const (
 	MaxTables    = 1 << 20
 )
 
-// buildVertices makes the vertices of a normalized specification and their subtasks, without ids.
-func buildVertices(s *holdfastv1.JobSpec, version uint32) []vertexState {
+// BuildVertices makes the vertices of a normalized specification and their subtasks, without ids.
+func BuildVertices(s *holdfastv1.JobSpec, version uint32) []vertexState {
 	vs := makeVertices(s, chainsAt(s.Operators, version))
 	for _, v := range vs {
 		for i := range v.Parallelism {
@@ -32,9 +33,9 @@ func buildVertices(s *holdfastv1.JobSpec, version uint32) []vertexState {
 	return vs
 }
 
-// checkGraph refuses a specification that the machine cannot make vertices of. What else a job may ask for was judged
+// CheckGraph refuses a specification that the machine cannot make vertices of. What else a job may ask for was judged
 // where the submission was taken.
-func checkGraph(s *holdfastv1.JobSpec, version uint32) *holdfastv1.Error {
+func CheckGraph(s *holdfastv1.JobSpec, version uint32) *holdfastv1.Error {
 	if s.GetName() == "" || s.Checkpoint == nil || s.StateBackend == nil || s.RestartStrategy == nil || len(s.Operators) > MaxOperators {
 		return invalid("spec", "the job specification is not normalized")
 	}
@@ -116,7 +117,7 @@ func checkSplits(j jobState, v vertexState, splits []*holdfastv1.Split) *holdfas
 		switch {
 		case seen[k]:
 			return invalid("splits", fmt.Sprintf("source %q names the split %s/%d twice", v.OperatorUid, s.Topic, s.Partition))
-		case checkpointsEnabled(j) && s.StartOffset == nil:
+		case CheckpointsEnabled(j) && s.StartOffset == nil:
 			return invalid("splits", fmt.Sprintf("source %q: split %s/%d has no start offset, and with checkpoints every one needs it", v.OperatorUid, s.Topic, s.Partition))
 		case s.GetStartOffset() < 0:
 			return invalid("splits", fmt.Sprintf("source %q: split %s/%d has the start offset %d; it must be the number of a record", v.OperatorUid, s.Topic, s.Partition, s.GetStartOffset()))
@@ -239,10 +240,10 @@ func restoredPositions(j jobState, v vertexState, st subtaskState) []*holdfastv1
 		return nil
 	}
 	c := completedCheckpoint(j)
-	if !checkpointsEnabled(j) && st.RestoredCheckpoint != 0 {
+	if !CheckpointsEnabled(j) && st.RestoredCheckpoint != 0 {
 		c = remembered(j, st.RestoredCheckpoint)
 	}
-	if c == nil || !checkpointsEnabled(j) && st.RestoredCheckpoint == 0 {
+	if c == nil || !CheckpointsEnabled(j) && st.RestoredCheckpoint == 0 {
 		return nil
 	}
 	var out []*holdfastv1.Position
@@ -252,4 +253,14 @@ func restoredPositions(j jobState, v vertexState, st subtaskState) []*holdfastv1
 		}
 	}
 	return out
+}
+
+// RunsAll reports whether a stream that offers the given operators can run a whole chain.
+func RunsAll(uids, chain []string) bool {
+	for _, c := range chain {
+		if !slices.Contains(uids, c) {
+			return false
+		}
+	}
+	return true
 }

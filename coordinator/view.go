@@ -83,7 +83,7 @@ func (m *Machine) SubtaskOfInstance(jobID, instance string) (SubtaskView, bool) 
 		return SubtaskView{}, false
 	}
 	var found uint64
-	forSubtasks(j, func(_ vertexState, st subtaskState) {
+	ForSubtasks(j, func(_ vertexState, st subtaskState) {
 		finished := st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED
 		if st.InstanceId == instance && (found == 0 || !finished) {
 			found = st.Id
@@ -98,16 +98,16 @@ func (m *Machine) Subtask(id uint64) (SubtaskView, bool) {
 	if !ok {
 		return SubtaskView{}, false
 	}
-	j, st := ref.job, ref.st
+	j, st := ref.Job, ref.Subtask
 	v := SubtaskView{
 		ID: st.Id, JobID: j.JobId, JobStatus: j.Status, Status: st.Status, Attempt: st.Attempt, Token: st.FencingToken,
 		LastSeq: st.LastSeq, Refusal: st.Refusal, SessionID: st.SessionId, InstanceID: st.InstanceId, NodeID: st.NodeId,
-		CheckpointsEnabled: checkpointsEnabled(j), AtLeastOnce: atLeastOnce(j), LatestCompleted: j.LatestCompleted, LastAborted: st.LastAborted,
-		Backend: j.Spec.StateBackend.GetName(), OnHost: onHost(j), RestoredCheckpoint: st.RestoredCheckpoint,
-		Loading: st.Loading, LoadedChunks: st.LoadedChunks, Resumable: resumable(ref), LeavesAtCheckpoint: m.leavesAtCheckpoint(ref),
+		CheckpointsEnabled: CheckpointsEnabled(j), AtLeastOnce: atLeastOnce(j), LatestCompleted: j.LatestCompleted, LastAborted: st.LastAborted,
+		Backend: j.Spec.StateBackend.GetName(), OnHost: OnHost(j), RestoredCheckpoint: st.RestoredCheckpoint,
+		Loading: st.Loading, LoadedChunks: st.LoadedChunks, Resumable: Resumable(ref), LeavesAtCheckpoint: m.LeavesAtCheckpoint(ref),
 		Home: Home{NodeID: st.HomeNodeId, Incarnation: st.HomeIncarnation, Origin: st.HomeOrigin, Lost: st.HomeLost}, CreatedTopicIDs: createdTopicIDs(j), Moved: st.Moved,
 	}
-	if p := j.Pending; p != nil && !acked(p, st.Id) {
+	if p := j.Pending; p != nil && !HasAcked(p, st.Id) {
 		v.Pending = &PendingView{ID: p.Id, Base: j.LatestCompleted, TriggeredMs: p.TriggeredMs, Kind: p.Kind, Then: thenOf(j, st), InFlight: m.inFlightLimit(ref)}
 	}
 	if p := j.Pending; p != nil && hasOutput(ref) && !outputOf(j, st.Id).GetComplete() {
@@ -122,7 +122,8 @@ func (m *Machine) Subtask(id uint64) (SubtaskView, bool) {
 	return v, true
 }
 
-func acked(p *holdfastv1.Checkpoint, subtask uint64) bool {
+// HasAcked reports whether a subtask has acknowledged a checkpoint.
+func HasAcked(p *holdfastv1.Checkpoint, subtask uint64) bool {
 	for _, a := range p.Acks {
 		if a.SubtaskId == subtask {
 			return true
@@ -137,16 +138,16 @@ func (m *Machine) AssignFrame(id uint64) *holdfastv1.Assign {
 	if !ok {
 		return nil
 	}
-	j, v, st := ref.job, ref.vertex, ref.st
+	j, v, st := ref.Job, ref.Vertex, ref.Subtask
 	a := &holdfastv1.Assign{
 		FencingToken: st.FencingToken, Attempt: st.Attempt, OperatorUid: v.OperatorUid, SubtaskIndex: st.Index,
 		Parallelism: v.Parallelism, MaxParallelism: v.KeyGroups, KeyGroupStart: st.KeyGroupStart, KeyGroupEnd: st.KeyGroupEnd,
 		StateIds: v.StateIds, RestoredCheckpointId: st.RestoredCheckpoint, LatestCompletedId: j.LatestCompleted,
-		CheckpointsEnabled: checkpointsEnabled(j), CoPartitioned: v.CoPartitioned, Sinks: m.SinksOf(id),
+		CheckpointsEnabled: CheckpointsEnabled(j), CoPartitioned: v.CoPartitioned, Sinks: m.SinksOf(id),
 		AcceptGap: len(j.AcceptedGaps) > 0, PartitioningAccepted: m.partitioningAccepted(j),
-		ReportRecords: reportsRecords(st), EventTime: EventTime(j.Spec),
+		ReportRecords: ReportsRecords(st), EventTime: EventTime(j.Spec),
 	}
-	if !checkpointsEnabled(j) && !fromRestore(j, st) {
+	if !CheckpointsEnabled(j) && !fromRestore(j, st) {
 		a.RestoredCheckpointId = 0 // the state is as it is
 	}
 	for _, s := range startSplits(j, v, st) {
@@ -183,14 +184,11 @@ func (m *Machine) JobStatusOf(id string) (status holdfastv1.JobStatus, reason *h
 	return j.Status, j.Reason, true
 }
 
-// Ended tells whether a job has ended for good.
-func Ended(s holdfastv1.JobStatus) bool { return ended(s) }
-
 // Undiscovered returns the sources of a job whose splits nobody has recorded,
 // and whether their start offsets must be resolved.
 func (m *Machine) Undiscovered(jobID string) (uids []string, resolve bool) {
 	j := m.byID[jobID]
-	if j == nil || !assignable(j.Status) || j.Candidate { // a candidate gets what the job has that it takes over
+	if j == nil || !Assignable(j.Status) || j.Candidate { // a candidate gets what the job has that it takes over
 		return nil, false
 	}
 	for _, v := range j.Vertices {
@@ -198,7 +196,7 @@ func (m *Machine) Undiscovered(jobID string) (uids []string, resolve bool) {
 			uids = append(uids, v.OperatorUid)
 		}
 	}
-	return uids, checkpointsEnabled(j)
+	return uids, CheckpointsEnabled(j)
 }
 
 // StateOf finds a named state: the subtasks that hold it, its number and type.
@@ -245,7 +243,7 @@ func (m *Machine) OperatorStateOf(sel *holdfastv1.StateSelector) (jobID string, 
 	switch {
 	case d == nil:
 		return "", nil, nil
-	case sel.CheckpointId == 0 && !ended(j.Status):
+	case sel.CheckpointId == 0 && !Ended(j.Status):
 		return "", nil, Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_NOT_FOUND,
 			fmt.Sprintf("the operator state %q of operator %q is in the memory of the operator's process; read it of a checkpoint (--checkpoint ID; `holdfast checkpoints` lists them, the newest completed one is %d)", d.Name, sel.OperatorUid, j.LatestCompleted))
 	}
@@ -268,7 +266,7 @@ type SubtaskRange struct {
 }
 
 func hasCheckpoint(j jobState, id uint64) *holdfastv1.Error {
-	if ended(j.Status) {
+	if Ended(j.Status) {
 		return jobStateError(j, "its state is gone")
 	}
 	if id == 0 {

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/driver"
 	"github.com/holdfast-io/holdfast/internal/diskspace"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -123,7 +124,7 @@ func (s *Server) suspendForDisk(ctx context.Context, u diskspace.Usage) {
 		"node", s.node.ID(), "bytes", fmt.Sprint(u.ByJob[u.Suspend]), "limit", fmt.Sprint(u.Allowance))
 	var c *internalv1.Command
 	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
-		c = m.Suspension(u.Suspend, why, s.node.Now().UnixMilli())
+		c = driver.Suspension(m, u.Suspend, why, s.node.Now().UnixMilli())
 	})
 	if c != nil && s.proposeSuspension(ctx, c) {
 		s.log.Warn("a job does not fit on the disk of this node and is suspended",

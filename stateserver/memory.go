@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/driver"
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/budget"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
@@ -114,7 +115,7 @@ func (s *Server) suspend(ctx context.Context, e *budget.Excess) {
 		var c *internalv1.Command
 		s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
 			if m.Has(feature.MemorySuspension) { // before that only state on hosts suspends a job, by the flush that is refused
-				c = m.Suspension(e.Job, failure.NoMemory(e), s.node.Now().UnixMilli())
+				c = driver.Suspension(m, e.Job, failure.NoMemory(e), s.node.Now().UnixMilli())
 			}
 		})
 		if c == nil || s.proposeSuspension(ctx, c) {

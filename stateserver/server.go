@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/health"
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 
-	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/driver"
 	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/config"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
@@ -53,11 +53,11 @@ type Config struct {
 	HeartbeatInterval, SessionTimeout time.Duration
 	// ReconnectGrace is how long the process of a broken stream may take.
 	ReconnectGrace time.Duration
-	// TakeOverTimeout and StandByTime are those of coordinator.DriverConfig.
+	// TakeOverTimeout and StandByTime are those of driver.Config.
 	TakeOverTimeout, StandByTime time.Duration
 	// ScaleUpDelay and ScaleDownDelay are its ScaleUp and ScaleDown.
 	ScaleUpDelay, ScaleDownDelay time.Duration
-	// AgentTimeout is that of coordinator.DriverConfig.
+	// AgentTimeout is that of driver.Config.
 	AgentTimeout time.Duration
 	// JoinAddresses are where an agent asks to be a member: peer addresses of some.
 	JoinAddresses []string
@@ -192,7 +192,7 @@ func New(store *raftstore.Store, cfg Config) (*Server, error) {
 	}
 	s.publishers = output.NewPublishers(s.node, s.incarnation, s.directories, s.log, cfg.Publish, cfg.SecretsDir, s.tracer.Committed)
 	s.exchange = exchange.New(exchange.Config{Context: ctx, NodeID: s.node.ID(), Connect: s.node.RecordsConn, Memory: cfg.Memory, Logger: s.log})
-	s.lead = leader.NewLeadership(store, coordinator.DriverConfig{
+	s.lead = leader.NewLeadership(store, driver.Config{
 		SessionTimeout: cfg.SessionTimeout, ReconnectGrace: cfg.ReconnectGrace, NodeSilence: 4 * cfg.StatusInterval, KeepState: cfg.KeepState,
 		TakeOver: cfg.TakeOverTimeout, Unattended: cfg.StandByTime, ScaleUp: cfg.ScaleUpDelay, ScaleDown: cfg.ScaleDownDelay, AgentTimeout: cfg.AgentTimeout,
 	}, cfg.Logger, s.node.Now)

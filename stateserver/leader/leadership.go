@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/driver"
 	"github.com/holdfast-io/holdfast/internal/crashpoint"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -33,19 +34,19 @@ const (
 // Leadership drives the coordinator while this node leads.
 type Leadership struct {
 	store *raftstore.Store
-	cfg   coordinator.DriverConfig
+	cfg   driver.Config
 	log   *slog.Logger
 	now   func() time.Time
 
 	mu     sync.Mutex
-	driver *coordinator.Driver // nil while this node does not lead
-	term   uint64              // in which the driver leads
+	driver *driver.Driver // nil while this node does not lead
+	term   uint64         // in which the driver leads
 	groups watermark.Groups
 	wakeup chan struct{}
 }
 
 // NewLeadership makes the leadership of a node. now is the time that goes into commands.
-func NewLeadership(store *raftstore.Store, cfg coordinator.DriverConfig, log *slog.Logger, now func() time.Time) *Leadership {
+func NewLeadership(store *raftstore.Store, cfg driver.Config, log *slog.Logger, now func() time.Time) *Leadership {
 	return &Leadership{store: store, cfg: cfg, log: log, now: now, wakeup: make(chan struct{}, 1)}
 }
 
@@ -162,7 +163,7 @@ func (l *Leadership) DescribeFlow(m *coordinator.Machine, d *holdfastv1.JobDescr
 func (l *Leadership) Totals(m *coordinator.Machine) map[string][]*holdfastv1.OperatorTotals {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return m.Totals(l.driver, l.now())
+	return l.driver.Totals(l.now(), m)
 }
 
 // Run leads whenever this node is the leader, until ctx ends.
@@ -188,7 +189,7 @@ func (l *Leadership) lead(ctx context.Context, changes <-chan struct{}) {
 	if err := l.store.Barrier(ctx); err != nil || l.store.Term() != term {
 		return // of the same term before and after it, the barrier proves that it is this node's
 	}
-	l.setDriver(coordinator.NewDriver(l.cfg, l.now()), term)
+	l.setDriver(driver.New(l.cfg, l.now()), term)
 	defer l.setDriver(nil, 0)
 	l.log.Info("leading", "term", term)
 	events, stop := l.store.Watch("")
@@ -224,7 +225,7 @@ func (l *Leadership) lead(ctx context.Context, changes <-chan struct{}) {
 	}
 }
 
-func (l *Leadership) setDriver(d *coordinator.Driver, term uint64) {
+func (l *Leadership) setDriver(d *driver.Driver, term uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.driver, l.term = d, term

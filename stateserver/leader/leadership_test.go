@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/driver"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
@@ -29,7 +30,7 @@ func alone(t *testing.T) (*Leadership, *prometheus.Registry) {
 	if err := store.CatchUp(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	return NewLeadership(store, coordinator.DefaultDriverConfig(), slog.New(slog.DiscardHandler), time.Now), metrics
+	return NewLeadership(store, driver.DefaultConfig(), slog.New(slog.DiscardHandler), time.Now), metrics
 }
 
 // writes counts the writes to the log so far.

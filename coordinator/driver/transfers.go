@@ -1,4 +1,4 @@
-package coordinator
+package driver
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/coordinator"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -21,7 +22,7 @@ type progress struct {
 }
 
 // transferOf returns what the host of a subtask has lately reported of its restore or upload, or nil.
-func (d *Driver) transferOf(now time.Time, st subtaskState) *internalv1.StreamTransfer {
+func (d *Driver) transferOf(now time.Time, st *internalv1.Subtask) *internalv1.StreamTransfer {
 	if x := d.streamOf(now, st).GetTransfer(); x != nil && x.FencingToken == st.FencingToken {
 		return x
 	}
@@ -30,7 +31,7 @@ func (d *Driver) transferOf(now time.Time, st subtaskState) *internalv1.StreamTr
 
 // idleFor returns how long this leader has seen no progress of a subtask in its upload for a checkpoint, or
 // in its restore if checkpoint is 0.
-func (d *Driver) idleFor(now time.Time, t *jobTimers, st subtaskState, checkpoint uint64) time.Duration {
+func (d *Driver) idleFor(now time.Time, t *jobTimers, st *internalv1.Subtask, checkpoint uint64) time.Duration {
 	p := t.progress[st.Id]
 	if p.token != st.FencingToken || p.checkpoint != checkpoint {
 		p = progress{token: st.FencingToken, checkpoint: checkpoint, at: now}
@@ -51,16 +52,16 @@ func (d *Driver) idleFor(now time.Time, t *jobTimers, st subtaskState, checkpoin
 // uploadsProceed reports whether the pending checkpoint waits only for subtasks whose uploads have made
 // progress within the timeout. To abort such a checkpoint would not help: the next one has at least as
 // much to upload.
-func (d *Driver) uploadsProceed(now time.Time, j jobState, t *jobTimers, timeout time.Duration) bool {
-	if !onHost(j) {
+func (d *Driver) uploadsProceed(now time.Time, j *internalv1.Job, t *jobTimers, timeout time.Duration) bool {
+	if !coordinator.OnHost(j) {
 		return false
 	}
 	done := make(map[uint64]bool, len(j.Pending.Acks))
 	for _, a := range j.Pending.Acks {
 		done[a.SubtaskId] = true
 	}
-	proceed := len(done) < countSubtasks(j)
-	forSubtasks(j, func(_ vertexState, st subtaskState) {
+	proceed := len(done) < coordinator.CountSubtasks(j)
+	coordinator.ForSubtasks(j, func(_ *internalv1.Vertex, st *internalv1.Subtask) {
 		if !done[st.Id] && d.idleFor(now, t, st, j.Pending.Id) >= timeout {
 			proceed = false
 		}
@@ -73,14 +74,14 @@ const leastRestorePatience = time.Minute
 
 // stalledRestore proposes to end an attempt whose restore has made no progress for as long as the job
 // would wait for checkpoints: the timeout, once more for each failed checkpoint that it tolerates.
-func (d *Driver) stalledRestore(now time.Time, j jobState, t *jobTimers) (c *internalv1.Command) {
-	if !onHost(j) || !checkpointsEnabled(j) {
+func (d *Driver) stalledRestore(now time.Time, j *internalv1.Job, t *jobTimers) (c *internalv1.Command) {
+	if !coordinator.OnHost(j) || !coordinator.CheckpointsEnabled(j) {
 		return nil
 	}
 	config := j.Spec.Checkpoint
 	timeout := time.Duration(config.TimeoutMs) * time.Millisecond
-	forSubtasks(j, func(v vertexState, st subtaskState) {
-		if c != nil || !restoring(st) {
+	coordinator.ForSubtasks(j, func(v *internalv1.Vertex, st *internalv1.Subtask) {
+		if c != nil || !coordinator.Restoring(st) {
 			return
 		}
 		idle := d.idleFor(now, t, st, 0)
@@ -89,7 +90,7 @@ func (d *Driver) stalledRestore(now time.Time, j jobState, t *jobTimers) (c *int
 		}
 		c = &internalv1.Command{Command: &internalv1.Command_FailSubtask{FailSubtask: &internalv1.FailSubtask{
 			SubtaskId: st.Id, FencingToken: st.FencingToken, FailureClass: holdfastv1.FailureClass_FAILURE_CLASS_EXTERNAL, TimeMs: now.UnixMilli(),
-			Error: Failure(holdfastv1.ErrorReason_ERROR_REASON_STORAGE_UNAVAILABLE, fmt.Sprintf(
+			Error: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STORAGE_UNAVAILABLE, fmt.Sprintf(
 				"the restore of checkpoint %d into subtask %d of %q has made no progress for %s; check the log and the disk of its node, and the checkpoint storage",
 				st.RestoredCheckpoint, st.Index, v.OperatorUid, idle.Round(time.Second)), "node", st.NodeId),
 		}}}
@@ -101,7 +102,7 @@ func (d *Driver) stalledRestore(now time.Time, j jobState, t *jobTimers) (c *int
 const shownAfterMs = 1000
 
 // describeTransfer returns the restore or the upload of a subtask for its description, or nil.
-func (d *Driver) describeTransfer(now time.Time, st subtaskState) *holdfastv1.StateTransfer {
+func (d *Driver) describeTransfer(now time.Time, st *internalv1.Subtask) *holdfastv1.StateTransfer {
 	if x := d.transferOf(now, st).GetTransfer(); x.GetElapsedMs() >= shownAfterMs {
 		return proto.CloneOf(x)
 	}

@@ -1,4 +1,4 @@
-package coordinator
+package driver
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/coordinator"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -14,11 +15,11 @@ import (
 // heard of, by node and session. A slot has one subtask at most, so other
 // streams of an instance that runs one are no standbys: they are what a dead
 // host reported last, or what has not resumed yet.
-func (d *Driver) standbys(now time.Time, m *Machine, jobID string) []standby {
+func (d *Driver) standbys(now time.Time, m *coordinator.Machine, jobID string) []standby {
 	var out []standby
 	running := map[string]bool{}
-	if j := m.byID[jobID]; j != nil {
-		forSubtasks(j, func(_ vertexState, st subtaskState) {
+	if j := m.JobRecord(jobID); j != nil {
+		coordinator.ForSubtasks(j, func(_ *internalv1.Vertex, st *internalv1.Subtask) {
 			if st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING {
 				running[st.InstanceId] = true
 			}
@@ -29,7 +30,7 @@ func (d *Driver) standbys(now time.Time, m *Machine, jobID string) []standby {
 			continue
 		}
 		for _, s := range r.byJob[jobID] {
-			_, busy := m.bySession[s.SessionId]
+			_, busy := m.HeldBy(s.SessionId)
 			if !busy && !running[s.InstanceId] && !d.exited(s.ProcessId) {
 				out = append(out, standby{node, r.incarnation, s, false})
 			}
@@ -86,14 +87,14 @@ func (s *slots) before(x, y standby) bool {
 }
 
 // pick matches subtasks with streams: first the slot that had it or is planned for it, then the best one. missing are those that find none.
-func (s *slots) pick(m *Machine, want []subtaskRef) (out []*internalv1.AssignTarget, missing []subtaskRef) {
+func (s *slots) pick(m *coordinator.Machine, want []coordinator.SubtaskRef) (out []*internalv1.AssignTarget, missing []coordinator.SubtaskRef) {
 	for _, w := range want {
 		best := -1
 		for i, x := range s.free {
-			if !runs(x, w) || !m.mayHost(w, x) {
+			if !runs(x, w) || !mayHost(m, w, x) {
 				continue
 			}
-			if x.InstanceId == cmp.Or(w.st.InstanceId, s.planned[w.st.Id]) && !x.outdated {
+			if x.InstanceId == cmp.Or(w.Subtask.InstanceId, s.planned[w.Subtask.Id]) && !x.outdated {
 				best = i
 				break
 			}
@@ -109,7 +110,7 @@ func (s *slots) pick(m *Machine, want []subtaskRef) (out []*internalv1.AssignTar
 		s.free = slices.Delete(s.free, best, best+1)
 		s.load[x.ProcessId]++
 		out = append(out, &internalv1.AssignTarget{
-			SubtaskId: w.st.Id, ExpectedToken: w.st.FencingToken, NodeId: x.node, Incarnation: x.incarnation,
+			SubtaskId: w.Subtask.Id, ExpectedToken: w.Subtask.FencingToken, NodeId: x.node, Incarnation: x.incarnation,
 			SessionId: x.SessionId, InstanceId: x.InstanceId, ProcessId: x.ProcessId,
 		})
 	}
@@ -118,33 +119,18 @@ func (s *slots) pick(m *Machine, want []subtaskRef) (out []*internalv1.AssignTar
 
 // runs tells whether a stream can have a subtask: its program has the code, and its client knows how where records come from other
 // subtasks or go to them, and where time goes through the job.
-func runs(s standby, w subtaskRef) bool {
-	return runsAll(s.OperatorUids, w.vertex.Chain) && (w.vertex.Region == 0 || s.AcceptsEdges) && (s.AcceptsTime || !EventTime(w.job.Spec))
-}
-
-func runsAll(uids, chain []string) bool {
-	for _, c := range chain {
-		if !slices.Contains(uids, c) {
-			return false
-		}
-	}
-	return true
+func runs(s standby, w coordinator.SubtaskRef) bool {
+	return coordinator.RunsAll(s.OperatorUids, w.Vertex.Chain) && (w.Vertex.Region == 0 || s.AcceptsEdges) && (s.AcceptsTime || !coordinator.EventTime(w.Job.Spec))
 }
 
 // mayHost tells whether the state of a subtask can be where a stream is.
-func (m *Machine) mayHost(w subtaskRef, s standby) bool {
-	if !onHost(w.job) {
+func mayHost(m *coordinator.Machine, w coordinator.SubtaskRef, s standby) bool {
+	if !coordinator.OnHost(w.Job) {
 		return true
 	}
-	n := m.node(s.node)
-	return n != nil && n.Incarnation == s.incarnation && slices.Contains(n.StateBackends, w.job.Spec.StateBackend.Name) &&
-		(!hasHome(w.job) || isHome(w.st, s.node, s.incarnation))
-}
-
-// isHome tells whether a process may run a subtask without checkpoints: the one
-// that has its state, or any if there is none yet.
-func isHome(st subtaskState, node, incarnation string) bool {
-	return st.HomeNodeId == "" || !st.HomeLost && st.HomeNodeId == node && st.HomeIncarnation == incarnation
+	n := m.NodeRecord(s.node)
+	return n != nil && n.Incarnation == s.incarnation && slices.Contains(n.StateBackends, w.Job.Spec.StateBackend.Name) &&
+		(!coordinator.HasHome(w.Job) || coordinator.IsHome(w.Subtask, s.node, s.incarnation))
 }
 
 // Programs that attach to a job have no generations: another release of one just has its streams beside those of the old one, which

@@ -1,22 +1,23 @@
-package coordinator
+package driver
 
 import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/coordinator"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 )
 
 // assignPublishers proposes nodes for the sinks of all jobs that have none, also of jobs
 // that have ended: first the node that hosts the subtask, which has the files at hand, else
 // the one with the fewest sinks.
-func (d *Driver) assignPublishers(now time.Time, m *Machine) (out []*internalv1.Command) {
+func (d *Driver) assignPublishers(now time.Time, m *coordinator.Machine) (out []*internalv1.Command) {
 	var nodes []*internalv1.Node
 	load := map[string]int{}
-	for _, j := range m.jobs {
+	for _, j := range m.JobRecords() {
 		var targets []*internalv1.PublisherTarget
 		for _, s := range j.Sinks {
-			if !publishes(j, s) || d.hasPublisher(now, m, s) {
+			if !coordinator.Publishes(j, s) || d.hasPublisher(now, m, s) {
 				continue
 			}
 			if nodes == nil {
@@ -40,14 +41,14 @@ func (d *Driver) assignPublishers(now time.Time, m *Machine) (out []*internalv1.
 
 // hasPublisher tells whether the process that a sink was given to is there, as far as
 // anybody knows.
-func (d *Driver) hasPublisher(now time.Time, m *Machine, s sinkState) bool {
-	n := m.node(s.NodeId)
+func (d *Driver) hasPublisher(now time.Time, m *coordinator.Machine, s *internalv1.Sink) bool {
+	n := m.NodeRecord(s.NodeId)
 	return n != nil && n.Incarnation == s.Incarnation && !d.silent(now, s.NodeId)
 }
 
 // publisherNodes lists the registered nodes that are heard of, by their ids.
-func (d *Driver) publisherNodes(now time.Time, m *Machine) (out []*internalv1.Node) {
-	for _, n := range m.sortedNodes() {
+func (d *Driver) publisherNodes(now time.Time, m *coordinator.Machine) (out []*internalv1.Node) {
+	for _, n := range m.SortedNodes() {
 		if r, known := d.reports[n.NodeId]; known && now.Sub(r.at) <= d.cfg.NodeSilence && r.incarnation == n.Incarnation {
 			out = append(out, n)
 		}
@@ -56,11 +57,11 @@ func (d *Driver) publisherNodes(now time.Time, m *Machine) (out []*internalv1.No
 }
 
 // publisherLoad counts the sinks of each node.
-func publisherLoad(m *Machine) map[string]int {
+func publisherLoad(m *coordinator.Machine) map[string]int {
 	load := map[string]int{}
-	for _, j := range m.jobs {
+	for _, j := range m.JobRecords() {
 		for _, s := range j.Sinks {
-			if publishes(j, s) {
+			if coordinator.Publishes(j, s) {
 				load[s.NodeId]++
 			}
 		}
@@ -84,8 +85,8 @@ func choosePublisher(nodes []*internalv1.Node, load map[string]int, host string)
 }
 
 // hostOf is the node that has the subtask of a sink, "" if none has.
-func hostOf(j jobState, s sinkState) string {
-	if takenOver(s) {
+func hostOf(j *internalv1.Job, s *internalv1.Sink) string {
+	if coordinator.IsTakenOver(s) {
 		return ""
 	}
 	for _, v := range j.Vertices {
@@ -98,7 +99,7 @@ func hostOf(j jobState, s sinkState) string {
 
 // outputAsks tells whether a host asks for a checkpoint of a job before it is due: what a
 // subtask put out since the newest one takes half of its room.
-func (d *Driver) outputAsks(now time.Time, j jobState) bool {
+func (d *Driver) outputAsks(now time.Time, j *internalv1.Job) bool {
 	if !d.some.full {
 		return false
 	}
@@ -108,16 +109,4 @@ func (d *Driver) outputAsks(now time.Time, j jobState) bool {
 		}
 	}
 	return false
-}
-
-// outputBacklog tells whether a sink has so many units that wait for Kafka that no more
-// should come: spools fill up instead, and clients wait.
-func outputBacklog(j jobState) bool { return held(j) != nil }
-
-// held is the sink for which no periodic checkpoint begins; nil: there is none.
-func held(j jobState) sinkState {
-	if i := slices.IndexFunc(j.Sinks, func(s sinkState) bool { return len(s.Units) >= MaxUnits }); i >= 0 {
-		return j.Sinks[i]
-	}
-	return nil
 }

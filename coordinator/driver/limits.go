@@ -1,10 +1,11 @@
-package coordinator
+package driver
 
 import (
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/budget"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -15,11 +16,11 @@ const quotaEvery = time.Second
 
 // Suspension returns the command that suspends a job because it exceeds a limit, nil if it does not run. The command names an attempt, so
 // one that comes late cannot suspend a job that was resumed meanwhile.
-func (m *Machine) Suspension(jobID string, why *holdfastv1.Error, timeMs int64) (c *internalv1.Command) {
+func Suspension(m *coordinator.Machine, jobID string, why *holdfastv1.Error, timeMs int64) (c *internalv1.Command) {
 	if !m.Runs(jobID) {
 		return nil
 	}
-	forSubtasks(m.byID[jobID], func(_ vertexState, st subtaskState) {
+	coordinator.ForSubtasks(m.JobRecord(jobID), func(_ *internalv1.Vertex, st *internalv1.Subtask) {
 		if c == nil && st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED {
 			c = &internalv1.Command{Command: &internalv1.Command_FailSubtask{FailSubtask: &internalv1.FailSubtask{
 				SubtaskId: st.Id, FencingToken: st.FencingToken, FailureClass: holdfastv1.FailureClass_FAILURE_CLASS_USER, Error: why, TimeMs: timeMs,
@@ -33,7 +34,7 @@ func (m *Machine) Suspension(jobID string, why *holdfastv1.Error, timeMs int64) 
 type share struct {
 	*holdfastv1.Usage
 	// largest is the running job that uses most.
-	largest      jobState
+	largest      *internalv1.Job
 	largestBytes uint64
 	// held is what suspended jobs use, and suspended how many of them have a noticeable part.
 	held      uint64
@@ -41,22 +42,22 @@ type share struct {
 }
 
 // enforceQuotas proposes to suspend the largest running job of each quota that is exceeded.
-func (d *Driver) enforceQuotas(now time.Time, m *Machine) []*internalv1.Command {
+func (d *Driver) enforceQuotas(now time.Time, m *coordinator.Machine) []*internalv1.Command {
 	if now.Before(d.quotasAt) {
 		return nil
 	}
 	d.quotasAt = now.Add(quotaEvery)
 	var out []*internalv1.Command
-	for _, r := range []holdfastv1.Resource{logBytes, storageBytes} {
-		var stopped []jobState
-		for _, s := range m.shares(r) {
+	for _, r := range []holdfastv1.Resource{holdfastv1.Resource_RESOURCE_LOG_BYTES, holdfastv1.Resource_RESOURCE_STORAGE_BYTES} {
+		var stopped []*internalv1.Job
+		for _, s := range shares(m, r) {
 			if s.largest == nil || int64(s.Used-s.held) <= budget.Allowance(int64(min(s.Limit, 1<<62)), int64(s.held), s.suspended) {
 				continue
 			}
-			if slices.ContainsFunc(stopped, func(j jobState) bool { return slices.Contains(subjectsOf(j), s.Subject) }) {
+			if slices.ContainsFunc(stopped, func(j *internalv1.Job) bool { return slices.Contains(coordinator.QuotaSubjects(j), s.Subject) }) {
 				continue // the next look knows whether that was enough
 			}
-			if c := m.Suspension(s.largest.JobId, s.exceeded(), now.UnixMilli()); c != nil {
+			if c := Suspension(m, s.largest.JobId, s.exceeded(), now.UnixMilli()); c != nil {
 				out, stopped = append(out, c), append(stopped, s.largest)
 			}
 		}
@@ -65,15 +66,15 @@ func (d *Driver) enforceQuotas(now time.Time, m *Machine) []*internalv1.Command 
 }
 
 // shares adds up a resource for each subject that has a limit: jobs first, then users, then the cluster.
-func (m *Machine) shares(r holdfastv1.Resource) []*share {
+func shares(m *coordinator.Machine, r holdfastv1.Resource) []*share {
 	var jobs, users, cluster []*share
 	bySubject := map[string]*share{}
-	for j := range m.counted() {
+	for j := range m.CountedJobs() {
 		used, known := uint64(0), false
-		for i, subject := range subjectsOf(j) {
+		for i, subject := range coordinator.QuotaSubjects(j) {
 			s := bySubject[subject]
 			if s == nil {
-				limit := m.limit(subject, r)
+				limit := m.QuotaLimit(subject, r)
 				if limit == 0 {
 					continue
 				}
@@ -81,14 +82,14 @@ func (m *Machine) shares(r holdfastv1.Resource) []*share {
 				switch bySubject[subject] = s; {
 				case i == 0:
 					jobs = append(jobs, s)
-				case subject == ClusterSubject:
+				case subject == coordinator.ClusterSubject:
 					cluster = append(cluster, s)
 				default:
 					users = append(users, s)
 				}
 			}
 			if !known {
-				used, known = m.used(j, r), true
+				used, known = m.QuotaUse(j, r), true
 			}
 			s.add(j, used)
 		}
@@ -96,9 +97,9 @@ func (m *Machine) shares(r holdfastv1.Resource) []*share {
 	return slices.Concat(jobs, users, cluster)
 }
 
-func (s *share) add(j jobState, used uint64) {
+func (s *share) add(j *internalv1.Job, used uint64) {
 	s.Used += used
-	switch runs := assignable(j.Status); {
+	switch runs := coordinator.Assignable(j.Status); {
 	case runs && used > s.largestBytes:
 		s.largest, s.largestBytes = j, used
 	case !runs:
@@ -111,15 +112,15 @@ func (s *share) add(j jobState, used uint64) {
 // exceeded returns the error that suspends the largest job.
 func (s *share) exceeded() *holdfastv1.Error {
 	what, remedy := "of checkpoints and output in the storage", "Keep less state, or fewer checkpoints"
-	if s.Resource == logBytes {
+	if s.Resource == holdfastv1.Resource_RESOURCE_LOG_BYTES {
 		what, remedy = "of state in the Raft log", "Start the program with state.backend.type: rocksdb, and it continues with its state"
 	}
 	text := fmt.Sprintf("the job has %s %s", sizeText(s.largestBytes), what)
-	if s.Subject != JobSubject+s.largest.Spec.Name {
-		text += fmt.Sprintf(", the largest part of the %s that %s have", sizeText(s.Used), subjectText(s.Subject))
+	if s.Subject != coordinator.JobSubject+s.largest.Spec.Name {
+		text += fmt.Sprintf(", the largest part of the %s that %s have", sizeText(s.Used), coordinator.SubjectText(s.Subject))
 	}
-	return quotaExceeded(s.Usage, fmt.Sprintf("%s, and the quota is %s. Nothing is lost. %s; or ask an administrator for `%s`, then run `holdfast resume`",
-		text, sizeText(s.Limit), remedy, raiseCommand(s.Usage)))
+	return coordinator.QuotaExceeded(s.Usage, fmt.Sprintf("%s, and the quota is %s. Nothing is lost. %s; or ask an administrator for `%s`, then run `holdfast resume`",
+		text, sizeText(s.Limit), remedy, coordinator.RaiseCommand(s.Usage)))
 }
 
 func sizeText(bytes uint64) string {
@@ -133,8 +134,8 @@ func sizeText(bytes uint64) string {
 }
 
 // memoryWarnings lists the nodes whose memory budget is nearly used up, mostly by this job.
-func (d *Driver) memoryWarnings(now time.Time, m *Machine, jobID string) (all []*holdfastv1.Usage) {
-	for _, n := range m.sortedNodes() {
+func (d *Driver) memoryWarnings(now time.Time, m *coordinator.Machine, jobID string) (all []*holdfastv1.Usage) {
+	for _, n := range m.SortedNodes() {
 		if w := d.reports[n.NodeId].memory; w.GetJobId() == jobID && d.fresh(now, n.NodeId) {
 			all = append(all, &holdfastv1.Usage{Subject: "node:" + n.Name, Resource: holdfastv1.Resource_RESOURCE_NODE_MEMORY, Used: w.Used, Limit: w.Limit})
 		}

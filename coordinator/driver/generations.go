@@ -1,4 +1,4 @@
-package coordinator
+package driver
 
 import (
 	"crypto/sha256"
@@ -7,6 +7,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -16,14 +17,14 @@ import (
 const takeOverPause = 500 * time.Millisecond
 
 // generations proposes what candidates wait for, and what follows from processes that are not there.
-func (d *Driver) generations(now time.Time, m *Machine) (out []*internalv1.Command) {
+func (d *Driver) generations(now time.Time, m *coordinator.Machine) (out []*internalv1.Command) {
 	if !m.Has(feature.TakeOver) {
 		return nil
 	}
-	for _, j := range m.jobs {
+	for _, j := range m.JobRecords() {
 		var c *internalv1.Command
 		switch {
-		case ended(j.Status):
+		case coordinator.Ended(j.Status):
 		case j.Candidate:
 			c = d.candidate(now, m, j)
 		case j.ReplacesJobId != "", j.StoppedMs != 0:
@@ -33,29 +34,31 @@ func (d *Driver) generations(now time.Time, m *Machine) (out []*internalv1.Comma
 			out = append(out, c)
 		}
 	}
-	maps.DeleteFunc(d.there, func(job string, _ *presence) bool { return m.byID[job] == nil || ended(m.byID[job].Status) })
+	maps.DeleteFunc(d.there, func(job string, _ *presence) bool {
+		return m.JobRecord(job) == nil || coordinator.Ended(m.JobRecord(job).Status)
+	})
 	return out
 }
 
 // candidate moves a candidate on. Once it has a stream for each subtask, the generation that works is cut; where that cannot
 // be, or takes too long, its newest checkpoint counts.
-func (d *Driver) candidate(now time.Time, m *Machine, next jobState) *internalv1.Command {
-	old, t := m.byID[next.ReplacesJobId], d.presenceOf(now, next.JobId)
-	if old == nil || ended(old.Status) {
+func (d *Driver) candidate(now time.Time, m *coordinator.Machine, next *internalv1.Job) *internalv1.Command {
+	old, t := m.JobRecord(next.ReplacesJobId), d.presenceOf(now, next.JobId)
+	if old == nil || coordinator.Ended(old.Status) {
 		return nil
 	}
 	if !d.whole(now, m, old, next) {
 		t.whole = time.Time{}
 		switch {
-		case isCut(old.Pending):
+		case coordinator.IsCut(old.Pending):
 			return &internalv1.Command{Command: &internalv1.Command_AbortCheckpoint{AbortCheckpoint: &internalv1.AbortCheckpoint{
 				JobId: old.JobId, CheckpointId: old.Pending.Id, TimeMs: now.UnixMilli(),
-				Reason: Failure(holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST, "a process of the version that was to take over is gone"),
+				Reason: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST, "a process of the version that was to take over is gone"),
 			}}}
 		case next.ProgramOf == 0 && !next.Rescales && t.goneFor(now) >= d.cfg.Unattended:
 			return &internalv1.Command{Command: &internalv1.Command_GiveUpCandidate{GiveUpCandidate: &internalv1.GiveUpCandidate{
 				JobId: next.JobId, TimeMs: now.UnixMilli(),
-				Reason: Failure(holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST, fmt.Sprintf("it had no process for %s", d.cfg.Unattended)),
+				Reason: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST, fmt.Sprintf("it had no process for %s", d.cfg.Unattended)),
 			}}}
 		}
 		return nil
@@ -69,9 +72,9 @@ func (d *Driver) candidate(now time.Time, m *Machine, next jobState) *internalv1
 	t.asked = now
 	late := now.Sub(t.whole) >= d.cfg.TakeOver
 	switch {
-	case old.Stopping && !isCut(old.Pending):
+	case old.Stopping && !coordinator.IsCut(old.Pending):
 		return nil // it begins from the savepoint
-	case late, next.FromTakeOver, !anyRuns(old) && !isCut(old.Pending): // any other checkpoint that is pending has nobody left
+	case late, next.FromTakeOver, !coordinator.AnyRuns(old) && !coordinator.IsCut(old.Pending): // any other checkpoint that is pending has nobody left
 		return &internalv1.Command{Command: &internalv1.Command_TakeOver{TakeOver: &internalv1.TakeOver{
 			JobId: next.JobId, ReplacesJobId: old.JobId, CheckpointId: old.LatestCompleted, TimeMs: now.UnixMilli(),
 		}}}
@@ -90,23 +93,16 @@ func (d *Driver) candidate(now time.Time, m *Machine, next jobState) *internalv1
 }
 
 // whole tells whether a candidate has all streams that it needs. One that rescales the job gets those of the job.
-func (d *Driver) whole(now time.Time, m *Machine, old, next jobState) bool {
+func (d *Driver) whole(now time.Time, m *coordinator.Machine, old, next *internalv1.Job) bool {
 	if next.Rescales {
 		return d.enoughAt(now, m, old, next)
 	}
 	return d.enough(now, m, next)
 }
 
-func anyRuns(j jobState) (yes bool) {
-	forSubtasks(j, func(_ vertexState, st subtaskState) {
-		yes = yes || st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING
-	})
-	return yes
-}
-
 // attended looks after the generation that works: whether it has a process, and whether it fails on trial while the one before
 // it stands by.
-func (d *Driver) attended(now time.Time, m *Machine, j jobState) *internalv1.Command {
+func (d *Driver) attended(now time.Time, m *coordinator.Machine, j *internalv1.Job) *internalv1.Command {
 	t := d.presenceOf(now, j.JobId)
 	gone := t.goneFor(now) >= d.cfg.Unattended
 	if gone && !j.Unattended || t.seen.Equal(now) && j.Unattended {
@@ -119,25 +115,25 @@ func (d *Driver) attended(now time.Time, m *Machine, j jobState) *internalv1.Com
 			JobId: j.JobId, Unattended: j.Unattended, TimeMs: now.UnixMilli(), RunningMs: ms,
 		}}}
 	}
-	before := m.byID[j.ReplacesJobId]
-	if !failsTrial(j) || before == nil || now.UnixMilli()-before.StandsByMs >= d.cfg.Unattended.Milliseconds() || m.candidateOf(j) != nil {
+	before := m.JobRecord(j.ReplacesJobId)
+	if !coordinator.FailsTrial(j) || before == nil || now.UnixMilli()-before.StandsByMs >= d.cfg.Unattended.Milliseconds() || m.CandidateOf(j) != nil {
 		return nil
 	}
-	why := Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED,
-		fmt.Sprintf("generation %d failed %d times and had no checkpoint; generation %d continues", numberOf(j), j.TrialFailures, numberOf(before)))
+	why := coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED,
+		fmt.Sprintf("generation %d failed %d times and had no checkpoint; generation %d continues", coordinator.GenerationOf(j), j.TrialFailures, coordinator.GenerationOf(before)))
 	if j.Reason != nil {
 		why.Message += ": " + j.Reason.Message
 	}
 	id := sha256.Sum256([]byte("back from " + j.JobId))
 	return &internalv1.Command{Command: &internalv1.Command_Rollback{Rollback: &internalv1.Rollback{
-		JobId: j.JobId, Generation: numberOf(before), NewJobId: hex.EncodeToString(id[:16]), FromTakeOver: true, TimeMs: now.UnixMilli(), Reason: why,
+		JobId: j.JobId, Generation: coordinator.GenerationOf(before), NewJobId: hex.EncodeToString(id[:16]), FromTakeOver: true, TimeMs: now.UnixMilli(), Reason: why,
 	}}}
 }
 
 // begunAt is when the last subtask of a job had begun, 0 if one has not.
-func (d *Driver) begunAt(now time.Time, j jobState) (last int64) {
+func (d *Driver) begunAt(now time.Time, j *internalv1.Job) (last int64) {
 	all := j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING
-	forSubtasks(j, func(_ vertexState, st subtaskState) {
+	coordinator.ForSubtasks(j, func(_ *internalv1.Vertex, st *internalv1.Subtask) {
 		s := d.streamOf(now, st)
 		all = all && (s.GetBeganToken() == st.FencingToken && s.GetBeganMs() != 0 || st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED)
 		last = max(last, s.GetBeganMs())
@@ -177,4 +173,16 @@ func (d *Driver) presenceOf(now time.Time, job string) *presence {
 		}
 	}
 	return p
+}
+
+// dropExpired proposes to let go of states that were kept for their time.
+func (d *Driver) dropExpired(now time.Time, m *coordinator.Machine) (out []*internalv1.Command) {
+	for _, j := range m.JobRecords() {
+		if j.StateKept && !m.KeepsUntilNextRun(j) && now.UnixMilli()-j.EndedMs >= d.cfg.KeepState.Milliseconds() {
+			out = append(out, &internalv1.Command{Command: &internalv1.Command_DropKeptState{DropKeptState: &internalv1.DropKeptState{
+				JobId: j.JobId, TimeMs: now.UnixMilli(),
+			}}})
+		}
+	}
+	return out
 }

@@ -1,4 +1,4 @@
-package coordinator
+package driver
 
 import (
 	"maps"
@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/coordinator"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -41,7 +42,7 @@ type spread struct {
 // Moves returns streams of a node that should be on other nodes, so that each has about as many that run a subtask, and
 // about as many standbys. It waits until the same nodes have been there for the session timeout: in a rolling restart
 // streams would move again and again.
-func (d *Driver) Moves(now time.Time, m *Machine, node string) (out []*internalv1.StreamMove) {
+func (d *Driver) Moves(now time.Time, m *coordinator.Machine, node string) (out []*internalv1.StreamMove) {
 	out = d.plannedMoves(now, m, node)
 	hosts := d.settledHosts(now, m)
 	if !hasNode(hosts, node) || now.Sub(d.spread.looked[node]) < movesEvery {
@@ -51,7 +52,7 @@ func (d *Driver) Moves(now time.Time, m *Machine, node string) (out []*internalv
 	running, standby := d.loads(now, m, hosts)
 	for _, s := range d.reports[node].streams {
 		load := standby
-		if _, holds := m.bySession[s.SessionId]; holds {
+		if _, holds := m.HeldBy(s.SessionId); holds {
 			load = running
 		}
 		to := leastLoaded(hosts, load)
@@ -60,7 +61,7 @@ func (d *Driver) Moves(now time.Time, m *Machine, node string) (out []*internalv
 		}
 		load[node]--
 		load[to.NodeId]++
-		out = append(out, d.ask(now, s, to))
+		out = append(out, d.AskToMove(now, s, to))
 	}
 	delete(d.spread.excess, node)
 	if n := running[node] - running[leastLoaded(hosts, running).NodeId]; n > slack(running, len(hosts)) {
@@ -69,8 +70,8 @@ func (d *Driver) Moves(now time.Time, m *Machine, node string) (out []*internalv
 	return out
 }
 
-// ask notes that a stream is asked to go to a node, and returns the request.
-func (d *Driver) ask(now time.Time, s *internalv1.OperatorStream, to *internalv1.Node) *internalv1.StreamMove {
+// AskToMove notes that a stream is asked to go to a node, and returns the request.
+func (d *Driver) AskToMove(now time.Time, s *internalv1.OperatorStream, to *internalv1.Node) *internalv1.StreamMove {
 	d.spread.asked[s.InstanceId] = asked{now, to.NodeId}
 	return &internalv1.StreamMove{SessionId: s.SessionId, Address: to.ClientAddress}
 }
@@ -81,7 +82,7 @@ func hasNode(nodes []*internalv1.Node, id string) bool {
 
 // settledHosts lists the nodes that streams may go to; none while they have changed lately. The streams of agents stay: who
 // connects to one wants its state there.
-func (d *Driver) settledHosts(now time.Time, m *Machine) []*internalv1.Node {
+func (d *Driver) settledHosts(now time.Time, m *coordinator.Machine) []*internalv1.Node {
 	hosts := slices.DeleteFunc(d.publisherNodes(now, m), func(n *internalv1.Node) bool {
 		return n.Agent || d.reports[n.NodeId].draining || n.ClientAddress == ""
 	})
@@ -101,7 +102,7 @@ func (d *Driver) settledHosts(now time.Time, m *Machine) []*internalv1.Node {
 
 // loads counts the streams of each node that run a subtask, and those that do not, as if those that were just asked to
 // go, or are planned to, had gone.
-func (d *Driver) loads(now time.Time, m *Machine, hosts []*internalv1.Node) (running, standby map[string]int) {
+func (d *Driver) loads(now time.Time, m *coordinator.Machine, hosts []*internalv1.Node) (running, standby map[string]int) {
 	for id, a := range d.spread.asked {
 		if now.Sub(a.at) > stayTime {
 			delete(d.spread.asked, id)
@@ -111,7 +112,7 @@ func (d *Driver) loads(now time.Time, m *Machine, hosts []*internalv1.Node) (run
 	for _, n := range hosts {
 		for _, s := range d.reports[n.NodeId].streams {
 			at := n.NodeId
-			_, holds := m.bySession[s.SessionId]
+			_, holds := m.HeldBy(s.SessionId)
 			if a, ok := d.spread.asked[s.InstanceId]; ok && now.Sub(a.at) < moveTime {
 				at = a.to
 			}
@@ -159,20 +160,20 @@ func (d *Driver) staying(now time.Time, free []standby) []standby {
 }
 
 // graceOf is how long the stream of a subtask may be missing. One that moves because it was asked to gets more time than one that broke.
-func (d *Driver) graceOf(now time.Time, ref subtaskRef) time.Duration {
-	if a, ok := d.spread.asked[ref.st.InstanceId]; ok && now.Sub(a.at) < moveTime && resumable(ref) {
+func (d *Driver) graceOf(now time.Time, ref coordinator.SubtaskRef) time.Duration {
+	if a, ok := d.spread.asked[ref.Subtask.InstanceId]; ok && now.Sub(a.at) < moveTime && coordinator.Resumable(ref) {
 		return max(moveTime, d.cfg.ReconnectGrace)
 	}
 	return d.cfg.ReconnectGrace
 }
 
 // movable reports whether a stream may be asked to go at any time: it has no attempt, or one that its next stream resumes.
-func (d *Driver) movable(m *Machine, node string, s *internalv1.OperatorStream) bool {
-	j := m.byID[s.JobId]
+func (d *Driver) movable(m *coordinator.Machine, node string, s *internalv1.OperatorStream) bool {
+	j := m.JobRecord(s.JobId)
 	if a, before := d.spread.asked[s.InstanceId]; before && a.to != node || !s.AcceptsMoves || s.EndOfInputToken != 0 ||
-		j == nil || j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING || j.Stopping || hasHome(j) || d.planOf(j.JobId) != nil {
+		j == nil || j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING || j.Stopping || coordinator.HasHome(j) || d.planOf(j.JobId) != nil {
 		return false
 	}
-	id, holds := m.bySession[s.SessionId]
-	return !holds || resumable(m.bySubtask[id])
+	id, holds := m.HeldBy(s.SessionId)
+	return !holds || coordinator.Resumable(m.SubtaskRecord(id))
 }

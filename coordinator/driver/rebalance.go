@@ -1,4 +1,4 @@
-package coordinator
+package driver
 
 import (
 	"cmp"
@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -53,13 +54,13 @@ type plan struct {
 
 // place is a running subtask with the stream that is to have it.
 type place struct {
-	subtaskRef
+	coordinator.SubtaskRef
 	stream standby
 	moves  bool
 }
 
 // followPlan notes that the checkpoint of a plan has completed, and drops a plan that was carried out or whose checkpoint failed.
-func (b *balance) followPlan(now time.Time, j jobState) {
+func (b *balance) followPlan(now time.Time, j *internalv1.Job) {
 	switch p := b.plan; {
 	case p == nil || j.Pending.GetId() == p.checkpoint:
 	case j.LatestCompleted != p.checkpoint || j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING:
@@ -70,8 +71,8 @@ func (b *balance) followPlan(now time.Time, j jobState) {
 }
 
 // watchProcesses notes when a process joins a job.
-func (d *Driver) watchProcesses(now time.Time, j jobState, b *balance) {
-	if now.Sub(b.watched) < watchEvery || countSubtasks(j) < 2 {
+func (d *Driver) watchProcesses(now time.Time, j *internalv1.Job, b *balance) {
+	if now.Sub(b.watched) < watchEvery || coordinator.CountSubtasks(j) < 2 {
 		return
 	}
 	before := b.processes
@@ -89,10 +90,10 @@ func (d *Driver) watchProcesses(now time.Time, j jobState, b *balance) {
 }
 
 // planMoves plans moves for the checkpoint that is about to begin, and returns the subtasks that move.
-func (d *Driver) planMoves(now time.Time, m *Machine, j jobState, t *jobTimers) (moving []uint64) {
+func (d *Driver) planMoves(now time.Time, m *coordinator.Machine, j *internalv1.Job, t *jobTimers) (moving []uint64) {
 	b := &t.balance
 	if !m.Has(feature.PlannedMoves) || j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING || j.OnTrial || t.fits.parallelism != 0 ||
-		d.some.draining || now.Sub(b.ended) < d.cfg.SessionTimeout || m.candidateOf(j) != nil {
+		d.some.draining || now.Sub(b.ended) < d.cfg.SessionTimeout || m.CandidateOf(j) != nil {
 		return nil
 	}
 	places := d.places(now, j)
@@ -103,10 +104,10 @@ func (d *Driver) planMoves(now time.Time, m *Machine, j jobState, t *jobTimers) 
 	d.returnToAgents(now, m, b, places, p)
 	d.spreadOverNodes(now, m, b, places, p)
 	for _, x := range places {
-		p.busy[x.st.InstanceId] = false
-		p.slots[x.st.Id], p.busy[x.stream.InstanceId] = x.stream.InstanceId, true
+		p.busy[x.Subtask.InstanceId] = false
+		p.slots[x.Subtask.Id], p.busy[x.stream.InstanceId] = x.stream.InstanceId, true
 		if x.moves {
-			moving = append(moving, x.st.Id)
+			moving = append(moving, x.Subtask.Id)
 		}
 	}
 	if len(moving) > 0 {
@@ -116,28 +117,28 @@ func (d *Driver) planMoves(now time.Time, m *Machine, j jobState, t *jobTimers) 
 }
 
 // places lists the subtasks that may move. A region is left out unless all of it runs and has more input to read.
-func (d *Driver) places(now time.Time, j jobState) (out []place) {
+func (d *Driver) places(now time.Time, j *internalv1.Job) (out []place) {
 	fixed := map[uint32]bool{}
-	forSubtasks(j, func(v vertexState, st subtaskState) {
+	coordinator.ForSubtasks(j, func(v *internalv1.Vertex, st *internalv1.Subtask) {
 		s := d.streamOf(now, st)
 		if s == nil || s.EndOfInputToken != 0 || st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING || d.onItsWay(now, s, st.NodeId) {
 			fixed[v.Region] = v.Region != 0
 			return
 		}
-		out = append(out, place{subtaskRef: subtaskRef{j, v, st}, stream: standby{st.NodeId, d.reports[st.NodeId].incarnation, s, false}})
+		out = append(out, place{SubtaskRef: coordinator.SubtaskRef{Job: j, Vertex: v, Subtask: st}, stream: standby{st.NodeId, d.reports[st.NodeId].incarnation, s, false}})
 	})
-	return slices.DeleteFunc(out, func(x place) bool { return fixed[x.vertex.Region] })
+	return slices.DeleteFunc(out, func(x place) bool { return fixed[x.Vertex.Region] })
 }
 
 // shareAmongProcesses gives subtasks to free streams, until no process has two more than one that could take them. It evens out the
 // subtasks of each vertex first, because these have similar amounts of work.
-func shareAmongProcesses(m *Machine, j jobState, places []place, standbys []standby) {
+func shareAmongProcesses(m *coordinator.Machine, j *internalv1.Job, places []place, standbys []standby) {
 	type share struct {
 		process string
 		vertex  uint32
 	}
 	load, shares, free := map[string]int{}, map[share]int{}, map[string][]standby{}
-	forSubtasks(j, func(v vertexState, st subtaskState) {
+	coordinator.ForSubtasks(j, func(v *internalv1.Vertex, st *internalv1.Subtask) {
 		if st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING {
 			load[st.ProcessId]++
 			shares[share{st.ProcessId, v.Id}]++
@@ -155,12 +156,12 @@ func shareAmongProcesses(m *Machine, j jobState, places []place, standbys []stan
 			x := &places[i]
 			for _, to := range takers {
 				from := x.stream.ProcessId
-				gap, shareGap := load[from]-load[to], shares[share{from, x.vertex.Id}]-shares[share{to, x.vertex.Id}]
+				gap, shareGap := load[from]-load[to], shares[share{from, x.Vertex.Id}]-shares[share{to, x.Vertex.Id}]
 				if gap < 2 || best != nil && cmp.Or(gap-bestGap, shareGap-bestShareGap) <= 0 {
 					continue
 				}
 				if k := slices.IndexFunc(free[to], func(s standby) bool {
-					return s.Release == x.stream.Release && runs(s, x.subtaskRef) && m.mayHost(x.subtaskRef, s)
+					return s.Release == x.stream.Release && runs(s, x.SubtaskRef) && mayHost(m, x.SubtaskRef, s)
 				}); k >= 0 {
 					best, taker, slot, bestGap, bestShareGap = x, to, k, gap, shareGap
 				}
@@ -170,29 +171,29 @@ func shareAmongProcesses(m *Machine, j jobState, places []place, standbys []stan
 			return
 		}
 		load[best.stream.ProcessId]--
-		shares[share{best.stream.ProcessId, best.vertex.Id}]--
+		shares[share{best.stream.ProcessId, best.Vertex.Id}]--
 		load[taker]++
-		shares[share{taker, best.vertex.Id}]++
+		shares[share{taker, best.Vertex.Id}]++
 		best.stream, best.moves = free[taker][slot], true
 		free[taker] = slices.Delete(free[taker], slot, slot+1)
 	}
 }
 
 // mayGo reports whether a plan may send the stream of a subtask to a node. A stream whose attempt can be resumed needs no plan.
-func (b *balance) mayGo(m *Machine, x place, to *internalv1.Node) bool {
-	return x.stream.AcceptsMoves && !resumable(x.subtaskRef) && !b.unreachable[to.NodeId+to.Incarnation] &&
-		m.mayHost(x.subtaskRef, standby{node: to.NodeId, incarnation: to.Incarnation})
+func (b *balance) mayGo(m *coordinator.Machine, x place, to *internalv1.Node) bool {
+	return x.stream.AcceptsMoves && !coordinator.Resumable(x.SubtaskRef) && !b.unreachable[to.NodeId+to.Incarnation] &&
+		mayHost(m, x.SubtaskRef, standby{node: to.NodeId, incarnation: to.Incarnation})
 }
 
 // returnToAgents plans that streams go back to their agents.
-func (d *Driver) returnToAgents(now time.Time, m *Machine, b *balance, places []place, p *plan) {
-	allBack := sync.OnceValue(func() bool { return d.allBack(now, m, places[0].job.JobId) })
+func (d *Driver) returnToAgents(now time.Time, m *coordinator.Machine, b *balance, places []place, p *plan) {
+	allBack := sync.OnceValue(func() bool { return d.allBack(now, m, places[0].Job.JobId) })
 	for i, x := range places {
 		was := d.agents.beside[x.stream.InstanceId]
 		if was.left.IsZero() {
 			continue
 		}
-		if to := d.agentNamed(now, m, was); to != nil && b.mayGo(m, x, to) && (x.vertex.Region == 0 || allBack()) {
+		if to := d.agentNamed(now, m, was); to != nil && b.mayGo(m, x, to) && (x.Vertex.Region == 0 || allBack()) {
 			p.to[x.stream.InstanceId], places[i].moves = to, true
 		}
 	}
@@ -200,9 +201,9 @@ func (d *Driver) returnToAgents(now time.Time, m *Machine, b *balance, places []
 
 // spreadOverNodes plans that streams leave nodes that have too many. Once a region pauses for one of its streams, the others move
 // for any gain, so that fewer jobs have to pause.
-func (d *Driver) spreadOverNodes(now time.Time, m *Machine, b *balance, places []place, p *plan) {
+func (d *Driver) spreadOverNodes(now time.Time, m *coordinator.Machine, b *balance, places []place, p *plan) {
 	if !slices.ContainsFunc(places, func(x place) bool {
-		return d.spread.excess[x.stream.node] > ownSlack(x) && x.stream.AcceptsMoves && !resumable(x.subtaskRef)
+		return d.spread.excess[x.stream.node] > ownSlack(x) && x.stream.AcceptsMoves && !coordinator.Resumable(x.SubtaskRef)
 	}) {
 		return // the usual case, for which the streams of all jobs need not be counted
 	}
@@ -214,7 +215,7 @@ func (d *Driver) spreadOverNodes(now time.Time, m *Machine, b *balance, places [
 		}
 	}
 	for _, x := range places {
-		load[x.st.NodeId]--
+		load[x.Subtask.NodeId]--
 		load[x.stream.node]++
 	}
 	pauses := map[uint32]bool{}
@@ -225,11 +226,11 @@ func (d *Driver) spreadOverNodes(now time.Time, m *Machine, b *balance, places [
 		}
 		to := leastLoaded(open, load)
 		gap := load[x.stream.node] - load[to.NodeId]
-		if pauses[x.vertex.Region] && gap > 1 || room > 0 && gap > max(slack(load, len(hosts)), ownSlack(x)) {
+		if pauses[x.Vertex.Region] && gap > 1 || room > 0 && gap > max(slack(load, len(hosts)), ownSlack(x)) {
 			load[x.stream.node]--
 			load[to.NodeId]++
 			room--
-			p.to[x.stream.InstanceId], places[i].moves, pauses[x.vertex.Region] = to, true, x.vertex.Region != 0
+			p.to[x.stream.InstanceId], places[i].moves, pauses[x.Vertex.Region] = to, true, x.Vertex.Region != 0
 		}
 	}
 }
@@ -237,7 +238,7 @@ func (d *Driver) spreadOverNodes(now time.Time, m *Machine, b *balance, places [
 // ownSlack is the imbalance that is not worth a pause of this subtask. State on a host weighs more than output does, unless a whole
 // region would pause for it.
 func ownSlack(x place) int {
-	if onHost(x.job) && x.vertex.Region == 0 {
+	if coordinator.OnHost(x.Job) && x.Vertex.Region == 0 {
 		return 1
 	}
 	return pauseSlack
@@ -252,20 +253,20 @@ func (d *Driver) planOf(job string) *plan {
 }
 
 // plannedMoves asks the streams of a node to move whose subtasks have ended for that.
-func (d *Driver) plannedMoves(now time.Time, m *Machine, node string) (out []*internalv1.StreamMove) {
+func (d *Driver) plannedMoves(now time.Time, m *coordinator.Machine, node string) (out []*internalv1.StreamMove) {
 	for _, s := range d.reports[node].streams {
 		p := d.planOf(s.JobId)
-		if p == nil || m.byID[s.JobId].GetLatestCompleted() != p.checkpoint {
+		if p == nil || m.JobRecord(s.JobId).GetLatestCompleted() != p.checkpoint {
 			continue
 		}
-		_, holds := m.bySession[s.SessionId]
+		_, holds := m.HeldBy(s.SessionId)
 		to := p.to[s.InstanceId]
 		if to == nil || to.NodeId == node || holds {
 			continue
 		}
 		if n := p.asked[s.InstanceId]; n == 0 || n == 1 && now.Sub(d.spread.asked[s.InstanceId].at) >= askAgain {
 			p.asked[s.InstanceId], p.since = n+1, now
-			out = append(out, d.ask(now, s, to))
+			out = append(out, d.AskToMove(now, s, to))
 		}
 	}
 	return out
@@ -273,7 +274,7 @@ func (d *Driver) plannedMoves(now time.Time, m *Machine, node string) (out []*in
 
 // slotsFor returns the streams that may be given subtasks of a job now, or nil while the job waits for streams to reach their nodes.
 // A node that a stream does not reach in time is not tried again for the job.
-func (d *Driver) slotsFor(now time.Time, m *Machine, j jobState, b *balance) *slots {
+func (d *Driver) slotsFor(now time.Time, m *coordinator.Machine, j *internalv1.Job, b *balance) *slots {
 	free := d.staying(now, d.standbys(now, m, j.JobId))
 	p := b.plan
 	if p == nil || p.since.IsZero() {

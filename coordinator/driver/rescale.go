@@ -1,4 +1,4 @@
-package coordinator
+package driver
 
 import (
 	"crypto/sha256"
@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -17,23 +18,25 @@ import (
 
 // enoughAt tells whether a job will have a slot for each subtask at another parallelism, once its processes have joined that. One
 // without any process waits for them at the new one as it does at the old.
-func (d *Driver) enoughAt(now time.Time, m *Machine, old, next jobState) bool {
+func (d *Driver) enoughAt(now time.Time, m *coordinator.Machine, old, next *internalv1.Job) bool {
 	return len(d.missingAt(now, m, old, next)) == 0
 }
 
-func (d *Driver) missingAt(now time.Time, m *Machine, old, next jobState) []subtaskRef {
+func (d *Driver) missingAt(now time.Time, m *coordinator.Machine, old, next *internalv1.Job) []coordinator.SubtaskRef {
 	offers := d.offers(now, old, next)
 	if len(offers) == 0 {
 		return nil
 	}
-	var want []subtaskRef
-	forSubtasks(next, func(v vertexState, st subtaskState) { want = append(want, subtaskRef{next, v, st}) })
+	var want []coordinator.SubtaskRef
+	coordinator.ForSubtasks(next, func(v *internalv1.Vertex, st *internalv1.Subtask) {
+		want = append(want, coordinator.SubtaskRef{Job: next, Vertex: v, Subtask: st})
+	})
 	_, missing := newSlots(offers).pick(m, want)
 	return missing
 }
 
 // offers are the slots that processes will have, each as a stream of theirs.
-func (d *Driver) offers(now time.Time, old, next jobState) (out []standby) {
+func (d *Driver) offers(now time.Time, old, next *internalv1.Job) (out []standby) {
 	byProcess := map[string][]standby{}
 	for node, r := range d.reports {
 		if now.Sub(r.at) > d.cfg.NodeSilence {
@@ -45,9 +48,9 @@ func (d *Driver) offers(now time.Time, old, next jobState) (out []standby) {
 			}
 		}
 	}
-	need := countSubtasks(next)
+	need := coordinator.CountSubtasks(next)
 	for _, streams := range byProcess {
-		for i := range min(slotsOf(streams, countSubtasks(old), need), need) {
+		for i := range min(slotsOf(streams, coordinator.CountSubtasks(old), need), need) {
 			out = append(out, streams[i%len(streams)])
 		}
 	}
@@ -68,14 +71,14 @@ func slotsOf(streams []standby, had, need int) int {
 }
 
 // ShortOf tells how many slots the processes of a job lack for other overrides, and how many it needs.
-func (d *Driver) ShortOf(now time.Time, m *Machine, jobID string, overrides []*holdfastv1.ParallelismOverride) (missing, subtasks int) {
-	old := m.byID[jobID]
+func (d *Driver) ShortOf(now time.Time, m *coordinator.Machine, jobID string, overrides []*holdfastv1.ParallelismOverride) (missing, subtasks int) {
+	old := m.JobRecord(jobID)
 	if old == nil {
 		return 0, 0
 	}
-	spec := scaled(Declared(old.Spec, old.Overrides), overrides)
-	next := &internalv1.Job{Spec: spec, Vertices: buildVertices(spec, m.ClusterVersion())}
-	return len(d.missingAt(now, m, old, next)), countSubtasks(next)
+	spec := coordinator.ScaledSpec(coordinator.Declared(old.Spec, old.Overrides), overrides)
+	next := &internalv1.Job{Spec: spec, Vertices: coordinator.BuildVertices(spec, m.ClusterVersion())}
+	return len(d.missingAt(now, m, old, next)), coordinator.CountSubtasks(next)
 }
 
 // Operators whose program leaves their parallelism to the cluster have as many subtasks as the processes of the job have slots. It
@@ -88,12 +91,12 @@ type fit struct {
 }
 
 // autoscale proposes to rescale a job whose processes have had slots for another parallelism for long enough.
-func (d *Driver) autoscale(now time.Time, m *Machine, j jobState, t *jobTimers) *internalv1.Command {
+func (d *Driver) autoscale(now time.Time, m *coordinator.Machine, j *internalv1.Job, t *jobTimers) *internalv1.Command {
 	if !t.mayScale {
 		return nil
 	}
 	is := autoParallelism(j)
-	if is == 0 || !m.Has(feature.LiveRescale) || j.Locked || j.Stopping || m.candidateOf(j) != nil || j.Status == holdfastv1.JobStatus_JOB_STATUS_CREATED {
+	if is == 0 || !m.Has(feature.LiveRescale) || j.Locked || j.Stopping || m.CandidateOf(j) != nil || j.Status == holdfastv1.JobStatus_JOB_STATUS_CREATED {
 		t.fits = fit{}
 		return nil
 	}
@@ -120,16 +123,16 @@ func (d *Driver) autoscale(now time.Time, m *Machine, j jobState, t *jobTimers) 
 }
 
 // isAuto tells whether the parallelism of an operator is that of the slots. A person may have given it another one.
-func isAuto(j jobState, o *holdfastv1.Operator) bool {
+func isAuto(j *internalv1.Job, o *holdfastv1.Operator) bool {
 	if !o.AutoParallelism {
 		return false
 	}
-	x := overrideOf(j.Overrides, o.Uid)
+	x := coordinator.OverrideOf(j.Overrides, o.Uid)
 	return x == nil || x.Auto
 }
 
 // autoParallelism is that of the operators that follow the slots, 0 if a job has none.
-func autoParallelism(j jobState) uint32 {
+func autoParallelism(j *internalv1.Job) uint32 {
 	for _, o := range j.Spec.Operators {
 		if isAuto(j, o) {
 			return o.Parallelism
@@ -139,18 +142,18 @@ func autoParallelism(j jobState) uint32 {
 }
 
 // autoOverrides are those of a job whose operators that follow the slots have another parallelism, as far as each can.
-func autoOverrides(j jobState, parallelism uint32) (out []*holdfastv1.ParallelismOverride) {
+func autoOverrides(j *internalv1.Job, parallelism uint32) (out []*holdfastv1.ParallelismOverride) {
 	most := map[string]uint32{} // by group
-	groups := ScaleGroups(j.Spec.Operators)
+	groups := coordinator.ScaleGroups(j.Spec.Operators)
 	for _, o := range j.Spec.Operators {
 		if n, seen := most[groups[o.Uid]]; !seen || o.MaxParallelism < n {
 			most[groups[o.Uid]] = o.MaxParallelism
 		}
 	}
 	for _, o := range j.Spec.Operators {
-		x := overrideOf(j.Overrides, o.Uid)
+		x := coordinator.OverrideOf(j.Overrides, o.Uid)
 		if isAuto(j, o) {
-			x = &holdfastv1.ParallelismOverride{OperatorUid: o.Uid, Parallelism: min(parallelism, most[groups[o.Uid]]), Declared: declaredBy(j, o), Auto: true}
+			x = &holdfastv1.ParallelismOverride{OperatorUid: o.Uid, Parallelism: min(parallelism, most[groups[o.Uid]]), Declared: coordinator.DeclaredBy(j, o), Auto: true}
 		}
 		if x != nil && x.Parallelism != x.Declared {
 			out = append(out, x)
@@ -161,7 +164,7 @@ func autoOverrides(j jobState, parallelism uint32) (out []*holdfastv1.Parallelis
 
 // fitting is the highest parallelism that the slots of a job's processes and its quotas allow; 0: it has no process. One without a number of
 // its own has one for each chain, so that the parallelism is the number of processes.
-func (d *Driver) fitting(now time.Time, m *Machine, j jobState) uint32 {
+func (d *Driver) fitting(now time.Time, m *coordinator.Machine, j *internalv1.Job) uint32 {
 	fixed, processes := 0, map[string]int{}
 	for _, r := range d.reports {
 		if now.Sub(r.at) > d.cfg.NodeSilence {
@@ -185,9 +188,9 @@ func (d *Driver) fitting(now time.Time, m *Machine, j jobState) uint32 {
 	}
 	most := slices.MaxFunc(j.Spec.Operators, func(a, b *holdfastv1.Operator) int { return int(a.MaxParallelism) - int(b.MaxParallelism) }).MaxParallelism
 	for p := min(most, uint32(fixed+open)); p > 1; p-- {
-		spec := scaled(Declared(j.Spec, j.Overrides), autoOverrides(j, p))
-		next := &internalv1.Job{Spec: spec, Vertices: buildVertices(spec, m.ClusterVersion())}
-		if checkGraph(spec, m.ClusterVersion()) == nil && countSubtasks(next) <= fixed+open*len(next.Vertices) && m.admitSubtasks(next, j) == nil {
+		spec := coordinator.ScaledSpec(coordinator.Declared(j.Spec, j.Overrides), autoOverrides(j, p))
+		next := &internalv1.Job{Spec: spec, Vertices: coordinator.BuildVertices(spec, m.ClusterVersion())}
+		if coordinator.CheckGraph(spec, m.ClusterVersion()) == nil && coordinator.CountSubtasks(next) <= fixed+open*len(next.Vertices) && m.AdmitSubtasks(next, j) == nil {
 			return p
 		}
 	}

@@ -1,4 +1,4 @@
-package coordinator
+package driver
 
 import (
 	"fmt"
@@ -9,18 +9,19 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/coordinator"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // unmatched are the subtasks of a job that wait and for which there is no stream, if every other one takes one.
-func (d *Driver) unmatched(now time.Time, m *Machine, j jobState) []subtaskRef {
-	var want []subtaskRef
-	done := finishedForGood(j)
+func (d *Driver) unmatched(now time.Time, m *coordinator.Machine, j *internalv1.Job) []coordinator.SubtaskRef {
+	var want []coordinator.SubtaskRef
+	done := coordinator.FinishedForGood(j)
 	for _, inRegion := range []bool{true, false} { // as they are assigned
-		forSubtasks(j, func(v vertexState, st subtaskState) {
+		coordinator.ForSubtasks(j, func(v *internalv1.Vertex, st *internalv1.Subtask) {
 			if st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING && !done(v, st) && (v.Region != 0) == inRegion {
-				want = append(want, subtaskRef{j, v, st})
+				want = append(want, coordinator.SubtaskRef{Job: j, Vertex: v, Subtask: st})
 			}
 		})
 	}
@@ -29,14 +30,14 @@ func (d *Driver) unmatched(now time.Time, m *Machine, j jobState) []subtaskRef {
 }
 
 // Missing says what a job waits for that its programs have to bring, "" for nothing: streams, or code of an operator.
-func (d *Driver) Missing(now time.Time, m *Machine, jobID string) string {
-	j := m.byID[jobID]
-	if j == nil || !assignable(j.Status) || j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING {
+func (d *Driver) Missing(now time.Time, m *coordinator.Machine, jobID string) string {
+	j := m.JobRecord(jobID)
+	if j == nil || !coordinator.Assignable(j.Status) || j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING {
 		return ""
 	}
-	if waits(j) && j.Rescales {
-		if n := len(d.missingAt(now, m, m.byID[j.ReplacesJobId], j)); n > 0 {
-			return moreSlots(n, countSubtasks(j))
+	if coordinator.IsWaitingCandidate(j) && j.Rescales {
+		if n := len(d.missingAt(now, m, m.JobRecord(j.ReplacesJobId), j)); n > 0 {
+			return moreSlots(n, coordinator.CountSubtasks(j))
 		}
 		return ""
 	}
@@ -45,22 +46,22 @@ func (d *Driver) Missing(now time.Time, m *Machine, jobID string) string {
 		return ""
 	}
 	if !d.anyStream(now, jobID) {
-		return fmt.Sprintf("no process of the program is connected; the job needs %d streams", countSubtasks(j))
+		return fmt.Sprintf("no process of the program is connected; the job needs %d streams", coordinator.CountSubtasks(j))
 	}
 	for _, w := range missing {
-		for _, uid := range w.vertex.Chain {
+		for _, uid := range w.Vertex.Chain {
 			if !d.anyRuns(now, jobID, func(s standby) bool { return slices.Contains(s.OperatorUids, uid) }) {
 				return d.lacks(now, j, uid)
 			}
 		}
-		if EventTime(j.Spec) && !d.anyRuns(now, jobID, func(s standby) bool { return s.AcceptsTime && runsAll(s.OperatorUids, w.vertex.Chain) }) {
-			return fmt.Sprintf("the job has event time, and the client library of the program with operator %q does not know that yet: build that program with a newer one", w.vertex.OperatorUid)
+		if coordinator.EventTime(j.Spec) && !d.anyRuns(now, jobID, func(s standby) bool { return s.AcceptsTime && coordinator.RunsAll(s.OperatorUids, w.Vertex.Chain) }) {
+			return fmt.Sprintf("the job has event time, and the client library of the program with operator %q does not know that yet: build that program with a newer one", w.Vertex.OperatorUid)
 		}
 		if !d.anyRuns(now, jobID, func(s standby) bool { return runs(s, w) }) {
-			return fmt.Sprintf("operator %q gets records of other subtasks or sends them some, which the client library of this program does not do yet: build it with a newer one", w.vertex.OperatorUid)
+			return fmt.Sprintf("operator %q gets records of other subtasks or sends them some, which the client library of this program does not do yet: build it with a newer one", w.Vertex.OperatorUid)
 		}
 	}
-	return moreSlots(len(missing), countSubtasks(j))
+	return moreSlots(len(missing), coordinator.CountSubtasks(j))
 }
 
 func moreSlots(missing, all int) string {
@@ -91,12 +92,12 @@ func (d *Driver) anyRuns(now time.Time, job string, match func(standby) bool) bo
 // maxShownPrograms and maxShownUIDs bound what is said of them.
 const maxShownPrograms, maxShownUIDs = 4, 4
 
-func elsewhere(j jobState, uid string) bool {
+func elsewhere(j *internalv1.Job, uid string) bool {
 	return slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return o.Uid == uid && o.Elsewhere != nil })
 }
 
 // lacks says that nobody has the code of an operator.
-func (d *Driver) lacks(now time.Time, j jobState, uid string) string {
+func (d *Driver) lacks(now time.Time, j *internalv1.Job, uid string) string {
 	text := fmt.Sprintf("no process of the program has the operator %q", uid)
 	if elsewhere(j, uid) {
 		text = fmt.Sprintf("the operator %q runs in another program, and no process that has it is attached", uid)
@@ -149,19 +150,19 @@ func keepFlows(before report, streams []*internalv1.OperatorStream) {
 
 // DescribeFlow adds to a description of the machine's what hosts say of the flow through its subtasks and of their restores and uploads, and brings its totals up to date.
 // A description without subtasks gets only its totals.
-func (d *Driver) DescribeFlow(now time.Time, m *Machine, to *holdfastv1.JobDescription) {
-	j := m.byID[to.GetSummary().GetJobId()]
-	if j == nil || ended(j.Status) {
+func (d *Driver) DescribeFlow(now time.Time, m *coordinator.Machine, to *holdfastv1.JobDescription) {
+	j := m.JobRecord(to.GetSummary().GetJobId())
+	if j == nil || coordinator.Ended(j.Status) {
 		return
 	}
 	flowOf := d.flows(now, j)
-	to.Totals = currentTotals(j, func(st subtaskState) []*holdfastv1.OperatorTotals { return flowOf(st).GetTotals() })
-	sumLosses(to.Summary, to.Totals)
+	to.Totals = coordinator.CurrentTotals(j, func(st *internalv1.Subtask) []*holdfastv1.OperatorTotals { return flowOf(st).GetTotals() })
+	coordinator.SumLosses(to.Summary, to.Totals)
 	if len(to.Subtasks) > 0 {
 		to.Usage = append(to.Usage, d.memoryWarnings(now, m, j.JobId)...)
 	}
 	i := 0
-	forSubtasks(j, func(_ vertexState, st subtaskState) {
+	coordinator.ForSubtasks(j, func(_ *internalv1.Vertex, st *internalv1.Subtask) {
 		if f := flowOf(st); f != nil && i < len(to.Subtasks) {
 			to.Subtasks[i].Flow = proto.CloneOf(f)
 			to.Subtasks[i].Flow.Totals = nil
@@ -174,7 +175,7 @@ func (d *Driver) DescribeFlow(now time.Time, m *Machine, to *holdfastv1.JobDescr
 }
 
 // flows returns a function that gives what the host of a running subtask has reported of late, or nil.
-func (d *Driver) flows(now time.Time, j jobState) func(subtaskState) *holdfastv1.SubtaskFlow {
+func (d *Driver) flows(now time.Time, j *internalv1.Job) func(*internalv1.Subtask) *holdfastv1.SubtaskFlow {
 	type attempt struct{ subtask, token uint64 }
 	flows := map[attempt]*holdfastv1.SubtaskFlow{}
 	for _, r := range d.reports {
@@ -187,10 +188,28 @@ func (d *Driver) flows(now time.Time, j jobState) func(subtaskState) *holdfastv1
 			}
 		}
 	}
-	return func(st subtaskState) *holdfastv1.SubtaskFlow {
+	return func(st *internalv1.Subtask) *holdfastv1.SubtaskFlow {
 		if st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING {
 			return nil
 		}
 		return flows[attempt{st.Id, st.FencingToken}]
 	}
+}
+
+// Totals returns the operator totals of all live jobs, by job name. They include what running attempts have
+// reported, unless d is nil, as on a node that does not lead.
+func (d *Driver) Totals(now time.Time, m *coordinator.Machine) map[string][]*holdfastv1.OperatorTotals {
+	out := map[string][]*holdfastv1.OperatorTotals{}
+	for _, j := range m.JobRecords() {
+		if coordinator.Ended(j.Status) || coordinator.IsWaitingCandidate(j) {
+			continue
+		}
+		var reported func(*internalv1.Subtask) []*holdfastv1.OperatorTotals
+		if d != nil {
+			flowOf := d.flows(now, j)
+			reported = func(st *internalv1.Subtask) []*holdfastv1.OperatorTotals { return flowOf(st).GetTotals() }
+		}
+		out[j.Spec.Name] = coordinator.CurrentTotals(j, reported)
+	}
+	return out
 }

@@ -1,15 +1,17 @@
-package coordinator
+package driver
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/coordinator"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // checkpoint begins the next checkpoint, or aborts the pending one if it is time.
-func (d *Driver) checkpoint(now time.Time, m *Machine, j jobState, t *jobTimers) *internalv1.Command {
+func (d *Driver) checkpoint(now time.Time, m *coordinator.Machine, j *internalv1.Job, t *jobTimers) *internalv1.Command {
 	c, goesOn := j.Spec.Checkpoint, d.goesOn(now, m, j, t)
 	if p := j.Pending; p != nil {
 		why := d.expired(now, j, t)
@@ -23,7 +25,7 @@ func (d *Driver) checkpoint(now time.Time, m *Machine, j jobState, t *jobTimers)
 			JobId: j.JobId, CheckpointId: p.Id, TimeMs: now.UnixMilli(), Reason: why,
 		}}}
 	}
-	if !checkpointsEnabled(j) {
+	if !coordinator.CheckpointsEnabled(j) {
 		return nil
 	}
 	// As in Flink the pause follows a completed checkpoint, not one that failed. It
@@ -35,9 +37,9 @@ func (d *Driver) checkpoint(now time.Time, m *Machine, j jobState, t *jobTimers)
 		return c
 	}
 	due := (now.Sub(t.lastBegin) >= time.Duration(c.IntervalMs)*time.Millisecond || d.outputAsks(now, j) ||
-		now.Sub(t.lastBegin) >= reportedFor && anyReports(j)) &&
+		now.Sub(t.lastBegin) >= ReportedFor && anyReports(j)) &&
 		now.Sub(t.completedAt) >= time.Duration(c.MinPauseMs)*time.Millisecond
-	if !goesOn || outputBacklog(j) || t.yields(now, j) || !due && !d.lastCheckpointDue(now, j, t) {
+	if !goesOn || coordinator.OutputBacklog(j) || t.yields(now, j) || !due && !d.lastCheckpointDue(now, j, t) {
 		return nil
 	}
 	t.lastBegin = now
@@ -51,46 +53,46 @@ const cutTimeout = 10 * time.Minute
 
 // expired tells why the pending checkpoint is to be aborted: it takes too long without progress, or it waits for a process
 // that is gone and had time to come back.
-func (d *Driver) expired(now time.Time, j jobState, t *jobTimers) *holdfastv1.Error {
+func (d *Driver) expired(now time.Time, j *internalv1.Job, t *jobTimers) *holdfastv1.Error {
 	if t.pendingID != j.Pending.Id {
 		t.pendingID, t.pendingSince, t.aloneSince = j.Pending.Id, now, time.Time{}
 	}
 	switch {
-	case !unfinishable(j):
+	case !coordinator.Unfinishable(j):
 		t.aloneSince = time.Time{}
 	case t.aloneSince.IsZero():
 		t.aloneSince = now
 	case now.Sub(t.aloneSince) >= 2*d.cfg.ReconnectGrace:
-		return processGoneBefore()
+		return coordinator.ProcessGoneBefore()
 	}
 	timeout := time.Duration(j.Spec.Checkpoint.TimeoutMs) * time.Millisecond
-	if !checkpointsEnabled(j) {
+	if !coordinator.CheckpointsEnabled(j) {
 		timeout = cutTimeout
 	}
 	if d.uploadsProceed(now, j, t, timeout) || now.Sub(t.pendingSince) < timeout {
 		return nil
 	}
-	return Failure(holdfastv1.ErrorReason_ERROR_REASON_PROPOSAL_TIMEOUT, fmt.Sprintf("the checkpoint expired: not every subtask acked in %d ms", timeout.Milliseconds()))
+	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_PROPOSAL_TIMEOUT, fmt.Sprintf("the checkpoint expired: not every subtask acked in %d ms", timeout.Milliseconds()))
 }
 
 // stuck proposes to end an attempt that has had one record in hand for as long as the checkpoint was pending. While a host of the job
 // is silent none is accused: it may wait for that one.
-func (d *Driver) stuck(now time.Time, j jobState, timeout time.Duration) (c *internalv1.Command) {
+func (d *Driver) stuck(now time.Time, j *internalv1.Job, timeout time.Duration) (c *internalv1.Command) {
 	heard := true
-	forSubtasks(j, func(_ vertexState, st subtaskState) {
+	coordinator.ForSubtasks(j, func(_ *internalv1.Vertex, st *internalv1.Subtask) {
 		heard = heard && (st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING || d.fresh(now, st.NodeId))
 	})
 	if !heard {
 		return nil
 	}
-	forSubtasks(j, func(_ vertexState, st subtaskState) {
+	coordinator.ForSubtasks(j, func(_ *internalv1.Vertex, st *internalv1.Subtask) {
 		x := d.inHand(st)
-		if c != nil || x == nil || acked(j.Pending, st.Id) || time.Duration(x.HeldMs)*time.Millisecond < timeout/2 {
+		if c != nil || x == nil || coordinator.HasAcked(j.Pending, st.Id) || time.Duration(x.HeldMs)*time.Millisecond < timeout/2 {
 			return
 		}
 		c = &internalv1.Command{Command: &internalv1.Command_FailSubtask{FailSubtask: &internalv1.FailSubtask{
 			SubtaskId: st.Id, FencingToken: st.FencingToken, FailureClass: holdfastv1.FailureClass_FAILURE_CLASS_INTERNAL, InHand: x.Record, TimeMs: now.UnixMilli(),
-			Error: Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED, fmt.Sprintf("the checkpoint expired after %s: the operator still has %s[%d] offset %d in hand",
+			Error: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED, fmt.Sprintf("the checkpoint expired after %s: the operator still has %s[%d] offset %d in hand",
 				timeout, x.Record.Topic, x.Record.Partition, x.Record.Offset)),
 		}}}
 	})
@@ -111,7 +113,7 @@ func (d *Driver) Yield(jobID string, pending uint64) {
 }
 
 // yields tells whether the next periodic checkpoint gives way now.
-func (t *jobTimers) yields(now time.Time, j jobState) bool {
+func (t *jobTimers) yields(now time.Time, j *internalv1.Job) bool {
 	if t.yieldAfter == 0 || j.NextCheckpointId != t.yieldAfter+1 {
 		return false
 	}
@@ -128,7 +130,7 @@ const endRetry = time.Second
 // runs is at the end of its input and waits for one whose cut is after it (protocol
 // 8.2). Soft state is enough: a host repeats what it reports, and a checkpoint too many
 // does no harm.
-func (d *Driver) lastCheckpointDue(now time.Time, j jobState, t *jobTimers) bool {
+func (d *Driver) lastCheckpointDue(now time.Time, j *internalv1.Job, t *jobTimers) bool {
 	if !d.some.atEnd {
 		return false
 	}
@@ -146,10 +148,10 @@ func (d *Driver) lastCheckpointDue(now time.Time, j jobState, t *jobTimers) bool
 
 // endOfInput tells whether every subtask that still runs is at the end of its input,
 // and the checkpoint above which all of them finish.
-func (d *Driver) endOfInput(now time.Time, j jobState) (after uint64, ok bool) {
+func (d *Driver) endOfInput(now time.Time, j *internalv1.Job) (after uint64, ok bool) {
 	ok = true
 	running := false
-	forSubtasks(j, func(_ vertexState, st subtaskState) {
+	coordinator.ForSubtasks(j, func(_ *internalv1.Vertex, st *internalv1.Subtask) {
 		if st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED {
 			return
 		}
@@ -165,10 +167,54 @@ func (d *Driver) endOfInput(now time.Time, j jobState) (after uint64, ok bool) {
 }
 
 // streamOf finds a subtask's stream in the report of its host, if that is fresh.
-func (d *Driver) streamOf(now time.Time, st subtaskState) *internalv1.OperatorStream {
+func (d *Driver) streamOf(now time.Time, st *internalv1.Subtask) *internalv1.OperatorStream {
 	r, known := d.reports[st.NodeId]
 	if !known || now.Sub(r.at) > d.cfg.NodeSilence {
 		return nil
 	}
 	return r.bySession[st.SessionId]
+}
+
+// goesOn tells whether a job may have periodic checkpoints: all of it runs, or what does not had time to come back.
+func (d *Driver) goesOn(now time.Time, m *coordinator.Machine, j *internalv1.Job, t *jobTimers) bool {
+	if j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING {
+		t.waitsSince = time.Time{}
+		return true
+	}
+	if t.waitsSince.IsZero() {
+		t.waitsSince = now
+	}
+	return now.Sub(t.waitsSince) >= d.cfg.SessionTimeout && len(coordinator.StandIns(j, m.ClusterVersion())) > 0
+}
+
+// drain begins a checkpoint at once, whatever interval and pause say, if a node that stops waits for one.
+func (d *Driver) drain(now time.Time, m *coordinator.Machine, j *internalv1.Job, t *jobTimers) *internalv1.Command {
+	if !d.some.draining || j.Stopping || now.Sub(t.drainBegin) < drainRetry {
+		return nil
+	}
+	var nodes []string
+	coordinator.ForSubtasks(j, func(v *internalv1.Vertex, st *internalv1.Subtask) {
+		if d.reports[st.NodeId].draining && d.reported(now, st) && m.LeavesAtCheckpoint(coordinator.SubtaskRef{Job: j, Vertex: v, Subtask: st}) && !slices.Contains(nodes, st.NodeId) {
+			nodes = append(nodes, st.NodeId)
+		}
+	})
+	if len(nodes) == 0 {
+		return nil
+	}
+	t.lastBegin, t.drainBegin = now, now
+	return &internalv1.Command{Command: &internalv1.Command_BeginCheckpoint{BeginCheckpoint: &internalv1.BeginCheckpoint{
+		JobId: j.JobId, Trigger: holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_NODE_STOPS, TimeMs: now.UnixMilli(), StoppingNodeIds: nodes,
+	}}}
+}
+
+// drainRetry is the least time between two such checkpoints of a job.
+const drainRetry = time.Second
+
+// ReportedFor is how long an attempt that says which records it takes waits for a checkpoint: until then it is slow.
+const ReportedFor = 30 * time.Second
+
+// anyReports tells whether an attempt of the job says which records it takes.
+func anyReports(j *internalv1.Job) (found bool) {
+	coordinator.ForSubtasks(j, func(_ *internalv1.Vertex, st *internalv1.Subtask) { found = found || coordinator.ReportsRecords(st) })
+	return found
 }

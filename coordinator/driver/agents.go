@@ -1,10 +1,11 @@
-package coordinator
+package driver
 
 import (
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/coordinator"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 )
 
@@ -57,7 +58,7 @@ func (d *Driver) Silence(now time.Time, id string) time.Duration {
 // RaiseVersion returns the command that raises the cluster version: when every voter has registered that it supports
 // the new one. Agents of older builds that are there hold it up for the agent timeout; then the cluster leaves them
 // behind, and they end.
-func (d *Driver) RaiseVersion(now time.Time, m *Machine, voters, agents []string) *internalv1.Command {
+func (d *Driver) RaiseVersion(now time.Time, m *coordinator.Machine, voters, agents []string) *internalv1.Command {
 	c := m.ClusterVersionDue(voters)
 	if c == nil {
 		d.agents.held = time.Time{}
@@ -67,7 +68,7 @@ func (d *Driver) RaiseVersion(now time.Time, m *Machine, voters, agents []string
 		d.agents.held = now
 	}
 	older := func(id string) bool {
-		n := m.node(id)
+		n := m.NodeRecord(id)
 		return n != nil && n.MaxClusterVersion < c.GetSetClusterVersion().Version && !d.silent(now, id)
 	}
 	if now.Sub(d.agents.held) < d.cfg.AgentTimeout && slices.ContainsFunc(agents, older) {
@@ -77,13 +78,13 @@ func (d *Driver) RaiseVersion(now time.Time, m *Machine, voters, agents []string
 }
 
 // forgetNodes drops the reports of nodes that are members no more, and what no node has had for long.
-func (d *Driver) forgetNodes(now time.Time, m *Machine) {
+func (d *Driver) forgetNodes(now time.Time, m *coordinator.Machine) {
 	maps.DeleteFunc(d.agents.back, func(process string, _ time.Time) bool {
-		return !slices.ContainsFunc(m.nodes, func(n *internalv1.Node) bool { return n.NodeId+n.Incarnation == process })
+		return !slices.ContainsFunc(m.NodeRecords(), func(n *internalv1.Node) bool { return n.NodeId+n.Incarnation == process })
 	})
 	maps.DeleteFunc(d.agents.beside, func(_ string, b beside) bool { return now.Sub(b.at) > stayTime })
 	for id, r := range d.reports {
-		if m.node(id) == nil && now.Sub(r.at) >= d.cfg.SessionTimeout {
+		if m.NodeRecord(id) == nil && now.Sub(r.at) >= d.cfg.SessionTimeout {
 			delete(d.reports, id)
 			delete(d.spread.looked, id)
 			delete(d.spread.excess, id)
@@ -105,8 +106,8 @@ type beside struct {
 
 // Returns returns the streams of a node whose agent is back. A client that does not reach it stays. Streams whose attempts
 // would end with them return at a checkpoint: see returnToAgents.
-func (d *Driver) Returns(now time.Time, m *Machine, node string) (out []*internalv1.StreamMove) {
-	n := m.node(node)
+func (d *Driver) Returns(now time.Time, m *coordinator.Machine, node string) (out []*internalv1.StreamMove) {
+	n := m.NodeRecord(node)
 	if n == nil {
 		return nil
 	}
@@ -139,7 +140,7 @@ func (d *Driver) Returns(now time.Time, m *Machine, node string) (out []*interna
 		d.agents.beside[s.InstanceId] = was
 		to := d.agentNamed(now, m, was)
 		if to != nil && len(out) < maxMoves && d.movable(m, node, s) {
-			out = append(out, d.ask(now, s, to))
+			out = append(out, d.AskToMove(now, s, to))
 		}
 	}
 	return out
@@ -157,7 +158,7 @@ func (d *Driver) Agents(node string) (out []*internalv1.StreamAgent) {
 
 // allBack tells whether the agents of all streams of a job that are elsewhere have been back for the session timeout: in a
 // rolling restart of the agents, a region would begin again for each of them.
-func (d *Driver) allBack(now time.Time, m *Machine, job string) bool {
+func (d *Driver) allBack(now time.Time, m *coordinator.Machine, job string) bool {
 	since := time.Time{}
 	for _, r := range d.reports {
 		for _, s := range r.byJob[job] {
@@ -178,13 +179,13 @@ func (d *Driver) allBack(now time.Time, m *Machine, job string) bool {
 }
 
 // agentNamed finds the agent of a stream, if it was heard of since the stream left it.
-func (d *Driver) agentNamed(now time.Time, m *Machine, was beside) *internalv1.Node {
-	i := slices.IndexFunc(m.nodes, func(n *internalv1.Node) bool {
+func (d *Driver) agentNamed(now time.Time, m *coordinator.Machine, was beside) *internalv1.Node {
+	i := slices.IndexFunc(m.NodeRecords(), func(n *internalv1.Node) bool {
 		r := d.reports[n.NodeId]
 		return n.Agent && n.Name == was.name && n.ClientAddress != "" && d.fresh(now, n.NodeId) && r.at.After(was.left) && r.incarnation == n.Incarnation && !r.draining
 	})
 	if i < 0 {
 		return nil
 	}
-	return m.nodes[i]
+	return m.NodeRecords()[i]
 }

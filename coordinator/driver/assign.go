@@ -1,0 +1,100 @@
+package driver
+
+import (
+	"time"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// assign proposes streams for the subtasks that have none. A job begins only
+// when there is a slot for each; later each takes what it gets, and a region all or nothing.
+func (d *Driver) assign(now time.Time, m *coordinator.Machine, j *internalv1.Job, t *jobTimers) *internalv1.Command {
+	regions, alone := d.waiting(now, j, t)
+	if len(regions)+len(alone) == 0 {
+		return nil
+	}
+	if first := j.Status == holdfastv1.JobStatus_JOB_STATUS_CREATED; first && (coordinator.OutputFirst(j) || !d.enough(now, m, j)) {
+		return nil
+	}
+	free := d.slotsFor(now, m, j, &t.balance)
+	if free == nil {
+		return nil
+	}
+	var targets []*internalv1.AssignTarget
+	for _, region := range regions { // they come first: not every stream can have a part of one
+		before := free.copy()
+		more, missing := free.pick(m, region)
+		if len(missing) > 0 || len(targets)+len(more) > maxTargets {
+			free = before
+			continue
+		}
+		targets = append(targets, more...)
+	}
+	more, _ := free.pick(m, alone)
+	targets = append(targets, more[:min(len(more), maxTargets-len(targets))]...)
+	if len(targets) == 0 {
+		return nil
+	}
+	return &internalv1.Command{Command: &internalv1.Command_Assign{Assign: &internalv1.Assign{
+		JobId: j.JobId, Targets: targets, TimeMs: now.UnixMilli(),
+	}}}
+}
+
+// waiting lists the subtasks that may be assigned now: those of each region that has no attempt any more, with the ones that
+// had finished, and those that are in none.
+func (d *Driver) waiting(now time.Time, j *internalv1.Job, t *jobTimers) (regions [][]coordinator.SubtaskRef, alone []coordinator.SubtaskRef) {
+	due := func(v *internalv1.Vertex, st *internalv1.Subtask) bool {
+		waiting := st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_WAITING
+		failed := st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FAILED && d.restartDue(now, j, t)
+		return v.SplitsRecorded && (waiting || failed)
+	}
+	done := coordinator.FinishedForGood(j)
+	for _, v := range j.Vertices {
+		switch v.Region {
+		case 0:
+			for _, st := range v.Subtasks {
+				if due(v, st) {
+					alone = append(alone, coordinator.SubtaskRef{Job: j, Vertex: v, Subtask: st})
+				}
+			}
+		case v.Id:
+			var region []coordinator.SubtaskRef
+			whole := true
+			coordinator.ForRegion(j, v, func(v *internalv1.Vertex, st *internalv1.Subtask) {
+				whole = whole && !done(v, st) && (st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED || due(v, st))
+				region = append(region, coordinator.SubtaskRef{Job: j, Vertex: v, Subtask: st})
+			})
+			if whole {
+				regions = append(regions, region)
+			}
+		}
+	}
+	return regions, alone
+}
+
+// enough tells whether there is a slot for every subtask of a job that begins.
+func (d *Driver) enough(now time.Time, m *coordinator.Machine, j *internalv1.Job) bool {
+	for _, v := range j.Vertices {
+		if !v.SplitsRecorded && !j.Candidate {
+			return false
+		}
+	}
+	return len(d.unmatched(now, m, j)) == 0
+}
+
+// restartDue tells whether the backoff of a failed subtask has passed. It is as long
+// as it was set, from when this leader first saw it: the times in the log are
+// another node's, whose wall clock may be ahead or behind.
+func (d *Driver) restartDue(now time.Time, j *internalv1.Job, t *jobTimers) bool {
+	if t.notBefore != j.Restart.NotBeforeMs {
+		t.notBefore = j.Restart.NotBeforeMs
+		wait := t.notBefore - j.Restart.LastFailureMs
+		t.restartAt = now.Add(time.Duration(max(wait, 0)) * time.Millisecond)
+	}
+	return !now.Before(t.restartAt)
+}
+
+// maxTargets bounds one Assign, so that it always fits a command. A region fits one.
+const maxTargets = coordinator.MaxRegion

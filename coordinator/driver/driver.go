@@ -1,0 +1,234 @@
+// Package driver is the leader's half of the coordinator. From the replicated machine, the reports of hosts and
+// the time, it derives the commands that the leader should propose next. It only reads the machine, and all of its
+// own state is rebuilt after each election. Its tests run it together with a machine: see ../driver_*_test.go.
+package driver
+
+import (
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// lookEvery is how often lost subtasks are looked for while no host reports anything: all that is left then are timers.
+const lookEvery = 100 * time.Millisecond
+
+// Config holds the leader's time limits. None of them decides who may
+// write (invariant 1), only when something is given to somebody else.
+type Config struct {
+	// SessionTimeout is how long a subtask waits for a process or a host of
+	// which nothing is heard.
+	SessionTimeout time.Duration
+	// ReconnectGrace is how long the process of a stream that ended may take to
+	// come back.
+	ReconnectGrace time.Duration
+	// NodeSilence is how old a host's report may be before what it says of
+	// its streams counts as unknown.
+	NodeSilence time.Duration
+	// KeepState is how long the state of a job can be had that was ended, or has failed.
+	KeepState time.Duration
+	// TakeOver is how long a new version of a program waits for the cut of the one before it, and Unattended how long that
+	// one stands by after the last process of the new one is gone.
+	TakeOver, Unattended time.Duration
+	// AgentTimeout is how long nothing may be heard of an agent until it is removed, and how long one of an older build
+	// holds up a higher cluster version.
+	AgentTimeout time.Duration
+	// ScaleUp and ScaleDown are how long the slots of a job must allow a higher parallelism, or a lower one, before it gets that, if
+	// its program leaves it to the cluster.
+	ScaleUp, ScaleDown time.Duration
+}
+
+// DefaultConfig returns the limits of protocol.md.
+func DefaultConfig() Config {
+	return Config{SessionTimeout: 15 * time.Second, ReconnectGrace: time.Second, NodeSilence: 2 * time.Second, KeepState: time.Hour, TakeOver: 30 * time.Second, Unattended: time.Minute, AgentTimeout: 10 * time.Minute,
+		ScaleUp: 10 * time.Second, ScaleDown: time.Minute}
+}
+
+// Driver is the leader's half of the coordinator: from the machine, from what
+// hosts report and from the time it derives the commands to propose next. It
+// holds soft state only and is made again by each leader. Not safe for
+// concurrent use.
+type Driver struct {
+	cfg   Config
+	since time.Time // start of this leadership
+	// releases are those of attached programs that have streams, with the time when they were first seen.
+	releases map[string]time.Time
+
+	reports  map[string]report     // by node
+	some     some                  // of what hosts report rarely
+	lookAt   time.Time             // when lost subtasks are looked for next; zero: at once, for a host has reported
+	missing  map[string]time.Time  // by session: since when it is not reported
+	jobs     map[string]*jobTimers // by job id
+	there    map[string]*presence  // by job id, of generations
+	quotasAt time.Time             // when quotas are looked at next
+	agents   agentWatch
+	spread   spread
+}
+
+// some tells whether any report has an entry of a kind: hosts rarely have one, and each step would look for those of
+// every job.
+type some struct{ exited, full, atEnd, draining bool }
+
+type report struct {
+	at          time.Time
+	incarnation string
+	streams     []*internalv1.OperatorStream
+	bySession   map[string]*internalv1.OperatorStream
+	byJob       map[string][]*internalv1.OperatorStream
+	draining    bool
+	atEnd       bool                                // a subtask is at the end of its input
+	full        []string                            // jobs whose output asks for a checkpoint
+	exited      []string                            // processes that a supervisor reported gone
+	inHand      map[string]*internalv1.RecordInHand // by session
+	stopped     []string                            // sessions that their clients closed unasked
+	lately      []string                            // slots that had a stream on this agent
+	memory      *internalv1.MemoryWarning           // nil: there is enough
+}
+
+// jobTimers are the timers of one job. They run on the leader's monotonic
+// clock, so that a jump of the wall clock moves none of them.
+type jobTimers struct {
+	lastBegin    time.Time
+	pendingID    uint64
+	pendingSince time.Time
+	aloneSince   time.Time // since when it waits for a subtask without a process; zero: it does not
+	completed    uint64    // the newest completed checkpoint that this leader saw
+	completedAt  time.Time // and when it first saw it
+	notBefore    int64     // the machine's wall time that restartAt stands for
+	restartAt    time.Time // zero: at once
+	yieldAfter   uint64    // after this checkpoint a periodic one gives way
+	yieldSince   time.Time // zero: it is still pending, as far as seen
+	endBegin     time.Time // when a checkpoint began early for the end of the input
+	drainBegin   time.Time // and for a node that stops
+	mayScale     bool      // the parallelism of an operator is left to the cluster
+	fits         fit
+	balance      balance
+	waitsSince   time.Time // since when not every subtask runs; zero: all do
+	// progress has that of restores and uploads, by subtask.
+	progress map[uint64]progress
+}
+
+// New begins a leadership: everything that is recorded gets one session
+// timeout to show up.
+func New(cfg Config, now time.Time) *Driver {
+	// Before an agent is removed, the state that it alone has must count as lost.
+	cfg.AgentTimeout = max(cfg.AgentTimeout, cfg.SessionTimeout)
+	return &Driver{
+		cfg: cfg, since: now, reports: map[string]report{}, missing: map[string]time.Time{},
+		jobs: map[string]*jobTimers{}, there: map[string]*presence{}, agents: agentWatch{beside: map[string]beside{}, back: map[string]time.Time{}}, spread: spread{asked: map[string]asked{}, looked: map[string]time.Time{}, excess: map[string]int{}},
+	}
+}
+
+// Observe takes what a host says of its streams.
+func (d *Driver) Observe(now time.Time, r *internalv1.ReportStreamsRequest) {
+	bySession := make(map[string]*internalv1.OperatorStream, len(r.Streams))
+	byJob := make(map[string][]*internalv1.OperatorStream, len(r.Streams))
+	atEnd := false
+	for _, s := range r.Streams {
+		bySession[s.SessionId] = s
+		atEnd = atEnd || s.EndOfInputToken != 0
+		byJob[s.JobId] = append(byJob[s.JobId], s)
+	}
+	var inHand map[string]*internalv1.RecordInHand
+	for _, x := range r.InHand {
+		if inHand == nil {
+			inHand = map[string]*internalv1.RecordInHand{}
+		}
+		inHand[x.SessionId] = x
+	}
+	keepFlows(d.reports[r.NodeId], r.Streams)
+	_, heard := d.reports[r.NodeId]
+	d.reports[r.NodeId] = report{
+		inHand: inHand,
+		at:     now, incarnation: r.Incarnation, streams: r.Streams, bySession: bySession, byJob: byJob, draining: r.Draining, atEnd: atEnd,
+		exited: r.ExitedProcessIds, stopped: r.StoppedSessionIds, full: r.FullOutputJobIds, lately: r.LatelyInstanceIds, memory: r.MemoryWarning,
+	}
+	d.noteReleases(now, r.Streams, !heard)
+	d.some, d.lookAt = some{}, time.Time{}
+	for _, x := range d.reports {
+		d.some.exited, d.some.full, d.some.atEnd = d.some.exited || len(x.exited) > 0, d.some.full || len(x.full) > 0, d.some.atEnd || x.atEnd
+		d.some.draining = d.some.draining || x.draining
+	}
+}
+
+// StandbySlots counts the streams of a job that hold no subtask.
+func (d *Driver) StandbySlots(now time.Time, m *coordinator.Machine, jobID string) int {
+	return len(d.standbys(now, m, jobID))
+}
+
+// Step returns the commands that are due. The caller proposes them, waits for
+// their results, and calls again.
+func (d *Driver) Step(now time.Time, m *coordinator.Machine) []*internalv1.Command {
+	var out []*internalv1.Command
+	out = append(out, d.generations(now, m)...)
+	live, look := 0, !now.Before(d.lookAt)
+	if look {
+		d.lookAt = now.Add(lookEvery)
+	}
+	for _, j := range m.JobRecords() {
+		if !coordinator.Assignable(j.Status) || j.Candidate {
+			continue
+		}
+		live++
+		t := d.jobs[j.JobId]
+		if t == nil {
+			t = &jobTimers{lastBegin: now, mayScale: slices.ContainsFunc(j.Spec.Operators, (*holdfastv1.Operator).GetAutoParallelism)}
+			d.jobs[j.JobId] = t
+		}
+		t.balance.followPlan(now, j)
+		d.watchProcesses(now, j, &t.balance)
+		var moved []*internalv1.Command
+		if look {
+			moved = d.findLost(now, j)
+		}
+		waits := j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING // else every subtask runs or has finished
+		if waits {
+			moved = append(moved, d.findBack(now, j)...)
+			if c := d.stalledRestore(now, j, t); c != nil && len(moved) == 0 {
+				moved = append(moved, c)
+			}
+		}
+		out = append(out, moved...)
+		if len(moved) > 0 || coordinator.HasStopped(j) {
+			continue
+		}
+		if c := d.autoscale(now, m, j, t); c != nil {
+			out = append(out, c)
+			continue
+		}
+		if waits {
+			if c := d.assign(now, m, j, t); c != nil {
+				out = append(out, c)
+				continue
+			}
+		}
+		if c := d.checkpoint(now, m, j, t); c != nil {
+			out = append(out, c)
+		}
+	}
+	out = append(out, d.assignPublishers(now, m)...)
+	out = append(out, d.findLostHomes(now, m)...)
+	if look {
+		out = append(out, d.dropExpired(now, m)...)
+		out = append(out, d.enforceQuotas(now, m)...)
+		d.forgetNodes(now, m)
+	}
+	d.forget(m, live)
+	return out
+}
+
+// forget drops the soft state of what has ended, where there is more of it than live jobs.
+func (d *Driver) forget(m *coordinator.Machine, live int) {
+	if len(d.jobs) > live {
+		for id := range d.jobs {
+			if j := m.JobRecord(id); j == nil || !coordinator.Assignable(j.Status) {
+				delete(d.jobs, id)
+			}
+		}
+	}
+	if len(d.missing) > 4*m.SubtaskCount()+64 {
+		clear(d.missing)
+	}
+}

@@ -1,0 +1,227 @@
+package driver
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// findLostHomes proposes to give up the processes of which nothing was heard for the
+// session timeout and that have state which is nowhere else, in the order of the
+// subtasks that it belongs to.
+func (d *Driver) findLostHomes(now time.Time, m *coordinator.Machine) (out []*internalv1.Command) {
+	type process struct{ node, incarnation string }
+	through := map[process]uint64{}
+	var silent []process
+	for _, j := range m.JobRecords() {
+		if coordinator.Ended(j.Status) || !coordinator.HasHome(j) {
+			continue
+		}
+		done := coordinator.FinishedForGood(j)
+		coordinator.ForSubtasks(j, func(v *internalv1.Vertex, st *internalv1.Subtask) {
+			p := process{st.HomeNodeId, st.HomeIncarnation}
+			if p.node == "" || st.HomeLost || done(v, st) || !d.silent(now, p.node) {
+				return
+			}
+			if through[p] == 0 {
+				silent = append(silent, p)
+			}
+			through[p] = max(through[p], st.HomeOrigin)
+		})
+	}
+	for _, p := range silent {
+		out = append(out, &internalv1.Command{Command: &internalv1.Command_LoseHost{LoseHost: &internalv1.LoseHost{
+			NodeId: p.node, Incarnation: p.incarnation, Through: through[p], TimeMs: now.UnixMilli(),
+			Error: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_LOST,
+				fmt.Sprintf("nothing was heard for the session timeout of %s from node %s, which alone has the state of a job without checkpoints", d.cfg.SessionTimeout, m.NodeName(p.node)),
+				"node", p.node, "incarnation", p.incarnation),
+		}}})
+	}
+	return out
+}
+
+// silent tells whether nothing was heard of a node for the session timeout.
+func (d *Driver) silent(now time.Time, node string) bool {
+	return d.unheard(now, node) >= d.cfg.SessionTimeout
+}
+
+// unheard is for how long this leader has had no report of a node.
+func (d *Driver) unheard(now time.Time, node string) time.Duration {
+	if r, known := d.reports[node]; known {
+		return now.Sub(r.at)
+	}
+	return now.Sub(d.since)
+}
+
+// waitForOthers are the processes of which some streams have ended, while of others that is not known yet. Where attempts report their
+// records a loss waits a moment for all of them, since any may have had the one that ended the process.
+func (d *Driver) waitForOthers(now time.Time, j *internalv1.Job) map[string]bool {
+	if !anyReports(j) {
+		return nil
+	}
+	gone, there := map[string]bool{}, map[string]bool{}
+	coordinator.ForSubtasks(j, func(v *internalv1.Vertex, st *internalv1.Subtask) {
+		if v.Region == 0 || st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING {
+			return
+		}
+		if d.lost(now, coordinator.SubtaskRef{Job: j, Vertex: v, Subtask: st}) != "" {
+			gone[st.ProcessId] = true
+		} else {
+			there[st.ProcessId] = true
+		}
+	})
+	waits := map[string]bool{}
+	for process := range there {
+		key := "process " + process
+		first, known := d.missing[key]
+		switch {
+		case !gone[process]:
+			delete(d.missing, key)
+		case !known:
+			d.missing[key], waits[process] = now, true
+		default:
+			waits[process] = now.Sub(first) < 2*d.cfg.ReconnectGrace
+		}
+	}
+	return waits
+}
+
+// findLost proposes to mark the subtasks whose process is gone, those of a region together.
+func (d *Driver) findLost(now time.Time, j *internalv1.Job) []*internalv1.Command {
+	var out []*internalv1.Command
+	var regions map[uint32]*internalv1.LoseSubtask
+	waits := d.waitForOthers(now, j)
+	coordinator.ForSubtasks(j, func(v *internalv1.Vertex, st *internalv1.Subtask) {
+		why := ""
+		switch {
+		case st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING && d.leftSilentHost(now, coordinator.SubtaskRef{Job: j, Vertex: v, Subtask: st}):
+			why = fmt.Sprintf("its host %s is silent, and its process has come to another node", st.NodeId)
+		case st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING:
+			why = d.lost(now, coordinator.SubtaskRef{Job: j, Vertex: v, Subtask: st})
+		case st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED && v.Region != 0 && d.silent(now, st.NodeId) && !coordinator.FinishedForGood(j)(v, st):
+			why = fmt.Sprintf("nothing was heard for the session timeout of %s from the host %s, where it has finished and which may not have sent all that it put out", d.cfg.SessionTimeout, st.NodeId)
+		}
+		if why == "" || waits[st.ProcessId] {
+			return
+		}
+		lose := &internalv1.LoseSubtask{
+			SubtaskId: st.Id, FencingToken: st.FencingToken, TimeMs: now.UnixMilli(), Error: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST, why),
+		}
+		if slices.Contains(d.reports[st.NodeId].stopped, st.SessionId) {
+			lose.Error = coordinator.Failure(lose.Error.Reason, "the operator process was stopped: it closed its stream", "stopped", "true")
+		} else if d.fresh(now, st.NodeId) && !d.isBack(now, j, st) {
+			lose.Died, lose.InHand = true, d.inHand(st).GetRecord()
+		}
+		lose.HostSilent = !d.fresh(now, st.NodeId) && st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING && lose.Error.Metadata["stopped"] == "" && !d.exited(st.ProcessId)
+		if first := regions[v.Region]; first != nil {
+			first.Others = append(first.Others, &internalv1.LostSubtask{SubtaskId: st.Id, FencingToken: st.FencingToken, Died: lose.Died, InHand: lose.InHand})
+			return
+		}
+		if v.Region != 0 {
+			if regions == nil {
+				regions = map[uint32]*internalv1.LoseSubtask{}
+			}
+			regions[v.Region] = lose
+		}
+		out = append(out, &internalv1.Command{Command: &internalv1.Command_LoseSubtask{LoseSubtask: lose}})
+	})
+	return out
+}
+
+// leftSilentHost tells whether an attempt has ended with a stream that its host cannot report on. A slot has one stream at a time, so
+// one that is elsewhere has left the host, and there is no need to wait for the session timeout.
+func (d *Driver) leftSilentHost(now time.Time, ref coordinator.SubtaskRef) bool {
+	return d.unheard(now, ref.Subtask.NodeId) > d.cfg.NodeSilence && !coordinator.Resumable(ref) && !coordinator.HasHome(ref.Job) && d.isBack(now, ref.Job, ref.Subtask)
+}
+
+// isBack tells whether the slot that had a subtask has a stream again: so its process has not died.
+func (d *Driver) isBack(now time.Time, j *internalv1.Job, st *internalv1.Subtask) bool {
+	for node, r := range d.reports {
+		if d.fresh(now, node) && slices.ContainsFunc(r.byJob[j.JobId], func(s *internalv1.OperatorStream) bool {
+			return s.InstanceId == st.InstanceId && s.SessionId != st.SessionId && s.ProcessId == st.ProcessId
+		}) {
+			return !d.exited(st.ProcessId)
+		}
+	}
+	return false
+}
+
+// findBack proposes to take back the loss of subtasks whose stream is there
+// after all: their host was out of touch, and their process went on.
+func (d *Driver) findBack(now time.Time, j *internalv1.Job) []*internalv1.Command {
+	var out []*internalv1.Command
+	coordinator.ForSubtasks(j, func(_ *internalv1.Vertex, st *internalv1.Subtask) {
+		if st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_WAITING || st.GivenUp || st.SessionId == "" || d.exited(st.ProcessId) || !d.reported(now, st) {
+			return
+		}
+		out = append(out, &internalv1.Command{Command: &internalv1.Command_ResumeSubtask{ResumeSubtask: &internalv1.ResumeSubtask{
+			SubtaskId: st.Id, Attempt: st.Attempt, ExpectedToken: st.FencingToken,
+			InstanceId: st.InstanceId, NodeId: st.NodeId, SessionId: st.SessionId,
+		}}})
+	})
+	return out
+}
+
+// reported tells whether a fresh report of its host names a subtask's stream.
+func (d *Driver) reported(now time.Time, st *internalv1.Subtask) bool {
+	return d.streamOf(now, st) != nil
+}
+
+// lost tells why a running subtask counts as lost now, or nothing.
+func (d *Driver) lost(now time.Time, ref coordinator.SubtaskRef) string {
+	st := ref.Subtask
+	r, fresh := d.reports[st.NodeId], d.fresh(now, st.NodeId)
+	// Which record it had in hand is certain when its host has seen its stream end.
+	if seen := fresh && r.bySession[st.SessionId] != nil; d.exited(st.ProcessId) && (!seen || !coordinator.ReportsRecords(st)) {
+		return "the operator process exited"
+	}
+	if fresh && r.bySession[st.SessionId] != nil {
+		delete(d.missing, st.SessionId)
+		return ""
+	}
+	if !fresh {
+		if d.silent(now, st.NodeId) {
+			return fmt.Sprintf("nothing was heard from its host %s for the session timeout of %s", st.NodeId, d.cfg.SessionTimeout)
+		}
+		return ""
+	}
+	first, seen := d.missing[st.SessionId]
+	if !seen {
+		d.missing[st.SessionId] = now
+		return ""
+	}
+	if now.Sub(first) >= d.graceOf(now, ref) {
+		return fmt.Sprintf("its stream ended and did not come back in %s", d.cfg.ReconnectGrace)
+	}
+	return ""
+}
+
+// fresh tells whether a host has reported of late.
+func (d *Driver) fresh(now time.Time, node string) bool {
+	r, known := d.reports[node]
+	return known && now.Sub(r.at) <= d.cfg.NodeSilence
+}
+
+// inHand is the record that the attempt of a subtask took last, nil if it does not say so.
+func (d *Driver) inHand(st *internalv1.Subtask) *internalv1.RecordInHand {
+	if x := d.reports[st.NodeId].inHand[st.SessionId]; x.GetFencingToken() == st.FencingToken {
+		return x
+	}
+	return nil
+}
+
+func (d *Driver) exited(process string) bool {
+	if !d.some.exited {
+		return false
+	}
+	for _, r := range d.reports {
+		if process != "" && slices.Contains(r.exited, process) {
+			return true
+		}
+	}
+	return false
+}
