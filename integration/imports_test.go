@@ -2,6 +2,7 @@ package integration
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"go/ast"
@@ -50,8 +51,13 @@ const engineDir = "internal/engine"
 // connectorInterfaces are the contracts of sources and sinks.
 var connectorInterfaces = []string{"clients/go/source", "clients/go/sink"}
 
-// runnerPackage is the one part of the clients that a node has: stateserver/daemon hands it to the server, which knows only its service.
-const runnerPackage = "clients/go/runner"
+// The runner makes the Kafka sources and sinks of programs in the simple mode, so it alone of the node also imports that connector.
+const runnerDir, kafkaConnector = "stateserver/runner", "clients/go/kafka"
+
+// engineOrder lists the packages of the engine. Each may import only those before it.
+var engineOrder = []string{
+	"clock", "statecodec", "edgecodec", "aggregate", "workingcopy", "slot", "chain", "state", "window", "through", "job", "rounds", "faketest",
+}
 
 // serverRooms tells for each room of the server which others its packages may import outside of tests; see
 // stateserver/DESIGN.md. Only daemon/, which is a node as a library, imports the whole.
@@ -77,9 +83,10 @@ var serverRooms = map[string][]string{
 	"exchange":  {"failure", "link", "watermark"},
 	"stream":    {"failure", "link", "hosting", "output", "exchange", "watermark", "backend", "spool", "storage"},
 	"tracing":   {},
+	"runner":    {},
 	"intake":    {"failure", "link"},
 	"rest":      {"access", "failure", "intake", "jobview"},
-	"daemon":    {"", "rest", "console", "output", "storage", "backend"},
+	"daemon":    {"", "runner", "rest", "console", "output", "storage", "backend"},
 }
 
 // serverDirs have what is shipped: it is built with CGO_ENABLED=0, and has nothing that only cgo can do.
@@ -151,8 +158,12 @@ func TestImports_RulesBite(t *testing.T) {
 		{"upwards", "coordinator/machine.go", use("raftstore/keyed"), true},
 		{"upwards in a test", "coordinator/machine_test.go", use("raftstore"), false},
 		{"server uses its client", "stateserver/edge.go", use("clients/go"), true},
-		{"a node has the runner", "stateserver/daemon/x.go", use("clients/go/runner"), false},
-		{"server uses the runner", "stateserver/x.go", use("clients/go/runner"), true},
+		{"a node has the runner", "stateserver/daemon/x.go", use("stateserver/runner"), false},
+		{"the runner uses a connector", "stateserver/runner/x.go", use("clients/go/kafka"), false},
+		{"the runner uses the API", "stateserver/runner/x.go", use("clients/go"), true},
+		{"a room of the engine below", "internal/engine/window/x.go", use("internal/engine/chain"), false},
+		{"a room of the engine above", "internal/engine/chain/x.go", use("internal/engine/window"), true},
+		{"a room of the engine without a place", "internal/engine/utils/x.go", use("internal/engine/chain"), true},
 		{"a node uses other parts of the client", "stateserver/daemon/x.go", use("clients/go"), true},
 		{"client uses the server", "clients/go/client.go", use("stateserver"), true},
 		{"helper with a domain", "internal/ring/ring.go", use("coordinator"), true},
@@ -214,6 +225,13 @@ func TestImports_ServerBuildsWithoutCgo(t *testing.T) {
 	}
 }
 
+// TestImports_NodeHasNoGoAPI covers indirect imports, which the rules for single files do not see.
+func TestImports_NodeHasNoGoAPI(t *testing.T) {
+	if slices.Contains(linked(t, "./stateserver/daemon"), modulePath+"/clients/go") {
+		t.Error("the node links the API of the Go client; it should use internal/engine")
+	}
+}
+
 // TestImports_CommandLineHasNoBenchmarks: who installs holdfast does not download what only a measurement needs.
 func TestImports_CommandLineHasNoBenchmarks(t *testing.T) {
 	foreign := func(dep string) bool {
@@ -261,12 +279,12 @@ func violations(f sourceFile) []string {
 			other, _, _ := strings.Cut(rest, "/")
 			inside := other == top || slices.Contains(allowed, other) || other == "internal" && top != "proto" ||
 				under(f.name, engineDir) && (other == "proto" || slices.Contains(connectorInterfaces, rest)) ||
-				rest == runnerPackage && under(f.name, "stateserver/daemon")
+				under(f.name, runnerDir) && (rest == kafkaConnector || slices.Contains(connectorInterfaces, rest))
 			if !inside {
 				bad("imports %s; %s may import %s", imp, top, strings.Join(append([]string{top}, allowed...), ", "))
 			}
 		}
-		if why := roomViolation(f, imp); why != "" {
+		if why := cmp.Or(roomViolation(f, imp), engineViolation(f, imp)); why != "" {
 			bad("%s", why)
 		}
 		for _, c := range confined {
@@ -313,6 +331,16 @@ func roomViolation(f sourceFile, imp string) string {
 		return fmt.Sprintf("imports %s; stateserver/%s may import of the server %q", imp, from, allowed)
 	}
 	return ""
+}
+
+// engineViolation says what is wrong with an import between packages of the engine, "" if nothing is.
+func engineViolation(f sourceFile, imp string) string {
+	from, inside := strings.CutPrefix(path.Dir(f.name), engineDir+"/")
+	to, ours := strings.CutPrefix(imp, modulePath+"/"+engineDir+"/")
+	if !inside || !ours || f.isTest() || slices.Index(engineOrder, to) < slices.Index(engineOrder, from) {
+		return ""
+	}
+	return fmt.Sprintf("imports %s, which does not come before %s in engineOrder", imp, from)
 }
 
 // moduleFiles parses every Go file of the module, sorted by name.

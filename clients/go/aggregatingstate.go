@@ -3,7 +3,9 @@ package holdfast
 import (
 	"fmt"
 
-	"github.com/holdfast-io/holdfast/internal/statevalue"
+	"github.com/holdfast-io/holdfast/internal/engine/aggregate"
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/state"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -41,47 +43,40 @@ type AggregatingStateDescriptor[IN, ACC, OUT any] struct {
 // AggregatingState is what was added for the key of the record in hand. It may be used
 // only while a record is processed, by the function that got it.
 type AggregatingState[IN, ACC, OUT any] struct {
-	value accumulator[ACC]
+	value *state.Accumulator[ACC]
 	fn    AggregateFunction[IN, ACC, OUT]
 }
 
 // GetAggregatingState declares a state and returns access to it. It is called in Open,
 // and in each Open with the same descriptors.
 func GetAggregatingState[IN, ACC, OUT any](ctx RuntimeContext, d AggregatingStateDescriptor[IN, ACC, OUT]) (*AggregatingState[IN, ACC, OUT], error) {
-	s := &AggregatingState[IN, ACC, OUT]{fn: d.Aggregate}
-	if isNilValue(d.Aggregate) {
+	if chain.IsNilValue(d.Aggregate) {
 		return nil, fmt.Errorf("state %q: %w", d.Name, errNoFunction)
 	}
-	var op statevalue.Op
-	if b, ok := d.Aggregate.(nodeOp); ok {
-		op = b.nodeOp()
-	}
-	err := s.value.declare(ctx.operator(), stateDeclaration{
-		name: d.Name, kind: holdfastv1.StateKind_STATE_KIND_AGGREGATING, version: d.TypeVersion, ttl: d.TTL, op: op,
-	}, d.Migrations)
-	return s, err
+	value, err := state.NewAccumulator(ctx.operator(), d.spec(), holdfastv1.StateKind_STATE_KIND_AGGREGATING, aggregate.NodeOp(d.Aggregate))
+	return &AggregatingState[IN, ACC, OUT]{value, d.Aggregate}, err
 }
 
 // Add adds a value.
 func (s *AggregatingState[IN, ACC, OUT]) Add(v IN) error {
-	if s.value.nodeOp != 0 {
-		return s.value.apply(s.fn.Add(v, s.fn.CreateAccumulator()))
+	if s.value.OnNode() {
+		return s.value.Apply(s.fn.Add(v, s.fn.CreateAccumulator()))
 	}
-	acc, found, err := s.value.get()
+	acc, found, err := s.value.Get()
 	if err != nil {
 		return err
 	}
 	if !found {
-		if acc, err = s.value.own(s.fn.CreateAccumulator()); err != nil {
+		if acc, err = s.value.Own(s.fn.CreateAccumulator()); err != nil {
 			return err
 		}
 	}
-	return s.value.put(s.fn.Add(v, acc))
+	return s.value.Put(s.fn.Add(v, acc))
 }
 
 // Get is the result for all that was added; found is false where nothing was.
 func (s *AggregatingState[IN, ACC, OUT]) Get() (result OUT, found bool, err error) {
-	acc, found, err := s.value.get()
+	acc, found, err := s.value.Get()
 	if err != nil || !found {
 		return result, false, err
 	}
@@ -89,4 +84,8 @@ func (s *AggregatingState[IN, ACC, OUT]) Get() (result OUT, found bool, err erro
 }
 
 // Clear forgets what was added.
-func (s *AggregatingState[IN, ACC, OUT]) Clear() error { return s.value.clear() }
+func (s *AggregatingState[IN, ACC, OUT]) Clear() error { return s.value.Clear() }
+
+func (d AggregatingStateDescriptor[IN, ACC, OUT]) spec() state.Spec[ACC] {
+	return state.Spec[ACC]{Name: d.Name, Version: d.TypeVersion, Migrations: d.Migrations, TTL: d.TTL.config}
+}

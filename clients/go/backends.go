@@ -1,10 +1,28 @@
 package holdfast
 
 import (
+	"errors"
 	"maps"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
+
+// StateBackend says where working state lives.
+type StateBackend interface {
+	stateBackend() *holdfastv1.StateBackend
+}
+
+// MemoryStateBackend keeps state in the replicated memory of the nodes. It is
+// the default.
+type MemoryStateBackend struct {
+	// MaxSize is the most bytes of keys and values that one named state of a
+	// subtask may have; 0 means state.memory.max-size, 5 MiB by default.
+	MaxSize uint64
+}
+
+func (b MemoryStateBackend) stateBackend() *holdfastv1.StateBackend {
+	return &holdfastv1.StateBackend{Name: "memory", MemoryMaxSize: b.MaxSize}
+}
 
 // FilesystemStateBackend keeps state on the heap of the node that hosts a subtask
 // (Flink's HashMapStateBackend). Without checkpoints it is lost with that node.
@@ -34,15 +52,11 @@ func (b NamedStateBackend) stateBackend() *holdfastv1.StateBackend {
 	return &holdfastv1.StateBackend{Name: b.Name, Options: maps.Clone(b.Options)}
 }
 
-// byName is the backend that a configuration names.
-func byName(name string) StateBackend {
-	switch name {
-	case "memory":
-		return MemoryStateBackend{}
-	case "filesystem":
-		return FilesystemStateBackend{}
-	case "rocksdb":
-		return RocksDBStateBackend{}
+// SetStateBackend says where working state lives.
+func (e *StreamExecutionEnvironment) SetStateBackend(b StateBackend) {
+	if b == nil {
+		e.job.Problem(errors.New("SetStateBackend needs a backend"))
+		return
 	}
-	return NamedStateBackend{Name: name}
+	e.job.Backend = b.stateBackend
 }

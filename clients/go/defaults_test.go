@@ -30,7 +30,7 @@ func configured(t *testing.T, text string) *StreamExecutionEnvironment {
 func specIs(t *testing.T, env *StreamExecutionEnvironment, want string) {
 	t.Helper()
 	numbers(env, "s")
-	got, err := env.spec("job")
+	got, err := env.job.Spec("job")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,8 +55,8 @@ func TestDefaults_FileCountsWhereTheProgramIsSilent(t *testing.T) {
 	env := configured(t, jobFile)
 	specIs(t, env, `checkpoint { interval_ms: 10000 mode: CHECKPOINT_MODE_AT_LEAST_ONCE timeout_ms: 60000 num_retained: 3 }
 		state_backend { name: "memory" memory_max_size: 67108864 } restart_strategy { fixed_delay { attempts: 4 delay_ms: 5000 } }`)
-	if env.flushDelay != 2*time.Second || env.copyBytes != 8<<20 {
-		t.Errorf("flush delay %s, working copy %d", env.flushDelay, env.copyBytes)
+	if env.job.FlushDelay != 2*time.Second || env.job.CopyBytes != 8<<20 {
+		t.Errorf("flush delay %s, working copy %d", env.job.FlushDelay, env.job.CopyBytes)
 	}
 }
 
@@ -71,8 +71,8 @@ func TestDefaults_ProgramWins(t *testing.T) {
 	env.SetWorkingCopySize(1 << 20)
 	specIs(t, env, `checkpoint { interval_ms: 1000 mode: CHECKPOINT_MODE_EXACTLY_ONCE timeout_ms: 2000 num_retained: 7 }
 		state_backend { name: "memory" memory_max_size: 99 } restart_strategy { none {} }`)
-	if env.flushDelay != 3*time.Second || env.copyBytes != 1<<20 {
-		t.Errorf("flush delay %s, working copy %d", env.flushDelay, env.copyBytes)
+	if env.job.FlushDelay != 3*time.Second || env.job.CopyBytes != 1<<20 {
+		t.Errorf("flush delay %s, working copy %d", env.job.FlushDelay, env.job.CopyBytes)
 	}
 }
 
@@ -148,7 +148,7 @@ func TestSetFlushMaxDelay_Bound(t *testing.T) {
 	env := configured(t, "# nothing\n")
 	env.SetFlushMaxDelay(0)
 	numbers(env, "s")
-	if _, err := env.spec("job"); err == nil || !strings.Contains(err.Error(), "the flush delay must be at least 1 ms, and is 0s") {
+	if _, err := env.job.Spec("job"); err == nil || !strings.Contains(err.Error(), "the flush delay must be at least 1 ms, and is 0s") {
 		t.Errorf("%v", err)
 	}
 }
@@ -201,7 +201,7 @@ func TestSetCheckpointing_WhatIsWrong(t *testing.T) {
 	env.SetExternalizedCheckpointRetention(7)
 	env.SetDataInlineThreshold(0)
 	numbers(env, "s")
-	_, err := env.spec("job")
+	_, err := env.job.Spec("job")
 	for _, want := range []string{
 		"SetCheckpointStorage needs a directory, as file:///path, s3://bucket/path or hdfs://host:port/path, or JobManagerCheckpointStorage",
 		"the retention of checkpoints is NoExternalizedCheckpoints, DeleteOnCancellation or RetainOnCancellation, not 7",
@@ -223,12 +223,12 @@ func TestDefaults_Restore(t *testing.T) {
 		if err := prototext.Unmarshal([]byte(want), wanted); err != nil {
 			t.Fatal(err)
 		}
-		if !proto.Equal(env.restore, wanted) {
-			t.Errorf("got %v, want %v", env.restore, wanted)
+		if !proto.Equal(env.job.Restore, wanted) {
+			t.Errorf("got %v, want %v", env.job.Restore, wanted)
 		}
 	}
-	if env := configured(t, "# nothing\n"); env.restore != nil {
-		t.Errorf("a job begins from %v", env.restore)
+	if env := configured(t, "# nothing\n"); env.job.Restore != nil {
+		t.Errorf("a job begins from %v", env.job.Restore)
 	}
 	restoreIs(configured(t, file), `path: "file:///old" claim_mode: CLAIM_MODE_CLAIM`)
 	t.Setenv("HOLDFAST_EXECUTION_STATE_RECOVERY_PATH", "file:///new")

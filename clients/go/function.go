@@ -5,6 +5,7 @@ import (
 	"log/slog"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
 )
 
 // Record is one record of a source, as a deserializer sees it.
@@ -77,5 +78,21 @@ type RuntimeContext interface {
 	// TimerService is for functions that need the time, or timers. Where one asks for it event time goes through the job.
 	TimerService() *TimerService
 
-	operator() *operatorContext
+	operator() *chain.Operator
+}
+
+// runtimeContext is the RuntimeContext of an operator of the engine.
+type runtimeContext struct{ *chain.Operator }
+
+func (c runtimeContext) TimerService() *TimerService {
+	return &TimerService{c.Operator.Timers()}
+}
+func (c runtimeContext) operator() *chain.Operator { return c.Operator }
+
+// openRichFunction opens fn if it is a RichFunction.
+func openRichFunction(op *chain.Operator, fn any) error {
+	if rich, ok := fn.(RichFunction); ok {
+		return rich.Open(runtimeContext{op})
+	}
+	return nil
 }

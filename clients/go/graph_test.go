@@ -58,7 +58,7 @@ func TestExecute_TellsWhatIsWrongBeforeAnythingRuns(t *testing.T) {
 		build func(env *StreamExecutionEnvironment)
 	}{
 		{"no source", "no source", func(*StreamExecutionEnvironment) {}},
-		{"job name", "job name", func(env *StreamExecutionEnvironment) { numbers(env, "s"); env.jobName = ".x" }},
+		{"job name", "job name", func(env *StreamExecutionEnvironment) { numbers(env, "s"); env.job.JobName = ".x" }},
 		{"uid twice", `uid "s"`, func(env *StreamExecutionEnvironment) { numbers(env, "s"); numbers(env, "s") }},
 		{"no uid", "needs a uid", func(env *StreamExecutionEnvironment) { numbers(env, "") }},
 		{"nil function", `"m" needs a function`, func(env *StreamExecutionEnvironment) {
@@ -70,7 +70,7 @@ func TestExecute_TellsWhatIsWrongBeforeAnythingRuns(t *testing.T) {
 		{"nil key", "KeyBy needs", func(env *StreamExecutionEnvironment) { KeyBy[int64](numbers(env, "s"), nil) }},
 		{"nil source", "needs a source", func(env *StreamExecutionEnvironment) {
 			FromSource[string](env, "s", (*datagen.Source)(nil), SimpleStringSchema)
-			env.nodes[0].source = datagen.NewSource(datagen.Options{})
+			env.job.Nodes[0].Source = datagen.NewSource(datagen.Options{})
 		}},
 		{"state twice", "two states", func(env *StreamExecutionEnvironment) {
 			Map(KeyBy(numbers(env, "s"), constant), "m", &stateful{names: []string{"a", "a"}})
@@ -102,7 +102,7 @@ func TestExecute_TellsWhatIsWrongBeforeAnythingRuns(t *testing.T) {
 			numbers(env, "s")
 			env.SetRestartStrategy(ExponentialDelayRestart(ExponentialDelay{MaxBackoff: -time.Second, BackoffMultiplier: 1}))
 		}},
-		{"name with a slash", `the job cannot run: the job name "a/b" must be 1 to 128 of the characters A-Z a-z 0-9 . _ - and space, the first one neither dot nor space`, func(env *StreamExecutionEnvironment) { numbers(env, "s"); env.jobName = "a/b" }},
+		{"name with a slash", `the job cannot run: the job name "a/b" must be 1 to 128 of the characters A-Z a-z 0-9 . _ - and space, the first one neither dot nor space`, func(env *StreamExecutionEnvironment) { numbers(env, "s"); env.job.JobName = "a/b" }},
 		{"concurrent checkpoints", "must be 1, and is 2: a subtask seals its working copy for one checkpoint at a time", func(env *StreamExecutionEnvironment) {
 			numbers(env, "s")
 			env.SetMaxConcurrentCheckpoints(2)
@@ -147,13 +147,13 @@ func TestEnvironment_ReadsItsVariables(t *testing.T) {
 	t.Setenv("HOLDFAST_JOB_NAME", "other")
 	t.Setenv("HOLDFAST_TASK_SLOTS", "2")
 	env := GetExecutionEnvironment()
-	if strings.Join(env.addresses, "|") != "a:1|b:2" || env.submissionID != "s" || env.processID != "p" ||
-		env.Parallelism() != 3 || env.jobName != "other" || env.slots != 2 {
-		t.Fatalf("environment is %+v", env)
+	if strings.Join(env.job.Addresses, "|") != "a:1|b:2" || env.job.SubmissionID != "s" || env.job.ProcessID != "p" ||
+		env.Parallelism() != 3 || env.job.JobName != "other" || env.job.Slots != 2 {
+		t.Fatalf("environment is %+v", env.job)
 	}
 	env = GetExecutionEnvironment(WithAddresses("c:3"), WithProcessID("q"), WithSubmissionID("z"), WithTaskSlots(5))
-	if env.addresses[0] != "c:3" || env.processID != "q" || env.submissionID != "z" || env.slots != 5 {
-		t.Fatalf("environment is %+v", env)
+	if env.job.Addresses[0] != "c:3" || env.job.ProcessID != "q" || env.job.SubmissionID != "z" || env.job.Slots != 5 {
+		t.Fatalf("environment is %+v", env.job)
 	}
 }
 
@@ -168,7 +168,7 @@ func TestSpec_DescribesTheGraph(t *testing.T) {
 	env.SetRestartStrategy(FixedDelayRestart(3, time.Second))
 	keyed := KeyByCoPartitioned(numbers(env, "s"), constant)
 	Map(keyed, "m", &stateful{names: []string{"count", "other"}}).Print()
-	spec, err := env.spec("job")
+	spec, err := env.job.Spec("job")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -205,7 +205,7 @@ func TestSpec_IsTheSameInEveryProcess(t *testing.T) {
 		s.Print()
 		s.Print()
 		Map(KeyBy(s, constant), "m", &stateful{names: []string{"a"}}).Print()
-		spec, err := env.spec("job")
+		spec, err := env.job.Spec("job")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -249,7 +249,7 @@ func TestSpec_AutoParallelism(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			env := set(t)
 			Map(numbers(env, "s"), "m", MapFunc[string, string](func(s string) (string, error) { return s, nil })).SetParallelism(2).Print()
-			spec, err := env.spec("job")
+			spec, err := env.job.Spec("job")
 			if err != nil {
 				t.Fatal(err)
 			}

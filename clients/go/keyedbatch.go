@@ -1,8 +1,6 @@
 package holdfast
 
-import (
-	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
-)
+import "github.com/holdfast-io/holdfast/internal/engine/chain"
 
 // KeyedBatchFunction is a function on a keyed stream that takes many values at a time: there
 // is no call for each, and no cut of a checkpoint between them.
@@ -20,37 +18,24 @@ func (f KeyedBatchFunc[IN, OUT]) ProcessBatch(batch *KeyedBatch[IN], out Collect
 
 // KeyedBatch is some values of a keyed stream, in their order, at least one. It is valid
 // until ProcessBatch returns.
-type KeyedBatch[T any] struct {
-	task    *task
-	op      *operatorContext
-	values  []T
-	entries []workingcopy.Entry
-	records []int // of the task; nil for those of the one in hand
-	warmed  uint32
-}
+type KeyedBatch[T any] struct{ batch *chain.Batch[T] }
 
 // Values are the values. They must not be changed.
-func (b *KeyedBatch[T]) Values() []T { return b.values }
+func (b *KeyedBatch[T]) Values() []T { return b.batch.Values() }
 
 // Use makes the key of value i the current one: states are those of that key until the next
 // call.
-func (b *KeyedBatch[T]) Use(i int) {
-	width := len(b.op.tables)
-	b.warmed += warmAhead(b.entries, i, width)
-	b.op.current = b.entries[i*width : (i+1)*width]
-	if b.records != nil {
-		b.task.record = b.records[i]
-	}
-}
+func (b *KeyedBatch[T]) Use(i int) { b.batch.Use(i) }
 
 // ProcessBatch applies fn to the values of a keyed stream, as many at a time as were read at
 // once. Behind another operator with a key it is one at a time. See Map.
 func ProcessBatch[K Key, IN, OUT any](s *KeyedStream[K, IN], uid string, fn KeyedBatchFunction[IN, OUT]) *DataStream[OUT] {
-	return operate(s, uid, "KeyedBatchProcess", fn, func(fn KeyedBatchFunction[IN, OUT], out emitter[OUT], here place) handler[IN] {
-		c := &collector[OUT]{emit: out, here: here}
-		return handler[IN]{batch: func(b *KeyedBatch[IN]) error {
-			c.begin()
-			return c.end(fn.ProcessBatch(b, c))
+	return &DataStream[OUT]{chain.Operate(s.keyed, uid, "KeyedBatchProcess", fn, func(fn KeyedBatchFunction[IN, OUT], out chain.Emitter[OUT], here chain.Place) chain.Handler[IN] {
+		c, current := &chain.Collector[OUT]{Emit: out, Here: here}, new(KeyedBatch[IN])
+		return chain.Handler[IN]{Batch: func(b *chain.Batch[IN]) error {
+			current.batch = b
+			c.Begin()
+			return c.End(fn.ProcessBatch(current, c))
 		}}
-	})
+	})}
 }

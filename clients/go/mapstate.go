@@ -1,13 +1,9 @@
 package holdfast
 
 import (
-	"fmt"
 	"iter"
 
-	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
-	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
-	"github.com/holdfast-io/holdfast/internal/statevalue"
-	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/internal/engine/state"
 )
 
 // MapStateDescriptor declares a state with a map for each key of the stream. V is as in
@@ -27,99 +23,26 @@ type MapStateDescriptor[K Key, V any] struct {
 // MapState is the map of the key of the record in hand. It may be used only while a
 // record is processed, by the function that got it. A program that only puts and
 // removes never reads: the changes go to the node without the map being fetched.
-type MapState[K Key, V any] struct {
-	op        *operatorContext
-	index     int
-	encodeKey func(dst []byte, key K) []byte
-	keys      statecodec.Codec[K]
-	values    statecodec.Codec[V]
-	ttl       bool
-	scratch   []byte
-	value     []byte
-}
+type MapState[K Key, V any] struct{ state *state.Map[K, V] }
 
 // GetMapState declares a state and returns access to it. It is called in Open, and in
 // each Open with the same descriptors.
 func GetMapState[K Key, V any](ctx RuntimeContext, d MapStateDescriptor[K, V]) (*MapState[K, V], error) {
-	op := ctx.operator()
-	keys, err := statecodec.New[K]()
+	s, err := state.NewMap[K](ctx.operator(), d.spec())
 	if err != nil {
-		return nil, fmt.Errorf("state %q: keys: %w", d.Name, err)
+		return nil, err
 	}
-	values, err := codecOf(op, d.Name, d.TypeVersion, d.Migrations)
-	if err != nil {
-		return nil, fmt.Errorf("state %q: %w", d.Name, err)
-	}
-	s := &MapState[K, V]{op: op, encodeKey: statecodec.KeyEncoder[K](), keys: keys, values: values, ttl: d.TTL.set}
-	s.index, err = op.declare(stateDeclaration{
-		name: d.Name, kind: holdfastv1.StateKind_STATE_KIND_MAP, typ: values.Name, keyType: keys.Name,
-		version: d.TypeVersion, migrates: values.Migrates, ttl: d.TTL, op: statevalue.OpMapPut,
-	})
-	if err != nil {
-		return nil, fmt.Errorf("state %q: %w", d.Name, err)
-	}
-	return s, nil
+	return &MapState[K, V]{s}, nil
 }
 
 // Get is the value of a key of the map; found is false where it has none.
-func (s *MapState[K, V]) Get(key K) (value V, found bool, err error) {
-	b, found, err := s.look(key)
-	if err != nil || !found {
-		return value, false, err
-	}
-	value, err = s.values.Decode(b)
-	return value, true, s.wrap("get", err)
-}
+func (s *MapState[K, V]) Get(key K) (value V, found bool, err error) { return s.state.Get(key) }
 
 // Contains tells whether the map has a key.
-func (s *MapState[K, V]) Contains(key K) (bool, error) {
-	_, found, err := s.look(key)
-	return found, err
-}
-
-// look finds a value without fetching the map where that is not needed.
-func (s *MapState[K, V]) look(key K) (value []byte, found bool, err error) {
-	e, err := s.op.entry(s.index)
-	if err != nil {
-		return nil, false, err
-	}
-	s.scratch = s.encodeKey(s.scratch[:0], key)
-	k := string(s.scratch)
-	if !e.MapKnows(k) {
-		if e, err = s.op.known(s.index); err == nil {
-			err = s.op.cell(e, k)
-		}
-		if err != nil {
-			return nil, false, err
-		}
-	}
-	value, found = e.MapGet(k)
-	return value, found, nil
-}
+func (s *MapState[K, V]) Contains(key K) (bool, error) { return s.state.Contains(key) }
 
 // Put sets the value of a key of the map.
-func (s *MapState[K, V]) Put(key K, value V) error {
-	e, err := s.op.growing(s.index)
-	if err != nil {
-		return err
-	}
-	s.scratch = s.encodeKey(s.scratch[:0], key)
-	k := string(s.scratch)
-	if s.value, err = s.values.Encode(s.value[:0], value); err == nil && s.op.rt.Divides() {
-		err = s.op.rt.CheckValueBytes(e.CellBytes(k, s.value))
-	} else if err == nil && s.op.rt.CheckValueBytes(e.MapBytesWith(k, s.value)) != nil {
-		// It may be less: what is over counts, and of a map that is not known what was there before.
-		if e, err = s.op.known(s.index); err == nil {
-			e.DropExpired()
-			err = s.op.rt.CheckValueBytes(e.MapBytesWith(k, s.value))
-		}
-	}
-	if err != nil {
-		return s.wrap("put", err)
-	}
-	e.MapPut(k, s.value)
-	return nil
-}
+func (s *MapState[K, V]) Put(key K, value V) error { return s.state.Put(key, value) }
 
 // PutAll sets the values of keys: maps.All of a map, or any sequence.
 func (s *MapState[K, V]) PutAll(entries iter.Seq2[K, V]) error {
@@ -132,67 +55,18 @@ func (s *MapState[K, V]) PutAll(entries iter.Seq2[K, V]) error {
 }
 
 // Remove removes a key of the map.
-func (s *MapState[K, V]) Remove(key K) error {
-	e, err := s.op.entry(s.index)
-	if err != nil {
-		return err
-	}
-	s.scratch = s.encodeKey(s.scratch[:0], key)
-	e.MapRemove(string(s.scratch))
-	return nil
-}
+func (s *MapState[K, V]) Remove(key K) error { return s.state.Remove(key) }
 
 // Clear removes the map of the current key.
-func (s *MapState[K, V]) Clear() error {
-	e, err := s.op.entry(s.index)
-	if err != nil {
-		return err
-	}
-	e.MapClear()
-	return nil
-}
+func (s *MapState[K, V]) Clear() error { return s.state.Clear() }
 
 // IsEmpty tells whether the map has no entry.
-func (s *MapState[K, V]) IsEmpty() (bool, error) {
-	e, err := s.op.known(s.index)
-	if err != nil || !e.Divided() {
-		return err == nil && len(e.MapKeys()) == 0, err
-	}
-	for _, err := range s.op.dividedEntries(e, s.ttl) {
-		return false, s.wrap("is empty", err)
-	}
-	return true, nil
-}
-
-// mapEntry is an entry for iterations: the map may be changed meanwhile.
-type mapEntry[K Key, V any] struct {
-	key   K
-	value V
-}
+func (s *MapState[K, V]) IsEmpty() (bool, error) { return s.state.IsEmpty() }
 
 // Entries are the keys and values of the map as they are now, in the order of the
 // encoded keys. A large map is read in pages, as the iteration comes to them: it must end
 // with the record in hand.
-func (s *MapState[K, V]) Entries() (iter.Seq2[K, V], error) {
-	e, err := s.op.known(s.index)
-	if err != nil {
-		return nil, err
-	}
-	if e.Divided() {
-		return s.dividedEntries(e), nil
-	}
-	all, err := s.entries(e)
-	if err != nil {
-		return nil, s.wrap("entries", err)
-	}
-	return func(yield func(K, V) bool) {
-		for _, en := range all {
-			if !yield(en.key, en.value) {
-				return
-			}
-		}
-	}, nil
-}
+func (s *MapState[K, V]) Entries() (iter.Seq2[K, V], error) { return s.state.Entries() }
 
 // Keys are the keys of the map as they are now.
 func (s *MapState[K, V]) Keys() (iter.Seq[K], error) {
@@ -216,26 +90,19 @@ func (s *MapState[K, V]) Values() (iter.Seq[V], error) {
 	}, nil
 }
 
-func (s *MapState[K, V]) entries(e workingcopy.Entry) ([]mapEntry[K, V], error) {
-	var all []mapEntry[K, V]
-	for _, k := range e.MapKeys() {
-		b, found := e.MapGet(k)
-		if !found {
-			continue // it was over a moment ago
-		}
-		key, err := s.keys.Decode([]byte(k))
-		if err != nil {
-			return nil, fmt.Errorf("a key: %w", err)
-		}
-		value, err := s.values.Decode(b)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, mapEntry[K, V]{key, value})
-	}
-	return all, nil
+func (d MapStateDescriptor[K, V]) spec() state.Spec[V] {
+	return state.Spec[V]{Name: d.Name, Version: d.TypeVersion, Migrations: d.Migrations, TTL: d.TTL.config}
 }
 
-func (s *MapState[K, V]) wrap(what string, err error) error {
-	return s.op.stateError(s.index, what, err)
+// Prefetch tells which entry of its map a function is going to look at for a value of the stream. The entries of many
+// records are fetched at once then, instead of one by one as they are needed: that counts where maps are large. It changes no
+// result. It is called in Open, and entry must have no side effects.
+func Prefetch[IN any, K Key, V any](s *MapState[K, V], entry func(v IN) K) {
+	s.state.Prefetch(func(v any) (key K, ok bool) {
+		in, ok := v.(IN)
+		if ok {
+			key = entry(in)
+		}
+		return key, ok
+	})
 }

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,7 +15,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/await"
-	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // environmentOf is what a program gets that says nothing, beside this file of the current
@@ -76,8 +74,8 @@ func TestNodes_WhichAreTried(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Setenv("HOLDFAST_ADDRESS", c.variable)
 			e, out := environmentOf(t, c.file, c.options...)
-			if !slices.Equal(e.addresses, c.want) {
-				t.Errorf("addresses %q, want %q", e.addresses, c.want)
+			if !slices.Equal(e.job.Addresses, c.want) {
+				t.Errorf("addresses %q, want %q", e.job.Addresses, c.want)
 			}
 			if got := out.String(); !strings.Contains(got, c.says) || c.says == "" && got != "" {
 				t.Errorf("the log says %q, want %q", got, c.says)
@@ -115,44 +113,5 @@ func TestNodes_SaysWhatIsTried(t *testing.T) {
 	cancel()
 	if err := <-ended; !errors.Is(err, context.Canceled) {
 		t.Errorf("Execute returned %v", err)
-	}
-}
-
-const proxyChild = "HOLDFAST_PROXY_TEST_CHILD"
-
-// The connection to a node does not go through the proxy of the environment, which is read once
-// in a process: so the test is one of its own.
-func TestNodes_NoProxy(t *testing.T) {
-	if os.Getenv(proxyChild) != "" {
-		net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("nobody is asked") }}
-		env, _ := environmentOf(t, "")
-		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-		defer cancel()
-		if _, err := env.submitTo(ctx, "n1.example.test:7070", &holdfastv1.SubmitRequest{}); err == nil {
-			t.Error("a node answered")
-		}
-		return
-	}
-	proxy, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer proxy.Close()
-	called := make(chan struct{}, 1)
-	go func() {
-		if conn, err := proxy.Accept(); err == nil {
-			called <- struct{}{}
-			_ = conn.Close()
-		}
-	}()
-	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestNodes_NoProxy$")
-	child.Env = append(os.Environ(), proxyChild+"=1", "HTTPS_PROXY=http://"+proxy.Addr().String(), "NO_PROXY=")
-	if out, err := child.CombinedOutput(); err != nil {
-		t.Errorf("%v\n%s", err, out)
-	}
-	select {
-	case <-called:
-		t.Error("the proxy was asked for the way to a node")
-	default:
 	}
 }

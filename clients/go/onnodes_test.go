@@ -18,7 +18,7 @@ func wordsOnNodes() (*StreamExecutionEnvironment, *DataStream[string]) {
 func TestOnNodes_RecordsAreTakenInAChainThatFollowsTheSource(t *testing.T) {
 	env, words := wordsOnNodes()
 	AssignTimestampsAndWatermarks(words.SetParallelism(3), ForMonotonousTimestamps[string]()).PrintTo(io.Discard)
-	spec, err := env.spec("job")
+	spec, err := env.job.Spec("job")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,16 +50,8 @@ func TestOnNodes_WhatNeedsTheSourceInTheProgramIsRefused(t *testing.T) {
 	} {
 		env, words := wordsOnNodes()
 		build(env, words)
-		if _, err := env.spec("job"); err == nil || !strings.Contains(err.Error(), "runs on the nodes") || !strings.Contains(err.Error(), said) {
+		if _, err := env.job.Spec("job"); err == nil || !strings.Contains(err.Error(), "runs on the nodes") || !strings.Contains(err.Error(), said) {
 			t.Errorf("the error is %v, want one with %q", err, said)
-		}
-	}
-}
-
-func TestUnpackRecord_WhatIsNoListIsAnError(t *testing.T) {
-	for _, list := range []string{"", "\x01\x00\x00", "\x02\x00\x00\x00a", "\x01\x00\x00\x00a\x01\x00\x00\x00b", "\x01\x00\x00\x00ab"} {
-		if headers, value, err := unpackRecord([]byte(list)); err == nil {
-			t.Errorf("%q has the headers %q and the value %q", list, headers, value)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -33,7 +34,7 @@ func (k *keeping) Map(v string) (string, error) { return v, nil }
 func TestOperatorState_IsInTheSpecification(t *testing.T) {
 	env := GetExecutionEnvironment()
 	Map(numbers(env, "s"), "m", &keeping{})
-	spec, err := env.spec("job")
+	spec, err := env.job.Spec("job")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,34 +50,34 @@ func TestOperatorState_IsInTheSpecification(t *testing.T) {
 
 func TestOperatorState_Declarations(t *testing.T) {
 	for name, c := range map[string]struct {
-		declare func(op *operatorContext) error
+		declare func(op *chain.Operator) error
 		want    string
 	}{
-		"no name": {func(op *operatorContext) error {
-			_, err := GetOperatorListState(op, OperatorListStateDescriptor[string]{})
+		"no name": {func(op *chain.Operator) error {
+			_, err := GetOperatorListState(runtimeContext{op}, OperatorListStateDescriptor[string]{})
 			return err
 		}, "needs a name"},
-		"twice": {func(op *operatorContext) error {
-			_, err1 := GetUnionListState(op, OperatorListStateDescriptor[string]{Name: "a"})
-			_, err2 := GetBroadcastState(op, BroadcastStateDescriptor[string, string]{Name: "a"})
+		"twice": {func(op *chain.Operator) error {
+			_, err1 := GetUnionListState(runtimeContext{op}, OperatorListStateDescriptor[string]{Name: "a"})
+			_, err2 := GetBroadcastState(runtimeContext{op}, BroadcastStateDescriptor[string, string]{Name: "a"})
 			return errors.Join(err1, err2)
 		}, `operator state "a": declare: the operator has two states of this name`},
-		"keyed too": {func(op *operatorContext) error {
-			_, err1 := GetOperatorListState(op, OperatorListStateDescriptor[string]{Name: "a"})
-			_, err2 := GetState(op, ValueStateDescriptor[string]{Name: "a"})
+		"keyed too": {func(op *chain.Operator) error {
+			_, err1 := GetOperatorListState(runtimeContext{op}, OperatorListStateDescriptor[string]{Name: "a"})
+			_, err2 := GetState(runtimeContext{op}, ValueStateDescriptor[string]{Name: "a"})
 			return errors.Join(err1, err2)
 		}, "the operator has two states of this name"},
-		"too late": {func(op *operatorContext) error {
-			op.opened = true
-			_, err := GetOperatorListState(op, OperatorListStateDescriptor[string]{Name: "a"})
+		"too late": {func(op *chain.Operator) error {
+			op.Opened = true
+			_, err := GetOperatorListState(runtimeContext{op}, OperatorListStateDescriptor[string]{Name: "a"})
 			return err
 		}, "only in Open"},
-		"no type": {func(op *operatorContext) error {
-			_, err := GetOperatorListState(op, OperatorListStateDescriptor[func()]{Name: "a"})
+		"no type": {func(op *chain.Operator) error {
+			_, err := GetOperatorListState(runtimeContext{op}, OperatorListStateDescriptor[func()]{Name: "a"})
 			return err
 		}, "cannot be kept as state"},
 	} {
-		if err := c.declare(&operatorContext{uid: "op", keyed: true}); err == nil || !strings.Contains(err.Error(), c.want) {
+		if err := c.declare(GetExecutionEnvironment().job.Planning("job", "op", true)); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -90,10 +91,11 @@ func TestOperatorState_AgainstAModel(t *testing.T) {
 		list   []string
 		rules  map[string]int64
 	}
+	env := GetExecutionEnvironment()
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 1))
-		op, k := &operatorContext{uid: "op"}, &keeping{}
-		if err := op.open(k); err != nil {
+		op, k := env.job.Planning("job", "op", false), &keeping{}
+		if err := op.Open(k); err != nil {
 			t.Fatal(err)
 		}
 		list, rules := []string{"of Execute"}, map[string]int64{"of Execute": 1}
@@ -123,7 +125,7 @@ func TestOperatorState_AgainstAModel(t *testing.T) {
 				}
 			case 6:
 				var states []*holdfastv1.OperatorState
-				states, err = op.snapshot(1, k)
+				states, err = op.Snapshot(1, k)
 				taken = append(taken, snapshot{states, slices.Clone(list), maps.Clone(rules)})
 			}
 			if err != nil {
@@ -137,8 +139,8 @@ func TestOperatorState_AgainstAModel(t *testing.T) {
 			}
 		}
 		for _, s := range taken {
-			o, restored := &operatorContext{uid: "op"}, &keeping{}
-			o.restored = func(_, name string) []byte {
+			o, restored := env.job.Planning("job", "op", false), &keeping{}
+			o.Restored = func(_, name string) []byte {
 				for _, x := range s.states {
 					if x.StateName == name {
 						return x.Content
@@ -146,7 +148,7 @@ func TestOperatorState_AgainstAModel(t *testing.T) {
 				}
 				return nil
 			}
-			if err := errors.Join(o.open(restored), restored.rules.Remove("of Execute")); err != nil {
+			if err := errors.Join(o.Open(restored), restored.rules.Remove("of Execute")); err != nil {
 				t.Fatal(err)
 			}
 			delete(s.rules, "of Execute") // Open puts it
@@ -186,16 +188,16 @@ func (h *hooked) SnapshotState(n uint64) error {
 }
 
 func TestCheckpointedFunction_IsToldFirst(t *testing.T) {
-	op, h := &operatorContext{uid: "op"}, &hooked{}
-	if err := op.open(h); err != nil {
+	op, h := GetExecutionEnvironment().job.Planning("job", "op", false), &hooked{}
+	if err := op.Open(h); err != nil {
 		t.Fatal(err)
 	}
-	states, err := op.snapshot(7, h)
+	states, err := op.Snapshot(7, h)
 	if err != nil || !slices.Equal(h.told, []uint64{7}) || !strings.Contains(string(states[1].Content), "7") {
 		t.Fatalf("told %v, %v, %v", h.told, states, err)
 	}
 	h.err = errors.New("not now")
-	if _, err := op.snapshot(8, h); !errors.Is(err, h.err) || !strings.Contains(err.Error(), "SnapshotState of op") {
+	if _, err := op.Snapshot(8, h); !errors.Is(err, h.err) || !strings.Contains(err.Error(), "SnapshotState of op") {
 		t.Fatal(err)
 	}
 }

@@ -4,8 +4,9 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
-	"github.com/holdfast-io/holdfast/internal/statevalue"
+	"github.com/holdfast-io/holdfast/internal/engine/aggregate"
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/state"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -41,33 +42,26 @@ type ReducingStateDescriptor[T any] struct {
 // ReducingState is what was added for the key of the record in hand. It may be used
 // only while a record is processed, by the function that got it.
 type ReducingState[T any] struct {
-	value accumulator[T]
+	value *state.Accumulator[T]
 	fn    ReduceFunction[T]
 }
 
 // GetReducingState declares a state and returns access to it. It is called in Open,
 // and in each Open with the same descriptors.
 func GetReducingState[T any](ctx RuntimeContext, d ReducingStateDescriptor[T]) (*ReducingState[T], error) {
-	s := &ReducingState[T]{fn: d.Reduce}
-	if isNilValue(d.Reduce) {
+	if chain.IsNilValue(d.Reduce) {
 		return nil, fmt.Errorf("state %q: %w", d.Name, errNoFunction)
 	}
-	var op statevalue.Op
-	if b, ok := d.Reduce.(nodeOp); ok {
-		op = b.nodeOp()
-	}
-	err := s.value.declare(ctx.operator(), stateDeclaration{
-		name: d.Name, kind: holdfastv1.StateKind_STATE_KIND_REDUCING, version: d.TypeVersion, ttl: d.TTL, op: op,
-	}, d.Migrations)
-	return s, err
+	value, err := state.NewAccumulator(ctx.operator(), d.spec(), holdfastv1.StateKind_STATE_KIND_REDUCING, aggregate.NodeOp(d.Reduce))
+	return &ReducingState[T]{value, d.Reduce}, err
 }
 
 // Add adds a value.
 func (s *ReducingState[T]) Add(v T) error {
-	if s.value.nodeOp != 0 {
-		return s.value.apply(v)
+	if s.value.OnNode() {
+		return s.value.Apply(v)
 	}
-	old, found, err := s.value.get()
+	old, found, err := s.value.Get()
 	if err != nil {
 		return err
 	}
@@ -76,112 +70,17 @@ func (s *ReducingState[T]) Add(v T) error {
 			return err
 		}
 	}
-	return s.value.put(v)
+	return s.value.Put(v)
 }
 
 // Get is the value of all that was added; found is false where nothing was.
-func (s *ReducingState[T]) Get() (value T, found bool, err error) { return s.value.get() }
+func (s *ReducingState[T]) Get() (value T, found bool, err error) { return s.value.Get() }
 
 // Clear forgets what was added.
-func (s *ReducingState[T]) Clear() error { return s.value.clear() }
+func (s *ReducingState[T]) Clear() error { return s.value.Clear() }
 
 var errNoFunction = errors.New("the state needs a function")
 
-// nodeOp is what a function has that nodes can do.
-type nodeOp interface{ nodeOp() statevalue.Op }
-
-// accumulator is one value for each key, which may be changed without being known.
-type accumulator[T any] struct {
-	op      *operatorContext
-	index   int
-	codec   statecodec.Codec[T]
-	nodeOp  statevalue.Op
-	plain   bool
-	perItem int
-	scratch []byte
-}
-
-func (a *accumulator[T]) declare(op *operatorContext, d stateDeclaration, migrations []Migration[T]) (err error) {
-	if a.codec, err = codecOf(op, d.name, d.version, migrations); err == nil {
-		d.typ, d.migrates, a.op = a.codec.Name, a.codec.Migrates, op
-		if t := d.valueType(); !t.Numeric() || d.op == statevalue.OpAdd && t == statevalue.Float64 {
-			d.op = 0 // sums of float64 depend on their order
-		}
-		a.nodeOp, a.plain = d.op, d.rules() == nil
-		if d.ttl.set {
-			a.perItem = statevalue.TimeBytes
-		}
-		a.index, err = op.declare(d)
-	}
-	if err != nil {
-		return fmt.Errorf("state %q: %w", d.name, err)
-	}
-	return nil
-}
-
-func (a *accumulator[T]) get() (v T, found bool, err error) {
-	e, err := a.op.known(a.index)
-	if err != nil {
-		return v, false, err
-	}
-	b, found := e.Value()
-	if !a.plain {
-		b, found, err = e.Read()
-	}
-	if err == nil && found {
-		v, err = a.codec.Decode(b)
-	}
-	return v, found, a.op.stateError(a.index, "get", err)
-}
-
-// apply adds with the node's own operation.
-func (a *accumulator[T]) apply(v T) error {
-	e, err := a.op.entry(a.index)
-	if err != nil {
-		return err
-	}
-	if a.scratch, err = a.codec.Encode(a.scratch[:0], v); err == nil {
-		err = e.Apply(a.nodeOp, a.scratch)
-	}
-	return a.op.stateError(a.index, "add", err)
-}
-
-// own is a value that shares no memory with one that a function may give to several keys.
-func (a *accumulator[T]) own(v T) (T, error) {
-	if !a.codec.Mutable || isNil(v) {
-		return v, nil
-	}
-	b, err := a.codec.Encode(nil, v)
-	if err == nil {
-		v, err = a.codec.Decode(b)
-	}
-	return v, a.op.stateError(a.index, "create an accumulator", err)
-}
-
-func (a *accumulator[T]) put(v T) error {
-	e, err := a.op.entry(a.index)
-	if err != nil {
-		return err
-	}
-	if a.scratch, err = a.codec.Encode(a.scratch[:0], v); err == nil {
-		err = a.op.rt.CheckValueBytes(len(a.scratch) + a.perItem)
-	}
-	if err == nil && a.plain {
-		e.Put(a.scratch)
-	} else if err == nil {
-		err = e.Apply(statevalue.OpPut, a.scratch)
-	}
-	return a.op.stateError(a.index, "add", err)
-}
-
-func (a *accumulator[T]) clear() error {
-	e, err := a.op.entry(a.index)
-	if err != nil {
-		return err
-	}
-	if a.plain {
-		e.Delete()
-		return nil
-	}
-	return a.op.stateError(a.index, "clear", e.Apply(statevalue.OpDelete, nil))
+func (d ReducingStateDescriptor[T]) spec() state.Spec[T] {
+	return state.Spec[T]{Name: d.Name, Version: d.TypeVersion, Migrations: d.Migrations, TTL: d.TTL.config}
 }

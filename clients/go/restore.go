@@ -1,8 +1,6 @@
 package holdfast
 
-import (
-	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
-)
+import holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 
 // ClaimMode says whose the files are from which a job begins.
 type ClaimMode int
@@ -50,21 +48,8 @@ func WithRestore(r Restore) Option {
 		if r.ClaimMode == Claim {
 			mode = holdfastv1.ClaimMode_CLAIM_MODE_CLAIM
 		}
-		e.restore = &holdfastv1.RestoreFrom{
+		e.job.Restore = &holdfastv1.RestoreFrom{
 			Path: r.Path, AllowNonRestoredState: r.AllowNonRestoredState, ClaimMode: mode, OutputMode: holdfastv1.OutputMode(r.OutputMode),
 		}
-	}
-}
-
-// restoreFrom is what the configuration says; nil: nothing. Without a path it is for the state of the last job of the name.
-func (d defaults) restoreFrom() *holdfastv1.RestoreFrom {
-	r := d.job.Recovery
-	if r.Path == "" && !r.IgnoreUnclaimed {
-		return nil
-	}
-	return &holdfastv1.RestoreFrom{
-		Path: r.Path, AllowNonRestoredState: r.IgnoreUnclaimed,
-		ClaimMode:  holdfastv1.ClaimMode(holdfastv1.ClaimMode_value["CLAIM_MODE_"+r.ClaimMode]),
-		OutputMode: holdfastv1.OutputMode(holdfastv1.OutputMode_value["OUTPUT_MODE_"+r.OutputMode]),
 	}
 }

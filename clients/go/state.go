@@ -1,14 +1,9 @@
 package holdfast
 
 import (
-	"errors"
-	"fmt"
-	"reflect"
-
+	stored "github.com/holdfast-io/holdfast/clients/go/internal/statecodec"
+	"github.com/holdfast-io/holdfast/internal/engine/state"
 	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
-	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
-	"github.com/holdfast-io/holdfast/internal/statevalue"
-	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // ValueStateDescriptor declares a state with one value for each key.
@@ -30,132 +25,37 @@ type ValueStateDescriptor[T any] struct {
 
 // ValueState is the value of the key of the record in hand. It may be used only
 // while a record is processed, by the function that got it.
-type ValueState[T any] struct {
-	op    *operatorContext
-	index int
-	codec statecodec.Codec[T]
-	// zero is the default value where T is immutable, zeroBytes where it is not.
-	zero      T
-	zeroBytes []byte
-	scratch   []byte
-	ttl       bool
-}
-
-// Errors of the use of state.
-var (
-	errNoRecord  = errors.New("state may be used only while a record is processed, and in ProcessBatch behind Use")
-	errNotKeyed  = errors.New("state needs a keyed stream: use KeyBy before this operator")
-	errStateName = errors.New("a state needs a name")
-)
+type ValueState[T any] struct{ state *state.Value[T] }
 
 // GetState declares a state and returns access to it. It is called in Open, and
 // in each Open with the same descriptors.
 func GetState[T any](ctx RuntimeContext, d ValueStateDescriptor[T]) (*ValueState[T], error) {
-	op := ctx.operator()
-	c, err := codecOf(op, d.Name, d.TypeVersion, d.Migrations)
+	s, err := state.NewValue(ctx.operator(), d.spec(), d.Default)
 	if err != nil {
-		return nil, fmt.Errorf("state %q: %w", d.Name, err)
+		return nil, err
 	}
-	s := &ValueState[T]{op: op, codec: c, zero: d.Default}
-	if c.Mutable && !isNil(d.Default) {
-		if s.zeroBytes, err = c.Encode([]byte{}, d.Default); err != nil {
-			return nil, fmt.Errorf("state %q: encode the default: %w", d.Name, err)
-		}
-	}
-	s.ttl = d.TTL.set
-	s.index, err = op.declare(stateDeclaration{
-		name: d.Name, kind: holdfastv1.StateKind_STATE_KIND_VALUE, typ: c.Name, version: d.TypeVersion, migrates: c.Migrates, ttl: d.TTL,
-	})
-	if err != nil {
-		return nil, fmt.Errorf("state %q: %w", d.Name, err)
-	}
-	return s, nil
+	return &ValueState[T]{s}, nil
 }
 
 // Value is the value of the current key, or the default.
-func (s *ValueState[T]) Value() (T, error) {
-	e, err := s.op.entry(s.index)
-	if err != nil {
-		return s.zero, err
-	}
-	b, found := e.Value()
-	if s.ttl {
-		if b, found, err = e.Read(); err != nil {
-			return s.zero, fmt.Errorf("state %q: %w", s.op.states[s.index].GetName(), err)
-		}
-	}
-	if !found {
-		if s.zeroBytes == nil {
-			return s.zero, nil
-		}
-		b = s.zeroBytes
-	}
-	v, err := s.codec.Decode(b)
-	if err != nil {
-		return v, fmt.Errorf("state %q: decode: %w", s.op.states[s.index].GetName(), err)
-	}
-	return v, nil
-}
+func (s *ValueState[T]) Value() (T, error) { return s.state.Value() }
 
 // Update sets the value of the current key.
-func (s *ValueState[T]) Update(v T) error {
-	e, err := s.op.entry(s.index)
-	if err != nil {
-		return err
-	}
-	s.scratch, err = s.codec.Encode(s.scratch[:0], v)
-	size := len(s.scratch)
-	if s.ttl {
-		size += statevalue.TimeBytes
-	}
-	switch {
-	case err != nil:
-	case s.ttl:
-		err = s.op.rt.CheckValueBytes(size)
-	default:
-		err = s.op.rt.CheckPieced(size)
-	}
-	if err != nil {
-		return fmt.Errorf("state %q: update: %w", s.op.states[s.index].GetName(), err)
-	}
-	if s.ttl {
-		return e.Apply(statevalue.OpPut, s.scratch)
-	}
-	e.Put(s.scratch)
-	return nil
-}
+func (s *ValueState[T]) Update(v T) error { return s.state.Update(v) }
 
 // Clear removes the value of the current key.
-func (s *ValueState[T]) Clear() error {
-	e, err := s.op.entry(s.index)
-	if err != nil {
-		return err
-	}
-	if s.ttl {
-		return e.Apply(statevalue.OpDelete, nil)
-	}
-	e.Delete()
-	return nil
+func (s *ValueState[T]) Clear() error { return s.state.Clear() }
+
+func (d ValueStateDescriptor[T]) spec() state.Spec[T] {
+	return state.Spec[T]{Name: d.Name, Version: d.TypeVersion, Migrations: d.Migrations, TTL: d.TTL.config}
 }
 
-func isNil(v any) bool {
-	r := reflect.ValueOf(v)
-	switch r.Kind() {
-	case reflect.Invalid:
-		return true
-	case reflect.Pointer, reflect.Map, reflect.Slice:
-		return r.IsNil()
-	}
-	return false
-}
+// Migration converts the values of an older version of the type of a state to T. MigrateFrom makes it.
+type Migration[T any] = stored.Migration[T]
 
-// entry is the entry of the current key in one state.
-func (op *operatorContext) entry(index int) (workingcopy.Entry, error) {
-	if op.rt == nil || op.current == nil {
-		return workingcopy.Entry{}, errNoRecord
-	}
-	if err := op.rt.Err(); err != nil {
-		return workingcopy.Entry{}, err
-	}
-	return op.current[index], nil
+// MigrateFrom converts values that were written as version of the type of a state, which was Old then; 0 is the version of
+// a state that declares none. They are converted whenever they are read, and stay as they are until they are written. So
+// a large state begins as fast as ever, and the migration is needed as long as there may be such values.
+func MigrateFrom[Old, T any](version uint32, convert func(old Old) (T, error)) Migration[T] {
+	return statecodec.MigrateFrom(version, convert)
 }

@@ -2,39 +2,36 @@ package holdfast
 
 import (
 	stored "github.com/holdfast-io/holdfast/clients/go/internal/statecodec"
+	"github.com/holdfast-io/holdfast/internal/engine/state"
 	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // The methods Stored tell package savepoint how a state is written.
 
-func storedState[T any](d stateDeclaration, migrations []Migration[T]) (stored.State[T], error) {
-	c, err := statecodec.Versioned(d.version, migrations)
-	if err == nil {
-		err = d.ttl.check()
-	}
-	d.typ, d.migrates = c.Name, c.Migrates
-	return stored.State[T]{Descriptor: d.descriptor(), Values: c}, err
+func storedState[T any](s state.Spec[T], kind holdfastv1.StateKind, keyType string) (stored.State[T], error) {
+	d, values, err := state.Describe(s, kind, keyType)
+	return stored.State[T]{Descriptor: d, Values: values}, err
 }
 
 // Stored is for package savepoint.
 func (d ValueStateDescriptor[T]) Stored() (stored.State[T], error) {
-	return storedState(stateDeclaration{name: d.Name, kind: holdfastv1.StateKind_STATE_KIND_VALUE, version: d.TypeVersion, ttl: d.TTL}, d.Migrations)
+	return storedState(d.spec(), holdfastv1.StateKind_STATE_KIND_VALUE, "")
 }
 
 // Stored is for package savepoint.
 func (d ListStateDescriptor[T]) Stored() (stored.State[T], error) {
-	return storedState(stateDeclaration{name: d.Name, kind: holdfastv1.StateKind_STATE_KIND_LIST, version: d.TypeVersion, ttl: d.TTL}, d.Migrations)
+	return storedState(d.spec(), holdfastv1.StateKind_STATE_KIND_LIST, "")
 }
 
 // Stored is for package savepoint.
 func (d ReducingStateDescriptor[T]) Stored() (stored.State[T], error) {
-	return storedState(stateDeclaration{name: d.Name, kind: holdfastv1.StateKind_STATE_KIND_REDUCING, version: d.TypeVersion, ttl: d.TTL}, d.Migrations)
+	return storedState(d.spec(), holdfastv1.StateKind_STATE_KIND_REDUCING, "")
 }
 
 // Stored is for package savepoint: the values are the accumulators.
 func (d AggregatingStateDescriptor[IN, ACC, OUT]) Stored() (stored.State[ACC], error) {
-	return storedState(stateDeclaration{name: d.Name, kind: holdfastv1.StateKind_STATE_KIND_AGGREGATING, version: d.TypeVersion, ttl: d.TTL}, d.Migrations)
+	return storedState(d.spec(), holdfastv1.StateKind_STATE_KIND_AGGREGATING, "")
 }
 
 // Stored is for package savepoint.
@@ -43,7 +40,7 @@ func (d MapStateDescriptor[K, V]) Stored() (stored.MapState[K, V], error) {
 	if err != nil {
 		return stored.MapState[K, V]{}, err
 	}
-	s, err := storedState(stateDeclaration{name: d.Name, kind: holdfastv1.StateKind_STATE_KIND_MAP, keyType: keys.Name, version: d.TypeVersion, ttl: d.TTL}, d.Migrations)
+	s, err := storedState(d.spec(), holdfastv1.StateKind_STATE_KIND_MAP, keys.Name)
 	return stored.MapState[K, V]{State: s, Keys: keys}, err
 }
 

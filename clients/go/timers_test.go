@@ -49,7 +49,7 @@ func operatorsOf(t *testing.T, build func(env *StreamExecutionEnvironment)) map[
 	t.Helper()
 	env := GetExecutionEnvironment()
 	build(env)
-	spec, err := env.spec("job")
+	spec, err := env.job.Spec("job")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,7 +119,7 @@ func TestWatermarksBelongToSources(t *testing.T) {
 	} {
 		env := GetExecutionEnvironment()
 		build(env)
-		if _, err := env.spec("job"); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := env.job.Spec("job"); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q in it", err, want)
 		}
 	}

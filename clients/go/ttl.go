@@ -1,21 +1,15 @@
 package holdfast
 
 import (
-	"fmt"
 	"time"
 
-	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/internal/engine/state"
 )
 
 // StateTTLConfig says how long the values of a state live: Flink's StateTtlConfig, on
 // processing time. Elements of a list and entries of a map live each for itself. The
 // time is that of the node that has the state.
-type StateTTLConfig struct {
-	set        bool
-	ttl        time.Duration
-	updateType UpdateType
-	visibility StateVisibility
-}
+type StateTTLConfig struct{ config state.TTL }
 
 // UpdateType says what makes a value live on.
 type UpdateType int
@@ -43,35 +37,17 @@ const (
 // NewStateTTLConfig makes values live for ttl after they were created or written last.
 // It is counted in milliseconds.
 func NewStateTTLConfig(ttl time.Duration) StateTTLConfig {
-	return StateTTLConfig{set: true, ttl: ttl}
+	return StateTTLConfig{state.TTL{Set: true, Duration: ttl}}
 }
 
 // SetUpdateType returns the configuration with another update type.
 func (c StateTTLConfig) SetUpdateType(t UpdateType) StateTTLConfig {
-	c.updateType = t
+	c.config.RefreshOnRead = t == OnReadAndWrite
 	return c
 }
 
 // SetStateVisibility returns the configuration with another visibility.
 func (c StateTTLConfig) SetStateVisibility(v StateVisibility) StateTTLConfig {
-	c.visibility = v
+	c.config.ReturnExpired = v == ReturnExpiredIfNotCleanedUp
 	return c
-}
-
-func (c StateTTLConfig) check() error {
-	if c.set && c.ttl < time.Millisecond {
-		return fmt.Errorf("a TTL must be at least a millisecond, and is %v", c.ttl)
-	}
-	return nil
-}
-
-func (c StateTTLConfig) proto() *holdfastv1.StateTtl {
-	if !c.set {
-		return nil
-	}
-	return &holdfastv1.StateTtl{
-		TtlMs:      uint64(c.ttl.Milliseconds()),
-		UpdateType: holdfastv1.TtlUpdateType(c.updateType) + holdfastv1.TtlUpdateType_TTL_UPDATE_TYPE_ON_CREATE_AND_WRITE,
-		Visibility: holdfastv1.TtlVisibility(c.visibility) + holdfastv1.TtlVisibility_TTL_VISIBILITY_NEVER_RETURN_EXPIRED,
-	}
 }

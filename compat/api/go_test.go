@@ -33,10 +33,6 @@ func TestGo(t *testing.T) {
 		}
 		today = append(today, exported(pkg)...)
 	}
-	// What a node needs to run programs of the simple mode is exported for it alone.
-	today = slices.DeleteFunc(today, func(line string) bool {
-		return strings.HasPrefix(line, "clients/go/runner:") || strings.Contains(line, "internal/engine/hosted.")
-	})
 	slices.Sort(today)
 	check.Keeps(t, "go.txt", today)
 }

@@ -14,10 +14,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/holdfast-io/holdfast/clients/go/runner"
 	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/stateserver"
+	"github.com/holdfast-io/holdfast/stateserver/runner"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 	"github.com/holdfast-io/holdfast/stateserver/storage/schemes"
 )

@@ -1,0 +1,80 @@
+package chain
+
+import "fmt"
+
+// CoHandler is what an operator with two arguments does with the values of each, and with its timers if it has any.
+type CoHandler[IN1, IN2 any] struct {
+	First  func(IN1) error
+	Second func(IN2) error
+	Timer  func(Firing) error
+}
+
+// Connect adds an operator with two arguments. bind makes what handles a value of each.
+func Connect[IN1, IN2, OUT, F any](first Input[IN1], second Input[IN2], uid, kind string, fn F, bind func(F, *Collector[OUT]) CoHandler[IN1, IN2]) *Stream[OUT] {
+	env, by1, by2 := first.DataStream().Graph, first.Keying(), second.Keying()
+	n := env.Add(&Node{UID: uid, Name: kind + ": " + uid})
+	out := StreamOf[OUT](env, n)
+	if IsNilValue(fn) {
+		env.Problem(fmt.Errorf("operator %q needs a function", uid))
+		return out
+	}
+	if by1 != nil && by2 != nil && by1.KeyType != by2.KeyType {
+		env.Problem(fmt.Errorf("operator %q connects a stream with keys of type %s and one with keys of type %s, and equal keys would not meet", uid, by1.KeyType, by2.KeyType))
+	}
+	n.Plan = func(op *Operator) error {
+		op.Fires = bind(fn, nil).Timer != nil
+		return DeclareStates(op, fn)
+	}
+	type opened struct {
+		op *Operator
+		CoHandler[IN1, IN2]
+	}
+	key := new(opened)
+	// open makes it once for an attempt, for both arguments. It is a stage, so what is behind it is direct.
+	open := func(b *Builder) (*opened, error) {
+		if o, _ := b.Shared[key].(*opened); o != nil {
+			return o, nil
+		}
+		op, here, fn := b.Context(n, n.Keyed()), b.Place(uid), Copy(fn)
+		if err := b.Open(op, fn); err != nil {
+			return nil, err
+		}
+		emit, err := out.Parts[0].out.Connect(b, true)
+		if err == nil {
+			err = b.connectSides(op, n, true, here)
+		}
+		if err != nil {
+			return nil, err
+		}
+		o := &opened{op, bind(fn, &Collector[OUT]{Emit: emit, Here: here})}
+		o.First, o.Second, o.Timer = withSides(op, o.First), withSides(op, o.Second), withSides(op, o.Timer)
+		if err := b.keepTime(op, n, o.Timer); err != nil {
+			return nil, err
+		}
+		b.Shared[key] = o
+		return o, nil
+	}
+	AddInput(first, n, func(b *Builder, direct bool) (func(IN1) error, error) {
+		o, err := open(b)
+		if err != nil {
+			return nil, err
+		}
+		return argument(b, direct, o.op, by1, o.First), nil
+	})
+	AddInput(second, n, func(b *Builder, direct bool) (func(IN2) error, error) {
+		o, err := open(b)
+		if err != nil {
+			return nil, err
+		}
+		return argument(b, direct, o.op, by2, o.Second), nil
+	})
+	return out
+}
+
+// argument takes the values of one of the streams of an operator.
+func argument[T any](b *Builder, direct bool, op *Operator, by *Keying[T], call func(T) error) func(T) error {
+	if by == nil {
+		return UnkeyedInput(b, direct, call)
+	}
+	return keyedInput(b, direct, op, by, Handler[T]{Value: call})
+}

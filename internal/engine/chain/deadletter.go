@@ -1,0 +1,104 @@
+package chain
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/clients/go/sink"
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+)
+
+// headerPrefix is that of the headers that say why a record is a dead letter.
+const headerPrefix = "__holdfast.errors."
+
+// deadLetters are the sinks of the records that fail in a chain. The route without a source takes those whose source is not known.
+type deadLetters map[letterRoute]RecordOutput
+
+// openDeadLetters begins them for this attempt.
+func (b *Builder) openDeadLetters(nodes map[letterRoute]*Node) (deadLetters, error) {
+	l, opened := deadLetters{}, map[*Node]RecordOutput{}
+	for _, route := range slices.SortedFunc(maps.Keys(nodes), func(x, y letterRoute) int {
+		return cmp.Or(cmp.Compare(x.owner, y.owner), cmp.Compare(x.source, y.source))
+	}) {
+		d := nodes[route]
+		if opened[d] == nil {
+			out, err := b.OpenSink(d.UID, d.Sink, d.SinkSpec)
+			if err != nil {
+				return nil, err
+			}
+			opened[d] = out
+		}
+		if l[route] = opened[d]; !l.has(route.owner) {
+			l[letterRoute{owner: route.owner}] = opened[d]
+		}
+	}
+	return l, nil
+}
+
+// has reports whether the chain has a sink for the action of an operator, or for that of the job.
+func (l deadLetters) has(owner string) bool { return l[letterRoute{owner: owner}] != nil }
+
+// put writes one. Of what failed in another subtask than that of the source it is the record of the source, which is read again; where
+// that is gone, what came from it.
+func (l deadLetters) put(rt *slot.Runtime, failed *slot.RecordError, owner, job string) error {
+	r, original := failed.Record, !failed.Moved()
+	if !original {
+		found, there, err := rt.Original(failed.Origin)
+		if err != nil {
+			return err
+		}
+		if there {
+			r, original = found, true
+		}
+	}
+	out := cmp.Or(l[letterRoute{owner, failed.Origin.Split.GetOperatorUid()}], l[letterRoute{owner: owner}])
+	letter := newDeadLetter(r, failed, job)
+	if !original {
+		letter.Headers = append(letter.Headers, sink.Header{Key: headerPrefix + "from", Value: []byte(failed.Metadata()["from"])})
+	}
+	return out.Put(letter)
+}
+
+// newDeadLetter is a record as it was read, with headers that say where and why it failed. One that comes from a dead-letter
+// topic has only the newest of these.
+func newDeadLetter(r source.Record, failed *slot.RecordError, job string) *sink.Record {
+	out := &sink.Record{Key: r.Key, Value: r.Value}
+	if r.TimestampMillis > 0 {
+		out.Timestamp = time.UnixMilli(r.TimestampMillis)
+	}
+	for _, h := range r.Headers() {
+		if !strings.HasPrefix(h.Key, headerPrefix) {
+			// Kafka's own clients write no other names than UTF-8, and a letter that nobody takes would end each attempt.
+			out.Headers = append(out.Headers, sink.Header{Key: strings.ToValidUTF8(h.Key, "?"), Value: h.Value})
+		}
+	}
+	said := failed.Metadata()
+	for _, h := range []struct{ name, value string }{
+		{"topic", said["topic"]}, {"partition", said["partition"]}, {"offset", said["offset"]}, {"job", job}, {"operator", failed.Operator},
+		{"exception", exceptionName(failed.Err)}, {"message", failed.Why()}, {"stacktrace", said["stack"]},
+		{"unit", cmp.Or(failed.Unit, "record")},
+	} {
+		out.Headers = append(out.Headers, sink.Header{Key: headerPrefix + h.name, Value: []byte(h.value)})
+	}
+	return out
+}
+
+// exceptionName is the type of the innermost error, or of what a panic was called with.
+func exceptionName(err error) string {
+	if thrown, ok := errors.AsType[*Failure](err); ok {
+		return thrown.Exception
+	}
+	for inner := err; inner != nil; inner = errors.Unwrap(inner) {
+		err = inner
+	}
+	if p := (slot.Panic{}); errors.As(err, &p) {
+		return fmt.Sprintf("%T", p.Value)
+	}
+	return fmt.Sprintf("%T", err)
+}

@@ -1,0 +1,137 @@
+package chain
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/clients/go/sink"
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// deadLetterSource is a source that knows where its records can be written to.
+type deadLetterSource interface {
+	// DeadLetterSink is a topic beside those that are read.
+	DeadLetterSink(topic string, guarantee sink.DeliveryGuarantee) sink.Sink
+}
+
+// letterRoute names where a dead letter goes.
+type letterRoute struct {
+	// owner is the operator whose own action it is, or empty for that of the job. source is the uid of the source of the record.
+	owner, source string
+}
+
+// AddDeadLetters gives every operator that may begin a chain sinks for the records that fail there, if the program wants any. They are
+// operators of the job, so that checkpoints cover them.
+func (g *Graph) AddDeadLetters() error {
+	// A keyed operator begins a chain at any parallelism above 1, which the job may get later.
+	heads, longest := g.heads(func(*Node) bool { return true }), g.heads(func(*Node) bool { return false })
+	operators := slices.Clone(g.Nodes)
+	for _, n := range operators {
+		if n.deadLetters != nil || heads[n] != n || n.Sink != nil || n.Elsewhere != nil || n.OnNodes != nil {
+			continue
+		}
+		if err := g.addLetterSinks(n, "", n.UID, g.RecordErrorAction()); err != nil {
+			return err
+		}
+		for _, owner := range operators {
+			a, own := g.Policies[owner.UID]
+			if !own || !mayRunIn(owner, n, longest) {
+				continue
+			}
+			name := n.UID + "-" + owner.UID + "-own"
+			if owner == n {
+				name = n.UID + "-own"
+			}
+			if err := g.addLetterSinks(n, owner.UID, name, a); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// mayRunIn reports whether code of an operator, be it only its key selector, may run in a chain that begins with head. longest has the heads
+// of the longest chains that the job may have.
+func mayRunIn(n, head *Node, longest map[*Node]*Node) bool {
+	before := map[string]bool{}
+	n.AddBefore(before)
+	return before[head.UID] && (longest[n] == longest[head] ||
+		slices.ContainsFunc(n.Inputs, func(in Edge) bool { return in.keyed() && longest[in.From] == longest[head] }))
+}
+
+// addLetterSinks adds the sinks of one action to a chain, if that action writes dead letters. Their uids begin with name.
+func (g *Graph) addLetterSinks(head *Node, owner, name string, a ErrorAction) error {
+	if !a.writesLetters() {
+		return nil
+	}
+	if head.deadLetters == nil {
+		head.deadLetters = map[letterRoute]*Node{}
+	}
+	byPlace := map[string]*Node{}
+	for _, src := range sourcesOf(head, map[*Node]bool{}) {
+		to, err := g.deadLetterSink(a, src.Source)
+		if err != nil {
+			return fmt.Errorf("dead letters of source %q: %w", src.UID, err)
+		}
+		place, uid := "", name+"-dead-letters"
+		if a.topic != "" { // it is on the cluster of the source
+			spec, _ := src.Source.Spec()
+			place = spec.Properties[bootstrapServers]
+		}
+		if byPlace[place] == nil {
+			if len(byPlace) > 0 {
+				uid = name + "-" + src.UID + "-dead-letters"
+			}
+			byPlace[place] = g.Add(&Node{UID: uid, Name: "Sink: " + uid, Ends: true, takesLetters: true, Inputs: []Edge{{From: head, partitioning: holdfastv1.Partitioning_PARTITIONING_FORWARD}}, Sink: to})
+		}
+		head.deadLetters[letterRoute{owner, src.UID}] = byPlace[place]
+	}
+	return nil
+}
+
+func (g *Graph) deadLetterSink(a ErrorAction, src source.Source) (sink.Sink, error) {
+	to := a.sink
+	if IsNilValue(to) {
+		if a.topic == "" {
+			return nil, errors.New("execution.record-errors.action is dead-letter: name a topic with execution.record-errors.dead-letter-topic, or use env.OnRecordError(holdfast.DeadLetter(...))")
+		}
+		beside, ok := src.(deadLetterSource)
+		if !ok {
+			return nil, errors.New("the source is not Kafka: give holdfast.DeadLetter a sink")
+		}
+		guarantee := sink.None
+		if g.Checkpoint.GetIntervalMs() > 0 {
+			guarantee = sink.AtLeastOnce
+		}
+		to = beside.DeadLetterSink(a.topic, guarantee)
+	}
+	written, err := to.Spec()
+	if err != nil {
+		return nil, err
+	}
+	read, err := src.Spec()
+	if err == nil && readsSink(read, written) {
+		err = fmt.Errorf("the source reads the dead-letter topic %s: its records would come again and again", written.Topics[0])
+	}
+	return to, err
+}
+
+// bootstrapServers is the property by which Kafka clusters are told apart.
+const bootstrapServers = "bootstrap.servers"
+
+// readsSink tells whether what goes to a sink comes back by the source.
+func readsSink(read source.Spec, written sink.Spec) bool {
+	if len(written.Topics) == 0 || read.Connector != written.Connector || read.Properties[bootstrapServers] != written.Properties[bootstrapServers] {
+		return false
+	}
+	return Matches(read.TopicPattern, written.Topics[0]) || slices.Contains(read.Topics, written.Topics[0])
+}
+
+// Matches tells whether a pattern of topics, if there is one, has a topic.
+func Matches(pattern, topic string) bool {
+	found, err := regexp.MatchString("^(?:"+pattern+")$", topic)
+	return pattern != "" && err == nil && found
+}

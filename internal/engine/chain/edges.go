@@ -1,0 +1,330 @@
+package chain
+
+import (
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/engine/edgecodec"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Output is what an operator puts out.
+type Output[T any] struct {
+	Node      *Node
+	consumers []consumer[T]
+	// Serializer is nil where the codec is derived.
+	Serializer Serializer[T]
+	// assigner makes timestamps from the values; nil: they keep those that they have.
+	assigner func(T, int64) int64
+}
+
+// opener makes an operator, for each attempt anew, and what is behind it. direct tells that it is behind a stage already.
+type opener[T any] func(b *Builder, direct bool) (func(T) error, error)
+
+// consumer is an input of an operator. Whether it is in the chain of the output is the node's decision.
+type consumer[T any] struct {
+	to    *Node
+	input int
+	by    *Keying[T]
+	// partition names a subtask of so many; nil: the node finds one.
+	partition func(v T, subtasks int) int
+	open      opener[T]
+	// portable is set where another program takes the values.
+	portable *PortableCodec[T]
+}
+
+// Edge is an input of an operator as the job's graph has it.
+type Edge struct {
+	From         *Node
+	partitioning holdfastv1.Partitioning
+	// KeyType is that of its keys, where it has any.
+	KeyType string
+	// Table is set if it carries the table of a join.
+	Table bool
+	// Receive makes what takes its records where they come from other subtasks; check tells whether they can.
+	Receive func(b *Builder) (func(value []byte) error, error)
+	check   func() error
+	// Show is a value for people.
+	Show func(value []byte) any
+}
+
+func (e *Edge) keyed() bool {
+	return e.partitioning == holdfastv1.Partitioning_PARTITIONING_HASH || e.partitioning == holdfastv1.Partitioning_PARTITIONING_CO_PARTITIONED
+}
+
+// AddInput gives an operator a stream: each part of it is an input.
+func AddInput[T any](s Input[T], n *Node, open opener[T]) {
+	parts, by := s.DataStream().Parts, s.Keying()
+	if len(parts) > 1 {
+		open = OpenOnce(n, open)
+	}
+	for _, p := range parts {
+		in := Edge{From: p.out.Node, partitioning: p.partitioning, check: func() error {
+			_, err := p.out.Codec()
+			return err
+		}, Show: func(value []byte) any {
+			codec, err := p.out.Codec()
+			if err != nil {
+				return value
+			}
+			v, err := codec.Decode(value)
+			if err != nil {
+				return value
+			}
+			return v
+		}}
+		if by != nil { // the key says where values go, whatever was said before
+			in.partitioning, in.KeyType, p.partition = by.Partitioning, by.KeyType, nil
+		}
+		in.Receive = func(b *Builder) (func([]byte) error, error) {
+			codec, err := p.out.Codec()
+			if err != nil {
+				return nil, err
+			}
+			here := b.Place(n.UID)
+			out, err := open(b, false)
+			return func(value []byte) error {
+				here.Enter()
+				v, err := codec.Decode(value)
+				if err != nil {
+					return fmt.Errorf("decode a value of %s: %w", p.out.Node.UID, err)
+				}
+				return out(v)
+			}, err
+		}
+		p.out.consumers = append(p.out.consumers, consumer[T]{to: n, input: len(n.Inputs), by: by, partition: p.partition, open: open})
+		n.Inputs = append(n.Inputs, in)
+	}
+}
+
+// OpenOnce makes an operator with several inputs once for an attempt. Inputs that are in its chain may come behind a stage or before
+// one; so it is called behind one.
+func OpenOnce[T any](n *Node, open opener[T]) opener[T] {
+	type opened struct{ call, collect func(T) error }
+	key := new(opened)
+	return func(b *Builder, direct bool) (func(T) error, error) {
+		o, _ := b.Shared[key].(*opened)
+		if o == nil {
+			head := n.UID == b.Runtime.OperatorUID()
+			call, err := open(b, !head)
+			if err != nil {
+				return nil, err
+			}
+			if o = (&opened{call: call}); head {
+				o.collect = call
+			}
+			b.Shared[key] = o
+		}
+		if direct {
+			return o.call, nil
+		}
+		if o.collect == nil {
+			o.collect = UnkeyedInput(b, false, o.call)
+		}
+		return o.collect, nil
+	}
+}
+
+// Connect makes what is behind an output, and passes each value to all of it.
+func (o *Output[T]) Connect(b *Builder, direct bool) (func(T) error, error) {
+	var outs []func(T) error
+	var chained []*Node
+	for _, c := range o.consumers {
+		open, sent := c.open, false
+		for _, e := range b.Runtime.Outputs() {
+			if e.GetOperatorUid() == c.to.UID && int(e.GetInput()) == c.input {
+				open = func(b *Builder, direct bool) (func(T) error, error) { return o.send(b, c, e, direct) }
+				sent, b.Task.Counts.senders[c.to.UID] = true, o.Node.UID
+			}
+		}
+		if !sent {
+			chained = append(chained, c.to)
+		}
+		out, err := open(b, direct)
+		if err != nil {
+			return nil, err
+		}
+		outs = append(outs, out)
+	}
+	all := func(v T) error {
+		for _, out := range outs {
+			if err := out(v); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	if len(outs) == 1 {
+		all = outs[0]
+	}
+	if all = CountOutput(b.Task, o.Node, chained, direct || b.Task.Scheduler != nil, all); o.assigner == nil {
+		return all, nil
+	}
+	if direct {
+		return nil, fmt.Errorf("timestamps are assigned behind operator %q, which has state", o.Node.UID)
+	}
+	b.Runtime.OwnTimestamps()
+	return func(v T) error {
+		b.Task.Run.SetTimestamp(b.Task.Record, o.assigner(v, b.Task.Timestamp()))
+		return all(v)
+	}, nil
+}
+
+// send makes what sends values to other subtasks.
+func (o *Output[T]) send(b *Builder, c consumer[T], e *holdfastv1.EdgeId, direct bool) (func(T) error, error) {
+	codec, err := o.Codec()
+	if c.portable != nil {
+		codec, err = c.portable.Codec, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("what operator %q puts out goes to other subtasks, and cannot: %w", o.Node.UID, err)
+	}
+	here, out := b.Place(c.to.UID), b.Runtime.EdgeOutput(e)
+	key, room := []byte{}, []byte{}
+	return UnkeyedInput(b, direct, func(v T) error {
+		here.Enter()
+		var k []byte
+		if c.by != nil {
+			key = c.by.Encode(key[:0], v)
+			if c.portable != nil {
+				if err := c.portable.settleKey(key, c.by.KeyType); err != nil {
+					return err
+				}
+			}
+			if err := b.Runtime.CheckKey(key); err != nil {
+				return err
+			}
+			k = key
+		}
+		subtask := int32(slot.ToSubtask)
+		if c.partition != nil {
+			n := c.partition(v, int(e.GetParallelism()))
+			if n < 0 || n >= int(e.GetParallelism()) {
+				return fmt.Errorf("the partitioner returned %d, and there are %d subtasks, from 0 on", n, e.GetParallelism())
+			}
+			subtask = int32(n)
+		}
+		value, err := codec.Encode(room[:0], v)
+		if err != nil {
+			return fmt.Errorf("encode a value of %s: %w", o.Node.UID, err)
+		}
+		if value != nil {
+			room = value
+		}
+		return out.PutRow(k, value, b.Task.Timestamp(), subtask, b.Task.origin())
+	}), nil
+}
+
+// Codec is for one goroutine.
+func (o *Output[T]) Codec() (edgecodec.Codec[T], error) {
+	if s := o.Serializer; s != nil {
+		return edgecodec.Codec[T]{Encode: s.Serialize, Decode: s.Deserialize}, nil
+	}
+	return edgecodec.New[T]()
+}
+
+// Receivers make what takes the values of each edge on which records come from other subtasks.
+func (n *Node) Receivers(b *Builder) (takes []func(value []byte) error, err error) {
+	for _, e := range b.Runtime.Inputs() {
+		in := n.input(e)
+		if in == nil {
+			return nil, fmt.Errorf("this program has no input %d of operator %q", e.GetInput(), e.GetOperatorUid())
+		}
+		take, err := in.Receive(b)
+		if err != nil {
+			return nil, err
+		}
+		takes = append(takes, take)
+	}
+	b.Runtime.ShowRecords(func(r source.Record) (key, value any) {
+		in := n.input(b.Runtime.Inputs()[r.Partition])
+		return keyValue(in.KeyType, r.Key), in.Show(r.Value)
+	})
+	return takes, nil
+}
+
+// receive makes the head of a chain whose records come from other subtasks.
+func (n *Node) receive(b *Builder) (func(*slot.Run) (int, error), error) {
+	takes, err := n.Receivers(b)
+	if err != nil {
+		return nil, err
+	}
+	if g := b.Task.Guard; g != nil {
+		return func(run *slot.Run) (int, error) {
+			return g.Collect(run, func(r source.Record) error { return takes[run.Input(b.Task.Record)](r.Value) })
+		}, nil
+	}
+	return func(run *slot.Run) (int, error) {
+		for i := range run.Len() {
+			if i > 0 && b.Runtime.Attention() {
+				return i, nil
+			}
+			b.Task.Record = i
+			if err := takes[run.Input(i)](run.Value(i)); err != nil {
+				return i, err
+			}
+		}
+		return run.Len(), nil
+	}, nil
+}
+
+// input is the input of an operator for an edge, nil if the program has none. One that runs here for the job of another program
+// has one for all edges.
+func (n *Node) input(e *holdfastv1.EdgeId) *Edge {
+	switch {
+	case e.GetOperatorUid() != n.UID:
+		return nil
+	case n.Attached:
+		return &n.Inputs[0]
+	case int(e.GetInput()) >= len(n.Inputs):
+		return nil
+	}
+	return &n.Inputs[e.GetInput()]
+}
+
+// keyValue is an encoded key for people, nil for none.
+func keyValue(keyType string, key []byte) any {
+	var v any
+	var err error
+	switch {
+	case key == nil:
+		return nil
+	case keyType == "int64":
+		v, err = decodeKey[int64](key)
+	case keyType == "float64":
+		v, err = decodeKey[float64](key)
+	case keyType == "bool":
+		v, err = decodeKey[bool](key)
+	default:
+		return key
+	}
+	if err != nil {
+		return key
+	}
+	return v
+}
+
+func decodeKey[K any](key []byte) (any, error) {
+	c, err := statecodec.New[K]()
+	if err != nil {
+		return nil, err
+	}
+	return c.Decode(key)
+}
+
+// CustomParallelism is that of the operators to whose subtasks the program sends rows itself, by output.
+func CustomParallelism[T any](rt *slot.Runtime, outputs []*Output[T]) map[uint32]uint32 {
+	found := map[uint32]uint32{}
+	for i, o := range outputs {
+		for j := 0; o != nil && j < len(o.consumers); j++ {
+			for _, e := range rt.Outputs() {
+				if c := &o.consumers[j]; c.partition != nil && e.GetOperatorUid() == c.to.UID && int(e.GetInput()) == c.input {
+					found[uint32(i)] = e.GetParallelism()
+				}
+			}
+		}
+	}
+	return found
+}

@@ -1,0 +1,73 @@
+package chain
+
+import "fmt"
+
+// Handler is what an operator does: with each value, or, where that is nil, with batches.
+type Handler[IN any] struct {
+	Value func(IN) error
+	Batch func(*Batch[IN]) error
+	// Timer is nil for a function without timers.
+	Timer func(Firing) error
+}
+
+// Transform adds an operator. bind makes what handles one value.
+func Transform[IN, OUT, F any](s Input[IN], uid, kind string, fn F, bind func(F, Emitter[OUT], Place) func(IN) error) *Stream[OUT] {
+	return Operate(s, uid, kind, fn, func(fn F, out Emitter[OUT], here Place) Handler[IN] { return Handler[IN]{Value: bind(fn, out, here)} })
+}
+
+// Operate adds an operator with one input. For each attempt, bind makes the handlers of a copy of fn.
+func Operate[IN, OUT, F any](s Input[IN], uid, kind string, fn F, bind func(F, Emitter[OUT], Place) Handler[IN]) *Stream[OUT] {
+	in, by := s.DataStream(), s.Keying()
+	n := in.Graph.Add(&Node{UID: uid, Name: kind + ": " + uid})
+	out := StreamOf[OUT](in.Graph, n)
+	if IsNilValue(fn) {
+		in.Graph.Problem(fmt.Errorf("operator %q needs a function", uid))
+		return out
+	}
+	n.Plan = func(op *Operator) error {
+		op.Fires = bind(fn, nil, Place{}).Timer != nil
+		return DeclareStates(op, fn)
+	}
+	AddInput(s, n, func(b *Builder, direct bool) (func(IN) error, error) {
+		return build(b, direct, out.Parts[0].out, by, Copy(fn), bind)
+	})
+	return out
+}
+
+// DeclareStates learns the states of a function by opening a copy of it.
+func DeclareStates[F any](op *Operator, fn F) (err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			err = fmt.Errorf("panic: %v", r)
+		}
+	}()
+	f := Copy(fn)
+	if err := op.Open(f); err != nil {
+		return err
+	}
+	return CloseFunction(f)
+}
+
+// build makes the operator of one attempt, and everything behind it.
+func build[IN, OUT, F any](b *Builder, direct bool, out *Output[OUT], by *Keying[IN], fn F, bind func(F, Emitter[OUT], Place) Handler[IN]) (func(IN) error, error) {
+	op, here := b.Context(out.Node, by != nil), b.Place(out.Node.UID)
+	if err := b.Open(op, fn); err != nil {
+		return nil, err
+	}
+	// A stage has what is behind it in the second step.
+	own := by == nil && !direct && op.stateful(fn)
+	later := direct || own || by != nil
+	emit, err := out.Connect(b, later)
+	if err == nil {
+		err = b.connectSides(op, out.Node, later, here)
+	}
+	h := bind(fn, emit, here)
+	h.Value, h.Batch, h.Timer = withSides(op, h.Value), withSides(op, h.Batch), withSides(op, h.Timer)
+	if err == nil {
+		err = b.keepTime(op, out.Node, h.Timer)
+	}
+	if by == nil {
+		return UnkeyedInput(b, !own, h.Value), err
+	}
+	return keyedInput(b, direct, op, by, h), err
+}

@@ -1,0 +1,183 @@
+package chain
+
+import (
+	"fmt"
+	"io"
+	"log/slog"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/clients/go/sink"
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/config"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Graph is a job while a program builds it: its operators, the edges between them, and the settings that shape its chains.
+type Graph struct {
+	// Nodes are the operators, each after those whose output it takes.
+	Nodes []*Node
+	// Problems are the mistakes found while the job was built. They are reported when it is executed.
+	Problems []error
+	// Parallelism and MaxParallel apply to the operators that set none of their own.
+	Parallelism, MaxParallel int
+	Checkpoint               *holdfastv1.CheckpointConfig
+	Log                      *slog.Logger
+
+	// RecordErrors is the job's action for failed records, or nil if ErrorSettings decide it.
+	RecordErrors  *ErrorAction
+	ErrorSettings config.RecordErrors
+	// Policies are the actions of single operators, by uid.
+	Policies map[string]ErrorAction
+
+	// OpenUserFunction opens a function of a Go program, whose Open method takes a type of the public API. It may be nil.
+	OpenUserFunction func(op *Operator, fn any) error
+	// NewScheduler, if set, builds the chain that starts at head in place of this package, and sets the task's scheduler.
+	NewScheduler func(b *Builder, head *Node) (slot.Task, error)
+
+	writers map[io.Writer]*lineWriter
+}
+
+// NewGraph returns a graph without operators.
+func NewGraph() *Graph {
+	return &Graph{Checkpoint: &holdfastv1.CheckpointConfig{}, Policies: map[string]ErrorAction{}, writers: map[io.Writer]*lineWriter{}}
+}
+
+// AutoParallelism leaves the parallelism to the cluster.
+const AutoParallelism = -1
+
+// Problem is told by Execute, where it can be told as an error.
+func (g *Graph) Problem(err error) {
+	if err != nil {
+		g.Problems = append(g.Problems, err)
+	}
+}
+
+// Node is one operator of the job graph.
+type Node struct {
+	UID  string
+	Name string
+	// Order is its place among the operators: each comes behind those whose output it takes.
+	Order  int
+	Inputs []Edge
+	// Source, and Build, which makes the operators of an attempt, are set for a
+	// source.
+	Source source.Source
+	Build  func(b *Builder) (func(*slot.Run) (int, error), error)
+	// sides are the side outputs that somebody wants, by ID.
+	sides map[string]any
+	// Parallelism and MaxParallel are 0 where the environment's count.
+	Parallelism, MaxParallel int
+	// Ends: it has the parallelism of the stream that it takes, which mostly ends there.
+	Ends bool
+	// Leads: it has the parallelism of the operator behind it.
+	Leads bool
+	// StartsChain: it begins a chain, whatever comes before it; endsChain: so do all operators behind it.
+	StartsChain, endsChain bool
+	// Writes: it is a sink of any kind.
+	Writes bool
+	// Definition is set for a window or a join.
+	Definition *holdfastv1.OperatorDefinition
+	// takesLetters: it writes the dead letters of the chain that it is in.
+	takesLetters bool
+	// Plan opens a copy of the function to learn its states; nil where there is
+	// no function.
+	Plan func(op *Operator) error
+	// Sink is set for a sink that is one.
+	Sink     sink.Sink
+	SinkSpec *holdfastv1.SinkSpec // once the job is planned
+	// Watermarks is what the program says of a source, and Assigns the operator behind which its values get their timestamps.
+	Watermarks *holdfastv1.WatermarkStrategy
+	Assigns    *Node
+	// FollowsSink is the uid of the sink of this job that writes the topic which the source reads, or empty.
+	FollowsSink string
+	// Single: it makes one value of each, or none.
+	Single bool
+	// Table: it is read to its end before it tells the time.
+	Table bool
+	// Timed: its function needs the time.
+	Timed bool
+	// Elsewhere is set for an operator that another program runs, with its states.
+	Elsewhere *holdfastv1.Elsewhere
+	States    []*holdfastv1.StateDescriptor
+	// OnNodes is set for a source that nodes read.
+	OnNodes *simplev1.KafkaSource
+	// Attached: it runs here for the job of another program.
+	Attached bool
+	// deadLetters are where records go that fail in a chain which begins with this operator.
+	deadLetters map[letterRoute]*Node
+}
+
+// apart tells whether the program wants the operator to begin a chain.
+func (n *Node) apart() bool {
+	return n.StartsChain || !n.takesLetters && slices.ContainsFunc(n.Inputs, func(in Edge) bool { return in.From.endsChain })
+}
+
+// Keyed reports whether any input of the operator has keys.
+func (n *Node) Keyed() bool {
+	for _, in := range n.Inputs {
+		if in.keyed() {
+			return true
+		}
+	}
+	return false
+}
+
+// Add appends an operator to the graph, and returns it.
+func (g *Graph) Add(n *Node) *Node {
+	n.Order = len(g.Nodes)
+	g.Nodes = append(g.Nodes, n)
+	return n
+}
+
+// FreeUID is uid, or one like it that no operator has.
+func (g *Graph) FreeUID(uid string) string {
+	free := uid
+	for i := 2; ; i++ {
+		taken := false
+		for _, n := range g.Nodes {
+			taken = taken || n.UID == free
+		}
+		if !taken {
+			return free
+		}
+		free = fmt.Sprintf("%s-%d", uid, i)
+	}
+}
+
+// AddBefore adds the uids of an operator and of all whose output comes to it.
+func (n *Node) AddBefore(to map[string]bool) {
+	if to[n.UID] {
+		return
+	}
+	to[n.UID] = true
+	for _, in := range n.Inputs {
+		in.From.AddBefore(to)
+	}
+}
+
+// sourcesOf are the sources from which the values of an operator come.
+func sourcesOf(n *Node, seen map[*Node]bool) (out []*Node) {
+	if seen[n] {
+		return nil
+	}
+	seen[n] = true
+	if n.Source != nil {
+		return []*Node{n}
+	}
+	for _, in := range n.Inputs {
+		out = append(out, sourcesOf(in.From, seen)...)
+	}
+	return out
+}
+
+// LoadTable marks the sources of a table. They tell no time before they are read to their ends.
+func (n *Node) LoadTable() {
+	for _, src := range sourcesOf(n, map[*Node]bool{}) {
+		src.Table = true
+		if s, ok := src.Source.(interface{ AsTable() source.Source }); ok {
+			src.Source = s.AsTable()
+		}
+	}
+}

@@ -1,0 +1,341 @@
+package chain
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"log/slog"
+	"runtime/debug"
+	"time"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+)
+
+// Guard lets records fail without ending the attempt, for programs that chose so.
+//
+// What fails is a unit: a record, a timer, the result of a window, or a pair of a join, with everything that it causes in the chain.
+// Units nest, and the innermost one is undone.
+type Guard struct {
+	task     *Task
+	policies policies
+	job      string
+	log      *slog.Logger
+	letters  deadLetters
+
+	// failed are the records of the run that have failed, some of them before their turn came.
+	failed map[int]*slot.RecordError
+	// marks are where the units in hand began, up to depth; the others are room. undo has how to take back changes of operator state.
+	marks []*Mark
+	depth int
+	undo  []func()
+	// Fatal is the failure that ends the attempt. The units around the one that has failed pass it on as it is.
+	Fatal error
+
+	Tally               tally
+	loggedAt, retriedAt time.Time
+	silent              int
+}
+
+// Mark is what a task had when a unit began.
+type Mark struct {
+	runtime slot.Mark
+	outputs []int
+	counts  []uint64
+	undo    int
+}
+
+// Try runs a unit once. It returns the failure of user code, or an error that ends the attempt.
+type Try func() (failed *slot.RecordError, err error)
+
+// ErrEndedAttempts is why a record fails that the cluster has found to end attempts.
+var ErrEndedAttempts = errors.New("attempt after attempt ended with this record: its process died, or it took longer than a checkpoint may")
+
+func newGuard(t *Task, p policies, job string, log *slog.Logger) *Guard {
+	return &Guard{task: t, policies: p, job: job, log: log, failed: map[int]*slot.RecordError{}}
+}
+
+// call calls user code for the i-th record of the run; below 0: for none. An error that is no failure of the record ends the attempt.
+func (g *Guard) call(i int, code func() error) (failed *slot.RecordError, err error) {
+	defer func() {
+		if v := recover(); v != nil {
+			if !g.task.Runtime.InUserCode() {
+				panic(v)
+			}
+			failed, err = g.task.Runtime.RecordError(i, g.task.RunningOperator(), slot.Panic{Value: v}, string(debug.Stack())), g.Fatal
+		}
+	}()
+	err = code()
+	switch ends := cmp.Or(g.task.Runtime.Err(), g.Fatal); {
+	case ends != nil:
+		return nil, ends
+	case err == nil, errors.Is(err, slot.ErrKeySpread):
+		return nil, err
+	}
+	return g.task.Runtime.RecordError(i, g.task.RunningOperator(), err, ""), nil
+}
+
+// Collect is the first step of a run. It ends early where so many records fail in a row that the attempt will end: each
+// call of user code may take its time then.
+func (g *Guard) Collect(run *slot.Run, take func(source.Record) error) (int, error) {
+	g.BeginRun(run.Len())
+	row := uint32(0)
+	for i := range run.Len() {
+		if i > 0 && (g.task.Runtime.Attention() || row > g.policies.settings.TolerableInARow) {
+			return i, nil
+		}
+		if g.task.Record, row = i, row+1; g.failed[i] != nil {
+			continue
+		}
+		failed, err := g.Retrying(func() (*slot.RecordError, error) { return g.call(i, func() error { return take(run.Record(i)) }) }, func() {
+			g.task.Counts.forget(i)
+			for _, s := range g.task.stages {
+				s.drop(func(record int) bool { return record == i })
+			}
+		})
+		if err != nil {
+			return i, err
+		}
+		if failed != nil {
+			g.failed[i] = failed
+			continue
+		}
+		row = 0
+	}
+	return run.Len(), nil
+}
+
+// BeginRun notes which of so many records have ended earlier attempts.
+func (g *Guard) BeginRun(records int) {
+	clear(g.failed)
+	g.Tally.look(time.Now())
+	for i := range records {
+		if g.task.Runtime.EndedAttempts(i) {
+			g.failed[i] = g.task.Runtime.RecordError(i, g.task.operators[0], ErrEndedAttempts, "")
+		}
+	}
+}
+
+// lookUp finds the entries of all keys. Records whose keys cannot be made have failed.
+func (g *Guard) lookUp() error {
+	for {
+		record := -1
+		failed, err := g.Retrying(func() (failed *slot.RecordError, err error) {
+			record, failed, err = g.lookUpOnce()
+			return failed, err
+		}, func() {})
+		if failed == nil || err != nil {
+			return err
+		}
+		g.failed[record] = failed
+	}
+}
+
+// lookUpOnce returns the first record whose key cannot be made, if there is one.
+func (g *Guard) lookUpOnce() (record int, _ *slot.RecordError, _ error) {
+	for _, s := range g.task.stages {
+		if len(g.failed) > 0 {
+			s.drop(func(record int) bool { return g.failed[record] != nil })
+		}
+		failed, err := g.call(-1, s.lookUp)
+		if err != nil {
+			return 0, nil, err
+		}
+		if failed == nil {
+			continue
+		}
+		record, operator, why := s.fault()
+		if why == nil {
+			return 0, nil, failed.Err // it does not come again, so nobody knows which record it was
+		}
+		return record, g.task.Runtime.RecordError(record, operator, why, failed.Stack), nil
+	}
+	return 0, nil, nil
+}
+
+// process is the second step of records from n on.
+func (g *Guard) process(n int) (int, error) {
+	for more := true; more; more = n < g.task.Collected && g.task.Runtime.MayGoOn() {
+		g.task.Record = n
+		if err := g.one(n); err != nil {
+			return n, err
+		}
+		n++
+	}
+	return n, nil
+}
+
+func (g *Guard) one(n int) (err error) {
+	g.Begin()
+	failed := g.failed[n]
+	if failed != nil {
+		err = g.SetAside(failed)
+	} else {
+		failed, err = g.Unit(func() (*slot.RecordError, error) { return g.call(n, g.step) }, func() {
+			for _, s := range g.task.stages {
+				s.rewind(n)
+			}
+		})
+	}
+	if err != nil {
+		return err
+	}
+	for i := 0; failed != nil && i < len(g.task.stages); i++ {
+		g.task.stages[i].skip(n)
+	}
+	if failed != nil {
+		g.failed[n] = failed
+	}
+	return g.task.Runtime.Commit()
+}
+
+// step is the second step of the record in hand.
+func (g *Guard) step() error {
+	n := g.task.Record
+	for _, s := range g.task.stages {
+		if _, err := s.process(n, n+1); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Begin comes before an outermost unit, and slot.Runtime.Commit after it.
+func (g *Guard) Begin() {
+	g.depth, g.undo = 0, g.undo[:0]
+	g.task.Runtime.Begin()
+}
+
+// Unit runs one until it has succeeded, or has been undone and set aside, in which case it returns the failure. again comes before each
+// retry, and may be nil.
+func (g *Guard) Unit(once Try, again func()) (*slot.RecordError, error) {
+	m := g.Mark()
+	failed, err := g.Retrying(once, func() {
+		if g.UndoTo(m); again != nil {
+			again()
+		}
+	})
+	g.depth--
+	switch {
+	case err != nil:
+		return nil, err
+	case failed == nil:
+		g.Tally.Passed()
+		return nil, nil
+	}
+	g.UndoTo(m)
+	return failed, g.SetAside(failed)
+}
+
+// Mark notes what the task has now. The caller lowers depth when it needs the mark no more.
+func (g *Guard) Mark() *Mark {
+	if g.depth == len(g.marks) {
+		g.marks = append(g.marks, &Mark{})
+	}
+	m := g.marks[g.depth]
+	g.depth++
+	g.task.Runtime.Mark(&m.runtime)
+	m.outputs, m.counts, m.undo = m.outputs[:0], append(m.counts[:0], g.task.Counts.values...), len(g.undo)
+	for _, o := range g.task.Sinks {
+		m.outputs = append(m.outputs, len(o.Buf))
+	}
+	return m
+}
+
+// UndoTo takes back everything since a mark.
+func (g *Guard) UndoTo(m *Mark) {
+	for i := len(g.undo) - 1; i >= m.undo; i-- {
+		g.undo[i]()
+	}
+	g.undo = g.undo[:m.undo]
+	for i, o := range g.task.Sinks {
+		o.Buf = o.Buf[:m.outputs[i]]
+	}
+	copy(g.task.Counts.values, m.counts)
+	g.task.Runtime.UndoTo(&m.runtime)
+}
+
+// retryLogEvery bounds how often retries are logged.
+const retryLogEvery = 10 * time.Second
+
+// Retrying tries until that succeeds, or fails in a way that is not retried. undo comes before each pause.
+func (g *Guard) Retrying(once Try, undo func()) (*slot.RecordError, error) {
+	var pause time.Duration
+	var began time.Time
+	for {
+		failed, err := once()
+		if failed == nil || err != nil {
+			return nil, err
+		}
+		action, _ := g.policies.of(failed.Operator, failed.Err)
+		r, defaults := action.retry, &g.policies.settings
+		if r == nil {
+			return failed, nil
+		}
+		if pause == 0 {
+			began = time.Now()
+		}
+		pause = min(max(2*pause, cmp.Or(r.initial, defaults.RetryInitialBackoff)), cmp.Or(r.most, defaults.RetryMaxBackoff))
+		timeout := cmp.Or(r.timeout, defaults.RetryTimeout)
+		left := timeout - time.Since(began)
+		if left <= 0 {
+			failed.Err = fmt.Errorf("it still fails after retries for %s: %w", timeout, failed.Err)
+			return nil, g.end(failed)
+		}
+		if time.Since(g.retriedAt) >= retryLogEvery {
+			g.retriedAt = time.Now()
+			g.log.Warn("a record failed and is retried", "error", failed, "for", time.Since(began).Round(time.Second))
+		}
+		undo()
+		if err := g.task.Runtime.Pause(min(pause, left)); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// end notes a failure that ends the attempt, and returns it.
+func (g *Guard) end(err error) error {
+	g.Fatal = err
+	return err
+}
+
+// SetAside counts a unit that failed and writes its dead letter, unless its policy is to fail or it is one too many.
+func (g *Guard) SetAside(failed *slot.RecordError) error {
+	action, owner := g.policies.of(failed.Operator, failed.Err)
+	if errors.Is(failed.Err, ErrEndedAttempts) { // the cluster decides that by the action of the job
+		action, owner = g.policies.job, ""
+	}
+	if action.fails() || action.retry != nil || action.writesLetters() && !g.letters.has(owner) {
+		return g.end(failed)
+	}
+	if what, key := g.Tally.failed(time.Now(), g.policies.settings); what != "" {
+		return g.end(slot.TooManyFailed(failed, fmt.Sprintf("%s, which is more than execution.record-errors.%s allows; the last one: %s. "+
+			"If something that they need is away, bring it back; if they are to be passed over, raise that bound; then start the program again or run `holdfast resume %s`",
+			what, key, failed, g.job)))
+	}
+	what, count := "skipped a record that failed", countSkipped
+	if action.writesLetters() {
+		what, count = "sent a record that failed to the dead-letter topic", countDeadLettered
+		if err := g.letters.put(g.task.Runtime, failed, owner, g.job); err != nil {
+			return g.end(fmt.Errorf("write the dead letter of %s: %w", failed.Origin, err))
+		}
+	}
+	at := g.task.Counts.blamed(failed.Operator)
+	g.task.Counts.values[at.index+int(count)]++
+	g.task.Runtime.CountFailed()
+	if !g.task.Runtime.Noticed(at.node.UID, "failed") {
+		g.task.Runtime.Note(at.node.UID, "failed", failed.Error())
+	}
+	g.tell(what, failed)
+	return nil
+}
+
+// tell logs at most one failure a second.
+func (g *Guard) tell(what string, failed *slot.RecordError) {
+	if time.Since(g.loggedAt) < time.Second {
+		g.silent++
+		return
+	}
+	g.log.Warn(what, "error", failed, "more_since_last", g.silent)
+	g.loggedAt, g.silent = time.Now(), 0
+}

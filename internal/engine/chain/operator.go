@@ -1,0 +1,151 @@
+package chain
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"reflect"
+
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Operator is one operator in one attempt, or, with
+// rt nil, while the job is planned.
+type Operator struct {
+	graph   *Graph
+	jobName string
+	UID     string
+	Keyed   bool
+	Runtime *slot.Runtime
+	Log     *slog.Logger
+	Opened  bool
+	States  []*holdfastv1.StateDescriptor
+	// operatorStates are declared with what gives their contents.
+	operatorStates []*holdfastv1.OperatorStateDescriptor
+	contents       []func() []byte
+	// Restored is what an operator state begins with; nil while the job is planned.
+	Restored func(uid, state string) []byte
+	Tables   []*workingcopy.Table
+	// Current has the entries of the key in hand, one a state; nil between
+	// records.
+	Current []workingcopy.Entry
+	// Key is the encoded key in hand, where the function has asked for its TimerService.
+	Key []byte
+	// Ahead are the entries of maps that records are known to need.
+	Ahead []Ahead
+	// sides are the side outputs that the function has opened, and sideError is what failed behind one.
+	sides     []sideOutput
+	sideError error
+	// Timed: the function has asked for its TimerService; Fires: it has OnTimer.
+	Timed, Fires bool
+	// Time is nil before the first record.
+	Time *Timing
+	// BuiltIn is set for a window or a join, and WaitsForTable for a plain table join.
+	BuiltIn, WaitsForTable bool
+	// Task and Node are nil while the job is planned. counts is where those of the operator begin in the task's.
+	Task   *Task
+	Node   *Node
+	counts int
+	// Values is set for a window or a join of the simple mode.
+	Values OpaqueValues
+	// guard is nil where nothing is ever taken back.
+	guard *Guard
+}
+
+// Count adds one to a count of the operator.
+func (op *Operator) Count(of Count) { op.Task.Counts.values[op.counts+int(of)]++ }
+
+// Undo notes how to take back a change of operator state.
+func (op *Operator) Undo(change func()) {
+	if op.guard != nil {
+		op.guard.undo = append(op.guard.undo, change)
+	}
+}
+
+// JobName returns the name of the job.
+func (op *Operator) JobName() string { return op.jobName }
+
+// OperatorUID returns the uid of the operator.
+func (op *Operator) OperatorUID() string { return op.UID }
+
+// Logger returns a logger that names the operator.
+func (op *Operator) Logger() *slog.Logger { return op.Log }
+
+// SubtaskIndex returns the index of the subtask, or 0 while the job is planned.
+func (op *Operator) SubtaskIndex() int {
+	if op.Runtime == nil {
+		return 0
+	}
+	return op.Runtime.SubtaskIndex()
+}
+
+// Parallelism returns the number of subtasks, or 1 while the job is planned.
+func (op *Operator) Parallelism() int {
+	if op.Runtime == nil {
+		return 1
+	}
+	return op.Runtime.Parallelism()
+}
+
+// Context returns a context that is cancelled when the attempt ends.
+func (op *Operator) Context() context.Context {
+	if op.Runtime == nil {
+		return context.Background()
+	}
+	return op.Runtime.Context()
+}
+
+// Attempt returns the number of the attempt, or 0 while the job is planned.
+func (op *Operator) Attempt() uint64 {
+	if op.Runtime == nil {
+		return 0
+	}
+	return op.Runtime.Attempt()
+}
+
+// Open opens a function, after which it can declare no more states.
+func (op *Operator) Open(fn any) error {
+	defer func() { op.Opened = true }()
+	return op.OpenFunction(fn)
+}
+
+// CloseFunction calls the Close method of a function, if it has one.
+func CloseFunction(fn any) error {
+	if c, ok := fn.(io.Closer); ok {
+		return c.Close()
+	}
+	return nil
+}
+
+// Copy is a function of its own for an attempt: attempts of several slots
+// run at the same time, and what Open puts into the fields belongs to one.
+func Copy[F any](fn F) F {
+	v := reflect.ValueOf(fn)
+	if v.Kind() != reflect.Pointer || v.Elem().Kind() != reflect.Struct {
+		return fn
+	}
+	c := reflect.New(v.Elem().Type())
+	c.Elem().Set(v.Elem())
+	return c.Interface().(F)
+}
+
+// OpenFunction calls the Open method of a function of the engine or of the program, if it has one.
+func (op *Operator) OpenFunction(fn any) error {
+	if own, ok := fn.(interface{ Open(*Operator) error }); ok {
+		return own.Open(op)
+	}
+	if open := op.graph.OpenUserFunction; open != nil {
+		return open(op, fn)
+	}
+	return nil
+}
+
+// OpaqueValues knows the declared types of values that an operator keeps as bytes.
+type OpaqueValues interface {
+	// Codec returns the statecodec.Codec for the values in a state.
+	Codec(state string) any
+	// InLetter returns a value of a state as a dead letter shows it.
+	InLetter(state string, v any) any
+}

@@ -1,0 +1,118 @@
+package chain
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// MaxParallelism is Flink's and the server's.
+const MaxParallelism = 1 << 15
+
+// CheckRange returns an error unless n is from least to most. what names the number.
+func CheckRange(what string, n, least, most int) error {
+	switch {
+	case n < least:
+		return fmt.Errorf("%s must be at least %d, and is %d", what, least, n)
+	case n > most:
+		return fmt.Errorf("%s must be at most %d, and is %d", what, most, n)
+	}
+	return nil
+}
+
+// ParallelismOf returns the number of subtasks with which an operator starts.
+func (g *Graph) ParallelismOf(n *Node) int {
+	if n.Ends && len(n.Inputs) > 0 {
+		return g.ParallelismOf(n.Inputs[0].From)
+	}
+	if n.Leads {
+		return cmp.Or(n.Parallelism, g.parallelismBehind(n))
+	}
+	return cmp.Or(n.Parallelism, max(g.Parallelism, 1)) // with AutoParallelism it begins at 1
+}
+
+// isAuto tells whether the cluster finds the parallelism of an operator.
+func (g *Graph) isAuto(n *Node) bool {
+	if n.Ends && len(n.Inputs) > 0 {
+		return g.isAuto(n.Inputs[0].From)
+	}
+	return n.Parallelism == 0 && g.Parallelism == AutoParallelism
+}
+
+// OwnParallelism lists the operators whose parallelism the program sets by itself.
+func (g *Graph) OwnParallelism() (uids []string) {
+	for _, n := range g.Nodes {
+		of := n
+		for of.Ends && len(of.Inputs) > 0 {
+			of = of.Inputs[0].From
+		}
+		if of.Parallelism != 0 {
+			uids = append(uids, n.UID)
+		}
+	}
+	return uids
+}
+
+// parallelismBehind is that of the first operator behind another one that has its own.
+func (g *Graph) parallelismBehind(n *Node) int {
+	for _, next := range g.Nodes {
+		if !next.Ends && slices.ContainsFunc(next.Inputs, func(in Edge) bool { return in.From == n }) {
+			return g.ParallelismOf(next)
+		}
+	}
+	return g.Parallelism
+}
+
+// SetNumber sets a number of an operator.
+func (g *Graph) SetNumber(n *Node, what string, value int, set func(*Node)) {
+	if n == nil {
+		g.Problem(errors.New("the " + what + " is that of an operator: set it before Union, Rebalance, Broadcast and PartitionCustom, or behind the next function"))
+		return
+	}
+	g.Problem(CheckRange("the "+what+" of operator \""+n.UID+"\"", value, 1, MaxParallelism))
+	set(n)
+}
+
+// checkCrossing refuses values that cannot go to other subtasks where they may have to. Which chains there are the nodes decide
+// (docs/exchange.md); here it is only reckoned to say early what would fail.
+func (g *Graph) checkCrossing() error {
+	heads, errs := g.heads(func(n *Node) bool { return (g.ParallelismOf(n) > 1 || g.isAuto(n)) }), []error(nil)
+	for _, n := range g.Nodes {
+		for i := range n.Inputs {
+			in := &n.Inputs[i]
+			if heads[n] != n || in.check == nil {
+				continue
+			}
+			if err := in.check(); err != nil {
+				errs = append(errs, fmt.Errorf("operator %q: what it puts out goes to other subtasks, those of %q, and cannot: %w; "+
+					"change the type, or say how it is written with DataStream.Returns", in.From.UID, n.UID, err))
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// heads are the operators with which the chain of each begins. apart tells whether one that gets its values by key has several subtasks.
+func (g *Graph) heads(apart func(*Node) bool) map[*Node]*Node {
+	heads := map[*Node]*Node{}
+	for _, n := range g.Nodes {
+		heads[n] = n
+		if len(n.Inputs) == 0 {
+			continue
+		}
+		head := heads[n.Inputs[0].From]
+		for i := range n.Inputs {
+			in := &n.Inputs[i]
+			chained := in.partitioning == holdfastv1.Partitioning_PARTITIONING_FORWARD || in.keyed()
+			byKey := in.partitioning == holdfastv1.Partitioning_PARTITIONING_HASH && apart(n) || n.apart() || n.Elsewhere != nil || in.From.Elsewhere != nil
+			if !chained || byKey || heads[in.From] != head || g.ParallelismOf(in.From) != g.ParallelismOf(n) {
+				head = n
+			}
+		}
+		heads[n] = head
+	}
+	return heads
+}

@@ -1,0 +1,125 @@
+package chain
+
+import (
+	"fmt"
+	"math"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
+)
+
+// Placement looks whether all records of a key come from one partition, which KeyByCoPartitioned says of its source
+// (protocol 4.9). It is asked about keys that the working copy does not have yet: the others cost nothing.
+type Placement struct {
+	table *workingcopy.Table
+	// hashes place the keys of producers without a partitioner of their own, among so many partitions. None: there are
+	// several topics, or the producers of this one have theirs.
+	hashes     []source.KeyHash
+	partitions uint32
+	// by is the hash that places the keys, once that is certain. Until then there are the other fields.
+	by *source.KeyHash
+	// chance is how likely another partitioner puts all keys of seen where one of the hashes does, and only has a key
+	// that this hash alone explains, by hash.
+	chance float64
+	seen   map[string]bool
+	only   []string
+}
+
+// impossible is a chance that nobody has to reckon with.
+const impossible = 1e-6
+
+// NewPlacement is nil where there is nothing to look at.
+func NewPlacement(rt *slot.Runtime, tables []*workingcopy.Table) *Placement {
+	hashes := rt.KeyHashes()
+	if len(hashes) == 0 || len(tables) == 0 || rt.Partitions() < 2 {
+		return nil
+	}
+	p := &Placement{table: tables[0], partitions: rt.Partitions(), chance: 1, seen: map[string]bool{}, only: make([]string, len(hashes))}
+	if rt.OneTopic() {
+		p.hashes = hashes
+	}
+	return p
+}
+
+// Look judges a record of a key that is new in its partition.
+func (p *Placement) Look(r source.Record, key []byte) error {
+	if other, found := p.table.Elsewhere(r.Partition, key); found {
+		return p.spread("records with the key %s are in the partitions %d and %d of the topic %q", shown(r.Key, key), other, r.Partition, r.Topic)
+	}
+	switch {
+	case len(p.hashes) == 0 || len(r.Key) == 0:
+		return nil
+	case p.by != nil:
+		return p.compare(r)
+	}
+	return p.learn(r)
+}
+
+// compare tells whether a key is where those before it would be.
+func (p *Placement) compare(r source.Record) error {
+	at := p.by.Partition(r.Key, p.partitions)
+	if at == r.Partition {
+		return nil
+	}
+	return p.spread("the key %q is in partition %d of the topic %q, and %s, which placed the keys before, puts it into %d: the topic has got more partitions, or another producer has another partitioner",
+		r.Key, r.Partition, r.Topic, p.by.Name, at)
+}
+
+// learn finds out which hash places the keys.
+func (p *Placement) learn(r source.Record) error {
+	if p.seen[string(r.Key)] {
+		return nil
+	}
+	p.seen[string(r.Key)] = true
+	fits, last := 0, 0
+	for i, h := range p.hashes {
+		if h.Partition(r.Key, p.partitions) == r.Partition {
+			fits, last = fits+1, i
+		}
+	}
+	switch {
+	case fits == 0:
+		p.hashes, p.seen = nil, nil // the producers have a partitioner of their own, which may be as good
+		return nil
+	case fits == 1 && p.only[last] == "":
+		p.only[last] = string(r.Key)
+	}
+	p.chance *= 1 - math.Pow(1-1/float64(p.partitions), float64(len(p.hashes)))
+	if p.chance >= impossible {
+		return nil
+	}
+	return p.settle(r.Topic)
+}
+
+// settle comes when chance is ruled out.
+func (p *Placement) settle(topic string) error {
+	first := -1
+	for i, key := range p.only {
+		switch {
+		case key == "":
+		case first < 0:
+			first = i
+		default:
+			return p.spread("producers of the topic %q have different partitioners: the key %q is where %s puts it, and the key %q where %s does",
+				topic, p.only[first], p.hashes[first].Name, key, p.hashes[i].Name)
+		}
+	}
+	if first >= 0 {
+		p.by, p.seen = &p.hashes[first], nil
+	}
+	return nil
+}
+
+func (p *Placement) spread(format string, args ...any) error {
+	return fmt.Errorf("%w: %s. Records of one key would be processed apart. Stop the job with a savepoint, and start it from that with KeyBy (keyBy) in place of co-partitioned keys; `holdfast resume --accept-gap` continues and does not look again",
+		slot.ErrKeySpread, fmt.Sprintf(format, args...))
+}
+
+// shown is a key for people: that of the record, if it has one.
+func shown(record, encoded []byte) string {
+	if len(record) > 0 {
+		return fmt.Sprintf("%q", record)
+	}
+	return fmt.Sprintf("%q", encoded)
+}

@@ -1,0 +1,65 @@
+package chain
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+)
+
+// PrintTo adds a sink that writes each value as a line. The writer gets whole lines, at most one Write
+// for each batch of records.
+func (s *Stream[T]) PrintTo(w io.Writer) {
+	if IsNilValue(w) {
+		s.Graph.Problem(errors.New("PrintTo needs a writer"))
+	}
+	n := s.Graph.Add(&Node{UID: s.Graph.FreeUID(s.Parts[0].out.Node.UID + "-print"), Name: "Sink: Print", Ends: true, Writes: true})
+	lines := s.Graph.writer(w)
+	AddInput(s, n, func(b *Builder, direct bool) (func(T) error, error) {
+		p := &printer[T]{out: &slot.Output{W: lines}}
+		b.Task.Sinks = append(b.Task.Sinks, p.out)
+		return UnkeyedInput(b, direct, p.print), nil
+	})
+}
+
+// writer shares one writer between all sinks that write to it.
+func (g *Graph) writer(w io.Writer) io.Writer {
+	if IsNilValue(w) {
+		return io.Discard
+	}
+	if l := g.writers[w]; l != nil {
+		return l
+	}
+	l := &lineWriter{w: w}
+	g.writers[w] = l
+	return l
+}
+
+// printer writes one line a value.
+type printer[T any] struct{ out *slot.Output }
+
+func (p *printer[T]) print(v T) error {
+	if s, ok := any(v).(string); ok {
+		p.out.Buf = append(p.out.Buf, s...)
+	} else {
+		p.out.Buf = fmt.Append(p.out.Buf, v)
+	}
+	p.out.Buf = append(p.out.Buf, '\n')
+	return nil
+}
+
+// lineWriter lets the sinks of all slots share a writer: one call writes whole
+// lines.
+type lineWriter struct {
+	mu sync.Mutex
+	w  io.Writer
+}
+
+// Write implements io.Writer.
+func (l *lineWriter) Write(b []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.w.Write(b)
+}

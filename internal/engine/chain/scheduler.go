@@ -1,0 +1,16 @@
+package chain
+
+// Scheduler decides when the operators of a task run, in place of the stages of this package. Package rounds implements it for
+// programs in the simple mode. Each call is a func(T) error that takes the values of a stream, and so is each result.
+type Scheduler interface {
+	// UnkeyedInput wraps the input of a sink or of an edge to other subtasks.
+	UnkeyedInput(call any) any
+	// KeyedInput wraps the input of a window or a join. The scheduler makes the value's key current before each call.
+	KeyedInput(b *Builder, op *Operator, call any) any
+	// AddTimers tells the scheduler of a window or a join whose timers it has to fire.
+	AddTimers(t *Timing)
+	// IsolatesUnits reports whether a result of a window or a pair of a join can now fail on its own.
+	IsolatesUnits() bool
+	// PrepareUnit returns a function that runs code, and everything that it causes after op, as one unit.
+	PrepareUnit(op *Operator, record int, code func() error) (Try, error)
+}

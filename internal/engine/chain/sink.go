@@ -1,0 +1,160 @@
+package chain
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/holdfast-io/holdfast/clients/go/sink"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// SinkTo adds an operator that writes each value to a sink.
+func SinkTo[T any](s *Stream[T], uid string, sk sink.Sink, serialize func(T, *sink.Record) error) {
+	n := s.Graph.Add(&Node{UID: uid, Name: "Sink: " + uid, Sink: sk, Ends: true, Writes: true})
+	if IsNilValue(sk) || serialize == nil {
+		s.Graph.Problem(fmt.Errorf("sink %q needs a sink and a serializer", uid))
+		n.Sink = nil
+		return
+	}
+	AddInput(s, n, func(b *Builder, direct bool) (func(T) error, error) {
+		here := b.Place(uid)
+		out, err := b.OpenSink(uid, sk, n.SinkSpec)
+		if err != nil {
+			return nil, fmt.Errorf("open %s: %w", uid, err)
+		}
+		k := &serializing[T]{serialize: serialize, room: []byte{}, out: out, here: here}
+		if b.Runtime.EventTime() {
+			k.time = b.Task.Timestamp
+		}
+		return UnkeyedInput(b, direct, k.add), nil
+	})
+}
+
+// RecordOutput takes the records of a sink.
+type RecordOutput interface {
+	Put(r *sink.Record) error
+}
+
+// OpenSink begins a sink for this attempt.
+func (b *Builder) OpenSink(uid string, sk sink.Sink, spec *holdfastv1.SinkSpec) (RecordOutput, error) {
+	out, err := b.openOutput(uid, sk, spec)
+	if err != nil || spec.GetConnector() != "kafka" {
+		return out, err
+	}
+	return &KafkaTimes{out: out}, nil
+}
+
+// kafkaMostAhead is how far the timestamp of a Kafka record may be ahead of the clock. By default a broker refuses more than an hour.
+const kafkaMostAhead = 50 * time.Minute
+
+// KafkaTimes gives records the time of writing in place of a timestamp that a broker would refuse.
+type KafkaTimes struct {
+	out RecordOutput
+	// latest is a timestamp that is known to be allowed, so that the clock is rarely read.
+	latest int64
+}
+
+// Allows reports whether a broker with default settings accepts a timestamp.
+func (k *KafkaTimes) Allows(at int64) bool {
+	if at > k.latest {
+		k.latest = time.Now().Add(kafkaMostAhead).UnixMilli()
+	}
+	return at >= 0 && at <= k.latest
+}
+
+// Put implements RecordOutput.
+func (k *KafkaTimes) Put(r *sink.Record) error {
+	if !k.Allows(r.Timestamp.UnixMilli()) {
+		r.Timestamp = time.Time{}
+	}
+	return k.out.Put(r)
+}
+
+func (b *Builder) openOutput(uid string, sk sink.Sink, spec *holdfastv1.SinkSpec) (RecordOutput, error) {
+	guarantee := spec.GetDeliveryGuarantee()
+	if guarantee == holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE {
+		return b.Runtime.SinkOutput(uid, spec.GetTopics())
+	}
+	w, err := b.openWriter(uid, sk, spec.GetProperties())
+	if err != nil {
+		return nil, err
+	}
+	out := &slot.Output{W: batchWriter{w}, Sink: namedSink{w, uid}, Waits: guarantee == holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_AT_LEAST_ONCE}
+	b.Task.Sinks = append(b.Task.Sinks, out)
+	return batched{out}, nil
+}
+
+// openWriter opens the writer of a sink for this attempt and closes it at its end.
+func (b *Builder) openWriter(uid string, sk sink.Sink, properties map[string]string) (sink.Writer, error) {
+	w, err := sk.Open(context.Background(), sink.OpenOptions{Logger: b.log.With("operator", uid), Notify: b.Runtime.Notify, Properties: properties})
+	if err != nil {
+		return nil, err
+	}
+	b.Task.Closers = append(b.Task.Closers, w.Close)
+	return w, nil
+}
+
+// namedSink says of which sink an error is.
+type namedSink struct {
+	sink.Writer
+	uid string
+}
+
+// Safe implements slot.Sink.
+func (s namedSink) Safe() (uint64, error) {
+	g, err := s.Writer.Safe()
+	if err != nil {
+		err = fmt.Errorf("sink %q: %w", s.uid, err)
+	}
+	return g, err
+}
+
+// batchWriter is a sink's writer where bytes are written.
+type batchWriter struct{ w sink.Writer }
+
+// Write implements io.Writer. p is a batch of records.
+func (b batchWriter) Write(p []byte) (int, error) { return len(p), b.w.Write(p) }
+
+// batched puts the records of a writer one after the other.
+type batched struct{ out *slot.Output }
+
+// Put implements RecordOutput.
+func (b batched) Put(r *sink.Record) error {
+	b.out.Buf = sink.Batch(b.out.Buf).Append(r)
+	return nil
+}
+
+// serializing makes a record of each value.
+type serializing[T any] struct {
+	here      Place
+	out       RecordOutput
+	serialize func(T, *sink.Record) error
+	// time is that of a value, which its record keeps; nil: the record has the time of writing.
+	time   func() int64
+	record sink.Record
+	room   []byte // for the value of the next record
+}
+
+func (s *serializing[T]) add(v T) error {
+	s.here.Enter()
+	r := &s.record
+	*r = sink.Record{Value: s.room[:0], Headers: r.Headers[:0]}
+	if err := s.serialize(v, r); err != nil {
+		return fmt.Errorf("serialize: %w", err)
+	}
+	if s.time != nil && r.Timestamp.IsZero() {
+		if at := s.time(); at >= 0 { // Kafka has no others
+			r.Timestamp = time.UnixMilli(at)
+		}
+	}
+	if err := s.out.Put(r); err != nil {
+		return err
+	}
+	if len(r.Value) > cap(s.room) {
+		// The room is this stage's own: what the value is now may be the program's.
+		s.room = make([]byte, 0, 2*len(r.Value))
+	}
+	return nil
+}

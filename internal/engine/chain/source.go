@@ -1,0 +1,59 @@
+package chain
+
+import (
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+)
+
+// FromSource begins a stream with what a source reads. The uid names the source
+// in the job: positions belong to it.
+func FromSource[T any](env *Graph, uid string, src source.Source, deserialize func(source.Record) (T, error)) *Stream[T] {
+	n := env.Add(&Node{UID: uid, Name: "Source: " + uid, Source: src})
+	if IsNilValue(src) || deserialize == nil {
+		env.Problem(fmt.Errorf("source %q needs a source and a deserializer", uid))
+	} else if remote, ok := src.(sourceForNodes); ok {
+		n.OnNodes = remote.ForNodes()
+	}
+	if n.OnNodes != nil {
+		return fromNodes(env, n, deserialize)
+	}
+	s := StreamOf[T](env, n)
+	n.Build = func(b *Builder) (func(*slot.Run) (int, error), error) {
+		here := b.Place(uid)
+		if n.Table {
+			b.Runtime.LoadsTable()
+		}
+		out, err := s.Parts[0].out.Connect(b, false)
+		if b.Task.Guard != nil {
+			take := func(r source.Record) error {
+				here.Enter()
+				v, err := deserialize(r)
+				if err != nil {
+					return fmt.Errorf("deserialize: %w", err)
+				}
+				return out(v)
+			}
+			return func(run *slot.Run) (int, error) { return b.Task.Guard.Collect(run, take) }, err
+		}
+		return func(run *slot.Run) (int, error) {
+			for i := range run.Len() {
+				if i > 0 && b.Runtime.Attention() {
+					return i, nil
+				}
+				b.Task.Record = i
+				here.Enter()
+				v, err := deserialize(run.Record(i))
+				if err != nil {
+					return i, fmt.Errorf("deserialize: %w", err)
+				}
+				if err := out(v); err != nil {
+					return i, err
+				}
+			}
+			return run.Len(), nil
+		}, err
+	}
+	return s
+}

@@ -1,0 +1,125 @@
+package chain
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/clients/go/sink"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// CheckGraph returns the mistakes in the graph's structure. Some of the errors may be nil.
+func (g *Graph) CheckGraph() []error {
+	var problems []error
+	sources, seen := 0, map[string]bool{}
+	for _, n := range g.Nodes {
+		if n.Source != nil {
+			sources++
+		}
+		switch {
+		case n.UID == "":
+			problems = append(problems, fmt.Errorf("the operator %q needs a uid", n.Name))
+		case seen[n.UID]:
+			problems = append(problems, fmt.Errorf("two operators have the uid %q; give each its own", n.UID))
+		}
+		seen[n.UID] = true
+		if n.apart() && slices.ContainsFunc(n.Inputs, func(in Edge) bool { return in.partitioning == holdfastv1.Partitioning_PARTITIONING_CO_PARTITIONED }) {
+			problems = append(problems, fmt.Errorf("the operator %q has the state of the source's partitions, and so it is in the chain of the source: a chain of its own needs a stream that is keyed, and not co-partitioned", n.UID))
+		}
+	}
+	if sources == 0 {
+		problems = append(problems, errors.New("it has no source"))
+	}
+	return slices.Concat(problems, g.checkAssigners(), g.checkOnNodes(), []error{g.checkCrossing()})
+}
+
+// operator describes one node; opening its function tells the states.
+func (g *Graph) operator(jobName string, n *Node) (*holdfastv1.Operator, error) {
+	op := &holdfastv1.Operator{
+		Uid: n.UID, Name: n.Name, NewChain: n.apart(), Parallelism: uint32(g.ParallelismOf(n)), MaxParallelism: uint32(cmp.Or(n.MaxParallel, g.MaxParallel)),
+	}
+	op.AutoParallelism, op.Definition = g.isAuto(n), n.Definition
+	for _, in := range n.Inputs {
+		op.Inputs = append(op.Inputs, &holdfastv1.OperatorInput{OperatorUid: in.From.UID, Partitioning: in.partitioning, KeyType: in.KeyType, Table: in.Table})
+	}
+	if n.Source != nil {
+		s, err := n.Source.Spec()
+		if err != nil {
+			return nil, err
+		}
+		op.Source = &holdfastv1.SourceSpec{
+			Connector: s.Connector, Topics: s.Topics, Properties: s.Properties,
+			TopicPattern: s.TopicPattern, DiscoveryIntervalMs: uint64(s.DiscoveryInterval.Milliseconds()),
+		}
+	}
+	if n.Sink != nil {
+		s, err := g.sinkSpec(n.Sink)
+		if err != nil {
+			return nil, err
+		}
+		op.Sink, n.SinkSpec = s, s
+	}
+	if n.Plan != nil {
+		ctx := g.Planning(jobName, n.UID, n.Keyed())
+		if err := n.Plan(ctx); err != nil {
+			return nil, err
+		}
+		if err := n.checkSides(ctx); err != nil {
+			return nil, err
+		}
+		op.States, op.OperatorStates, n.Timed = append(ctx.States, ctx.timerStates()...), ctx.operatorStates, ctx.Timed
+	}
+	if n.Elsewhere != nil {
+		if len(n.sides) > 0 {
+			return nil, errors.New("it runs in another program, and has no side outputs")
+		}
+		op.Elsewhere, op.States = n.Elsewhere, n.States
+	}
+	return op, nil
+}
+
+// SinkSpec describes a sink of this job.
+func (g *Graph) sinkSpec(sk sink.Sink) (*holdfastv1.SinkSpec, error) {
+	s, err := sk.Spec()
+	if err != nil {
+		return nil, err
+	}
+	out := &holdfastv1.SinkSpec{Connector: s.Connector, Topics: s.Topics, Properties: s.Properties, Managed: s.Managed}
+	switch s.Guarantee {
+	case sink.None:
+		out.DeliveryGuarantee = holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_NONE
+	case sink.AtLeastOnce:
+		out.DeliveryGuarantee = holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_AT_LEAST_ONCE
+	case sink.ExactlyOnce:
+		out.DeliveryGuarantee = holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE
+		if g.Checkpoint.GetIntervalMs() == 0 {
+			return nil, errors.New("the delivery guarantee exactly-once publishes output with checkpoints, and the job has none; enable them (EnableCheckpointing, execution.checkpointing.interval), or take the guarantee none")
+		}
+		if s.Connector != "kafka" {
+			return nil, fmt.Errorf("the delivery guarantee exactly-once is for the connector kafka, which the hosts write to themselves, and this one is %q; take at-least-once", s.Connector)
+		}
+	default:
+		return nil, fmt.Errorf("%s is not one of none, at-least-once and exactly-once", s.Guarantee)
+	}
+	return out, nil
+}
+
+// Describe returns all operators as the job's specification has them.
+func (g *Graph) Describe(jobName string) (operators []*holdfastv1.Operator, _ error) {
+	for _, n := range g.Nodes {
+		op, err := g.operator(jobName, n)
+		if err != nil {
+			return nil, fmt.Errorf("operator %q: %w", n.UID, err)
+		}
+		operators = append(operators, op)
+	}
+	g.addWatermarks(operators)
+	return operators, nil
+}
+
+// Planning returns an operator that runs no records. A function is opened with it to learn which states the function declares.
+func (g *Graph) Planning(jobName, uid string, keyed bool) *Operator {
+	return &Operator{graph: g, jobName: jobName, UID: uid, Keyed: keyed, Log: g.Log.With("operator", uid)}
+}

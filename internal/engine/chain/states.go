@@ -1,0 +1,152 @@
+package chain
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Errors of the use of state.
+var (
+	errNoRecord  = errors.New("state may be used only while a record is processed, and in ProcessBatch behind Use")
+	errNotKeyed  = errors.New("state needs a keyed stream: use KeyBy before this operator")
+	errStateName = errors.New("a state needs a name")
+)
+
+// Entry is the entry of the current key in one state.
+func (op *Operator) Entry(index int) (workingcopy.Entry, error) {
+	if op.Runtime == nil || op.Current == nil {
+		return workingcopy.Entry{}, errNoRecord
+	}
+	if err := op.Runtime.Err(); err != nil {
+		return workingcopy.Entry{}, err
+	}
+	return op.Current[index], nil
+}
+
+// Declare adds a state to the operator: to the job's specification while it is
+// planned, to the working copy in an attempt.
+func (op *Operator) Declare(d *holdfastv1.StateDescriptor, rules *workingcopy.Rules) (int, error) {
+	switch {
+	case !op.Keyed:
+		return 0, errNotKeyed
+	case d.GetName() == "":
+		return 0, errStateName
+	case op.Opened:
+		return 0, errors.New("state may be declared only in Open")
+	}
+	if op.HasState(d.GetName()) {
+		return 0, errors.New("the operator has two states of this name")
+	}
+	op.States = append(op.States, d)
+	if op.Runtime == nil {
+		return len(op.States) - 1, nil
+	}
+	t, err := op.Runtime.Table(op.UID, d.GetName())
+	if err != nil {
+		return 0, err
+	}
+	if rules != nil {
+		t.SetRules(*rules)
+	}
+	op.Tables = append(op.Tables, t)
+	return len(op.States) - 1, nil
+}
+
+// Known is the entry of the current key in one state, with its value.
+func (op *Operator) Known(index int) (workingcopy.Entry, error) {
+	e, err := op.Entry(index)
+	if err != nil || e.Known() {
+		return e, err
+	}
+	e.Want()
+	return e, op.Runtime.Fetch()
+}
+
+// Growing is the entry of the current key in a state that is changed without being known, with its value where that is needed
+// to tell which record makes it too large.
+func (op *Operator) Growing(index int) (workingcopy.Entry, error) {
+	if op.Runtime != nil && (op.guard != nil || op.Runtime.LooksAtSizes()) && !op.Runtime.Divides() {
+		return op.Known(index)
+	}
+	return op.Entry(index)
+}
+
+// StateError names the state and what was tried.
+func (op *Operator) StateError(index int, what string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("state %q: %s: %w", op.States[index].GetName(), what, err)
+}
+
+// DeclareOperatorState adds an operator state: to the job's specification while it is
+// planned, and in an attempt to what a snapshot takes. It returns what the attempt
+// begins with.
+func (op *Operator) DeclareOperatorState(d *holdfastv1.OperatorStateDescriptor, content func() []byte) ([]byte, error) {
+	switch {
+	case d.Name == "":
+		return nil, errStateName
+	case op.Opened:
+		return nil, errors.New("state may be declared only in Open")
+	case op.HasState(d.Name):
+		return nil, errors.New("the operator has two states of this name")
+	}
+	op.operatorStates = append(op.operatorStates, d)
+	op.contents = append(op.contents, content)
+	if op.Restored == nil {
+		return nil, nil
+	}
+	return op.Restored(op.UID, d.Name), nil
+}
+
+// HasState tells whether a state of any kind is declared.
+func (op *Operator) HasState(name string) bool {
+	for _, d := range op.States {
+		if d.GetName() == name {
+			return true
+		}
+	}
+	for _, d := range op.operatorStates {
+		if d.GetName() == name {
+			return true
+		}
+	}
+	return false
+}
+
+// Usable tells whether operator state may still be used: an attempt may be taken away
+// while user code runs.
+func (op *Operator) Usable() error {
+	if op.Runtime == nil {
+		return nil
+	}
+	return op.Runtime.Err()
+}
+
+// stateful tells whether a function takes part in cuts beyond its keyed state.
+func (op *Operator) stateful(fn any) bool {
+	_, hook := fn.(checkpointed)
+	return hook || len(op.operatorStates) > 0
+}
+
+// Snapshot takes the operator state of a function. What it returns does not change.
+func (op *Operator) Snapshot(checkpoint uint64, fn any) ([]*holdfastv1.OperatorState, error) {
+	if c, ok := fn.(checkpointed); ok {
+		if err := c.SnapshotState(checkpoint); err != nil {
+			return nil, fmt.Errorf("SnapshotState of %s: %w", op.UID, err)
+		}
+	}
+	var out []*holdfastv1.OperatorState
+	for i, d := range op.operatorStates {
+		out = append(out, &holdfastv1.OperatorState{OperatorUid: op.UID, StateName: d.GetName(), Content: op.contents[i]()})
+	}
+	return out, nil
+}
+
+// checkpointed has the method of holdfast.CheckpointedFunction.
+type checkpointed interface {
+	SnapshotState(checkpointID uint64) error
+}

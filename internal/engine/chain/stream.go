@@ -1,0 +1,168 @@
+package chain
+
+import (
+	"errors"
+	"reflect"
+
+	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Input is a stream with or without keys.
+type Input[T any] interface {
+	DataStream() *Stream[T]
+	// Keying is nil where the stream has no key.
+	Keying() *Keying[T]
+}
+
+// Stream is a stream of values of one type.
+type Stream[T any] struct {
+	Graph *Graph
+	// Node is the operator that makes it, nil where that is not one alone, or where it is partitioned.
+	Node  *Node
+	Parts []Part[T]
+}
+
+// Part is the output of an operator, and how it goes on to the next one.
+type Part[T any] struct {
+	out          *Output[T]
+	partitioning holdfastv1.Partitioning
+	partition    func(v T, subtasks int) int
+}
+
+// StreamOf is the output of an operator.
+func StreamOf[T any](env *Graph, n *Node) *Stream[T] {
+	return &Stream[T]{Graph: env, Node: n, Parts: []Part[T]{{out: &Output[T]{Node: n}, partitioning: holdfastv1.Partitioning_PARTITIONING_FORWARD}}}
+}
+
+// KeyedStream is a stream whose values have a key.
+type KeyedStream[K any, T any] struct {
+	Base     *Stream[T]
+	Selector func(T) K
+	By       *Keying[T]
+}
+
+// Keying is how an operator behind KeyBy finds the key.
+type Keying[T any] struct {
+	Encode       func(dst []byte, v T) []byte
+	Partitioning holdfastv1.Partitioning
+	KeyType      string
+}
+
+// DataStream implements Input.
+func (s *Stream[T]) DataStream() *Stream[T] { return s }
+
+// Keying implements Input.
+func (s *Stream[T]) Keying() *Keying[T] { return nil }
+
+// DataStream implements Input.
+func (s *KeyedStream[K, T]) DataStream() *Stream[T] { return s.Base }
+
+// Keying implements Input.
+func (s *KeyedStream[K, T]) Keying() *Keying[T] { return s.By }
+
+// KeyBy gives each value of a stream the key that selector returns.
+func KeyBy[K any, T any](s *Stream[T], selector func(T) K, p holdfastv1.Partitioning) *KeyedStream[K, T] {
+	if selector == nil {
+		s.Graph.Problem(errors.New("KeyBy needs a function"))
+	}
+	encode := statecodec.KeyEncoder[K]()
+	return &KeyedStream[K, T]{Base: s, Selector: selector, By: &Keying[T]{
+		Partitioning: p, KeyType: statecodec.KeyType[K](),
+		Encode: func(dst []byte, v T) []byte { return encode(dst, selector(v)) },
+	}}
+}
+
+// IsNilValue reports whether v is nil, or holds a nil pointer, function, map, channel or slice.
+func IsNilValue(v any) bool {
+	if v == nil {
+		return true
+	}
+	r := reflect.ValueOf(v)
+	switch r.Kind() {
+	case reflect.Pointer, reflect.Func, reflect.Map, reflect.Chan, reflect.Slice:
+		return r.IsNil()
+	}
+	return false
+}
+
+// Serializer writes values that go to other subtasks, and reads them there. It is called by several goroutines.
+type Serializer[T any] interface {
+	// Serialize appends a value to dst.
+	Serialize(dst []byte, value T) ([]byte, error)
+	// Deserialize keeps nothing of b.
+	Deserialize(b []byte) (T, error)
+}
+
+// Returns sets the serializer for values that go to other subtasks.
+func (s *Stream[T]) Returns(serializer Serializer[T]) *Stream[T] {
+	if IsNilValue(serializer) {
+		s.Graph.Problem(errors.New("Returns needs a serializer"))
+		return s
+	}
+	for _, p := range s.Parts {
+		p.out.Serializer = serializer
+	}
+	return s
+}
+
+// SetParallelism sets the number of subtasks of the operator that makes the stream.
+func (s *Stream[T]) SetParallelism(n int) {
+	s.Graph.SetNumber(s.Node, "parallelism", n, func(o *Node) { o.Parallelism = n })
+}
+
+// SetMaxParallelism sets the number of key groups of the operator that makes the stream.
+func (s *Stream[T]) SetMaxParallelism(n int) {
+	s.Graph.SetNumber(s.Node, "max parallelism", n, func(o *Node) { o.MaxParallel = n })
+}
+
+func (s *Stream[T]) chaining(set func(*Node)) {
+	if s.Node == nil {
+		s.Graph.Problem(errors.New("chaining is that of an operator: set it before Union, Rebalance, Broadcast and PartitionCustom, or behind the next function"))
+		return
+	}
+	set(s.Node)
+}
+
+// Union returns the values of several streams as one. There is no order between them.
+func Union[T any](first *Stream[T], more ...*Stream[T]) *Stream[T] {
+	u := &Stream[T]{Graph: first.Graph, Parts: first.Parts[:len(first.Parts):len(first.Parts)]}
+	for _, s := range more {
+		u.Parts = append(u.Parts, s.Parts...)
+	}
+	return u
+}
+
+// Partitioned returns the stream with another partitioning. If partition is not nil, it picks the subtask for each value.
+func Partitioned[T any](s *Stream[T], by holdfastv1.Partitioning, partition func(T, int) int) *Stream[T] {
+	p := &Stream[T]{Graph: s.Graph}
+	for _, of := range s.Parts {
+		p.Parts = append(p.Parts, Part[T]{of.out, by, partition})
+	}
+	return p
+}
+
+// Out returns the output of the operator that makes the stream. The stream must not be a union.
+func (s *Stream[T]) Out() *Output[T] { return s.Parts[0].out }
+
+// StartNewChain makes the operator of the stream start a chain.
+func (s *Stream[T]) StartNewChain() { s.chaining(func(o *Node) { o.StartsChain = true }) }
+
+// DisableChaining gives the operator of the stream a chain of its own.
+func (s *Stream[T]) DisableChaining() {
+	s.chaining(func(o *Node) { o.StartsChain, o.endsChain = o.Source == nil, true })
+}
+
+// KeyDecoder reads what KeyEncoder has written.
+func KeyDecoder[K any]() func([]byte) (K, error) {
+	if t := reflect.TypeFor[K](); t.Kind() == reflect.Slice {
+		return func(b []byte) (K, error) {
+			return reflect.ValueOf(append([]byte{}, b...)).Convert(t).Interface().(K), nil
+		}
+	}
+	c, err := statecodec.New[K]()
+	if err != nil {
+		return func([]byte) (k K, _ error) { return k, err }
+	}
+	return c.Decode
+}

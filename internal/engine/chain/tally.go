@@ -1,0 +1,53 @@
+package chain
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/config"
+)
+
+// tally counts records, and those that failed, to tell bad records from an outage.
+type tally struct {
+	records, failures uint64
+	row               uint32
+	samples           []sample // at most one a second, over the window
+}
+
+// sample is what a tally had at a time.
+type sample struct {
+	at                time.Time
+	records, failures uint64
+}
+
+const (
+	failureWindow = time.Minute
+	// judgedFrom is how many failures a window needs before their share says something.
+	judgedFrom = 100
+)
+
+// look is called now and then, also while nothing fails: the window has what passed before a failure, too.
+func (t *tally) look(now time.Time) {
+	for len(t.samples) > 0 && now.Sub(t.samples[0].at) > failureWindow {
+		t.samples = t.samples[1:]
+	}
+	if n := len(t.samples); n == 0 || now.Sub(t.samples[n-1].at) >= time.Second {
+		t.samples = append(t.samples, sample{now, t.records, t.failures})
+	}
+}
+
+func (t *tally) Passed() { t.records, t.row = t.records+1, 0 }
+
+// failed counts one more. If there are too many it says so, and which bound that is.
+func (t *tally) failed(now time.Time, bounds config.RecordErrors) (what, key string) {
+	t.look(now)
+	t.records, t.failures, t.row = t.records+1, t.failures+1, t.row+1
+	records, failures := t.records-t.samples[0].records, t.failures-t.samples[0].failures
+	switch {
+	case t.row > bounds.TolerableInARow:
+		return fmt.Sprintf("%d records in a row failed", t.row), "tolerable-in-a-row"
+	case failures >= judgedFrom && float64(failures) > float64(records)*bounds.TolerableShare:
+		return fmt.Sprintf("%d of the last %d records failed", failures, records), "tolerable-share"
+	}
+	return "", ""
+}

@@ -1,0 +1,212 @@
+package chain
+
+import (
+	"errors"
+
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Task is the chain of operators of one attempt.
+type Task struct {
+	Runtime *slot.Runtime
+	head    func(*slot.Run) (int, error)
+	// Run has the records in hand, of which collected have begun; Record is the one of them that
+	// is processed.
+	Run       *slot.Run
+	Collected int
+	Record    int
+	// operators are the uids of the chain, the source's first; At is the one whose code runs.
+	operators []string
+	At        int
+	// looking: keys are made of all values of the run.
+	looking bool
+	stages  []stage
+	// Guard is nil where a record that fails ends the attempt.
+	Guard *Guard
+	// Scheduler is nil for a Go program.
+	Scheduler Scheduler
+	// whole: a stage takes all of a run at once; together: it has several records in hand.
+	whole    bool
+	together bool
+	// Firing is the timer that fires, nil where a record is in hand.
+	Firing *workingcopy.Timer
+	// Revising has the timers that have emitted a revision, by task.record. Revision is the *window.Revision that is being emitted, or nil.
+	Revising map[int]bool
+	Revision any
+	Counts   Counts
+	// OutputAt is the time of what is put out, where that is another one.
+	OutputAt  OutputTime
+	Sinks     []*slot.Output
+	Closers   []func() error
+	Snapshots []func(checkpoint uint64) ([]*holdfastv1.OperatorState, error)
+}
+
+// stage is where the first step of a record ends and the second one begins:
+// an operator with effects that has none before it.
+type stage interface {
+	// lookUp comes behind the first step of all records of a run.
+	lookUp() error
+	// process is the second step of records from on, before to, which it may end early where
+	// slot.Runtime.MayGoOn does not hold. It returns which record is next.
+	process(from, to int) (int, error)
+	reset()
+	// fault finds the record of which lookUp cannot make a key, and why; nil: there is none.
+	fault() (record int, operator string, why error)
+	// drop forgets records before lookUp, skip what is left of one in the second step.
+	drop(failed func(record int) bool)
+	skip(record int)
+	// rewind lets the second step of a record begin again.
+	rewind(record int)
+}
+
+// Collect implements slot.Task.
+func (t *Task) Collect(run *slot.Run) (n int, err error) {
+	t.Run, t.looking = run, false
+	t.Collected, err = t.head(run)
+	return t.Collected, err
+}
+
+// Partition is that of the record in hand.
+func (t *Task) Partition() uint32 {
+	if t.Firing != nil {
+		return t.Firing.Group
+	}
+	return t.Run.Partition(t.Record)
+}
+
+// Timestamp is that of what is put out for the record in hand, or for the timer that fires.
+func (t *Task) Timestamp() int64 {
+	if t.OutputAt.Set {
+		return t.OutputAt.Ms
+	}
+	if t.Firing != nil {
+		return t.Firing.Time()
+	}
+	return t.Run.TimestampMillis(t.Record)
+}
+
+// origin is where the record in hand comes from. What a function puts out that has a whole run in hand comes from no single one.
+func (t *Task) origin() slot.Origin {
+	if revision := t.IsRevision(); revision || t.together || t.Firing != nil {
+		return slot.Origin{Revision: revision}
+	}
+	return t.Run.Origin(t.Record)
+}
+
+// IsRevision reports whether the value in hand follows from a revised result of a window.
+func (t *Task) IsRevision() bool {
+	if t.Firing != nil {
+		return len(t.Revising) > 0 && t.Revising[t.Record]
+	}
+	return t.Run.IsRevision(t.Record)
+}
+
+// FailedRecords returns the failed records of the current run.
+func (t *Task) FailedRecords() map[int]*slot.RecordError {
+	if t.Guard == nil {
+		return nil
+	}
+	return t.Guard.failed
+}
+
+// LookUp implements slot.Task.
+func (t *Task) LookUp() error {
+	t.looking = true
+	if t.Guard != nil {
+		err := t.Guard.lookUp()
+		t.looking = err != nil
+		return err
+	}
+	for _, s := range t.stages {
+		if err := s.lookUp(); err != nil {
+			return err
+		}
+	}
+	t.looking = false
+	return nil
+}
+
+// Failing implements slot.Task.
+func (t *Task) Failing() (record int, operator string) {
+	if !t.looking {
+		return t.Record, t.RunningOperator()
+	}
+	for _, s := range t.stages {
+		if record, operator, why := s.fault(); why != nil {
+			return record, operator
+		}
+	}
+	return -1, ""
+}
+
+// RunningOperator is the uid of the one whose code runs, or ran last.
+func (t *Task) RunningOperator() string { return t.operators[t.At] }
+
+// Place is an operator in its task, to be named if its code fails.
+type Place struct {
+	Task *Task
+	at   int
+}
+
+// Enter comes before each call of its code, and after what that calls of others.
+func (p Place) Enter() { p.Task.At = p.at }
+
+// Process implements slot.Task.
+func (t *Task) Process(n int) (next int, err error) {
+	t.Counts.Ended, err = t.process(n)
+	return t.Counts.Ended, err
+}
+
+func (t *Task) process(n int) (int, error) {
+	if t.Guard != nil {
+		return t.Guard.process(n)
+	}
+	if len(t.stages) == 1 {
+		return t.stages[0].process(n, t.Collected)
+	}
+	for more := true; more; more = n < t.Collected && (t.whole || t.Runtime.MayGoOn()) {
+		for _, s := range t.stages {
+			if _, err := s.process(n, n+1); err != nil {
+				return n, err
+			}
+		}
+		n++
+	}
+	return n, nil
+}
+
+// Reset implements slot.Task.
+func (t *Task) Reset() {
+	t.Counts.endRun(t.FailedRecords())
+	t.Run, t.Collected = nil, 0
+	for _, s := range t.stages {
+		s.reset()
+	}
+}
+
+// Outputs implements slot.Task.
+func (t *Task) Outputs() []*slot.Output { return t.Sinks }
+
+// Snapshot implements slot.Task.
+func (t *Task) Snapshot(checkpoint uint64) ([]*holdfastv1.OperatorState, error) {
+	var out []*holdfastv1.OperatorState
+	for _, s := range t.Snapshots {
+		states, err := s(checkpoint)
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, states...)
+	}
+	return out, nil
+}
+
+// Close implements slot.Task.
+func (t *Task) Close() error {
+	var errs []error
+	for _, c := range t.Closers {
+		errs = append(errs, c())
+	}
+	return errors.Join(errs...)
+}

@@ -1,0 +1,151 @@
+package chain
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Timer is a timer that fires.
+type Timer struct {
+	Timestamp  int64
+	TimeDomain slot.Domain
+	Name       string
+}
+
+// BeginOfTime is before every time, and is the first watermark. EndOfTime is the last watermark.
+const BeginOfTime, EndOfTime = math.MinInt64, math.MaxInt64
+
+// DomainName returns the name of a clock for messages.
+func DomainName(d slot.Domain) string {
+	if d == slot.ProcessingTime {
+		return "processing time"
+	}
+	return "event time"
+}
+
+// OutputTime is a time in ms, if it is set.
+type OutputTime struct {
+	Ms  int64
+	Set bool
+}
+
+// TimerService tells a function the time, and sets timers. Times are in ms since 1970.
+//
+// A timer is one for its key, time, name and clock, however often it is set. It is state: checkpoints have it, and it fires
+// once. One for a time that is over fires right after the record in hand; in strict time, with the next watermark.
+type TimerService struct {
+	op   *Operator
+	name string
+}
+
+// Errors of the use of timers.
+var (
+	ErrNoTimerKey = errors.New("timers need a keyed stream: use KeyBy before this operator")
+	errNoOnTimer  = errors.New("timers need a function of Process, CoProcess or BroadcastProcess that has OnTimer (TimerFunction)")
+)
+
+// Named is for timers of another name, without a character 0: OnTimer tells them apart by it.
+func (s *TimerService) Named(name string) *TimerService { return &TimerService{s.op, name} }
+
+// CurrentWatermark is how far event time has come: math.MinInt64 at the beginning, math.MaxInt64 at its end. In OnTimer it is
+// the watermark that fires the timer.
+func (s *TimerService) CurrentWatermark() int64 {
+	if s.op.Time == nil {
+		return math.MinInt64
+	}
+	return s.op.Time.Watermark
+}
+
+// CurrentProcessingTime is the clock of the node.
+func (s *TimerService) CurrentProcessingTime() int64 {
+	if s.op.Time == nil {
+		return time.Now().UnixMilli()
+	}
+	return s.op.Runtime.ProcessingTime()
+}
+
+// DataTime returns how far the records alone have moved time.
+func (s *TimerService) DataTime() int64 { return s.op.Time.DataTime }
+
+// Timestamp is that of the record in hand, or of the timer that fires; 0 for a record without one.
+func (s *TimerService) Timestamp() int64 {
+	if s.op.Time == nil {
+		return 0
+	}
+	return s.op.Task.Timestamp()
+}
+
+// RegisterEventTimeTimer sets a timer for the key in hand, which fires when the watermark reaches the time.
+func (s *TimerService) RegisterEventTimeTimer(time int64) error {
+	return s.Set(slot.EventTime, time, true)
+}
+
+// RegisterProcessingTimeTimer sets a timer for the key in hand, which fires when the clock reaches the time.
+func (s *TimerService) RegisterProcessingTimeTimer(time int64) error {
+	return s.Set(slot.ProcessingTime, time, true)
+}
+
+// Set sets or deletes a timer of the current key.
+func (s *TimerService) Set(domain slot.Domain, time int64, set bool) error {
+	switch {
+	case s.op.Time == nil && s.op.Opened:
+		return errNoTimerService
+	case s.op.Time == nil:
+		return errNoRecord
+	case !s.op.Keyed:
+		return ErrNoTimerKey
+	case !s.op.Fires:
+		return errNoOnTimer
+	}
+	return s.op.Time.Set(domain, time, s.name, set)
+}
+
+// Timers returns the clock and the timers of the operator, and notes that the job needs event time.
+func (op *Operator) Timers() *TimerService {
+	op.Timed = true
+	return &TimerService{op: op}
+}
+
+// UserTimerStates are those of the operator, none where it has no timers.
+func (op *Operator) timerStates() []*holdfastv1.StateDescriptor {
+	if !op.Timed || !op.Keyed || !op.Fires {
+		return nil
+	}
+	if op.BuiltIn {
+		return append(UserTimerStates(), timerState(slot.DataTime))
+	}
+	return UserTimerStates()
+}
+
+// UserTimerStates are those of a user's function.
+func UserTimerStates() []*holdfastv1.StateDescriptor {
+	return []*holdfastv1.StateDescriptor{timerState(slot.EventTime), timerState(slot.ProcessingTime)}
+}
+
+func timerState(domain slot.Domain) *holdfastv1.StateDescriptor {
+	return &holdfastv1.StateDescriptor{Name: slot.TimerStates[domain], Kind: holdfastv1.StateKind_STATE_KIND_TIMERS, Type: "bytes"}
+}
+
+// Firing is a timer that fires, with its encoded key.
+type Firing struct {
+	Timer Timer
+	Key   string
+}
+
+// OnTimer returns the handler that calls a function for each timer, with the timer's decoded key.
+func OnTimer[K, OUT any](call func(Timer, K, *Collector[OUT]) error, c *Collector[OUT]) func(Firing) error {
+	decode := KeyDecoder[K]()
+	return func(t Firing) error {
+		key, err := decode([]byte(t.Key))
+		if err != nil {
+			return fmt.Errorf("decode the key of a timer: %w", err)
+		}
+		c.Begin()
+		return c.End(call(t.Timer, key, c))
+	}
+}

@@ -1,0 +1,212 @@
+package chain
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
+)
+
+// Timing is the time of an operator in an attempt, and its timers if it has any.
+type Timing struct {
+	slot.Timed
+	Op   *Operator
+	Task *Task
+	call func(Firing) error
+	// timer is the one that fires.
+	timer workingcopy.Timer
+	// found are the entries of timers that were looked up and have not fired, of which warm are in the processor's cache.
+	found []workingcopy.Entry
+	warm  int
+	// setAtEnd counts the timers that each key has set since time came to its end.
+	setAtEnd map[string]int
+	// What follows is used again.
+	keys          []byte
+	ends          []int
+	groups        []uint32
+	entries, room []workingcopy.Entry
+	warmed        uint32
+}
+
+var errNoTimerService = errors.New("a function gets its TimerService in Open")
+
+// keepTime gives an operator the time if its function has asked for it. call handles a timer, and is nil for a function without.
+func (b *Builder) keepTime(op *Operator, n *Node, call func(Firing) error) error {
+	if !op.Timed {
+		return nil
+	}
+	t := &Timing{Op: op, Task: b.Task, call: call, entries: []workingcopy.Entry{}}
+	op.Time, op.Fires, t.Order, t.WaitsForTable = t, call != nil, n.Order, op.WaitsForTable
+	b.Runtime.AddTimed(&t.Timed)
+	if !op.Keyed || !op.Fires {
+		return nil
+	}
+	t.LookUp, t.Fire = t.lookUp, t.fire
+	if s := b.Task.Scheduler; s != nil {
+		s.AddTimers(t)
+	}
+	return t.UseTimers(op.UID)
+}
+
+// PutOutAt gives what is emitted from here on another time, until it is called with none.
+func (t *Timing) PutOutAt(at OutputTime) { t.Task.OutputAt = at }
+
+// Set sets or deletes a timer of the key in hand.
+func (t *Timing) Set(domain slot.Domain, time int64, name string, set bool) error {
+	if t.Op.Current == nil {
+		return errNoRecord
+	}
+	if err := t.Op.Runtime.Err(); err != nil {
+		return err
+	}
+	if t.Watermark == EndOfTime && set && domain == slot.EventTime && !t.Op.BuiltIn && !t.maySetAtEnd() {
+		return nil
+	}
+	group := uint32(0)
+	if t.Op.Runtime.CoPartitioned() {
+		group = t.Task.Partition()
+	}
+	timer := t.Op.Runtime.NewTimer(group, time, t.Op.Key, name)
+	if err := t.Op.Runtime.CheckTimer(timer); err != nil {
+		return err
+	}
+	t.SetTimer(domain, timer, set)
+	return nil
+}
+
+// mostTimersAtEnd is how many timers a key may set once time has come to its end. They are all due, so a timer that always sets the next
+// one would keep the job from ending.
+const mostTimersAtEnd = 1000
+
+// maySetAtEnd counts a timer of the key in hand, and reports whether it is to be set.
+func (t *Timing) maySetAtEnd() bool {
+	if t.setAtEnd == nil {
+		t.setAtEnd = map[string]int{}
+	}
+	if t.setAtEnd[string(t.Op.Key)]++; t.setAtEnd[string(t.Op.Key)] <= mostTimersAtEnd {
+		return true
+	}
+	t.Op.Runtime.Notice(t.Op.UID, "timers-at-end", fmt.Sprintf("the input has ended, and the timers of the key %s have set %d new ones since. Further timers are ignored, so that the job can end. "+
+		"To end sooner, set no timer when the current watermark is the end of time", slot.ShownValue(t.Op.ShownKey(t.Op.Key)), mostTimersAtEnd))
+	return false
+}
+
+// lookUp finds the entries of many timers, so that what is missing can be asked for at once.
+func (t *Timing) lookUp(timers []workingcopy.Timer) error {
+	t.keys, t.ends, t.groups = t.keys[:0], t.ends[:0], t.groups[:0]
+	for _, timer := range timers {
+		t.keys = append(t.keys, timer.Key()...)
+		t.ends = append(t.ends, len(t.keys))
+		t.groups = append(t.groups, timer.Group)
+	}
+	groups := t.groups
+	if !t.Op.Runtime.CoPartitioned() {
+		groups = nil
+	}
+	width := len(t.Op.Tables)
+	t.room = slices.Grow(t.room[:0], width*len(timers))[:width*len(timers)]
+	for i, table := range t.Op.Tables {
+		table.Entries(groups, t.keys, t.ends, t.room[i:], width)
+	}
+	t.found, t.warm = t.room, 0
+	return nil
+}
+
+// findEntries finds those of the key in keys. Mostly its timer is the next one that was looked up.
+func (t *Timing) findEntries(group uint32) {
+	width := len(t.Op.Tables)
+	if width > 0 && len(t.found) > 0 {
+		if t.warm == 0 {
+			next := t.found[:min(warmValues*width, len(t.found))]
+			t.warm, t.warmed = len(next), t.warmed+workingcopy.Warm(next)+workingcopy.WarmValues(next)
+		}
+		if !slices.ContainsFunc(t.found[:width], func(e workingcopy.Entry) bool { return !e.Is(group, t.keys) }) {
+			t.entries, t.found, t.warm = append(t.entries[:0], t.found[:width]...), t.found[width:], t.warm-width
+			return
+		}
+	}
+	t.entries = t.entries[:0]
+	for _, table := range t.Op.Tables {
+		t.entries = append(t.entries, table.Entry(group, t.keys))
+	}
+}
+
+// fire calls the function for a timer, with the state of its key.
+func (t *Timing) fire(timer workingcopy.Timer, domain slot.Domain) error {
+	op := t.Op
+	t.keys = append(t.keys[:0], timer.Key()...)
+	t.findEntries(timer.Group)
+	for _, e := range t.entries {
+		if !e.Loading() {
+			continue
+		}
+		if err := op.Runtime.Fetch(); err != nil {
+			return err
+		}
+	}
+	t.timer, t.Task.Firing = timer, &t.timer
+	defer func() { op.Current, t.Task.Firing = nil, nil }()
+	if len(t.Task.Revising) > 0 {
+		clear(t.Task.Revising)
+	}
+	f := FiringOf(timer, domain)
+	if t.Task.Guard != nil {
+		return t.fireGuarded(f)
+	}
+	if err := t.runFiring(f); err != nil {
+		return f.Name(op, op.Runtime.RecordError(-1, t.Task.RunningOperator(), err, ""))
+	}
+	return nil
+}
+
+// fireGuarded runs a timer as a unit that may fail.
+func (t *Timing) fireGuarded(f Firing) error {
+	g := t.Task.Guard
+	g.Begin()
+	_, err := g.Unit(func() (*slot.RecordError, error) {
+		t.Task.OutputAt = OutputTime{}
+		failed, err := g.call(-1, func() error { return t.runFiring(f) })
+		if failed != nil {
+			_ = f.Name(t.Op, failed) // it returns its argument
+		}
+		return failed, err
+	}, nil)
+	if err != nil {
+		return err
+	}
+	return t.Op.Runtime.Commit()
+}
+
+// FiringOf decodes a stored timer.
+func FiringOf(timer workingcopy.Timer, domain slot.Domain) Firing {
+	name, _, _ := strings.Cut(timer.Name(), "\x00") // what a Python program has set says what type its key has
+	return Firing{Timer: Timer{Timestamp: timer.Time(), TimeDomain: domain, Name: name}, Key: timer.Key()}
+}
+
+func (t *Timing) runFiring(f Firing) error {
+	t.Op.Current, t.Op.Key = t.entries[:len(t.entries):len(t.entries)], t.keys
+	return t.call(f)
+}
+
+// Name says of which timer of an operator a failure is.
+func (f Firing) Name(op *Operator, e *slot.RecordError) *slot.RecordError {
+	t := f.Timer
+	return op.nameUnit(e, "timer", fmt.Sprintf("the timer of %s at %d", DomainName(t.TimeDomain), t.Timestamp), []byte(f.Key), t.Timestamp,
+		Letter{"timer": Letter{"timestamp": t.Timestamp, "domain": DomainName(t.TimeDomain), "name": t.Name}})
+}
+
+// LookUpAll finds the entries of timers that are about to fire, and returns them so that the caller can fetch the missing ones.
+func (t *Timing) LookUpAll(timers []workingcopy.Timer) ([]workingcopy.Entry, error) {
+	err := t.lookUp(timers)
+	return t.room, err
+}
+
+// RunFetched calls the function for a timer whose entries have been fetched.
+func (t *Timing) RunFetched(timer workingcopy.Timer, domain slot.Domain) error {
+	t.keys = append(t.keys[:0], timer.Key()...)
+	t.findEntries(timer.Group)
+	return t.runFiring(FiringOf(timer, domain))
+}

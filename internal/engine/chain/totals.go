@@ -1,0 +1,148 @@
+package chain
+
+import (
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Count names one count of an operator, other than those of its outputs.
+type Count int
+
+const (
+	countLate Count = iota
+	countLateEmitted
+	countSkipped
+	countDeadLettered
+	CountRevised
+	countsOfOperator
+)
+
+// Counts are the totals of the operators of a task. Only outputs are counted: what an operator takes is what others emit.
+type Counts struct {
+	// values has all counts in one slice, so that undoing a record is one copy.
+	values    []uint64
+	operators []countedOperator
+	outputs   []*countedOutput
+	// read counts the records that the chain has taken in earlier runs, and Ended those of the run in hand.
+	read  uint64
+	Ended int
+	// senders has, for an operator of another chain whose key selector runs here, the operator whose output it takes.
+	senders map[string]string
+}
+
+// countedOperator is an operator of the chain. Its counts begin at an index.
+type countedOperator struct {
+	node  *Node
+	index int
+}
+
+// countedOutput is one output of an operator.
+type countedOutput struct {
+	from *Node
+	// to are the operators of the chain that take it.
+	to    []*Node
+	index int
+	// early has the record of each value that was emitted in the first step of the run, which is ahead of the cut. Such a value counts
+	// once its record has ended.
+	early []int
+}
+
+// operator returns where the counts of an operator begin, and adds it if it is new.
+func (c *Counts) operator(n *Node) int {
+	for _, o := range c.operators {
+		if o.node == n {
+			return o.index
+		}
+	}
+	c.operators = append(c.operators, countedOperator{n, len(c.values)})
+	c.values = append(c.values, make([]uint64, countsOfOperator)...)
+	return len(c.values) - int(countsOfOperator)
+}
+
+// blamed returns the operator of the chain that a failure in the code of an operator counts for.
+func (c *Counts) blamed(uid string) countedOperator {
+	for _, wanted := range []string{uid, c.senders[uid]} {
+		if i := slices.IndexFunc(c.operators, func(o countedOperator) bool { return o.node.UID == wanted }); i >= 0 {
+			return c.operators[i]
+		}
+	}
+	return c.operators[0]
+}
+
+// CountOutput wraps what takes the values of an output. direct is as in opener.
+func CountOutput[T any](t *Task, from *Node, to []*Node, direct bool, emit func(T) error) func(T) error {
+	c := &t.Counts
+	for _, n := range append([]*Node{from}, to...) {
+		c.operator(n)
+	}
+	o := &countedOutput{from: from, to: to, index: len(c.values)}
+	c.values, c.outputs = append(c.values, 0), append(c.outputs, o)
+	if direct {
+		index := o.index
+		return func(v T) error {
+			c.values[index]++
+			return emit(v)
+		}
+	}
+	return func(v T) error {
+		o.early = append(o.early, t.Record)
+		return emit(v)
+	}
+}
+
+// forget drops the early values of a record whose first step is repeated.
+func (c *Counts) forget(record int) {
+	for _, o := range c.outputs {
+		o.early = slices.DeleteFunc(o.early, func(r int) bool { return r == record })
+	}
+}
+
+// endedEarly counts the early values of an output whose records have ended without failing.
+func (c *Counts) endedEarly(o *countedOutput, failed map[int]*slot.RecordError) uint64 {
+	n, _ := slices.BinarySearch(o.early, c.Ended)
+	for _, record := range o.early[:n*min(len(failed), 1)] {
+		if failed[record] != nil {
+			n--
+		}
+	}
+	return uint64(n)
+}
+
+// endRun adds what the run in hand has counted.
+func (c *Counts) endRun(failed map[int]*slot.RecordError) {
+	for _, o := range c.outputs {
+		c.values[o.index] += c.endedEarly(o, failed)
+		o.early = o.early[:0]
+	}
+	c.read, c.Ended = c.read+uint64(c.Ended), 0
+}
+
+// totals returns those of all operators, the head of the chain first. failed has the failed records of the current run.
+func (c *Counts) totals(failed map[int]*slot.RecordError) []*holdfastv1.OperatorTotals {
+	all, of := make([]*holdfastv1.OperatorTotals, len(c.operators)), map[*Node]*holdfastv1.OperatorTotals{}
+	for i, o := range c.operators {
+		v := c.values[o.index:]
+		all[i] = &holdfastv1.OperatorTotals{
+			OperatorUid: o.node.UID, Late: v[countLate], LateEmitted: v[countLateEmitted], Skipped: v[countSkipped], DeadLettered: v[countDeadLettered], Revised: v[CountRevised],
+		}
+		of[o.node] = all[i]
+	}
+	all[0].RecordsIn = c.read + uint64(c.Ended)
+	for _, o := range c.outputs {
+		n := c.values[o.index] + c.endedEarly(o, failed)
+		of[o.from].RecordsOut += n
+		for _, to := range o.to {
+			of[to].RecordsIn += n
+		}
+	}
+	for i, o := range c.operators {
+		if t := all[i]; o.node.Writes {
+			if t.RecordsOut = t.GetRecordsIn(); i == 0 { // further down, the undo has taken failed records out
+				t.RecordsOut -= t.GetSkipped() + t.GetDeadLettered()
+			}
+		}
+	}
+	return all
+}

@@ -1,0 +1,106 @@
+package chain
+
+import (
+	"encoding/json"
+	"fmt"
+	"unicode/utf8"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+)
+
+// Letter is the value of the dead letter of something that is no record: it has all that is needed to do the work again.
+type Letter map[string]any
+
+// RunUnit runs the code for one result of a window or one pair of a join, which fails without the record or timer that caused it.
+// describe says what it was. It returns false if the unit was set aside.
+func (op *Operator) RunUnit(code func() error, describe func() (unit, where string, l Letter)) (done bool, _ error) {
+	t := op.Task
+	if t.Guard == nil || t.Scheduler != nil && !t.Scheduler.IsolatesUnits() {
+		return true, code()
+	}
+	record, here, at := t.Record, t.At, t.OutputAt
+	if t.Firing != nil {
+		record = -1
+	}
+	once := func() (*slot.RecordError, error) { return t.Guard.call(record, code) }
+	if t.Scheduler != nil {
+		var err error
+		if once, err = t.Scheduler.PrepareUnit(op, record, code); err != nil {
+			return false, err
+		}
+	}
+	key, timestamp := op.Key, t.Timestamp()
+	failed, err := t.Guard.Unit(func() (*slot.RecordError, error) {
+		t.At, t.OutputAt = here, at
+		failed, err := once()
+		if failed != nil {
+			unit, where, l := describe()
+			_ = op.nameUnit(failed, unit, where, key, timestamp, l) // it returns its argument
+		}
+		return failed, err
+	}, nil)
+	if err == nil {
+		t.At, t.OutputAt = here, at
+	}
+	return failed == nil, err
+}
+
+// nameUnit says in a failure which unit of a key has failed, and gives it its dead letter.
+func (op *Operator) nameUnit(e *slot.RecordError, unit, where string, key []byte, timestamp int64, l Letter) *slot.RecordError {
+	shown := op.ShownKey(key)
+	text := fmt.Append(nil, shown)
+	if raw, isBytes := shown.([]byte); isBytes {
+		text, shown = append([]byte{}, raw...), textOrBytes(raw)
+	}
+	l["key"] = shown
+	for name, v := range l {
+		if _, err := json.Marshal(v); err != nil {
+			l[name] = fmt.Sprintf("%+v", v)
+		}
+	}
+	value, _ := json.Marshal(l) // each field has been tried
+	e.Unit, e.Where = unit, fmt.Sprintf("%s for the key %s", where, slot.ShownValue(op.ShownKey(key)))
+	e.Record = source.Record{Key: text, Value: value, TimestampMillis: timestamp}
+	return e
+}
+
+// ShownKey decodes a key of the operator.
+func (op *Operator) ShownKey(key []byte) any {
+	for _, in := range op.Node.Inputs {
+		if in.KeyType != "" {
+			return keyValue(in.KeyType, key)
+		}
+	}
+	return key
+}
+
+// InLetter returns what a dead letter has of values that the operator keeps in a state. Those of the simple mode are bytes of a declared type.
+func (op *Operator) InLetter(state string, v any) any {
+	if op.Values != nil {
+		return op.Values.InLetter(state, v)
+	}
+	return v
+}
+
+// TypedValue decodes a value for a dead letter, as far as its type is known here.
+func TypedValue(typ string, b []byte) any {
+	if b == nil {
+		return nil
+	}
+	if typ == "json" && json.Valid(b) {
+		return json.RawMessage(b)
+	}
+	if v := keyValue(typ, b); typ == "int64" || typ == "float64" || typ == "bool" {
+		return v
+	}
+	return textOrBytes(b)
+}
+
+// textOrBytes returns bytes as text if they are UTF-8, else as an object with their base64.
+func textOrBytes(b []byte) any {
+	if utf8.Valid(b) {
+		return string(b)
+	}
+	return map[string][]byte{"base64": b}
+}

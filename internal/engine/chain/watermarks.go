@@ -1,0 +1,116 @@
+package chain
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Never is the quiet time of a source whose time the clock never moves.
+const Never time.Duration = math.MaxInt64
+
+// Watermarks say how a source derives its watermark. Durations of 0 mean the defaults, except for OutOfOrderness.
+type Watermarks struct {
+	OutOfOrderness, Idle, Quiet, Drift time.Duration
+	Group                              string
+}
+
+// DefaultWatermarks returns the strategy of a source for which the program sets none.
+func DefaultWatermarks() *holdfastv1.WatermarkStrategy {
+	return Watermarks{OutOfOrderness: 5 * time.Second}.proto()
+}
+
+func (w Watermarks) check() error {
+	var errs []error
+	for _, d := range []struct {
+		what string
+		d    time.Duration
+	}{{"the out-of-orderness", w.OutOfOrderness}, {"the idleness", w.Idle}, {"the time until it is quiet", w.Quiet}, {"the drift", w.Drift}} {
+		if d.d < 0 || d.d != Never && d.d%time.Millisecond != 0 {
+			errs = append(errs, fmt.Errorf("%s must be whole milliseconds from 0 on, and is %s", d.what, d.d))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func (w Watermarks) proto() *holdfastv1.WatermarkStrategy {
+	p := &holdfastv1.WatermarkStrategy{
+		MaxOutOfOrdernessMs: uint64(w.OutOfOrderness.Milliseconds()), IdleMs: uint64(w.Idle.Milliseconds()),
+		AlignmentGroup: w.Group, MaxDriftMs: uint64(w.Drift.Milliseconds()),
+	}
+	if p.NeverQuiet = w.Quiet == Never; !p.NeverQuiet {
+		p.QuietMs = uint64(w.Quiet.Milliseconds())
+	}
+	return p
+}
+
+// AssignWatermarks sets the strategy of the source before a stream. If assigner is not nil, it makes the timestamps of the values.
+func AssignWatermarks[T any](s *Stream[T], strategy Watermarks, assigner func(T, int64) int64) *Stream[T] {
+	src := s.Node.SourceBefore()
+	if src == nil || s.Parts[0].partitioning != holdfastv1.Partitioning_PARTITIONING_FORWARD || s.isSide() {
+		s.Graph.Problem(errors.New("AssignTimestampsAndWatermarks stands behind FromSource, with nothing but Map and Filter between them: " +
+			"a source knows how far its splits are read, and so what time it is"))
+		return s
+	}
+	if err := strategy.check(); err != nil {
+		s.Graph.Problem(fmt.Errorf("the watermark strategy of source %q: %w", src.UID, err))
+		return s
+	}
+	if src.Watermarks != nil {
+		s.Graph.Problem(fmt.Errorf("the source %q has two watermark strategies", src.UID))
+	}
+	src.Watermarks, src.Assigns, s.Parts[0].out.assigner = strategy.proto(), s.Node, assigner
+	src.Watermarks.OwnTimestamps = assigner != nil
+	return s
+}
+
+func (s *Stream[T]) isSide() bool {
+	for _, side := range s.Node.sides {
+		if side == any(s) {
+			return true
+		}
+	}
+	return false
+}
+
+// SourceBefore is the source whose records an operator turns into one value each, or none; nil if there is no such source.
+func (n *Node) SourceBefore() *Node {
+	for n != nil && n.Source == nil {
+		if !n.Single || len(n.Inputs) != 1 || n.Inputs[0].partitioning != holdfastv1.Partitioning_PARTITIONING_FORWARD {
+			return nil
+		}
+		n = n.Inputs[0].From
+	}
+	return n
+}
+
+// checkAssigners refuses timestamps that are assigned where the source is not.
+func (g *Graph) checkAssigners() (errs []error) {
+	heads := g.heads(func(*Node) bool { return true })
+	for _, n := range g.Nodes {
+		if n.Assigns != nil && n.OnNodes == nil && heads[n.Assigns] != n {
+			errs = append(errs, fmt.Errorf("timestamps are assigned behind operator %q: it has to be in the chain of its source %q, at the same parallelism", n.Assigns.UID, n.UID))
+		}
+	}
+	return errs
+}
+
+// addWatermarks lets every source of a job with time tell it.
+func (g *Graph) addWatermarks(operators []*holdfastv1.Operator) {
+	if !slices.ContainsFunc(g.Nodes, func(n *Node) bool { return n.Timed || n.Watermarks != nil }) {
+		return
+	}
+	for i, n := range g.Nodes {
+		if n.Source == nil {
+			continue
+		}
+		if operators[i].Watermarks = n.Watermarks; n.Watermarks == nil {
+			operators[i].Watermarks = DefaultWatermarks()
+		}
+		operators[i].Watermarks.FollowsSink = n.FollowsSink
+	}
+}

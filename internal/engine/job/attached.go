@@ -1,0 +1,195 @@
+package job
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os/signal"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Attached is the job of another program, for which this program runs some operators.
+type Attached struct {
+	chain.Attachment
+	env *Environment
+}
+
+// AttachTo returns the job with this name, to which functions can then be added.
+func (e *Environment) AttachTo(job string) *Attached {
+	return &Attached{chain.Attachment{Graph: e.Graph, Job: job}, e}
+}
+
+// attachEvery is how often the cluster is asked which generations of the job want the functions: a new version of the job's
+// program takes over once it has all of its streams.
+const attachEvery = 2 * time.Second
+
+// Execute waits until the job has the operators, and runs their functions until the job ends or a signal stops the process.
+func (a *Attached) Execute(ctx context.Context) error {
+	e := a.env
+	if err := a.check(); err != nil {
+		return err
+	}
+	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
+	defer stop()
+	defer context.AfterFunc(ctx, stop)()
+	if err := e.findRelease(); err != nil {
+		return err
+	}
+	probe, err := e.health.openProbe()
+	if err != nil {
+		return err
+	}
+	defer probe.Close()
+	return a.serve(ctx)
+}
+
+// check settles the name of the job, and says what is wrong with the program.
+func (a *Attached) check() error {
+	e := a.env
+	if e.JobName != "" {
+		a.Job = e.JobName
+	}
+	if len(a.Nodes) == 0 {
+		e.Problem(errors.New("it has no function for any operator: use AttachMap, AttachFlatMap or AttachProcess"))
+	}
+	if err := errors.Join(e.Problems...); err != nil {
+		return &programError{fmt.Errorf("the program cannot attach to the job %q: %w", a.Job, err)}
+	}
+	return nil
+}
+
+func (a *Attached) serve(ctx context.Context) error {
+	s := &generations{a: a, addresses: slot.NewAddresses(a.env.Addresses), known: map[string]bool{}, ended: make(chan error)}
+	return s.run(ctx)
+}
+
+// generations is what a program does for the generations of a job.
+type generations struct {
+	a         *Attached
+	addresses *slot.Addresses
+	asked     int
+	// known are the generations that are served, or were; running counts those that are.
+	known   map[string]bool
+	running int
+	ended   chan error
+	// over is set once a generation has ended by itself, with this result.
+	over   bool
+	result error
+	logged string
+}
+
+func (s *generations) run(ctx context.Context) error {
+	for {
+		answer, err := s.ask(ctx)
+		switch {
+		case err != nil && s.running == 0:
+			return err
+		case err != nil: // the job that works goes on
+			s.log(err.Error())
+		}
+		for _, job := range answer.GetJobs() {
+			s.serve(ctx, job)
+		}
+		switch {
+		case s.running > 0:
+		case s.over:
+			return s.result
+		case answer.GetWaitsFor() != "":
+			s.a.env.health.standsBy(false)
+			s.log("waiting: " + answer.GetWaitsFor())
+		}
+		select {
+		case err := <-s.ended:
+			s.running--
+			if !isSuperseded(err) {
+				s.over, s.result = true, err
+			}
+		case <-time.After(attachEvery):
+		case <-ctx.Done():
+			return s.stop(ctx)
+		}
+	}
+}
+
+// stop waits for the slots, which finish the record in hand.
+func (s *generations) stop(ctx context.Context) error {
+	for ; s.running > 0; s.running-- {
+		s.a.env.Log.Debug("stopped", "job", s.a.Job, "error", <-s.ended)
+	}
+	return ctx.Err()
+}
+
+// log says something once, until there is something else to say.
+func (s *generations) log(text string) {
+	if text != s.logged {
+		s.a.env.Log.Warn(text, "job", s.a.Job)
+	}
+	s.logged = text
+}
+
+// serve begins to run the functions for a generation.
+func (s *generations) serve(ctx context.Context, job *holdfastv1.AttachedJob) {
+	if s.known[job.GetJobId()] {
+		return
+	}
+	s.known[job.GetJobId()], s.over, s.logged = true, false, ""
+	s.running++
+	e := s.a.env
+	e.Log.Info("attached", "job", s.a.Job, "job_id", job.GetJobId(), "generation", job.GetGeneration())
+	e.health.admitted()
+	spec := &holdfastv1.JobSpec{Name: s.a.Job, RecordErrorAction: job.GetRecordErrorAction()}
+	r := &reporter{env: e, addresses: s.addresses, jobID: job.GetJobId(), busy: new(atomic.Int32), looksAtSizes: new(atomic.Bool)}
+	reports, stopReports := context.WithCancel(ctx)
+	go r.run(reports)
+	go func() {
+		defer stopReports()
+		s.ended <- e.runSlots(ctx, spec, s.a.Nodes, r, int(job.GetStreams()))
+	}()
+}
+
+// ask asks one node after the other until one answers.
+func (s *generations) ask(ctx context.Context) (*holdfastv1.AttachResponse, error) {
+	request := &holdfastv1.AttachRequest{Job: s.a.Job, Operators: s.a.Operators}
+	for failures := 0; ; failures++ {
+		answer, err := s.askOne(ctx, s.addresses.At(s.asked), request)
+		switch {
+		case err == nil:
+			return answer, nil
+		case ctx.Err() != nil:
+			return nil, s.stop(ctx)
+		case status.Code(err) == codes.Unimplemented:
+			return &holdfastv1.AttachResponse{WaitsFor: "the cluster is of a release in which all functions of a job are in one program; upgrade its nodes"}, nil
+		case !mayTryAgain(err):
+			f := slot.NewFatal(err)
+			return nil, refusedError("attach to", s.a.Job, f)
+		}
+		s.asked++
+		if failures > s.addresses.Len() {
+			s.log("no answer to Attach, trying again: " + err.Error())
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(min(50*time.Millisecond<<min(failures, 5), time.Second)):
+		}
+	}
+}
+
+func (s *generations) askOne(ctx context.Context, address string, request *holdfastv1.AttachRequest) (*holdfastv1.AttachResponse, error) {
+	conn, err := s.a.env.dial(address)
+	if err != nil {
+		return nil, fmt.Errorf("dial %s: %w", address, err)
+	}
+	defer conn.Close()
+	ctx, cancel := context.WithTimeout(ctx, submitTimeout)
+	defer cancel()
+	return holdfastv1.NewJobServiceClient(conn).Attach(ctx, request)
+}

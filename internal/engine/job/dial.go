@@ -1,0 +1,95 @@
+package job
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/grpccodec"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+func (e *Environment) dial(address string) (*grpc.ClientConn, error) {
+	if e.hosted != nil {
+		return e.hosted.Dial(address)
+	}
+	return grpc.NewClient(address,
+		grpc.WithTransportCredentials(e.Credentials(address)),
+		e.bearer.For(address),
+		grpc.WithDisableRetry(),
+		grpc.WithNoProxy(), // HTTPS_PROXY is for the web: few proxies let other ports through
+		grpc.WithInitialWindowSize(1<<20),
+		grpc.WithInitialConnWindowSize(4<<20),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessage), grpc.ForceCodecV2(grpccodec.Codec{})),
+		grpc.WithUnaryInterceptor(refuseLarge),
+	)
+}
+
+// connectTimeout is how long a node may take to answer.
+const connectTimeout = 5 * time.Second
+
+// Connect returns a connection to the first node that answers.
+func (e *Environment) Connect(ctx context.Context) (*grpc.ClientConn, error) {
+	if len(e.Problems) > 0 {
+		return nil, errors.Join(e.Problems...)
+	}
+	var errs []error
+	for _, address := range e.Addresses {
+		conn, err := e.dial(address)
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", address, err))
+			continue
+		}
+		asked, cancel := context.WithTimeout(ctx, connectTimeout)
+		_, err = holdfastv1.NewClusterServiceClient(conn).Describe(asked, &holdfastv1.ClusterServiceDescribeRequest{})
+		cancel()
+		if err == nil {
+			return conn, nil
+		}
+		if f := slot.NewFatal(err); Forbidden(f.Reason) {
+			_ = conn.Close() // the refusal is the error that matters
+			return nil, f
+		}
+		errs = append(errs, fmt.Errorf("%s: %w", address, err), conn.Close())
+	}
+	err := fmt.Errorf("no node answers: %w", errors.Join(errs...))
+	if e.guessed.where != "" {
+		err = fmt.Errorf("%w; %s", err, e.guessed.advice)
+	}
+	return nil, err
+}
+
+// maxRequest is the default message_bytes of a node (docs/protocol.md, 10). Calls
+// come before Welcome, which could tell of another.
+const maxRequest = 4 << 20
+
+// refuseLarge is a unary interceptor that says of a request what the node would: of
+// one above twice the limit the node's transport says it, without a reason.
+func refuseLarge(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+	m, ok := req.(proto.Message)
+	if !ok {
+		return invoke(ctx, method, req, reply, cc, opts...)
+	}
+	if size := proto.Size(m); size > maxRequest {
+		return tooLarge(fmt.Sprintf("a message %s has %d bytes, at most %d are allowed; let the program read large settings itself", m.ProtoReflect().Descriptor().Name(), size, maxRequest))
+	}
+	return invoke(ctx, method, req, reply, cc, opts...)
+}
+
+func tooLarge(message string) error {
+	st, err := status.New(codes.ResourceExhausted, message).WithDetails(&errdetails.ErrorInfo{
+		Reason: "VALUE_TOO_LARGE", Domain: "holdfast", Metadata: map[string]string{"outcome": "final"},
+	})
+	if err != nil {
+		return status.Error(codes.ResourceExhausted, message)
+	}
+	return st.Err()
+}

@@ -1,0 +1,121 @@
+package job
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/credentials"
+
+	"github.com/holdfast-io/holdfast/internal/config"
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/grpctls"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// defaultAddress is where a node listens by default.
+const defaultAddress = "127.0.0.1:7070"
+
+// Environment is a job's graph with the settings of the job and of the process that executes it.
+type Environment struct {
+	*chain.Graph
+
+	Addresses    []string
+	guessed      guess
+	SubmissionID string
+	submission   submission
+	health       health
+	ProcessID    string
+	JobName      string
+	Slots        int
+	Credentials  func(address string) credentials.TransportCredentials
+	Token        grpctls.Token
+	bearer       *grpctls.Bearer
+
+	// IncrementalSet is false while the cluster may decide whether checkpoints are incremental.
+	IncrementalSet bool
+	// Backend and Restart are nil unless the program has set them.
+	Backend    func() *holdfastv1.StateBackend
+	Restart    *holdfastv1.RestartStrategy
+	Restore    *holdfastv1.RestoreFrom
+	CopyBytes  int
+	FlushDelay time.Duration
+	defaults   defaults
+	StrictTime bool
+	// MaxIdleLag is 0 if the default of the nodes applies.
+	MaxIdleLag time.Duration
+
+	// hosted is set if a node runs the job for a program in the simple mode.
+	hosted *NodeOptions
+}
+
+// FromProcess returns the environment that the variables of this process and its configuration file describe. After applying the
+// program's options the caller calls complete.
+func FromProcess() *Environment {
+	e := &Environment{Graph: chain.NewGraph(), Token: grpctls.TokenFromEnvironment(os.Getenv)}
+	for address := range strings.SplitSeq(os.Getenv("HOLDFAST_ADDRESS"), ",") {
+		if address = strings.TrimSpace(address); address != "" {
+			e.Addresses = append(e.Addresses, address)
+		}
+	}
+	e.readSettings(os.Getenv, config.Load(config.Sources{Reader: config.ForProgram, File: os.Getenv(config.FileVariable), Environ: os.Environ()}))
+	return e
+}
+
+// Complete fills in what neither the process nor the program has set, and reads the credentials.
+func (e *Environment) Complete() {
+	if e.ProcessID == "" {
+		e.ProcessID = slot.RandomID()
+	}
+	if e.Log == nil {
+		e.Log = slog.New(slog.NewTextHandler(os.Stderr, nil))
+	}
+	e.findNodes()
+	var err error
+	e.bearer, err = e.Token.Open()
+	e.Problem(err)
+	if e.Credentials == nil {
+		e.secure(grpctls.FromEnvironment(os.Getenv))
+	}
+	e.logNotes()
+}
+
+func (e *Environment) logNotes() {
+	for _, n := range e.defaults.notes {
+		e.Log.Warn("configuration: " + n)
+	}
+}
+
+// readSettings reads what variables and the configuration say of the job and of this process.
+func (e *Environment) readSettings(getenv func(string) string, configured *config.Result) {
+	e.SubmissionID, e.ProcessID, e.JobName = getenv("HOLDFAST_SUBMISSION_ID"), getenv("HOLDFAST_PROCESS_ID"), getenv("HOLDFAST_JOB_NAME")
+	e.readDefaults(configured)
+	var err error
+	e.submission, err = readSubmission(getenv)
+	e.Problem(err)
+	e.Parallelism = int(e.defaults.job.Parallelism)
+	if e.Parallelism == 0 || strings.EqualFold(getenv("HOLDFAST_PARALLELISM"), "auto") {
+		e.Parallelism = chain.AutoParallelism
+	}
+	if !strings.EqualFold(getenv("HOLDFAST_PARALLELISM"), "auto") {
+		e.readNumber(getenv, "HOLDFAST_PARALLELISM", &e.Parallelism)
+	}
+	e.readNumber(getenv, "HOLDFAST_TASK_SLOTS", &e.Slots)
+}
+
+func (e *Environment) readNumber(getenv func(string) string, name string, to *int) {
+	text := getenv(name)
+	if text == "" {
+		return
+	}
+	n, err := strconv.Atoi(text)
+	if err != nil || n < 1 {
+		e.Problem(fmt.Errorf("%s must be a number from 1, and is %q", name, text))
+		return
+	}
+	*to = n
+}

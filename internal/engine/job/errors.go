@@ -1,0 +1,82 @@
+package job
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// EndedError tells that the job ended otherwise than by finishing.
+type EndedError struct {
+	Status holdfastv1.JobStatus
+	// Reason is why; it may be nil.
+	Reason *holdfastv1.Error
+}
+
+// Error implements error.
+func (e *EndedError) Error() string {
+	if e.Reason == nil {
+		return "the job ended: " + e.statusName()
+	}
+	return fmt.Sprintf("the job ended: %s: %s: %s", e.statusName(), slot.ReasonName(e.Reason.GetReason()), e.Reason.GetMessage())
+}
+
+func (e *EndedError) statusName() string { return strings.TrimPrefix(e.Status.String(), "JOB_STATUS_") }
+
+// ExitRefused is the exit code of a program whose job is refused for good, EX_CONFIG
+// of sysexits.h. `holdfast run` does not start such a program again.
+const ExitRefused = 78
+
+// ExitCode returns the exit code for the result of Execute: 0
+// for nil, ExitRefused where the cluster refused the job and would do so again or the
+// program can never run, else 1.
+func ExitCode(err error) int {
+	var refused *SubmitError
+	var program *programError
+	var status *slot.FatalError
+	switch {
+	case err == nil:
+		return 0
+	case errors.As(err, &program) && !errors.Is(err, fs.ErrNotExist): // a file may come later
+		return ExitRefused
+	case errors.As(err, &refused) && refused.final:
+		return ExitRefused
+	case errors.As(err, &status) && Forbidden(status.Reason):
+		return ExitRefused
+	}
+	return 1
+}
+
+// Forbidden tells whether a node refuses the caller, as every other would.
+func Forbidden(r holdfastv1.ErrorReason) bool {
+	return r == holdfastv1.ErrorReason_ERROR_REASON_UNAUTHENTICATED || r == holdfastv1.ErrorReason_ERROR_REASON_PERMISSION_DENIED
+}
+
+// programError says that the program is not one that can run.
+type programError struct{ error }
+
+// Unwrap gives the problems to errors.Is and errors.As.
+func (e *programError) Unwrap() error { return e.error }
+
+// SubmitError is the refusal of a job, or of functions for one.
+type SubmitError struct {
+	call, job string
+	// Err is the *slot.FatalError of the refusal. The API replaces it with its own type.
+	Err error
+	// final is set if the cluster would refuse again.
+	final bool
+}
+
+// Error implements error.
+func (e *SubmitError) Error() string { return fmt.Sprintf("%s %q: %v", e.call, e.job, e.Err) }
+
+// Unwrap gives the refusal to errors.As.
+func (e *SubmitError) Unwrap() error { return e.Err }
+
+func refusedError(call, job string, f *slot.FatalError) error {
+	return &SubmitError{call: call, job: job, Err: f, final: f.Metadata["outcome"] == "final"}
+}

@@ -1,0 +1,167 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os/signal"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/engine/through"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+const (
+	submitTimeout = 10 * time.Second
+	// guessAfter is how long a program that names no node waits for an answer before it
+	// says which one it tries.
+	guessAfter = time.Second
+	// maxMessage is above what any host sends: the limit of a message and what
+	// lies around it.
+	maxMessage = 16 << 20
+)
+
+// Execute submits or joins the job, and runs its subtasks until the job ends or a signal stops the process.
+func (e *Environment) Execute(ctx context.Context, name string) error {
+	if e.JobName != "" {
+		name = e.JobName
+	}
+	spec, err := e.Spec(name)
+	if err != nil {
+		return &programError{err}
+	}
+	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)
+	defer stop()
+	// A second signal ends the process at once.
+	defer context.AfterFunc(ctx, stop)()
+
+	if err := e.findRelease(); err != nil {
+		return err
+	}
+	probe, err := e.health.openProbe()
+	if err != nil {
+		return err
+	}
+	defer probe.Close()
+	return e.execute(ctx, spec, false)
+}
+
+// execute works for one generation of the job after the other. standsBy: the program has met the job before.
+func (e *Environment) execute(ctx context.Context, spec *holdfastv1.JobSpec, standsBy bool) error {
+	request := &holdfastv1.SubmitRequest{
+		Spec: spec, SubmissionId: e.SubmissionID, Restore: e.Restore, TakesPartitioner: true, Release: e.submission.release,
+		Fresh: e.submission.fresh, ReplacesGeneration: e.submission.replaces, DroppedStates: e.submission.dropped,
+		OwnParallelism: e.OwnParallelism(), StandsBy: standsBy, DefaultIncremental: !e.IncrementalSet,
+	}
+	for addresses := slot.NewAddresses(e.Addresses); ; {
+		if err := e.executeOnce(ctx, addresses, request); !isSuperseded(err) {
+			return err
+		}
+		// These count for one generation, which the program has had.
+		request.Fresh, request.ReplacesGeneration, request.StandsBy = false, 0, true
+	}
+}
+
+// executeOnce works for one generation of the job, from its submission to its end or that of the job.
+func (e *Environment) executeOnce(ctx context.Context, addresses *slot.Addresses, request *holdfastv1.SubmitRequest) error {
+	spec := request.GetSpec()
+	submitted, err := e.submit(ctx, addresses, request)
+	if err != nil {
+		return err
+	}
+	if err := cmp.Or(checkMigrations(spec, submitted.GetSpec()), checkStrictTime(spec, submitted.GetSpec())); err != nil {
+		return err
+	}
+	e.health.admitted()
+	jobID := submitted.GetJobId()
+	e.settleSinks(submitted.GetSpec())
+	reports, stopReports := context.WithCancel(ctx)
+	defer stopReports()
+	r := &reporter{env: e, addresses: addresses, jobID: jobID, busy: new(atomic.Int32), publishes: through.Reset(e.Graph) || publishes(spec), looksAtSizes: new(atomic.Bool)}
+	go r.run(reports)
+	return e.runWithSources(ctx, spec, r, submitted)
+}
+
+// submit asks one node after the other until one answers, and stands by while another
+// release has the job.
+func (e *Environment) submit(ctx context.Context, addresses *slot.Addresses, request *holdfastv1.SubmitRequest) (*holdfastv1.SubmitResponse, error) {
+	spec := request.GetSpec()
+	other := standby{env: e, job: spec.GetName(), heard: func() {}}
+	if e.guessed.where != "" {
+		// Also where something takes the connection and does not answer.
+		silent := time.AfterFunc(guessAfter, func() {
+			e.Log.Warn("no address was set; trying "+e.guessed.where, "advice", e.guessed.advice)
+		})
+		defer silent.Stop()
+		other.heard = func() { silent.Stop() }
+	}
+	var logged time.Time
+	for i := 0; ; i++ {
+		address := addresses.At(i)
+		answer, err := e.submitTo(ctx, address, request)
+		switch {
+		case err == nil:
+			e.logSubmitted(spec.GetName(), answer)
+			return answer, nil
+		case ctx.Err() != nil:
+			return nil, ctx.Err()
+		case isSuperseded(err):
+			request.StandsBy = true
+			other.wait(ctx, err)
+			continue
+		case !mayTryAgain(err):
+			f := slot.NewFatal(err)
+			return nil, refusedError("submit", spec.GetName(), f)
+		}
+		if time.Since(logged) > 10*time.Second {
+			logged = time.Now()
+			e.Log.Warn("no answer to Submit, trying again", "address", address, "error", err)
+		}
+		wait := time.Duration(0)
+		if (i+1)%addresses.Len() == 0 {
+			wait = min(50*time.Millisecond<<min((i+1)/addresses.Len(), 5), time.Second)
+		}
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(wait):
+		}
+	}
+}
+
+// settleSinks takes what the cluster has of the sinks. A node of an earlier release does not say.
+func (e *Environment) settleSinks(spec *holdfastv1.JobSpec) {
+	for _, o := range spec.GetOperators() {
+		for _, n := range e.Nodes {
+			if n.UID == o.GetUid() && o.GetSink() != nil {
+				n.SinkSpec = o.GetSink()
+			}
+		}
+	}
+}
+
+func (e *Environment) submitTo(ctx context.Context, address string, request *holdfastv1.SubmitRequest) (*holdfastv1.SubmitResponse, error) {
+	conn, err := e.dial(address)
+	if err != nil {
+		return nil, fmt.Errorf("dial %s: %w", address, err)
+	}
+	defer conn.Close()
+	ctx, cancel := context.WithTimeout(ctx, submitTimeout)
+	defer cancel()
+	return holdfastv1.NewJobServiceClient(conn).Submit(ctx, request)
+}
+
+// mayTryAgain: sending the same submission again is safe whatever became of it.
+func mayTryAgain(err error) bool {
+	switch status.Code(err) {
+	case codes.Unavailable, codes.DeadlineExceeded:
+		return true
+	}
+	return false
+}

@@ -1,0 +1,79 @@
+package job
+
+import (
+	"os"
+	"sync"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/readiness"
+)
+
+const (
+	// steadyAfter is how long a program has to live with its job until it counts as ready: a
+	// deployment then ends the program before it, which has a checkpoint to complete first.
+	steadyAfter = 10 * time.Second
+	// healedAfter is how long one is not ready whose attempt failed, unless another attempt
+	// holds: above the longest usual pause before a restart.
+	healedAfter = 2 * time.Minute
+)
+
+// health decides whether the program is ready: it runs, waits for its turn, or stands by
+// for another release.
+type health struct {
+	mu sync.Mutex
+	// readyAt is zero while nobody has admitted the program.
+	readyAt time.Time
+}
+
+// openProbe answers probes where the environment asks for them.
+func (h *health) openProbe() (*readiness.Probe, error) {
+	file, address := os.Getenv(readiness.FileVariable), os.Getenv(readiness.AddressVariable)
+	if file == "" && address == "" {
+		return nil, nil
+	}
+	return readiness.Open(file, address, h.ready)
+}
+
+func (h *health) ready() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.isReady()
+}
+
+func (h *health) isReady() bool { return !h.readyAt.IsZero() && !time.Now().Before(h.readyAt) }
+
+// admitted: the cluster has taken the submission.
+func (h *health) admitted() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !h.isReady() {
+		h.readyAt = time.Now().Add(steadyAfter)
+	}
+}
+
+// standsBy: another release has the job. One that failed on trial is not ready, or its
+// deployment would end the release that took its place.
+func (h *health) standsBy(failed bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.readyAt = time.Time{}
+	if !failed {
+		h.readyAt = time.Now()
+	}
+}
+
+// began: an attempt of a subtask.
+func (h *health) began() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if soon := time.Now().Add(steadyAfter); soon.Before(h.readyAt) {
+		h.readyAt = soon
+	}
+}
+
+// failed: an attempt did.
+func (h *health) failed() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.readyAt = time.Now().Add(healedAfter)
+}

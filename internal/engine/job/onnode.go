@@ -1,0 +1,95 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+
+	"github.com/holdfast-io/holdfast/internal/budget"
+	"github.com/holdfast-io/holdfast/internal/config"
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Limits of what one program in the simple mode can make a node do.
+const (
+	// maxSlots is the most subtasks that a node runs for the program.
+	maxSlots = 256
+	// maxWorkingCopy is the largest working copy of a subtask, in bytes.
+	maxWorkingCopy = 1 << 30
+)
+
+// ThisNode is the address that NodeOptions.Dial gets for the node itself.
+const ThisNode = "this node"
+
+// NodeOptions replace everything that a Go program takes from its process.
+type NodeOptions struct {
+	// JobName and Release apply unless a variable overrides them.
+	JobName, Release string
+	// Getenv returns the variables of the program, and Configuration holds its job settings.
+	Getenv        func(name string) string
+	Configuration *config.Result
+	// OwnParallelism is set if the program itself has set parallelism.default, which then overrides HOLDFAST_PARALLELISM.
+	OwnParallelism bool
+	// ProcessID applies unless a variable overrides it.
+	ProcessID, ClientName, ClientVersion string
+	// Admitted is set if the process has run the job before. StandsBy is also set if it has found another release running the job.
+	Admitted, StandsBy bool
+	Dial               slot.Dialer
+	Logger             *slog.Logger
+	// Memory is the budget of the node.
+	Memory *budget.Budget
+}
+
+// OnNode returns the environment in which a node runs the job of a program in the simple mode. It uses no variable, file or signal
+// of the node's process.
+func OnNode(o *NodeOptions) *Environment {
+	e := &Environment{Graph: chain.NewGraph(), Addresses: []string{ThisNode}, hosted: o}
+	e.Log = o.Logger
+	e.readSettings(o.Getenv, o.Configuration)
+	e.JobName, e.ProcessID, e.submission.release = cmp.Or(e.JobName, o.JobName), cmp.Or(e.ProcessID, o.ProcessID), cmp.Or(e.submission.release, o.Release)
+	if o.OwnParallelism {
+		e.Parallelism = cmp.Or(int(e.defaults.job.Parallelism), chain.AutoParallelism)
+	}
+	if o.Admitted {
+		e.submission.fresh, e.submission.replaces = false, 0 // these apply to one generation, which the program has had
+		e.health.standsBy(false)                             // it stays ready: the loss of a node is not its fault
+	}
+	e.Problem(chain.CheckRange("state.working-copy.size in the simple mode", e.CopyBytes, 0, maxWorkingCopy))
+	e.logNotes()
+	return e
+}
+
+// Ready reports whether the program is to pass readiness probes. Any goroutine may call it.
+func (e *Environment) Ready() bool { return e.health.ready() }
+
+// ExecuteOnNode is Execute for an environment that OnNode has made.
+func (e *Environment) ExecuteOnNode(ctx context.Context) error {
+	spec, err := e.Spec(e.JobName)
+	if err != nil {
+		return &programError{err}
+	}
+	return e.execute(ctx, spec, e.hosted.StandsBy)
+}
+
+// ExecuteOnNode is Execute for an environment that OnNode has made.
+func (a *Attached) ExecuteOnNode(ctx context.Context) error {
+	if err := a.check(); err != nil {
+		return err
+	}
+	return a.serve(ctx)
+}
+
+// ExecuteSources runs the sources of a job that its program has submitted itself.
+func (e *Environment) ExecuteSources(ctx context.Context, jobID string, slots int) error {
+	if err := errors.Join(e.Problems...); err != nil {
+		return &programError{err}
+	}
+	e.Slots = 0 // the variable is about the slots of the program itself
+	e.health.admitted()
+	r := &reporter{env: e, addresses: slot.NewAddresses(e.Addresses), jobID: jobID, busy: new(atomic.Int32), looksAtSizes: new(atomic.Bool)}
+	return e.runSlots(ctx, &holdfastv1.JobSpec{Name: e.JobName}, e.Nodes, r, slots)
+}

@@ -1,0 +1,183 @@
+package job
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+const (
+	// maxRelease is the longest name of a release.
+	maxRelease = 128
+	// shortDigits of a commit or a hash tell two releases of a program apart.
+	shortDigits = 12
+	// A program that stands by asks again after these pauses. The cluster takes one that is
+	// silent for a minute for gone.
+	minStandBy, maxStandBy = 5 * time.Second, 15 * time.Second
+)
+
+// submission is what the environment says of one act of submitting, beside its id.
+type submission struct {
+	release  string
+	fresh    bool
+	replaces uint32
+	dropped  []string
+}
+
+// readSubmission reads HOLDFAST_RELEASE and what `holdfast run` passes on.
+func readSubmission(getenv func(string) string) (submission, error) {
+	s := submission{release: getenv("HOLDFAST_RELEASE")}
+	var problems []error
+	if len(s.release) > maxRelease {
+		problems = append(problems, fmt.Errorf("HOLDFAST_RELEASE has %d bytes, at most %d are allowed", len(s.release), maxRelease))
+	}
+	if text := getenv("HOLDFAST_FRESH"); text != "" {
+		fresh, err := strconv.ParseBool(text)
+		if err != nil {
+			problems = append(problems, fmt.Errorf("HOLDFAST_FRESH must be true or false, and is %q", text))
+		}
+		s.fresh = fresh
+	}
+	if text := getenv("HOLDFAST_REPLACES_GENERATION"); text != "" {
+		n, err := strconv.ParseUint(text, 10, 32)
+		if err != nil || n == 0 {
+			problems = append(problems, fmt.Errorf("HOLDFAST_REPLACES_GENERATION must be a number from 1, and is %q", text))
+		}
+		s.replaces = uint32(n)
+	}
+	for state := range strings.SplitSeq(getenv("HOLDFAST_DROP_STATES"), ",") {
+		if state = strings.TrimSpace(state); state != "" {
+			s.dropped = append(s.dropped, state)
+		}
+	}
+	return s, errors.Join(problems...)
+}
+
+// findRelease fills in the release where the environment names none.
+func (e *Environment) findRelease() (err error) {
+	if e.submission.release == "" {
+		e.submission.release, err = programRelease()
+	}
+	return err
+}
+
+// programRelease names the code of this program: the commit that it was built from, where
+// that says everything, else a hash of the executable.
+func programRelease() (string, error) {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		if revision := cleanRevision(info); revision != "" {
+			return revision, nil
+		}
+	}
+	return executableHash()
+}
+
+// cleanRevision is empty where the build has more than the commit: changes that were not
+// committed, or modules from directories.
+func cleanRevision(info *debug.BuildInfo) string {
+	for _, m := range info.Deps {
+		if m.Replace != nil && m.Replace.Version == "" {
+			return ""
+		}
+	}
+	revision, clean := "", false
+	for _, s := range info.Settings {
+		switch s.Key {
+		case "vcs.revision":
+			revision = s.Value
+		case "vcs.modified":
+			clean = s.Value == "false"
+		}
+	}
+	if !clean || len(revision) < shortDigits {
+		return ""
+	}
+	return revision[:shortDigits]
+}
+
+// executableHash does not change while the program runs.
+var executableHash = sync.OnceValues(func() (string, error) {
+	path := "/proc/self/exe" // what runs, also where the file was replaced since
+	if runtime.GOOS != "linux" {
+		var err error
+		if path, err = os.Executable(); err != nil {
+			return "", fmt.Errorf("find the executable, whose hash names the release: %w", err)
+		}
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return "", fmt.Errorf("read the executable, whose hash names the release: %w", err)
+	}
+	defer f.Close()
+	h := sha256.New()
+	if _, err := io.Copy(h, f); err != nil {
+		return "", fmt.Errorf("read the executable, whose hash names the release: %w", err)
+	}
+	return "sha256:" + hex.EncodeToString(h.Sum(nil))[:shortDigits], nil
+})
+
+// isSuperseded tells whether another release has the job.
+func isSuperseded(err error) bool {
+	var refused *slot.FatalError
+	if errors.As(err, &refused) {
+		return refused.Reason == holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED
+	}
+	reason, _ := slot.ReasonOf(err)
+	return reason == holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED
+}
+
+// standby is a time in which another release has the job.
+type standby struct {
+	env   *Environment
+	job   string
+	pause time.Duration
+	// heard is called once a node has answered.
+	heard func()
+}
+
+// wait logs once what the cluster says, with the command that goes back, and returns when the cluster may be asked again.
+func (s *standby) wait(ctx context.Context, err error) {
+	if s.pause == 0 {
+		s.heard()
+		why := slot.NewFatal(err)
+		s.env.Log.Warn(why.Message, "job", s.job, "release", s.env.submission.release)
+		s.env.health.standsBy(why.Metadata["trial"] == "failed")
+	}
+	s.pause = min(max(s.pause*3/2, minStandBy), maxStandBy)
+	select {
+	case <-ctx.Done():
+	case <-time.After(s.pause):
+	}
+}
+
+// logSubmitted is the first line of a program about its job.
+func (e *Environment) logSubmitted(job string, answer *holdfastv1.SubmitResponse) {
+	about := []any{"job", job, "job_id", answer.GetJobId(), "joined", answer.GetJoined(), "release", e.submission.release}
+	if g := answer.GetGeneration(); g > 0 {
+		about = append(about, "generation", g)
+	}
+	text := "submitted"
+	if old := answer.GetReplacesGeneration(); old > 0 {
+		text = fmt.Sprintf("submitted; this is a new version, which takes over from generation %d. `holdfast rollback %s` goes back", old, job)
+	}
+	e.Log.Info(text, about...)
+	for _, note := range answer.GetNotes() {
+		e.Log.Info(note)
+	}
+	for _, warning := range answer.GetWarnings() {
+		e.Log.Warn(warning)
+	}
+}

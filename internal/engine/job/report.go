@@ -1,0 +1,123 @@
+package job
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/engine/through"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// How often a program asks about its job: some times soon after each other, while a
+// person may be watching its start, then rarely.
+const (
+	reportSoon, reportLater = 5 * time.Second, 30 * time.Second
+	reportsSoon             = 6
+	reportTimeout           = 5 * time.Second
+)
+
+// reporter logs what only the cluster knows of a job, and a program could otherwise wait
+// for without a word: a program that is not there, a sink whose topic does not exist, a suspended job.
+type reporter struct {
+	env       *Environment
+	addresses *slot.Addresses
+	jobID     string
+	reported  map[string]bool
+	// busy counts the slots that have work, and publishes tells whether nodes publish output of the job, or it has a topic between
+	// its parts.
+	busy      *atomic.Int32
+	publishes bool
+	// looksAtSizes is that of the slots: another process may have had the value that became too large.
+	looksAtSizes *atomic.Bool
+}
+
+// publishes tells whether a job has a sink whose output the nodes publish.
+func publishes(spec *holdfastv1.JobSpec) bool {
+	return slices.ContainsFunc(spec.GetOperators(), func(o *holdfastv1.Operator) bool {
+		return o.GetSink().GetDeliveryGuarantee() == holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE
+	})
+}
+
+// run reports until ctx ends.
+func (r *reporter) run(ctx context.Context) {
+	ends := false // a part of the job is about to, and others wait for it
+	for i := 0; ; i++ {
+		pause := reportSoon
+		switch {
+		case ends:
+			pause = time.Second
+		case i >= reportsSoon:
+			pause = reportLater
+		}
+		// Programs that start together do not all ask at the same moments.
+		select {
+		case <-time.After(pause/2 + rand.N(pause)):
+		case <-ctx.Done():
+			return
+		}
+		if r.busy.Load() > 0 && !r.publishes {
+			continue // a job that works has nothing to say: hundreds of programs would ask for nothing
+		}
+		if job, err := r.describe(ctx, r.addresses.At(i)); err == nil { // else the streams say what is wrong with nodes
+			r.report(job)
+			ends = through.NoteEnds(r.env.Graph, job)
+		}
+	}
+}
+
+func (r *reporter) describe(ctx context.Context, address string) (*holdfastv1.JobDescription, error) {
+	conn, err := r.env.dial(address)
+	if err != nil {
+		return nil, fmt.Errorf("dial %s: %w", address, err)
+	}
+	defer conn.Close()
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	answer, err := holdfastv1.NewJobServiceClient(conn).Describe(ctx, &holdfastv1.DescribeRequest{Job: r.jobID})
+	return answer.GetJob(), err
+}
+
+// report logs each problem once for as long as it lasts.
+func (r *reporter) report(job *holdfastv1.JobDescription) {
+	found := map[string]bool{}
+	for _, s := range job.GetSinks() {
+		if m := s.GetProblem().GetMessage(); m != "" {
+			found[fmt.Sprintf("sink %s: %s", s.GetOperatorUid(), m)] = true
+		}
+	}
+	if what := job.GetWaitsFor(); what != "" {
+		found[fmt.Sprintf("the job %s waits: %s", job.GetSummary().GetName(), what)] = true
+	}
+	if why := job.GetSummary().GetCheckpointsHeld(); why != "" {
+		found[why] = true
+	}
+	for _, g := range job.GetGenerations() {
+		if why := g.GetReason().GetMessage(); g.GetJobId() == r.jobID && g.GetStatus() == holdfastv1.GenerationStatus_GENERATION_STATUS_CANDIDATE && why != "" {
+			found[fmt.Sprintf("this version of the job %s waits: %s", job.GetSummary().GetName(), why)] = true
+		}
+	}
+	if job.GetSummary().GetStatus() == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED {
+		name, why := job.GetSummary().GetName(), job.GetReason()
+		if why.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_VALUE_TOO_LARGE {
+			r.looksAtSizes.Store(true)
+		}
+		text := fmt.Sprintf("the job %s is SUSPENDED: %s: %s", name, slot.ReasonName(why.GetReason()), why.GetMessage())
+		if !strings.Contains(text, "holdfast resume") {
+			text += fmt.Sprintf("; `holdfast resume %s` continues", name)
+		}
+		found[text] = true
+	}
+	for _, problem := range slices.Sorted(maps.Keys(found)) {
+		if !r.reported[problem] {
+			r.env.Log.Warn(problem)
+		}
+	}
+	r.reported = found
+}

@@ -1,0 +1,77 @@
+package job
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"regexp"
+
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/engine/through"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+var jobNamePattern = regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9._ -]{0,127}$`)
+
+// Spec checks the graph and makes the job's specification.
+func (e *Environment) Spec(name string) (*holdfastv1.JobSpec, error) {
+	problems := append([]error{}, e.Problems...)
+	problems = append(problems, e.CheckPolicies(), e.AddDeadLetters())
+	if !jobNamePattern.MatchString(name) {
+		problems = append(problems, fmt.Errorf(
+			"the job name %q must be 1 to 128 of the characters A-Z a-z 0-9 . _ - and space, the first one neither dot nor space", name))
+	}
+	if e.Parallelism != chain.AutoParallelism {
+		problems = append(problems, chain.CheckRange("the parallelism", e.Parallelism, 1, chain.MaxParallelism))
+	}
+	problems = append(problems, chain.CheckRange("the max parallelism", e.MaxParallel, 0, chain.MaxParallelism),
+		chain.CheckRange("the number of task slots", e.Slots, 0, chain.MaxParallelism), chain.CheckRange("the size of the working copy", e.CopyBytes, 0, math.MaxInt))
+	problems = append(problems, e.CheckGraph()...)
+	if err := errors.Join(problems...); err != nil {
+		return nil, fmt.Errorf("the job cannot run: %w", err)
+	}
+	spec := &holdfastv1.JobSpec{
+		Name: name, Checkpoint: e.Checkpoint, StateBackend: e.stateBackend(), RestartStrategy: e.restartStrategy(),
+		RecordErrorAction: e.RecordErrorAction().Action, StrictTime: e.StrictTime, MaxIdleLagMs: milliseconds(e.MaxIdleLag),
+	}
+	var err error
+	if spec.Operators, err = e.Describe(name); err != nil {
+		return nil, fmt.Errorf("the job cannot run: %w", err)
+	}
+	return spec, through.Check(e.Graph, spec.Operators)
+}
+
+// checkMigrations refuses a job that was taken without its migrations: a node of an earlier release does not know them, and
+// would let the program read values for what they are not.
+func checkMigrations(spec, taken *holdfastv1.JobSpec) error {
+	known := map[string]bool{}
+	each := func(s *holdfastv1.JobSpec, do func(name string, older []*holdfastv1.MigratedType)) {
+		for _, o := range s.GetOperators() {
+			for _, d := range o.GetStates() {
+				do(o.GetUid()+"\x00"+d.GetName(), d.GetMigrates())
+			}
+			for _, d := range o.GetOperatorStates() {
+				do(o.GetUid()+"\x00"+d.GetName(), d.GetMigrates())
+			}
+		}
+	}
+	each(taken, func(name string, older []*holdfastv1.MigratedType) { known[name] = len(older) > 0 })
+	var err error
+	each(spec, func(name string, older []*holdfastv1.MigratedType) {
+		if len(older) > 0 && !known[name] {
+			err = &slot.FatalError{Reason: holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
+				Message: "the node is of an earlier release, which does not know migrations of state; upgrade all nodes first"}
+		}
+	})
+	return err
+}
+
+// checkStrictTime refuses a cluster that has left strict time out of a job.
+func checkStrictTime(spec, taken *holdfastv1.JobSpec) error {
+	if !spec.GetStrictTime() || taken.GetStrictTime() {
+		return nil
+	}
+	return &slot.FatalError{Reason: holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
+		Message: "the node is of an earlier release, which does not know strict time; upgrade all nodes first"}
+}

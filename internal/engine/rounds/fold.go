@@ -1,0 +1,259 @@
+package rounds
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/window"
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
+	"github.com/holdfast-io/holdfast/internal/statevalue"
+)
+
+// remoteFold is the contents of windows whose accumulators a function of the program makes (docs/simple-mode.md, S15). Values wait while
+// the queue of the operator is worked off, and then one call adds them to all slices and sessions that they belong to.
+//
+// A part keeps a list of accumulators: one, or several where sessions have merged. Values are added to the last.
+type remoteFold struct {
+	Effects // a fold has no states and no timers
+	fn      *Function
+	// typ is that of the accumulators.
+	typ      string
+	instance Instance
+	task     *task
+	here     chain.Place
+	stored   window.StoredParts
+	waiting  []waitingValue
+	// What follows is used again.
+	folds  []fold
+	byPart map[partName]int
+	batch  Batch
+	more   []More
+	made   [][]byte
+}
+
+// waitingValue is in no accumulator yet.
+type waitingValue struct {
+	// entries are those of its key.
+	entries     []workingcopy.Entry
+	value       []byte
+	place, time int64
+	cause       int
+	// next is the next one of its part, or 0.
+	next int
+}
+
+// partName is a slice or a session of a key.
+type partName struct {
+	key   workingcopy.Entry
+	start int64
+}
+
+// fold is a part with the first and the last of the values that wait for it.
+type fold struct {
+	start       int64
+	first, last int
+}
+
+// Close closes the instance in the program.
+func (f *remoteFold) Close() error {
+	if f.instance == nil {
+		return nil
+	}
+	return f.instance.Close()
+}
+
+func (f *remoteFold) Open(op *chain.Operator) (_ string, err error) {
+	if f.byPart = map[partName]int{}; op.Runtime != nil {
+		f.task = taskOf(op)
+		f.task.folds[op] = f
+		f.instance, err = f.fn.Open(placeOf(op))
+	}
+	return "list-" + f.typ, err
+}
+
+func (f *remoteFold) Accumulate(dst, old []byte, r Row, place int64) ([]byte, error) {
+	f.waiting = append(f.waiting, waitingValue{entries: f.stored.Op.Current, value: r.Value, place: place, time: f.task.Timestamp(), cause: f.task.Record})
+	return append(dst, old...), nil
+}
+
+func (f *remoteFold) Merge(dst []byte, parts []window.Part) ([]byte, error) {
+	for _, p := range parts {
+		dst = append(dst, p.Acc...)
+	}
+	return dst, nil
+}
+
+// Result is the list of the accumulators of a window. It reads them again: a late value has a result at once, and may still wait.
+func (f *remoteFold) Result(_ []window.Part, from, to int64) (list []byte, _ error) {
+	if err := f.Settle(); err != nil {
+		return nil, err
+	}
+	parts, err := f.stored.Load()
+	for _, p := range parts {
+		if p.Start >= from && p.Start < to {
+			list = append(list, p.Acc...)
+		}
+	}
+	return list, err
+}
+
+func (f *remoteFold) Drop(int64, int64) error { return nil }
+
+// forget drops the values that wait.
+func (f *remoteFold) forget() {
+	clear(f.waiting)
+	clear(f.byPart)
+	f.waiting, f.folds = f.waiting[:0], f.folds[:0]
+}
+
+// Settle adds the values that wait to their accumulators.
+func (f *remoteFold) Settle() error {
+	if len(f.waiting) == 0 {
+		return nil
+	}
+	op := f.stored.Op
+	defer func(current []workingcopy.Entry) { op.Current = current }(op.Current)
+	defer f.forget()
+	f.group()
+	for folds := f.folds; len(folds) > 0; folds = folds[len(f.made):] {
+		f.begin()
+		for size := 0; size < stateBytes && len(f.more) < len(folds); {
+			size += f.addRow(folds[len(f.more)])
+		}
+		if err := f.call(); err != nil {
+			return f.failed(folds, err)
+		}
+		for i, acc := range f.made {
+			if err := f.keep(folds[i], acc); err != nil {
+				return f.blame(folds[i].last, err)
+			}
+		}
+	}
+	return nil
+}
+
+// group finds the part of each value.
+func (f *remoteFold) group() {
+	for i, w := range f.waiting {
+		name := partName{w.entries[f.stored.Index], f.partOf(w).Start}
+		if at, ok := f.byPart[name]; ok {
+			f.waiting[f.folds[at].last].next, f.folds[at].last = i, i
+			continue
+		}
+		f.byPart[name], f.folds = len(f.folds), append(f.folds, fold{name.start, i, i})
+	}
+}
+
+// partOf is the last part of a value's key that begins no later than the value. Its accumulators are in the working copy.
+func (f *remoteFold) partOf(w waitingValue) (found window.Part) {
+	held, _ := w.entries[f.stored.Index].Value()
+	for len(held) > 0 {
+		p, rest, err := f.stored.Format.Next(held)
+		if err != nil || p.Start > w.place || f.stored.Format.IsReplaced(p) { // they were read and written for this value
+			break
+		}
+		found, held = p, rest
+	}
+	return found
+}
+
+// lastOf splits a list of accumulators before its last one, which is nil where there is none.
+func lastOf(list []byte) (before, last []byte) {
+	for rest := list; len(rest) > 0; {
+		e, after, err := statevalue.NextElement(rest, false)
+		if err != nil {
+			break
+		}
+		before, last, rest = list[:len(list)-len(rest)], e.Value, after
+	}
+	return before, last
+}
+
+// begin begins a call.
+func (f *remoteFold) begin() {
+	f.batch.Rows, f.batch.Times, f.more, f.made = f.batch.Rows[:0], f.batch.Times[:0], f.more[:0], f.made[:0]
+}
+
+// addRow adds a part to the call, and returns its bytes.
+func (f *remoteFold) addRow(d fold) int {
+	list := statevalue.AppendElement(nil, f.waiting[d.first].value)
+	for i := d.first; i != d.last; {
+		i = f.waiting[i].next
+		list = statevalue.AppendElement(list, f.waiting[i].value)
+	}
+	_, acc := lastOf(f.partOf(f.waiting[d.first]).Acc)
+	f.put(list, acc)
+	return len(list) + len(acc)
+}
+
+func (f *remoteFold) put(list, acc []byte) {
+	f.batch.Rows, f.batch.Times = append(f.batch.Rows, Row{Value: list}), append(f.batch.Times, 0)
+	f.more = append(f.more, More{Has: HasRight, Right: acc})
+}
+
+// call gives made an accumulator for each row.
+func (f *remoteFold) call() error {
+	for i := range f.more {
+		f.batch.Rows[i].More = &f.more[i]
+	}
+	defer clear(f.batch.Rows)
+	return f.instance.Process(&f.batch, f)
+}
+
+// Emit implements hosted.Effects.
+func (f *remoteFold) Emit(_ uint32, _ int, r Row, _ int64) error {
+	f.made = append(f.made, r.Value)
+	return nil
+}
+
+// keep makes an accumulator the last one of its part.
+func (f *remoteFold) keep(d fold, acc []byte) error {
+	f.stored.Op.Current = f.waiting[d.first].entries
+	parts, err := f.stored.Load()
+	if err != nil {
+		return err
+	}
+	for i, p := range parts {
+		if p.Start == d.start {
+			before, _ := lastOf(p.Acc)
+			parts[i].Acc = statevalue.AppendElement(bytes.Clone(before), acc)
+		}
+	}
+	return f.stored.Save(parts)
+}
+
+// failed finds the value with which a call has failed: the function gets those of that part again, one at a time.
+func (f *remoteFold) failed(folds []fold, err error) error {
+	thrown, ok := errors.AsType[*chain.Failure](err)
+	if !ok {
+		return f.task.breaks(err)
+	}
+	d := folds[thrown.Row]
+	if d.first == d.last {
+		return f.blame(d.first, err)
+	}
+	_, acc := lastOf(f.partOf(f.waiting[d.first]).Acc)
+	for i, more := d.first, true; more; i, more = f.waiting[i].next, i != d.last {
+		f.begin()
+		f.put(statevalue.AppendElement(nil, f.waiting[i].value), acc)
+		if again := f.call(); errors.As(again, &thrown) {
+			return f.blame(i, again)
+		} else if again != nil {
+			return f.task.breaks(again)
+		}
+		acc = f.made[0]
+	}
+	return f.task.breaks(fmt.Errorf("operator %s: %w", f.stored.Op.UID, err))
+}
+
+// blame notes that the operator has failed with the i-th value that waits.
+func (f *remoteFold) blame(i int, err error) error {
+	f.here.Enter()
+	f.task.enter(f.waiting[i].cause, f.waiting[i].time)
+	return f.task.blame(err)
+}
+
+func (f *remoteFold) Bind(stored window.StoredParts) { f.stored = stored }
+func (f *remoteFold) Accumulators(list []byte) []any { return typedValues(f.typ, list) }

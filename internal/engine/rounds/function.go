@@ -1,0 +1,430 @@
+package rounds
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"math/bits"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/engine/state"
+	"github.com/holdfast-io/holdfast/internal/engine/window"
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
+	"github.com/holdfast-io/holdfast/internal/statevalue"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// stateBytes of the states of its keys end a call: the rows from the next key on are for another one.
+const stateBytes = 4 << 20
+
+// remoteFunction is a function of a program in the simple mode, in one attempt.
+type remoteFunction struct {
+	fn       *Function
+	instance Instance
+	op       *chain.Operator
+	task     *task
+	here     chain.Place
+	states   []state.Raw
+	// outputs are by their numbers; nil where nobody takes one.
+	outputs []func(Row) error
+	batch   Batch
+	// causes are those of the rows of the batch, and firsts has the first row of each key.
+	causes, firsts []int
+	keys           keyList
+	// stateSize is the bytes of the states of the batch.
+	stateSize int
+	// places finds keys: it has their indexes, one too high.
+	places []uint16
+	seed   maphash.Seed
+}
+
+// declare adds the states of a function to its operator. contents has what the operator states begin with.
+func declare(op *chain.Operator, fn *Function) (states []state.Raw, contents [][]byte, err error) {
+	if op.Timed, op.Fires = fn.Time || fn.Timers, fn.Timers; fn.Timers && !op.Keyed {
+		return nil, nil, chain.ErrNoTimerKey
+	}
+	for _, d := range fn.States {
+		s, err := state.NewRaw(op, d)
+		if err != nil {
+			return nil, nil, err
+		}
+		states = append(states, s)
+	}
+	for _, d := range fn.OperatorStates {
+		content, err := op.DeclareOperatorState(d, nil)
+		if err != nil {
+			return nil, nil, state.WrapOperatorState(d.GetName(), "declare", err)
+		}
+		contents = append(contents, content)
+	}
+	op.Opened = true
+	return states, contents, nil
+}
+
+// openRemoteFunction makes the operator of a function, and what is after its outputs.
+func openRemoteFunction(b *chain.Builder, n *chain.Node, fn *Function, keyed bool, outputs []*chain.Output[Row]) (*remoteFunction, error) {
+	c := &remoteFunction{fn: fn, op: b.Context(n, keyed), here: b.Place(n.UID), seed: maphash.MakeSeed()}
+	c.task = taskOf(c.op)
+	where := placeOf(c.op)
+	where.CustomParallelism = chain.CustomParallelism(b.Runtime, outputs)
+	var err error
+	if c.states, where.OperatorStates, err = declare(c.op, fn); err == nil {
+		c.instance, err = fn.Open(where)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("open %s: %w", n.UID, err)
+	}
+	b.Task.Closers = append(b.Task.Closers, c.instance.Close)
+	if fn.Snapshots || len(fn.OperatorStates) > 0 {
+		b.Task.Snapshots, c.task.alone = append(b.Task.Snapshots, c.snapshot), true
+	}
+	if fn.AssignsTimestamps {
+		b.Runtime.OwnTimestamps()
+	}
+	c.keys, c.batch.States, c.outputs = newKeyList(c.op), make([]Column, len(c.states)), make([]func(Row) error, len(outputs))
+	for i, o := range outputs {
+		if o == nil {
+			continue
+		}
+		if c.outputs[i], err = o.Connect(b, true); err != nil {
+			return nil, err
+		}
+	}
+	return c, c.keepTime(b, n)
+}
+
+// placeOf tells a function of the program where it runs.
+func placeOf(op *chain.Operator) Place {
+	return Place{JobID: op.Runtime.JobID(), JobName: op.JobName(), Subtask: op.SubtaskIndex(), Parallelism: op.Parallelism(), Attempt: op.Attempt(), Restored: op.Runtime.Restored()}
+}
+
+func (c *remoteFunction) keepTime(b *chain.Builder, n *chain.Node) error {
+	if !c.op.Timed {
+		return nil
+	}
+	t := &chain.Timing{Op: c.op, Task: b.Task}
+	c.op.Time, t.Order = t, n.Order
+	b.Runtime.AddTimed(&t.Timed)
+	if !c.fn.Timers {
+		return nil
+	}
+	t.FireSome = c.fire
+	return t.UseTimers(n.UID)
+}
+
+func (c *remoteFunction) snapshot(checkpoint uint64) (states []*holdfastv1.OperatorState, err error) {
+	contents, err := c.instance.Snapshot(checkpoint)
+	if err != nil {
+		return nil, fmt.Errorf("the snapshot of %s: %w", c.op.UID, err)
+	}
+	for i, d := range c.fn.OperatorStates {
+		states = append(states, &holdfastv1.OperatorState{OperatorUid: c.op.UID, StateName: d.GetName(), Content: contents[i]})
+	}
+	return states, nil
+}
+
+// argument makes what takes the rows of one.
+func (c *remoteFunction) argument(b *chain.Builder, argument int, keyed bool) func(Row) error {
+	if c.fn.Sink {
+		return c.sink(b)
+	}
+	return newQueue(c.op, func(q *queue) error {
+		c.batch.Kind, c.batch.Argument, c.batch.Keyed = Records, argument, keyed
+		return c.callAll(q.values, q.causes, q.times)
+	}).add
+}
+
+// fire is slot.Timed.FireSome.
+func (c *remoteFunction) fire(timers []workingcopy.Timer, domain slot.Domain) error {
+	return c.task.fire(c.op, timers, domain, func(from, to int) (int, error) {
+		rows, causes, times := make([]Row, 0, to-from), make([]int, 0, to-from), make([]int64, 0, to-from)
+		for i := from; i < to; i++ {
+			f := chain.FiringOf(timers[i], domain)
+			rows, causes, times = append(rows, Row{Key: []byte(f.Key), Value: []byte(f.Timer.Name)}), append(causes, i), append(times, f.Timer.Timestamp)
+		}
+		if c.batch.Kind, c.batch.Argument, c.batch.Keyed = EventTimers, 0, true; domain == slot.ProcessingTime {
+			c.batch.Kind = ProcessingTimers
+		}
+		return to, c.callAll(rows, causes, times)
+	})
+}
+
+// callAll gives rows to the function, mostly in one call.
+func (c *remoteFunction) callAll(rows []Row, causes []int, times []int64) error {
+	b := &c.batch
+	defer func() { c.op.Current, b.Rows = nil, nil }()
+	for len(rows) > 0 {
+		c.here.Enter()
+		b.Rows, c.causes, b.Times, c.stateSize = rows, causes, times, 0
+		if b.Keyed {
+			if err := c.readStates(); err != nil {
+				return err
+			}
+		}
+		if err := c.call(); err != nil {
+			return err
+		}
+		n := len(b.Rows)
+		rows, causes, times = rows[n:], causes[n:], times[n:]
+	}
+	return nil
+}
+
+func (c *remoteFunction) call() error {
+	b := &c.batch
+	if size := rowBytes(&b.Rows[0]); size > MaxCallBytes-c.stateSize { // one that is so large is alone
+		c.enter(0)
+		return c.task.blame(errCallTooLarge)
+	}
+	if c.op.Time != nil {
+		b.Watermark, b.ProcessingTime = c.watermark(), c.op.Runtime.ProcessingTime()
+	}
+	err := c.instance.Process(b, c)
+	if thrown, ok := errors.AsType[*chain.Failure](err); ok && c.task.failed == nil && c.op.Runtime.Err() == nil { // else it is of another function
+		c.enter(thrown.Row)
+		return c.task.blame(err)
+	}
+	if err != nil {
+		return c.task.breaks(err)
+	}
+	return nil
+}
+
+// watermark returns the current one for the function. A function without timers that takes the results of a window is that window's function
+// to the program, so it has the watermark that fires the window.
+func (c *remoteFunction) watermark() int64 {
+	if in := c.op.Node.Inputs; len(in) == 1 && !c.fn.Timers {
+		if window := c.task.windows[in[0].From]; window != nil {
+			return window.Watermark
+		}
+	}
+	return c.op.Time.Watermark
+}
+
+// enter makes a row of the batch the one in hand.
+func (c *remoteFunction) enter(row int) {
+	c.here.Enter()
+	c.task.enter(c.causes[row], c.batch.Times[row])
+}
+
+// readStates finds the keys of the batch and their states. Where these are large it leaves rows out at the end.
+func (c *remoteFunction) readStates() error {
+	b := &c.batch
+	if err := c.findKeys(); err != nil {
+		return err
+	}
+	if err := c.keys.lookUp(true); err != nil {
+		return err
+	}
+	b.Keys.Lengths = b.Keys.Lengths[:0]
+	for j := range b.States {
+		b.States[j].Reset()
+	}
+	for i, first := range c.firsts {
+		if c.stateSize > stateBytes {
+			b.Rows, b.Times, b.KeyIndexes = b.Rows[:first], b.Times[:first], b.KeyIndexes[:first]
+			break
+		}
+		b.Keys.Data, b.Keys.Lengths = c.keys.keys[:c.keys.ends[i]], append(b.Keys.Lengths, int32(len(c.keys.key(i))))
+		c.keys.warm(i)
+		c.keys.use(i)
+		for j := range c.states {
+			before := len(b.States[j].Data)
+			err := readState(&c.states[j], &b.States[j])
+			if c.stateSize += len(b.States[j].Data) - before; c.stateSize > MaxCallBytes {
+				err = cmp.Or(err, errCallTooLarge)
+			}
+			if err != nil {
+				c.enter(first)
+				return c.task.blame(err)
+			}
+		}
+	}
+	return nil
+}
+
+// findKeys lists each key of the batch once.
+func (c *remoteFunction) findKeys() error {
+	b, l := &c.batch, &c.keys
+	l.reset()
+	size := 2 << bits.Len(uint(len(b.Rows)))
+	c.places = slices.Grow(c.places[:0], size)[:size]
+	clear(c.places)
+	b.KeyIndexes, c.firsts = b.KeyIndexes[:0], c.firsts[:0]
+	grouped := c.op.Runtime.CoPartitioned()
+	for row := range b.Rows {
+		key := b.Rows[row].Key
+		c.task.enter(c.causes[row], b.Times[row])
+		at := int(maphash.Bytes(c.seed, key)) & (size - 1)
+		for ; c.places[at] != 0; at = (at + 1) & (size - 1) {
+			if i := int(c.places[at]) - 1; bytes.Equal(l.key(i), key) && (!grouped || l.groups[i] == c.task.Partition()) {
+				break
+			}
+		}
+		if c.places[at] == 0 {
+			l.keys, c.firsts = append(l.keys, key...), append(c.firsts, row)
+			if err := l.add(); err != nil {
+				return c.task.blame(err)
+			}
+			c.places[at] = uint16(len(c.firsts))
+		}
+		b.KeyIndexes = append(b.KeyIndexes, uint32(c.places[at]-1))
+	}
+	return nil
+}
+
+// changed blames a change that has failed on the last row of its key: nobody knows which one has made it.
+func (c *remoteFunction) changed(key int, err error) error {
+	if err == nil {
+		return nil
+	}
+	row := len(c.batch.KeyIndexes) - 1
+	for c.batch.KeyIndexes[row] != uint32(key) {
+		row--
+	}
+	c.enter(row)
+	return c.task.blame(err)
+}
+
+// Set implements hosted.Effects.
+func (c *remoteFunction) Set(state, key int, value []byte) error {
+	c.keys.warm(key)
+	c.keys.use(key)
+	return c.changed(key, c.states[state].Set(value))
+}
+
+// Add implements hosted.Effects.
+func (c *remoteFunction) Add(state, key int, element []byte) error {
+	c.keys.use(key)
+	return c.changed(key, c.states[state].List.Add(element))
+}
+
+// Put implements hosted.Effects.
+func (c *remoteFunction) Put(state, key int, mapKey, value []byte) error {
+	if c.keys.use(key); value == nil {
+		return c.changed(key, c.states[state].Map.Remove(mapKey))
+	}
+	return c.changed(key, c.states[state].Map.Put(mapKey, value))
+}
+
+// SetTimer implements hosted.Effects.
+func (c *remoteFunction) SetTimer(key int, processing bool, time int64, name []byte, set bool) error {
+	c.enter(c.firsts[key])
+	c.keys.use(key)
+	domain := slot.EventTime
+	if processing {
+		domain = slot.ProcessingTime
+	}
+	return c.changed(key, c.op.Time.Set(domain, time, string(name), set))
+}
+
+// Emit implements hosted.Effects.
+func (c *remoteFunction) Emit(output uint32, cause int, r Row, time int64) error {
+	if c.fn.AssignsTimestamps {
+		c.task.Run.SetTimestamp(c.causes[cause], time)
+	}
+	if int(output) >= len(c.outputs) || c.outputs[output] == nil {
+		return nil
+	}
+	c.here.Enter()
+	c.task.enter(c.causes[cause], time)
+	return c.task.blame(c.outputs[output](r))
+}
+
+// sink makes what takes the rows of a function with effects outside. They are held back as the lines of Print are.
+func (c *remoteFunction) sink(b *chain.Builder) func(Row) error {
+	out := &slot.Output{W: c}
+	if b.Task.Sinks = append(b.Task.Sinks, out); b.Runtime.Checkpoints() {
+		c.task.sinks = append(c.task.sinks, out)
+	}
+	var row []byte
+	return c.task.bounded(func(r Row) (err error) {
+		if c.here.Enter(); rowBytes(&r) > MaxCallBytes {
+			return errCallTooLarge
+		}
+		row, err = Rows{}.Serialize(binary.LittleEndian.AppendUint64(row[:0], uint64(b.Task.Timestamp())), r)
+		out.Buf = statevalue.AppendElement(out.Buf, row)
+		return err
+	})
+}
+
+// Write gives a sink the rows that were held back. It implements io.Writer.
+func (c *remoteFunction) Write(held []byte) (int, error) {
+	b := &c.batch
+	for rest := held; len(rest) > 0; {
+		b.Rows, b.Times = b.Rows[:0], b.Times[:0]
+		for size := 0; len(rest) > 0 && len(b.Rows) < queueRows; {
+			e, after, err := statevalue.NextElement(rest, false)
+			if err != nil {
+				return 0, err
+			}
+			if size += len(e.Value); size > queueBytes && len(b.Rows) > 0 {
+				break
+			}
+			r, err := Rows{}.Deserialize(e.Value[window.NumberBytes:])
+			if err != nil {
+				return 0, err
+			}
+			b.Rows, b.Times, rest = append(b.Rows, r), append(b.Times, int64(binary.LittleEndian.Uint64(e.Value))), after
+		}
+		if t := c.op.Time; t != nil {
+			b.Watermark, b.ProcessingTime = t.Watermark, c.op.Runtime.ProcessingTime()
+		}
+		if err := c.writeBatch(); err != nil {
+			return 0, fmt.Errorf("sink %q: %w", c.op.UID, err)
+		}
+	}
+	return len(held), nil
+}
+
+// writeBatch calls a sink. Its rows are no longer part of a unit, so a failure is either retried, from the row that failed, or ends the attempt.
+func (c *remoteFunction) writeBatch() error {
+	b, g := &c.batch, c.task.Guard
+	if g == nil {
+		return c.instance.Process(b, nil)
+	}
+	failed, err := g.Retrying(func() (*slot.RecordError, error) {
+		err := c.instance.Process(b, nil)
+		thrown, ok := errors.AsType[*chain.Failure](err)
+		if !ok {
+			return nil, err
+		}
+		b.Rows, b.Times = b.Rows[thrown.Row:], b.Times[thrown.Row:]
+		failed := c.op.Runtime.RecordError(-1, c.op.UID, err, thrown.Stack)
+		failed.Record.Value = b.Rows[0].Value
+		return failed, nil
+	}, func() {})
+	if failed != nil {
+		return failed.Err
+	}
+	return err
+}
+
+var errCallTooLarge = fmt.Errorf("a call has at most %d bytes, and lists, maps and the values of a window come whole in the simple mode", MaxCallBytes)
+
+// readState adds the state of the current key to a column.
+func readState(s *state.Raw, c *Column) error {
+	if s.Value != nil {
+		value, found, err := s.Read()
+		if found {
+			c.AddBytes(value)
+		} else {
+			c.Add(nil)
+		}
+		return err
+	}
+	from := len(c.Data)
+	err := s.Each(func(b []byte) error {
+		if c.Data = statevalue.AppendElement(c.Data, b); len(c.Data)-from > MaxCallBytes {
+			return errCallTooLarge
+		}
+		return nil
+	})
+	c.Lengths = append(c.Lengths, cmp.Or(int32(len(c.Data)-from), -1))
+	return err
+}

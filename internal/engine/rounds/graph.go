@@ -1,0 +1,199 @@
+package rounds
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/clients/go/sink"
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/edgecodec"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Graph adds the operators of a plan to a graph. All its streams carry rows.
+type Graph struct {
+	graph *chain.Graph
+	// takes has, for each source, what makes the function that gives the i-th record of a run to the first operator.
+	takes map[*chain.Node]func(b *chain.Builder) (func(i int) error, error)
+}
+
+// New makes the chains of a graph run in rounds, and returns what adds operators to it.
+func New(g *chain.Graph) *Graph {
+	h := &Graph{graph: g, takes: map[*chain.Node]func(*chain.Builder) (func(int) error, error){}}
+	g.NewScheduler = h.newTask
+	return h
+}
+
+// Reader makes, for each attempt, the function that turns the i-th record of a run into a row.
+type Reader = func() func(run *slot.Run, i int) Row
+
+// settle gives the operator of a stream what the plan says of it.
+func (h *Graph) settle(step Step, s *chain.Stream[Row]) *chain.Stream[Row] {
+	h.settleNode(step, s.Node)
+	return s.Returns(Rows{})
+}
+
+func (h *Graph) settleNode(step Step, n *chain.Node) {
+	n.Name, n.StartsChain = cmp.Or(step.Name, n.Name), step.NewChain && n.Source == nil
+	if step.Parallelism != 0 {
+		h.graph.SetNumber(n, "parallelism", step.Parallelism, func(n *chain.Node) { n.Parallelism, n.Ends = step.Parallelism, false })
+	}
+	if step.MaxParallelism != 0 {
+		h.graph.SetNumber(n, "max parallelism", step.MaxParallelism, func(n *chain.Node) { n.MaxParallel = step.MaxParallelism })
+	}
+}
+
+// Source adds a source.
+func (h *Graph) Source(step Step, src source.Source, reader Reader) *chain.Stream[Row] {
+	n := h.graph.Add(&chain.Node{UID: step.UID, Name: "Source: " + step.UID, Source: src})
+	s := chain.StreamOf[Row](h.graph, n)
+	h.takes[n] = func(b *chain.Builder) (func(int) error, error) {
+		here, read := b.Place(n.UID), reader()
+		if n.Table {
+			b.Runtime.LoadsTable()
+		}
+		out, err := s.Out().Connect(b, true)
+		return func(i int) error {
+			here.Enter()
+			return out(read(b.Task.Run, i))
+		}, err
+	}
+	return h.settle(step, s)
+}
+
+// KeyBy keys a stream by the keys of its rows, which are of a type.
+func (h *Graph) KeyBy(s *chain.Stream[Row], keyType string, p holdfastv1.Partitioning) *chain.KeyedStream[string, Row] {
+	return &chain.KeyedStream[string, Row]{Base: s, Selector: func(r Row) string { return string(r.Key) }, By: rowKeys(keyType, p)}
+}
+
+func rowKeys(keyType string, p holdfastv1.Partitioning) *chain.Keying[Row] {
+	return &chain.Keying[Row]{Partitioning: p, KeyType: keyType, Encode: func(dst []byte, r Row) []byte { return append(dst, r.Key...) }}
+}
+
+// Function adds a function with one or two arguments, and returns its outputs of these numbers, which rise; others are nil.
+func (h *Graph) Function(step Step, fn *Function, arguments []chain.Input[Row], wanted []uint32) (streams []*chain.Stream[Row]) {
+	n := h.graph.Add(&chain.Node{UID: step.UID, Name: "Function: " + step.UID, Ends: fn.Sink, Writes: fn.Sink})
+	if fn.Sink {
+		n.Name = "Sink: " + step.UID
+	}
+	h.settleNode(step, n)
+	n.Single = len(fn.OperatorStates) == 0 && !fn.Snapshots
+	n.Plan = func(op *chain.Operator) error {
+		_, _, err := declare(op, fn)
+		return err
+	}
+	var outputs []*chain.Output[Row]
+	for _, number := range wanted {
+		s := chain.StreamOf[Row](h.graph, n).Returns(Rows{})
+		streams = append(append(streams, make([]*chain.Stream[Row], int(number)-len(streams))...), s)
+		outputs = append(append(outputs, make([]*chain.Output[Row], int(number)-len(outputs))...), s.Out())
+	}
+	for i, in := range arguments {
+		chain.AddInput(in, n, func(b *chain.Builder, _ bool) (_ func(Row) error, err error) {
+			c, _ := b.Shared[fn].(*remoteFunction)
+			if c == nil {
+				if c, err = openRemoteFunction(b, n, fn, n.Keyed(), outputs); err != nil {
+					return nil, err
+				}
+				b.Shared[fn] = c
+			}
+			return c.argument(b, i, in.Keying() != nil), nil
+		})
+	}
+	if fn.AssignsTimestamps {
+		h.assign(n)
+	}
+	return streams
+}
+
+// assign lets the source before a function tell the time by the timestamps of its output.
+func (h *Graph) assign(n *chain.Node) {
+	src := n.SourceBefore()
+	switch {
+	case src == nil:
+		h.graph.Problem(fmt.Errorf("operator %q assigns timestamps: it must come after a source, with nothing but functions without state between them, "+
+			"since a source knows how far its splits are read, and so what time it is", n.UID))
+		return
+	case src.Assigns != nil && src.Assigns != src:
+		h.graph.Problem(fmt.Errorf("the timestamps of source %q are assigned twice", src.UID))
+	case src.Watermarks == nil:
+		src.Watermarks = chain.DefaultWatermarks()
+	}
+	src.Watermarks.OwnTimestamps, src.Assigns = true, n
+}
+
+// Sink adds a sink.
+func (h *Graph) Sink(step Step, in *chain.Stream[Row], to sink.Sink, serialize func(Row, *sink.Record) error) {
+	chain.SinkTo(in, step.UID, to, serialize)
+	h.settleNode(step, h.graph.Nodes[len(h.graph.Nodes)-1])
+}
+
+// portableRows has the values of rows as those of a type.
+func portableRows(typ string) *chain.PortableCodec[Row] {
+	return &chain.PortableCodec[Row]{Name: typ, Codec: edgecodec.Codec[Row]{
+		Encode: func(dst []byte, r Row) ([]byte, error) { return append(dst, r.Value...), checkNumber(typ, r) },
+		Decode: func(b []byte) (Row, error) { return Row{Value: b}, nil },
+	}}
+}
+
+// Elsewhere adds an operator that another program runs.
+func (h *Graph) Elsewhere(step Step, in chain.Input[Row], types *holdfastv1.Elsewhere, states []*holdfastv1.StateDescriptor, timers bool) *chain.Stream[Row] {
+	out := chain.Elsewhere(in, step.UID, portableRows(types.GetInputType()), portableRows(types.GetOutputType()))
+	if out.Node.States, out.Node.Timed = states, timers; timers {
+		out.Node.States = slices.Concat(states, chain.UserTimerStates())
+	}
+	return h.settle(step, out)
+}
+
+// Attach gives a function to an operator of another program's job.
+func (h *Graph) Attach(to *chain.Attachment, uid string, fn *Function, types *holdfastv1.Elsewhere, keyType string) {
+	n := &chain.Node{UID: uid, Name: "Function: " + uid, Attached: true}
+	open := chain.OpenOnce(n, func(b *chain.Builder, _ bool) (func(Row) error, error) {
+		out := chain.AttachedOutput[Row](b, n, portableRows(types.GetOutputType()))
+		keyed := chain.ArrivedKeys[Row](b.Runtime) != nil
+		c, err := openRemoteFunction(b, n, fn, keyed, []*chain.Output[Row]{out})
+		if err != nil {
+			return nil, err
+		}
+		return c.argument(b, 0, keyed), nil
+	})
+	n.Inputs = []chain.Edge{{KeyType: keyType, Show: func(value []byte) any { return value }, Receive: func(b *chain.Builder) (func([]byte) error, error) {
+		take, err := open(b, true)
+		return func(value []byte) error { return take(Row{Key: b.Task.Run.Key(b.Task.Record), Value: value}) }, err
+	}}}
+	op := h.graph.Planning(to.Job, uid, true)
+	if _, _, err := declare(op, fn); err != nil {
+		h.graph.Problem(fmt.Errorf("operator %q: %w", uid, err))
+	}
+	to.Add(n, op, types)
+}
+
+// ForwardingSource adds a source for a job that its program has submitted itself. Its rows go out unchanged on all edges that the job has.
+func (h *Graph) ForwardingSource(uid string, src source.Source, reader Reader) {
+	n := h.graph.Add(&chain.Node{UID: uid, Name: "Source: " + uid, Source: src})
+	h.takes[n] = func(b *chain.Builder) (func(int) error, error) {
+		return chain.CountOutput(b.Task, n, nil, true, passOn(b, b.Place(uid), reader())), nil
+	}
+}
+
+// passOn makes what sends the i-th record in hand on all edges.
+func passOn(b *chain.Builder, here chain.Place, read func(*slot.Run, int) Row) func(i int) error {
+	var edges []*slot.SinkOutput
+	for _, e := range b.Runtime.Outputs() {
+		edges = append(edges, b.Runtime.EdgeOutput(e))
+	}
+	return func(i int) error {
+		here.Enter()
+		run := b.Task.Run
+		r := read(run, i)
+		for _, out := range edges {
+			if err := out.PutRow(r.Key, r.Value, run.TimestampMillis(i), slot.ToSubtask, run.Origin(i)); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}

@@ -1,0 +1,76 @@
+package rounds
+
+import (
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/window"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Join adds a join.
+func (h *Graph) Join(step Step, left, right *chain.KeyedStream[string, Row], j Join, assigner window.Assigner) *chain.Stream[Row] {
+	pair := window.Pairing[Row, Row, Row]{LeftOuter: j.LeftOuter, Join: func(l Row, r *Row) (Row, error) {
+		more := &More{Has: HasRight}
+		if r != nil {
+			more.Right = append([]byte{}, r.Value...)
+		}
+		return Row{Key: l.Key, Value: l.Value, More: more}, nil
+	}}
+	fn := &rowJoin{join: j}
+	switch j.Kind {
+	case WindowJoin:
+		fn.rowJoiner = window.NewWindowJoin(left, right, step.UID, assigner, pair)
+	case IntervalJoin:
+		fn.rowJoiner = window.NewIntervalJoin[string](h.graph, step.UID, j.Lower, j.Upper, pair)
+	default:
+		fn.table, fn.rowJoiner = true, window.NewTableJoin[string](j.Kind == TableJoinAsOf, tableValue, pair)
+	}
+	return h.settle(step, window.AddJoin(left, right, step.UID, false, rowJoiner(fn)))
+}
+
+// tableValue returns the value of a table's row, or nil if the row deletes its key.
+func tableValue(r Row) *Row {
+	if r.Value == nil {
+		return nil
+	}
+	return &Row{Value: r.Value}
+}
+
+type rowJoiner = window.Joiner[string, Row, Row, Row]
+
+// rowJoin wraps a join of rows, and checks their values against the declared types.
+type rowJoin struct {
+	rowJoiner
+	join  Join
+	table bool
+}
+
+func (j *rowJoin) Definition() *holdfastv1.OperatorDefinition {
+	d := j.rowJoiner.Definition()
+	if j.join.Kind == TableJoinAsOf {
+		d.WrappedStates = []string{"rows of the simple mode"} // they are stored in base64, which programs in Go and Python do not read
+	}
+	return d
+}
+
+// Open gives the attempt its own copy of the join, and opens that.
+func (j *rowJoin) Open(op *chain.Operator) error {
+	op.Values = rowValues{op, map[string]string{window.LeftState: j.join.LeftType, window.RightState: j.join.RightType}}
+	j.rowJoiner = chain.Copy(j.rowJoiner)
+	return j.rowJoiner.Open(op)
+}
+
+func (j *rowJoin) TakeLeft(r Row, out *chain.Collector[Row]) error {
+	if err := checkNumber(j.join.LeftType, r); err != nil {
+		return err
+	}
+	return j.rowJoiner.TakeLeft(r, out)
+}
+
+func (j *rowJoin) TakeRight(r Row, out *chain.Collector[Row]) error {
+	if deletes := j.table && r.Value == nil; !deletes {
+		if err := checkNumber(j.join.RightType, r); err != nil {
+			return err
+		}
+	}
+	return j.rowJoiner.TakeRight(r, out)
+}

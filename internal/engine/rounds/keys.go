@@ -1,0 +1,76 @@
+package rounds
+
+import (
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
+)
+
+// keyList is keys of an operator, and their entries in its states.
+type keyList struct {
+	op        *chain.Operator
+	task      *task
+	placement *chain.Placement
+	keys      []byte
+	ends      []int
+	// groups are the key groups of a co-partitioned task, and causes the record or timer of the round with which each key came.
+	groups  []uint32
+	causes  []int
+	entries []workingcopy.Entry
+	// warmed keeps what warm reads from being left out.
+	warmed uint32
+}
+
+func newKeyList(op *chain.Operator) keyList {
+	return keyList{op: op, task: taskOf(op), placement: chain.NewPlacement(op.Runtime, op.Tables), entries: []workingcopy.Entry{}}
+}
+
+func (l *keyList) reset() {
+	l.keys, l.ends, l.groups, l.causes = l.keys[:0], l.ends[:0], l.groups[:0], l.causes[:0]
+}
+
+// add adds the key of the value in hand, which was appended to keys.
+func (l *keyList) add() error {
+	l.ends, l.causes = append(l.ends, len(l.keys)), append(l.causes, l.task.Record)
+	if l.op.Runtime.CoPartitioned() {
+		l.groups = append(l.groups, l.task.Partition())
+	}
+	return l.op.Runtime.CheckKey(l.key(len(l.ends) - 1))
+}
+
+func (l *keyList) key(i int) []byte {
+	from := 0
+	if i > 0 {
+		from = l.ends[i-1]
+	}
+	return l.keys[from:l.ends[i]:l.ends[i]]
+}
+
+// lookUp finds the entries of all keys, and fetches what is missing. See task.fetch for all.
+func (l *keyList) lookUp(all bool) error {
+	width := len(l.op.Tables)
+	l.entries = slices.Grow(l.entries[:0], width*len(l.ends))[:width*len(l.ends)]
+	for j, t := range l.op.Tables {
+		t.Entries(l.groups, l.keys, l.ends, l.entries[j:], width)
+	}
+	for i := 0; l.placement != nil && l.task.timers == nil && i < len(l.ends); i++ {
+		if i > 0 && !l.entries[i*width].Loading() {
+			continue
+		}
+		if err := l.placement.Look(l.task.Run.Record(l.causes[i]), l.key(i)); err != nil {
+			return l.task.breaks(err)
+		}
+	}
+	return l.task.fetch(l.entries, all)
+}
+
+// warm is called for one key after the other. Their entries were found too long ago to be in the processor's cache, and after a call the
+// goroutine is often on another core.
+func (l *keyList) warm(i int) { l.warmed += chain.WarmAhead(l.entries, i, len(l.op.Tables)) }
+
+// use makes the i-th key the current one.
+func (l *keyList) use(i int) {
+	width := len(l.op.Tables)
+	l.op.Current, l.op.Key = l.entries[i*width:(i+1)*width], l.key(i)
+}

@@ -1,0 +1,75 @@
+package rounds
+
+import (
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+)
+
+// A queue with so much is worked off at once, in the middle of a round. That bounds calls, and the memory of a round.
+const (
+	queueRows  = 4096
+	queueBytes = 1 << 20
+)
+
+// queue has the values that wait for an operator of a task, each with the record or timer of the round that caused it, and its time.
+type queue struct {
+	task   *task
+	order  int
+	work   func() error
+	values []Row
+	causes []int
+	times  []int64
+	bytes  int
+}
+
+// newQueue adds one to the task. work takes all that it has.
+func newQueue(op *chain.Operator, work func(q *queue) error) *queue {
+	q := &queue{task: taskOf(op), order: op.Node.Order}
+	q.work = func() error { return work(q) }
+	q.task.queues = append(q.task.queues, q)
+	return q
+}
+
+// add adds the value in hand.
+func (q *queue) add(v Row) error {
+	t, bytes := q.task, rowBytes(&v)
+	if len(q.values) == queueRows || q.bytes+bytes > queueBytes {
+		if err := t.drainAside(q); err != nil {
+			return err
+		}
+	}
+	q.values, q.causes, q.times = append(q.values, v), append(q.causes, t.Record), append(q.times, t.Timestamp())
+	q.bytes += bytes
+	return nil
+}
+
+func (q *queue) drain() error {
+	if len(q.values) == 0 {
+		return nil
+	}
+	defer q.drop()
+	return q.work()
+}
+
+func (q *queue) drop() {
+	clear(q.values)
+	q.values, q.causes, q.times, q.bytes = q.values[:0], q.causes[:0], q.times[:0], 0
+}
+
+// enter makes the i-th value the one in hand.
+func (q *queue) enter(i int) { q.task.enter(q.causes[i], q.times[i]) }
+
+// rowBytes is about what a row takes in a call.
+func rowBytes(r *Row) int {
+	n := len(r.Key) + len(r.Value)
+	if m := r.More; m != nil {
+		n += len(m.Headers) + len(m.Topic) + len(m.Right)
+	}
+	return n
+}
+
+// roundBytes bounds what a round puts out, since that may be held in memory until it ends. Each row counts for rowOverhead beside its bytes.
+const roundBytes, rowOverhead = 512 << 20, 32
+
+var errRoundTooLarge = fmt.Errorf("a batch of records or timers puts out more than %d bytes, which is the limit of the simple mode", roundBytes)

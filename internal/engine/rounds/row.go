@@ -1,0 +1,152 @@
+package rounds
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+)
+
+// Row is a record whose bytes mean something to the program alone. Nil is null. Its bytes are valid while the task has the records in
+// hand from which it comes.
+type Row struct {
+	Key, Value []byte
+	// More is nil for most.
+	More *More `json:"-"`
+}
+
+// Has says which fields of More count.
+type Has uint8
+
+// The fields of More.
+const (
+	HasHeaders Has = 1 << iota
+	// HasPosition: Topic, Partition and Offset are where the record was read. HasTopic and HasPartition: where it is to go.
+	HasPosition
+	HasTopic
+	HasPartition
+	HasTimestamp
+	HasWindow
+	HasRight
+	HasRevision
+)
+
+// More is what only some rows have.
+type More struct {
+	Has       Has
+	Partition int32
+	// With HasRevision, Right lists the sessions that the result of a window replaces, as in simple.proto.
+	Headers, Topic, Right         []byte
+	Offset, Timestamp, Start, End int64
+}
+
+// Has tells whether the row has a field.
+func (r *Row) Has(field Has) bool { return r.More != nil && r.More.Has&field != 0 }
+
+// String shows the value to people.
+func (r Row) String() string { return fmt.Sprintf("%.100q", r.Value) }
+
+// Rows writes rows for other subtasks, and reads them there. It is a holdfast.TypeSerializer, but for one thing: a row that was read has
+// the bytes that it was read from.
+type Rows struct{}
+
+// Serialize appends a row.
+func (Rows) Serialize(dst []byte, r Row) ([]byte, error) {
+	dst = appendCell(appendCell(dst, r.Key), r.Value)
+	m := r.More
+	if m == nil {
+		return dst, nil
+	}
+	dst = appendCell(appendCell(appendCell(append(dst, byte(m.Has)), m.Headers), m.Topic), m.Right)
+	for _, n := range [...]int64{int64(m.Partition), m.Offset, m.Timestamp, m.Start, m.End} {
+		dst = binary.AppendVarint(dst, n)
+	}
+	return dst, nil
+}
+
+var errRow = errors.New("the bytes are no record of the simple mode")
+
+// Deserialize reads what Serialize has written.
+func (Rows) Deserialize(b []byte) (r Row, err error) {
+	d := cells{b: b}
+	r.Key, r.Value = d.cell(), d.cell()
+	if len(d.b) > 0 {
+		m := &More{Has: Has(d.b[0])}
+		d.b = d.b[1:]
+		m.Headers, m.Topic, m.Right = d.cell(), d.cell(), d.cell()
+		m.Partition, m.Offset, m.Timestamp, m.Start, m.End = int32(d.number()), d.number(), d.number(), d.number(), d.number()
+		r.More = m
+	}
+	if d.bad {
+		return r, errRow
+	}
+	return r, nil
+}
+
+// appendCell writes a length, one too high so that 0 is left for null, and the bytes.
+func appendCell(dst, cell []byte) []byte {
+	if cell == nil {
+		return append(dst, 0)
+	}
+	return append(binary.AppendUvarint(dst, uint64(len(cell))+1), cell...)
+}
+
+type cells struct {
+	b   []byte
+	bad bool
+}
+
+func (d *cells) cell() []byte {
+	size, n := binary.Uvarint(d.b)
+	if n <= 0 || size > uint64(len(d.b)-n)+1 {
+		d.b, d.bad = nil, true
+		return nil
+	}
+	if d.b = d.b[n:]; size == 0 {
+		return nil
+	}
+	cell := d.b[: size-1 : size-1]
+	d.b = d.b[size-1:]
+	return cell
+}
+
+func (d *cells) number() int64 {
+	v, n := binary.Varint(d.b)
+	if n <= 0 {
+		d.b, d.bad = nil, true
+		return 0
+	}
+	d.b = d.b[n:]
+	return v
+}
+
+// Column is a byte string, or null, for each of some rows.
+type Column struct {
+	Data []byte
+	// Lengths has -1 for null.
+	Lengths []int32
+}
+
+// Add adds a row.
+func (c *Column) Add(cell []byte) {
+	if cell == nil {
+		c.Lengths = append(c.Lengths, -1)
+		return
+	}
+	c.AddBytes(cell)
+}
+
+// AddBytes adds a row that is not null.
+func (c *Column) AddBytes(cell []byte) {
+	c.Data, c.Lengths = append(c.Data, cell...), append(c.Lengths, int32(len(cell)))
+}
+
+// keptBytes is the most memory that a column keeps for its next use.
+const keptBytes = 8 << 20
+
+// Reset empties the column.
+func (c *Column) Reset() {
+	if cap(c.Data) > keptBytes {
+		c.Data = nil
+	}
+	c.Data, c.Lengths = c.Data[:0], c.Lengths[:0]
+}

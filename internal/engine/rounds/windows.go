@@ -1,0 +1,115 @@
+package rounds
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+
+	"github.com/holdfast-io/holdfast/internal/engine/aggregate"
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
+	"github.com/holdfast-io/holdfast/internal/engine/window"
+	"github.com/holdfast-io/holdfast/internal/statevalue"
+)
+
+// lateRows is the side output of the windows of a plan.
+const lateRows = "1"
+
+// Window adds windows. Where they have a late output it also returns that.
+func (h *Graph) Window(step Step, in *chain.KeyedStream[string, Row], assigner window.Assigner, how Window) (results, tooLate *chain.Stream[Row]) {
+	w := &window.Stream[string, Row]{Keyed: in, Plan: window.Plan{Assigner: assigner, Lateness: how.Lateness, Early: how.Early}}
+	if how.Late {
+		w.Plan.Late = new(lateRows)
+	}
+	switch kind, typ := how.Aggregate, how.Type; {
+	case how.Fold != nil:
+		results = window.Add(w, step.UID, how.Kind, false, func() (window.Contents[Row, []byte], window.Finisher[string, []byte, Row], any) {
+			f := &remoteFold{fn: how.Fold, typ: how.AccumulatorType}
+			return f, windowRow(func(dst, list []byte) []byte { return append(dst, list...) }), f
+		})
+	case kind == List:
+		results = rowWindows(w, step.UID, how.Kind, typ, func() window.Contents[Row, []Row] { return &window.Listed[Row]{} }, appendRows)
+	case kind == Count:
+		results = aggregateRows(w, step.UID, "", aggregate.Count[Row]())
+	case typ == "int64":
+		results = aggregateNumbers(w, step.UID, kind, typ, func(r Row) int64 { return int64(binary.LittleEndian.Uint64(r.Value)) })
+	default:
+		results = aggregateNumbers(w, step.UID, kind, typ, func(r Row) float64 { return math.Float64frombits(binary.LittleEndian.Uint64(r.Value)) })
+	}
+	if how.Late {
+		tooLate = chain.GetSideOutput[Row](results, lateRows).Returns(Rows{})
+	}
+	return h.settle(step, results), tooLate
+}
+
+func aggregateNumbers[N int64 | float64](w *window.Stream[string, Row], uid string, kind Aggregate, typ string, number func(Row) N) *chain.Stream[Row] {
+	switch kind {
+	case Sum:
+		return aggregateRows(w, uid, typ, aggregate.SumOf(number))
+	case Min:
+		return aggregateRows(w, uid, typ, aggregate.MinOf(number))
+	case Max:
+		return aggregateRows(w, uid, typ, aggregate.MaxOf(number))
+	}
+	return aggregateRows(w, uid, typ, aggregate.AverageOf[aggregate.Mean](number))
+}
+
+func aggregateRows[ACC any, N int64 | float64](w *window.Stream[string, Row], uid, typ string, fn aggregate.Function[Row, ACC, N]) *chain.Stream[Row] {
+	return rowWindows(w, uid, aggregate.Kind(fn, ""), typ, func() window.Contents[Row, N] { return &window.Aggregated[Row, ACC, N]{Fn: fn} }, statecodec.KeyEncoder[N]())
+}
+
+func appendRows(dst []byte, rows []Row) []byte {
+	for _, r := range rows {
+		dst = statevalue.AppendElement(dst, r.Value)
+	}
+	return dst
+}
+
+// rowWindows adds windows whose results are rows, with a value that encode makes.
+func rowWindows[V any](w *window.Stream[string, Row], uid, kind, typ string, kept func() window.Contents[Row, V], encode func([]byte, V) []byte) *chain.Stream[Row] {
+	return window.Add(w, uid, kind, false, func() (window.Contents[Row, V], window.Finisher[string, V, Row], any) {
+		return typedRows[V]{kept(), typ}, windowRow(encode), nil
+	})
+}
+
+// windowRow emits the result of a window as a row.
+func windowRow[V any](encode func([]byte, V) []byte) window.Finisher[string, V, Row] {
+	return func(key string, of window.Window, value V, out *chain.Collector[Row]) error {
+		both := encode(append(make([]byte, 0, len(key)+window.NumberBytes), key...), value)
+		more := &More{Has: HasWindow, Start: of.Start, End: of.End}
+		if r := window.RevisionOf(out); r != nil {
+			more.Has, more.Right = more.Has|HasRevision, []byte{}
+			for _, w := range r.Replaces {
+				more.Right = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(more.Right, uint64(w.Start)), uint64(w.End))
+			}
+		}
+		out.Collect(Row{Key: both[:len(key)], Value: both[len(key):], More: more})
+		return nil
+	}
+}
+
+// typedRows are the contents of windows whose values have a type.
+type typedRows[V any] struct {
+	window.Contents[Row, V]
+	typ string
+}
+
+func (t typedRows[V]) Open(op *chain.Operator) (string, error) {
+	op.Values = rowValues{op, map[string]string{window.ElementsState: t.typ}}
+	return t.Contents.Open(op)
+}
+
+func (t typedRows[V]) Accumulate(dst, old []byte, r Row, place int64) ([]byte, error) {
+	if err := checkNumber(t.typ, r); err != nil {
+		return dst, err
+	}
+	return t.Contents.Accumulate(dst, old, r, place)
+}
+
+// checkNumber refuses a value that is to be a number and is none.
+func checkNumber(typ string, r Row) error {
+	if len(r.Value) != window.NumberBytes && (typ == "int64" || typ == "float64") {
+		return fmt.Errorf("a value of the type %s has %d bytes, and this one has %d", typ, window.NumberBytes, len(r.Value))
+	}
+	return nil
+}

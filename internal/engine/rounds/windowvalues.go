@@ -1,0 +1,58 @@
+package rounds
+
+import (
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
+	"github.com/holdfast-io/holdfast/internal/statevalue"
+)
+
+// rowValues knows the types of the rows that a window or a join keeps. It implements chain.OpaqueValues.
+type rowValues struct {
+	op *chain.Operator
+	// types are by the name of the state.
+	types map[string]string
+}
+
+// Codec stores only the value of a row. A row that is read gets the current key.
+func (v rowValues) Codec(name string) any {
+	return statecodec.Codec[Row]{
+		Name:   v.types[name],
+		Encode: func(dst []byte, r Row) ([]byte, error) { return append(dst, r.Value...), nil },
+		Decode: func(b []byte) (Row, error) {
+			key := v.op.Key
+			both := append(append(make([]byte, 0, len(key)+len(b)), key...), b...)
+			return Row{Key: both[:len(key)], Value: both[len(key):]}, nil
+		},
+	}
+}
+
+func (v rowValues) InLetter(name string, kept any) any {
+	typ := v.types[name]
+	switch kept := kept.(type) {
+	case Row:
+		return chain.TypedValue(typ, kept.Value)
+	case *Row:
+		if kept != nil {
+			return chain.TypedValue(typ, kept.Value)
+		}
+	case []Row:
+		values := make([]any, len(kept))
+		for i, r := range kept {
+			values[i] = chain.TypedValue(typ, r.Value)
+		}
+		return values
+	}
+	return kept
+}
+
+// typedValues decodes a list of encoded values for a dead letter.
+func typedValues(typ string, list []byte) (values []any) {
+	for len(list) > 0 {
+		e, rest, err := statevalue.NextElement(list, false)
+		if err != nil {
+			break
+		}
+		values, list = append(values, chain.TypedValue(typ, e.Value)), rest
+	}
+	return values
+}

@@ -1,0 +1,118 @@
+package state
+
+import (
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
+	"github.com/holdfast-io/holdfast/internal/statevalue"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Accumulator is one value for each key, which may be changed without being known.
+type Accumulator[T any] struct {
+	op      *chain.Operator
+	index   int
+	codec   statecodec.Codec[T]
+	nodeOp  statevalue.Op
+	plain   bool
+	perItem int
+	scratch []byte
+}
+
+func (a *Accumulator[T]) declare(op *chain.Operator, d declaration, migrations []statecodec.Migration[T]) (err error) {
+	if a.codec, err = CodecOf(op, d.name, d.version, migrations); err == nil {
+		d.typ, d.migrates, a.op = a.codec.Name, a.codec.Migrates, op
+		if t := d.valueType(); !t.Numeric() || d.op == statevalue.OpAdd && t == statevalue.Float64 {
+			d.op = 0 // sums of float64 depend on their order
+		}
+		a.nodeOp, a.plain = d.op, d.rules() == nil
+		if d.ttl.Set {
+			a.perItem = statevalue.TimeBytes
+		}
+		a.index, err = declare(op, d)
+	}
+	if err != nil {
+		return fmt.Errorf("state %q: %w", d.name, err)
+	}
+	return nil
+}
+
+// Get returns the value of the current key.
+func (a *Accumulator[T]) Get() (v T, found bool, err error) {
+	e, err := a.op.Known(a.index)
+	if err != nil {
+		return v, false, err
+	}
+	b, found := e.Value()
+	if !a.plain {
+		b, found, err = e.Read()
+	}
+	if err == nil && found {
+		v, err = a.codec.Decode(b)
+	}
+	return v, found, a.op.StateError(a.index, "get", err)
+}
+
+// Apply adds with the node's own operation.
+func (a *Accumulator[T]) Apply(v T) error {
+	e, err := a.op.Entry(a.index)
+	if err != nil {
+		return err
+	}
+	if a.scratch, err = a.codec.Encode(a.scratch[:0], v); err == nil {
+		err = e.Apply(a.nodeOp, a.scratch)
+	}
+	return a.op.StateError(a.index, "add", err)
+}
+
+// Own is a value that shares no memory with one that a function may give to several keys.
+func (a *Accumulator[T]) Own(v T) (T, error) {
+	if !a.codec.Mutable || IsNil(v) {
+		return v, nil
+	}
+	b, err := a.codec.Encode(nil, v)
+	if err == nil {
+		v, err = a.codec.Decode(b)
+	}
+	return v, a.op.StateError(a.index, "create an accumulator", err)
+}
+
+// Put replaces the value of the current key.
+func (a *Accumulator[T]) Put(v T) error {
+	e, err := a.op.Entry(a.index)
+	if err != nil {
+		return err
+	}
+	if a.scratch, err = a.codec.Encode(a.scratch[:0], v); err == nil {
+		err = a.op.Runtime.CheckValueBytes(len(a.scratch) + a.perItem)
+	}
+	if err == nil && a.plain {
+		e.Put(a.scratch)
+	} else if err == nil {
+		err = e.Apply(statevalue.OpPut, a.scratch)
+	}
+	return a.op.StateError(a.index, "add", err)
+}
+
+// Clear removes the value of the current key.
+func (a *Accumulator[T]) Clear() error {
+	e, err := a.op.Entry(a.index)
+	if err != nil {
+		return err
+	}
+	if a.plain {
+		e.Delete()
+		return nil
+	}
+	return a.op.StateError(a.index, "clear", e.Apply(statevalue.OpDelete, nil))
+}
+
+// NewAccumulator declares a reducing or aggregating state. nodeOp is the operation with which a node can add to it, or 0.
+func NewAccumulator[T any](op *chain.Operator, s Spec[T], kind holdfastv1.StateKind, nodeOp statevalue.Op) (*Accumulator[T], error) {
+	a := new(Accumulator[T])
+	return a, a.declare(op, declaration{name: s.Name, kind: kind, version: s.Version, ttl: s.TTL, op: nodeOp}, s.Migrations)
+}
+
+// OnNode reports whether the node adds values itself, so that the caller uses apply.
+func (a *Accumulator[T]) OnNode() bool { return a.nodeOp != 0 }

@@ -1,0 +1,104 @@
+package state
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
+	"github.com/holdfast-io/holdfast/internal/statevalue"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Spec is what a program says about a state of any kind whose values are of type T.
+type Spec[T any] struct {
+	Name       string
+	Version    uint32
+	Migrations []statecodec.Migration[T]
+	// TTL is for keyed state only.
+	TTL TTL
+}
+
+// declaration is what every kind of state has.
+type declaration struct {
+	name         string
+	kind         holdfastv1.StateKind
+	typ, keyType string
+	version      uint32
+	migrates     []*holdfastv1.MigratedType
+	ttl          TTL
+	// op is what changes the state without its value being known, 0 for none.
+	op statevalue.Op
+}
+
+func (d *declaration) descriptor() *holdfastv1.StateDescriptor {
+	return &holdfastv1.StateDescriptor{
+		Name: d.name, Kind: d.kind, Type: d.typ, MapKeyType: d.keyType, TypeVersion: d.version, Migrates: d.migrates, Ttl: d.ttl.proto(),
+	}
+}
+
+// rules are those of the working copy; nil for plain values.
+func (d *declaration) rules() *workingcopy.Rules {
+	r := &workingcopy.Rules{
+		State:         statevalue.State{Kind: valueKind(d.kind), Type: d.valueType(), TTLMs: d.ttl.Duration.Milliseconds()},
+		ReturnExpired: d.ttl.ReturnExpired,
+		RefreshOnRead: d.ttl.RefreshOnRead,
+		Op:            d.op,
+		Blind:         d.op != 0,
+	}
+	if r.State.Kind == statevalue.Value && r.State.TTLMs == 0 && !r.Blind {
+		return nil
+	}
+	return r
+}
+
+func valueKind(k holdfastv1.StateKind) statevalue.Kind {
+	switch k {
+	case holdfastv1.StateKind_STATE_KIND_LIST:
+		return statevalue.List
+	case holdfastv1.StateKind_STATE_KIND_MAP:
+		return statevalue.Map
+	}
+	return statevalue.Value
+}
+
+// valueType is what nodes know of the type: nothing where its version stands before each value.
+func (d *declaration) valueType() statevalue.Type {
+	switch {
+	case len(d.migrates) > 0:
+	case d.typ == "int64":
+		return statevalue.Int64
+	case d.typ == "float64":
+		return statevalue.Float64
+	}
+	return statevalue.Other
+}
+
+// CodecOf is the codec of the values of a state. What they lose on the way goes to the log.
+func CodecOf[T any](op *chain.Operator, name string, version uint32, migrations []statecodec.Migration[T]) (statecodec.Codec[T], error) {
+	if op.Values != nil {
+		if rows, ok := op.Values.Codec(name).(statecodec.Codec[T]); ok {
+			return rows, nil
+		}
+	}
+	c, err := statecodec.Versioned(version, migrations)
+	return statecodec.Watch(c, func(lost string) {
+		op.Log.Warn(fmt.Sprintf("state %q%s; encoding/json keeps exported fields of concrete types (`json:\"-\"` on a field says that it is not to be kept)", name, lost))
+	}), err
+}
+
+// declare adds a keyed state to an operator, and returns its index there.
+func declare(op *chain.Operator, d declaration) (int, error) {
+	if err := d.ttl.check(); err != nil {
+		return 0, err
+	}
+	return op.Declare(d.descriptor(), d.rules())
+}
+
+// Describe returns the descriptor and the codec of a keyed state without declaring it. KeyType is that of the keys of a map.
+func Describe[T any](s Spec[T], kind holdfastv1.StateKind, keyType string) (*holdfastv1.StateDescriptor, statecodec.Codec[T], error) {
+	c, err := statecodec.Versioned(s.Version, s.Migrations)
+	d := declaration{name: s.Name, kind: kind, typ: c.Name, keyType: keyType, version: s.Version, migrates: c.Migrates, ttl: s.TTL}
+	return d.descriptor(), c, cmp.Or(err, s.TTL.check())
+}

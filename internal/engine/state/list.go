@@ -1,0 +1,129 @@
+package state
+
+import (
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
+	"github.com/holdfast-io/holdfast/internal/statevalue"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// List gives access to the list of the current key. Adding does not fetch the list.
+type List[T any] struct {
+	op      *chain.Operator
+	index   int
+	codec   statecodec.Codec[T]
+	perItem int // bytes of an element beside its value
+	scratch []byte
+	item    []byte
+}
+
+// NewList declares a state with a list for each key.
+func NewList[T any](op *chain.Operator, d Spec[T]) (*List[T], error) {
+	c, err := CodecOf(op, d.Name, d.Version, d.Migrations)
+	if err != nil {
+		return nil, fmt.Errorf("state %q: %w", d.Name, err)
+	}
+	s := &List[T]{op: op, codec: c}
+	if d.TTL.Set {
+		s.perItem = statevalue.TimeBytes
+	}
+	s.index, err = declare(op, declaration{
+		name: d.Name, kind: holdfastv1.StateKind_STATE_KIND_LIST, typ: c.Name, version: d.Version, migrates: c.Migrates, ttl: d.TTL, op: statevalue.OpAppend,
+	})
+	if err != nil {
+		return nil, fmt.Errorf("state %q: %w", d.Name, err)
+	}
+	return s, nil
+}
+
+// Get is the list of the current key, empty where it has none. The slice is the
+// caller's.
+func (s *List[T]) Get() ([]T, error) {
+	e, err := s.op.Known(s.index)
+	if err != nil {
+		return nil, err
+	}
+	var out []T
+	add := func(b []byte) error {
+		v, err := s.codec.Decode(b)
+		out = append(out, v)
+		return err
+	}
+	if e.Divided() {
+		err = dividedElements(s.op, e, s.perItem > 0, add)
+	} else {
+		err = e.Elements(add)
+	}
+	if err != nil {
+		return nil, s.wrap("get", err)
+	}
+	return out, nil
+}
+
+// Add puts an element at the end of the list.
+func (s *List[T]) Add(v T) error { return s.AddAll(v) }
+
+// AddAll puts elements at the end of the list.
+func (s *List[T]) AddAll(values ...T) error {
+	e, err := s.op.Growing(s.index)
+	if err != nil || len(values) == 0 {
+		return err
+	}
+	if err = s.encode(values); err == nil && !s.op.Runtime.Divides() {
+		more := len(s.scratch) + s.perItem*len(values)
+		if err = s.op.Runtime.CheckValueBytes(e.StoredBytes() + more); err != nil {
+			e.DropExpired()
+			err = s.op.Runtime.CheckValueBytes(e.StoredBytes() + more)
+		}
+	}
+	if err == nil {
+		err = e.Apply(statevalue.OpAppend, s.scratch)
+	}
+	return s.wrap("add", err)
+}
+
+// Update replaces the whole list. No values are Clear.
+func (s *List[T]) Update(values []T) error {
+	if len(values) == 0 {
+		return s.Clear()
+	}
+	e, err := s.op.Entry(s.index)
+	if err != nil {
+		return err
+	}
+	if err = s.encode(values); err == nil && !s.op.Runtime.Divides() {
+		err = s.op.Runtime.CheckValueBytes(len(s.scratch) + s.perItem*len(values))
+	}
+	if err == nil {
+		err = e.Apply(statevalue.OpPut, s.scratch)
+	}
+	return s.wrap("update", err)
+}
+
+// Clear removes the list of the current key.
+func (s *List[T]) Clear() error {
+	e, err := s.op.Entry(s.index)
+	if err != nil {
+		return err
+	}
+	return s.wrap("clear", e.Apply(statevalue.OpDelete, nil))
+}
+
+func (s *List[T]) encode(values []T) (err error) {
+	s.scratch = s.scratch[:0]
+	for _, v := range values {
+		if s.item, err = s.codec.Encode(s.item[:0], v); err != nil {
+			return err
+		}
+		from := len(s.scratch)
+		s.scratch = statevalue.AppendElement(s.scratch, s.item)
+		if err := s.op.Runtime.CheckValueBytes(len(s.scratch) - from + s.perItem); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *List[T]) wrap(what string, err error) error { return s.op.StateError(s.index, what, err) }

@@ -1,0 +1,219 @@
+package state
+
+import (
+	"fmt"
+	"iter"
+
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
+	"github.com/holdfast-io/holdfast/internal/statevalue"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Map gives access to the map of the current key. Putting and removing do not fetch the map.
+type Map[K any, V any] struct {
+	op        *chain.Operator
+	index     int
+	encodeKey func(dst []byte, key K) []byte
+	keys      statecodec.Codec[K]
+	values    statecodec.Codec[V]
+	ttl       bool
+	scratch   []byte
+	value     []byte
+}
+
+// NewMap declares a state with a map for each key.
+func NewMap[K any, V any](op *chain.Operator, d Spec[V]) (*Map[K, V], error) {
+	keys, err := statecodec.New[K]()
+	if err != nil {
+		return nil, fmt.Errorf("state %q: keys: %w", d.Name, err)
+	}
+	values, err := CodecOf(op, d.Name, d.Version, d.Migrations)
+	if err != nil {
+		return nil, fmt.Errorf("state %q: %w", d.Name, err)
+	}
+	s := &Map[K, V]{op: op, encodeKey: statecodec.KeyEncoder[K](), keys: keys, values: values, ttl: d.TTL.Set}
+	s.index, err = declare(op, declaration{
+		name: d.Name, kind: holdfastv1.StateKind_STATE_KIND_MAP, typ: values.Name, keyType: keys.Name,
+		version: d.Version, migrates: values.Migrates, ttl: d.TTL, op: statevalue.OpMapPut,
+	})
+	if err != nil {
+		return nil, fmt.Errorf("state %q: %w", d.Name, err)
+	}
+	return s, nil
+}
+
+// Get is the value of a key of the map; found is false where it has none.
+func (s *Map[K, V]) Get(key K) (value V, found bool, err error) {
+	b, found, err := s.look(key)
+	if err != nil || !found {
+		return value, false, err
+	}
+	value, err = s.values.Decode(b)
+	return value, true, s.Wrap("get", err)
+}
+
+// Contains tells whether the map has a key.
+func (s *Map[K, V]) Contains(key K) (bool, error) {
+	_, found, err := s.look(key)
+	return found, err
+}
+
+// look finds a value without fetching the map where that is not needed.
+func (s *Map[K, V]) look(key K) (value []byte, found bool, err error) {
+	e, err := s.op.Entry(s.index)
+	if err != nil {
+		return nil, false, err
+	}
+	s.scratch = s.encodeKey(s.scratch[:0], key)
+	k := string(s.scratch)
+	if !e.MapKnows(k) {
+		if e, err = s.op.Known(s.index); err == nil {
+			err = cell(s.op, e, k)
+		}
+		if err != nil {
+			return nil, false, err
+		}
+	}
+	value, found = e.MapGet(k)
+	return value, found, nil
+}
+
+// Put sets the value of a key of the map.
+func (s *Map[K, V]) Put(key K, value V) error {
+	e, err := s.op.Growing(s.index)
+	if err != nil {
+		return err
+	}
+	s.scratch = s.encodeKey(s.scratch[:0], key)
+	k := string(s.scratch)
+	if s.value, err = s.values.Encode(s.value[:0], value); err == nil && s.op.Runtime.Divides() {
+		err = s.op.Runtime.CheckValueBytes(e.CellBytes(k, s.value))
+	} else if err == nil && s.op.Runtime.CheckValueBytes(e.MapBytesWith(k, s.value)) != nil {
+		// It may be less: what is over counts, and of a map that is not known what was there before.
+		if e, err = s.op.Known(s.index); err == nil {
+			e.DropExpired()
+			err = s.op.Runtime.CheckValueBytes(e.MapBytesWith(k, s.value))
+		}
+	}
+	if err != nil {
+		return s.Wrap("put", err)
+	}
+	e.MapPut(k, s.value)
+	return nil
+}
+
+// Remove removes a key of the map.
+func (s *Map[K, V]) Remove(key K) error {
+	e, err := s.op.Entry(s.index)
+	if err != nil {
+		return err
+	}
+	s.scratch = s.encodeKey(s.scratch[:0], key)
+	e.MapRemove(string(s.scratch))
+	return nil
+}
+
+// Clear removes the map of the current key.
+func (s *Map[K, V]) Clear() error {
+	e, err := s.op.Entry(s.index)
+	if err != nil {
+		return err
+	}
+	e.MapClear()
+	return nil
+}
+
+// IsEmpty tells whether the map has no entry.
+func (s *Map[K, V]) IsEmpty() (bool, error) {
+	e, err := s.op.Known(s.index)
+	if err != nil || !e.Divided() {
+		return err == nil && len(e.MapKeys()) == 0, err
+	}
+	for _, err := range dividedEntries(s.op, e, s.ttl) {
+		return false, s.Wrap("is empty", err)
+	}
+	return true, nil
+}
+
+// mapEntry is an entry for iterations: the map may be changed meanwhile.
+type mapEntry[K any, V any] struct {
+	key   K
+	value V
+}
+
+// Entries are the keys and values of the map as they are now, in the order of the
+// encoded keys. A large map is read in pages, as the iteration comes to them: it must end
+// with the record in hand.
+func (s *Map[K, V]) Entries() (iter.Seq2[K, V], error) {
+	e, err := s.op.Known(s.index)
+	if err != nil {
+		return nil, err
+	}
+	if e.Divided() {
+		return s.dividedEntries(e), nil
+	}
+	all, err := s.decodeAll(e)
+	if err != nil {
+		return nil, s.Wrap("entries", err)
+	}
+	return func(yield func(K, V) bool) {
+		for _, en := range all {
+			if !yield(en.key, en.value) {
+				return
+			}
+		}
+	}, nil
+}
+
+func (s *Map[K, V]) decodeAll(e workingcopy.Entry) ([]mapEntry[K, V], error) {
+	var all []mapEntry[K, V]
+	for _, k := range e.MapKeys() {
+		b, found := e.MapGet(k)
+		if !found {
+			continue // it was over a moment ago
+		}
+		key, err := s.keys.Decode([]byte(k))
+		if err != nil {
+			return nil, fmt.Errorf("a key: %w", err)
+		}
+		value, err := s.values.Decode(b)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, mapEntry[K, V]{key, value})
+	}
+	return all, nil
+}
+
+// Wrap adds the name of the state and the failed action to an error. It returns nil for nil.
+func (s *Map[K, V]) Wrap(what string, err error) error {
+	return s.op.StateError(s.index, what, err)
+}
+
+// Whole brings the map of the current key into the working copy, and returns its entry there. The state must have no TTL.
+func (s *Map[K, V]) Whole() (workingcopy.Entry, error) {
+	e, err := s.op.Known(s.index)
+	if err == nil && e.Divided() {
+		err = s.Wrap("read", readWhole(s.op, e))
+	}
+	return e, err
+}
+
+// Decode decodes a value that was read from the entry which whole returned.
+func (s *Map[K, V]) Decode(b []byte) (V, error) {
+	v, err := s.values.Decode(b)
+	return v, s.Wrap("read", err)
+}
+
+// Prefetch registers a function that names the map key which a value of the stream is going to need.
+func (s *Map[K, V]) Prefetch(needs func(v any) (K, bool)) {
+	s.op.Ahead = append(s.op.Ahead, chain.Ahead{State: s.index, Entry: func(v any) (string, bool) {
+		key, ok := needs(v)
+		if !ok {
+			return "", false
+		}
+		return string(s.encodeKey(nil, key)), true
+	}})
+}

@@ -1,0 +1,109 @@
+package through
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/state"
+)
+
+// The value of each record in a topic between two parts of a job begins with its origin: the job that put it out, and the newest
+// checkpoint whose cut came before it. DESIGN.md, "Through a topic", says why.
+
+const (
+	nullValue, someValue = 1, 2 // the first byte
+	jobSize              = 12
+	originSize           = 1 + jobSize + 8
+	// maxOrigins is how many jobs before this one may have records in a topic that are not read yet.
+	maxOrigins = 500
+)
+
+// originJob is as much of the id of a job as tells it from others.
+func originJob(id string) string { return fmt.Sprintf("%-*.*s", jobSize, jobSize, id) }
+
+// originKey is that of a job in the state: a number by which jobs are in order, and the job.
+func originKey(number int, job string) string {
+	return fmt.Sprintf("%0*d%s", originDigits, number, job)
+}
+
+const originDigits = 8
+
+func newOrigin(job string, after uint64) []byte {
+	b := append([]byte{someValue}, originJob(job)...)
+	return binary.BigEndian.AppendUint64(b, after)
+}
+
+// setAfter changes the checkpoint of an origin.
+func setAfter(b []byte, checkpoint uint64) { binary.BigEndian.PutUint64(b[1+jobSize:], checkpoint) }
+
+var errForeign = errors.New("something else has written it to the topic: give Through a topic of its own")
+
+// lineage knows the jobs whose records belong to this one. A job that begins from a snapshot of another one reads on in the topic
+// of that one, up to the cut of the snapshot: what the other one put out after it, it puts out itself.
+type lineage struct {
+	job string
+	// before are the cuts of jobs before this one.
+	before map[string]uint64
+	// state has them all and this one's newest cut, by a number and the job.
+	state *state.Broadcast[string, int64]
+	own   string
+}
+
+// Open restores the cuts of earlier jobs.
+func (l *lineage) Open(op *chain.Operator) (err error) {
+	if l.state, err = state.NewBroadcast[string](op, state.Spec[int64]{Name: "origins"}); err != nil {
+		return err
+	}
+	entries, err := l.state.Entries()
+	if err != nil {
+		return err
+	}
+	l.before = map[string]uint64{}
+	var keys []string
+	number := 0
+	for key, cut := range entries {
+		if _, err := fmt.Sscanf(key[:originDigits], "%d", &number); err != nil {
+			return fmt.Errorf("the operator state %q is damaged: %w", key, err)
+		}
+		if job := key[originDigits:]; job == l.job {
+			l.own = key
+		} else {
+			l.before[job], keys = uint64(cut), append(keys, key)
+		}
+	}
+	if l.own == "" {
+		l.own = originKey(number+1, l.job)
+	}
+	for _, key := range keys[:max(0, len(keys)-maxOrigins)] {
+		if err := l.state.Remove(key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// SnapshotState notes the newest cut of this job.
+func (l *lineage) SnapshotState(checkpoint uint64) error {
+	if checkpoint == 0 { // the end of the source
+		return nil
+	}
+	return l.state.Put(l.own, int64(checkpoint))
+}
+
+// take is what a record has behind its origin, nil where null was put out; ok is false if it is not of this job.
+func (l *lineage) take(b []byte) (value []byte, ok bool, err error) {
+	if len(b) < originSize || b[0] != nullValue && b[0] != someValue {
+		return nil, false, errForeign
+	}
+	if job := b[1 : 1+jobSize]; string(job) != l.job {
+		if cut, known := l.before[string(job)]; !known || binary.BigEndian.Uint64(b[1+jobSize:]) >= cut {
+			return nil, false, nil
+		}
+	}
+	if b[0] == someValue {
+		value = b[originSize:]
+	}
+	return value, true, nil
+}

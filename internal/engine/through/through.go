@@ -1,0 +1,139 @@
+package through
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"github.com/holdfast-io/holdfast/clients/go/sink"
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Topic is a topic between two parts of a job; kafka.NewTopic makes one.
+type Topic interface {
+	Name() string
+	// Source reads what is written to Sink, from the first record on, with so many subtasks. It ends behind it once ended says that
+	// nothing more comes.
+	Source(parallelism func() int, ended func() bool) source.Source
+	// Sink writes all records of a key to one partition.
+	Sink(sink.DeliveryGuarantee) sink.Sink
+}
+
+// Add adds a sink that writes a keyed stream to a topic, and a source that reads it back.
+func Add[K, T any](s *chain.KeyedStream[K, T], topic Topic) *chain.KeyedStream[K, T] {
+	env, of := s.Base.Graph, s.Base.Out().Node.UID
+	if chain.IsNilValue(topic) {
+		env.Problem(errors.New("Through needs a topic: kafka.NewTopic"))
+		return s
+	}
+	uid := env.FreeUID(of + "-through")
+	to := &topicSink{env: env, topic: topic, source: uid}
+	sinkUID := env.FreeUID(uid + "-sink")
+	passTo(s, sinkUID, to)
+	n := env.Add(&chain.Node{UID: uid, Name: "Source: " + topic.Name(), Leads: true, FollowsSink: sinkUID})
+	n.Source = topic.Source(func() int { return env.ParallelismOf(n) }, to.ended.Load)
+	n.Plan = func(op *chain.Operator) error { return chain.DeclareStates(op, &lineage{}) }
+	out := chain.StreamOf[T](env, n)
+	out.Out().Serializer = s.Base.Out().Serializer
+	n.Build = func(b *chain.Builder) (func(*slot.Run) (int, error), error) { return readThrough(b, out.Out()) }
+	by := *s.By
+	by.Partitioning = holdfastv1.Partitioning_PARTITIONING_CO_PARTITIONED
+	return &chain.KeyedStream[K, T]{Base: out, Selector: s.Selector, By: &by}
+}
+
+// topicSink is the sink into a topic. What the job guarantees is known when the job is complete.
+type topicSink struct {
+	env   *chain.Graph
+	topic Topic
+	// source is the uid of what reads it.
+	source string
+	// check tells whether values can be written.
+	check func() error
+	// ended: everything is published that will ever be.
+	ended atomic.Bool
+}
+
+func (t *topicSink) sink() sink.Sink {
+	if t.env.Checkpoint.GetMode() == holdfastv1.CheckpointMode_CHECKPOINT_MODE_AT_LEAST_ONCE {
+		return t.topic.Sink(sink.AtLeastOnce)
+	}
+	return t.topic.Sink(sink.ExactlyOnce)
+}
+
+// Spec implements sink.Sink.
+func (t *topicSink) Spec() (sink.Spec, error) {
+	if t.env.Checkpoint.GetIntervalMs() == 0 {
+		return sink.Spec{}, fmt.Errorf("%w: records pass through the topic %q with checkpoints, and the job has none; enable them (EnableCheckpointing, execution.checkpointing.interval)",
+			sink.ErrPermanent, t.topic.Name())
+	}
+	if err := t.check(); err != nil {
+		return sink.Spec{}, err
+	}
+	return t.sink().Spec()
+}
+
+// Open implements sink.Sink.
+func (t *topicSink) Open(ctx context.Context, options sink.OpenOptions) (sink.Writer, error) {
+	return t.sink().Open(ctx, options)
+}
+
+// NoteEnds finds out which parts of the job have ended, so that those behind their topics can, too. soon: one is about to end.
+func NoteEnds(g *chain.Graph, job *holdfastv1.JobDescription) (soon bool) {
+	for _, n := range g.Nodes {
+		to, ok := n.Sink.(*topicSink)
+		if !ok || to.ended.Load() {
+			continue
+		}
+		before, finished, left := map[string]bool{}, false, false
+		n.AddBefore(before)
+		for _, s := range job.GetSubtasks() {
+			if before[s.GetOperatorUid()] {
+				done := s.GetStatus() == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED
+				finished, left = finished || done, left || !done
+			}
+		}
+		for _, s := range job.GetSinks() {
+			left = left || s.GetOperatorUid() == n.UID && s.GetUnits() > 0
+		}
+		soon = soon || finished && left
+		to.ended.Store(finished && !left)
+	}
+	return soon
+}
+
+// Reset forgets what an earlier generation of the job has ended, and tells whether it has topics between its parts.
+func Reset(g *chain.Graph) (has bool) {
+	for _, n := range g.Nodes {
+		if to, ok := n.Sink.(*topicSink); ok {
+			to.ended.Store(false)
+			has = true
+		}
+	}
+	return has
+}
+
+// Check refuses topics between two parts of the job that something else of it reads or writes.
+func Check(g *chain.Graph, operators []*holdfastv1.Operator) error {
+	const servers = "bootstrap.servers"
+	for _, n := range g.Nodes {
+		to, ok := n.Sink.(*topicSink)
+		if !ok {
+			continue
+		}
+		name, at := to.topic.Name(), n.SinkSpec.GetProperties()[servers]
+		for _, o := range operators {
+			written := o.GetUid() != n.UID && o.GetSink().GetProperties()[servers] == at && slices.Contains(o.GetSink().GetTopics(), name)
+			read := o.GetUid() != to.source && o.GetSource().GetProperties()[servers] == at &&
+				(slices.Contains(o.GetSource().GetTopics(), name) || chain.Matches(o.GetSource().GetTopicPattern(), name))
+			if written || read {
+				return fmt.Errorf("the job cannot run: Through passes records by the topic %q, which operator %q uses as well; give Through a topic of its own", name, o.GetUid())
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,137 @@
+package window
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"time"
+)
+
+// Window is the time from Start on, before End.
+type Window struct {
+	Start int64 `json:"start"`
+	End   int64 `json:"end"`
+}
+
+// String implements fmt.Stringer.
+func (w Window) String() string {
+	return fmt.Sprintf("[%s, %s)", time.UnixMilli(w.Start).UTC().Format(time.RFC3339Nano), time.UnixMilli(w.End).UTC().Format(time.RFC3339Nano))
+}
+
+// MaxTime is the last ms of the window, with which it is complete.
+func (w Window) MaxTime() int64 { return w.End - 1 }
+
+// Fires tells whether a watermark says that the window is complete.
+func (w Window) Fires(watermark int64) bool { return watermark >= w.MaxTime() }
+
+// GivenUp tells whether a record for the window is late.
+func (w Window) GivenUp(watermark, lateness int64) bool {
+	return watermark >= Later(w.MaxTime(), lateness)
+}
+
+// Later is a time plus a duration, or the end of time.
+func Later(at, duration int64) int64 {
+	if at > math.MaxInt64-duration {
+		return math.MaxInt64
+	}
+	return at + duration
+}
+
+// Aligned are windows that begin at the same times for every key: tumbling ones, and sliding ones. Time is cut into slices,
+// each of which belongs as a whole to the windows over it. It is for one goroutine.
+type Aligned struct {
+	size, slide, offset int64
+	// step is the length of a slice, but for those in which a clock is set.
+	step int64
+	zone *time.Location
+	// slice and window are those that were found last.
+	slice, window Window
+}
+
+// NewAligned makes windows of size that begin each slide, offset after those that began 1970. In a zone they begin where its clock
+// shows these times; nil: UTC.
+func NewAligned(size, slide, offset time.Duration, zone *time.Location) (*Aligned, error) {
+	a := &Aligned{size: size.Milliseconds(), slide: slide.Milliseconds(), offset: offset.Milliseconds(), zone: zone}
+	switch {
+	case a.size <= 0 || a.slide <= 0:
+		return nil, errors.New("windows need a size, and a slide, of at least 1 ms")
+	case size%time.Millisecond != 0 || slide%time.Millisecond != 0 || offset%time.Millisecond != 0:
+		return nil, errors.New("the size, the slide and the offset of windows are whole milliseconds")
+	case a.offset <= -a.slide || a.offset >= a.slide:
+		return nil, fmt.Errorf("the offset of windows, %v, must be less than %v, after which the next one begins", offset, slide)
+	case zone != nil && a.size%a.slide != 0:
+		return nil, fmt.Errorf("in a time zone the size of windows, %v, must be a multiple of their slide, %v", size, slide)
+	}
+	a.step = gcd(a.size, a.slide)
+	return a, nil
+}
+
+func gcd(a, b int64) int64 {
+	for b != 0 {
+		a, b = b, a%b
+	}
+	return a
+}
+
+// Slice is the slice that has a time.
+func (a *Aligned) Slice(t int64) Window {
+	if t < a.slice.Start || t >= a.slice.End {
+		if a.zone == nil {
+			start := floor(t, a.step, a.offset)
+			a.slice = Window{start, start + a.step}
+		} else {
+			a.slice = a.local(t)
+		}
+	}
+	return a.slice
+}
+
+// floor is the last time up to t that is a multiple of step, plus offset.
+func floor(t, step, offset int64) int64 {
+	rest := (t - offset) % step
+	if rest < 0 {
+		rest += step
+	}
+	return t - rest
+}
+
+// FirstAfter is the window that ends first after t.
+func (a *Aligned) FirstAfter(t int64) Window {
+	switch {
+	case a.zone == nil && a.window.Start < a.window.End && a.window.End > t && a.window.End-a.slide <= t:
+	case a.zone == nil:
+		end := floor(t, a.slide, (a.offset+a.size)%a.slide) + a.slide
+		a.window = Window{end - a.size, end}
+	default:
+		if s := a.Slice(t); s.End != a.window.End {
+			a.window = Window{s.Start, s.End}
+			for range a.size/a.slide - 1 {
+				a.window.Start = a.Slice(a.window.Start - 1).Start
+			}
+		}
+	}
+	return a.window
+}
+
+// Each calls f with the windows that have a time, in order, until it returns false.
+func (a *Aligned) Each(t int64, f func(Window) bool) {
+	for w := a.FirstAfter(t); w.Start <= t; w = a.FirstAfter(w.End) {
+		if !f(w) {
+			return
+		}
+	}
+}
+
+// LastOf is the window that ends last of those that have the slice of a time. There is none where windows leave something out.
+func (a *Aligned) LastOf(t int64) (last Window, ok bool) {
+	if a.zone != nil {
+		last = a.Slice(t)
+		for range a.size/a.slide - 1 {
+			last.End = a.Slice(last.End).End
+		}
+		return last, true
+	}
+	start := floor(t, a.slide, a.offset)
+	last = Window{start, start + a.size}
+	return last, t < last.End
+}

@@ -1,0 +1,95 @@
+package window
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Assigner says which windows there are.
+type Assigner struct {
+	kind              windowKind
+	processing        bool
+	size, slide       time.Duration // of sessions the size is the gap
+	Offset            time.Duration
+	Zone              *time.Location
+	counted, interval int64
+}
+
+type windowKind uint8
+
+const (
+	byTime windowKind = iota
+	bySession
+	byCount
+)
+
+// fields are how many of those of a Part are kept.
+func (k windowKind) fields() int {
+	return map[windowKind]int{byTime: 1, bySession: sessionFields, byCount: 4}[k]
+}
+
+// Sliding returns windows of a size that start every slide. With processing set they follow the clock, not event time.
+func Sliding(size, slide time.Duration, processing bool) Assigner {
+	return Assigner{size: size, slide: slide, processing: processing}
+}
+
+// Sessions returns windows that end when a key has had no value for gap.
+func Sessions(gap time.Duration, processing bool) Assigner {
+	return Assigner{kind: bySession, size: gap, processing: processing}
+}
+
+// Counted returns windows of the last size values of a key, one after every slide values.
+func Counted(size, slide int) Assigner {
+	return Assigner{kind: byCount, counted: int64(size), interval: int64(slide)}
+}
+
+var errOffset = errors.New("only tumbling and sliding windows have an offset or a time zone")
+
+func (a Assigner) check() error {
+	if a.kind != byTime && (a.Offset != 0 || a.Zone != nil) {
+		return errOffset
+	}
+	switch a.kind {
+	case byCount:
+		if a.counted < 1 || a.interval < 1 {
+			return fmt.Errorf("windows by count need a size and a slide of at least 1, and have %d and %d", a.counted, a.interval)
+		}
+		return nil
+	case bySession:
+		if a.size < time.Millisecond || a.size%time.Millisecond != 0 {
+			return fmt.Errorf("the gap of sessions must be whole milliseconds from 1 on, and is %s", a.size)
+		}
+		return nil
+	}
+	_, err := a.aligned()
+	return err
+}
+
+func (a Assigner) aligned() (*Aligned, error) {
+	return NewAligned(a.size, a.slide, a.Offset, a.Zone)
+}
+
+// definition describes the windows for the job's specification.
+func (a Assigner) definition() *holdfastv1.WindowDefinition {
+	d := &holdfastv1.WindowDefinition{ProcessingTime: a.processing}
+	switch a.kind {
+	case byCount:
+		d.Count, d.CountSlide = uint64(a.counted), uint64(a.interval)
+	case bySession:
+		d.GapMs = milliseconds(a.size)
+	default:
+		d.SizeMs, d.SlideMs = milliseconds(a.size), milliseconds(a.slide)
+		d.OffsetMs = uint64(floorMod(a.Offset.Milliseconds(), max(a.slide.Milliseconds(), 1)))
+		if a.Zone != nil {
+			d.TimeZone = a.Zone.String()
+		}
+	}
+	return d
+}
+
+func floorMod(n, by int64) int64 { return (n%by + by) % by }
+
+func milliseconds(d time.Duration) uint64 { return uint64(d.Milliseconds()) }

@@ -1,0 +1,210 @@
+package window
+
+import (
+	"encoding/binary"
+
+	"github.com/holdfast-io/holdfast/internal/engine/aggregate"
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/state"
+	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
+)
+
+// Contents is what is kept of the values in a window, and what it makes of them in the end.
+type Contents[T, V any] interface {
+	// Open is called once in each attempt, before the first value. typ names the type of accumulators.
+	Open(op *chain.Operator) (typ string, err error)
+	// Accumulate appends to dst the accumulator with one more value. old is nil where it is the first one, and may have the memory of dst.
+	Accumulate(dst, old []byte, v T, place int64) ([]byte, error)
+	// Merge appends to dst one accumulator of several.
+	Merge(dst []byte, parts []Part) ([]byte, error)
+	// Result is that of the values in parts, whose places are from one to another.
+	Result(parts []Part, from, to int64) (V, error)
+	// Drop forgets values.
+	Drop(from, to int64) error
+}
+
+// DeferredContents are contents that collect values and add them to the stored accumulators later, many at once.
+type DeferredContents interface {
+	// Bind hands over the state that has the accumulators.
+	Bind(stored StoredParts)
+	// Settle adds the collected values.
+	Settle() error
+	// Accumulators decodes a result for a dead letter.
+	Accumulators(result []byte) []any
+}
+
+// Aggregated keeps the accumulator of an AggregateFunction.
+type Aggregated[T, ACC, OUT any] struct {
+	Fn    aggregate.Function[T, ACC, OUT]
+	codec statecodec.Codec[ACC]
+}
+
+// Open implements Contents.
+func (a *Aggregated[T, ACC, OUT]) Open(op *chain.Operator) (string, error) {
+	var err error
+	a.codec, err = state.CodecOf[ACC](op, "of its windows", 0, nil)
+	return a.codec.Name, err
+}
+
+// Accumulate implements Contents.
+func (a *Aggregated[T, ACC, OUT]) Accumulate(dst, old []byte, v T, _ int64) ([]byte, error) {
+	acc, err := a.begin(old)
+	if err != nil {
+		return dst, err
+	}
+	return a.codec.Encode(dst, a.Fn.Add(v, acc))
+}
+
+// begin is an accumulator that may be changed.
+func (a *Aggregated[T, ACC, OUT]) begin(old []byte) (ACC, error) {
+	if old != nil {
+		return a.codec.Decode(old)
+	}
+	acc := a.Fn.CreateAccumulator()
+	if !a.codec.Mutable || state.IsNil(acc) {
+		return acc, nil
+	}
+	b, err := a.codec.Encode(nil, acc) // it may be one for all
+	if err == nil {
+		acc, err = a.codec.Decode(b)
+	}
+	return acc, err
+}
+
+func (a *Aggregated[T, ACC, OUT]) together(parts []Part) (all ACC, err error) {
+	for i, p := range parts {
+		acc, err := a.codec.Decode(p.Acc)
+		if err != nil {
+			return all, err
+		}
+		if i > 0 {
+			acc = a.Fn.Merge(all, acc)
+		}
+		all = acc
+	}
+	return all, nil
+}
+
+// Merge implements Contents.
+func (a *Aggregated[T, ACC, OUT]) Merge(dst []byte, parts []Part) ([]byte, error) {
+	acc, err := a.together(parts)
+	if err != nil {
+		return dst, err
+	}
+	return a.codec.Encode(dst, acc)
+}
+
+// Result implements Contents.
+func (a *Aggregated[T, ACC, OUT]) Result(parts []Part, _, _ int64) (v OUT, err error) {
+	acc, err := a.together(parts)
+	if err != nil {
+		return v, err
+	}
+	return a.Fn.GetResult(acc), nil
+}
+
+// Drop implements Contents.
+func (a *Aggregated[T, ACC, OUT]) Drop(int64, int64) error { return nil }
+
+// Reduced keeps what a ReduceFunction has made of the values.
+type Reduced[T any] struct {
+	Fn    aggregate.Reducer[T]
+	codec statecodec.Codec[T]
+}
+
+// Open implements Contents.
+func (r *Reduced[T]) Open(op *chain.Operator) (string, error) {
+	var err error
+	r.codec, err = state.CodecOf[T](op, "of its windows", 0, nil)
+	return r.codec.Name, err
+}
+
+// Accumulate implements Contents.
+func (r *Reduced[T]) Accumulate(dst, old []byte, v T, _ int64) ([]byte, error) {
+	if old != nil {
+		before, err := r.codec.Decode(old)
+		if err == nil {
+			v, err = r.Fn.Reduce(before, v)
+		}
+		if err != nil {
+			return dst, err
+		}
+	}
+	return r.codec.Encode(dst, v)
+}
+
+// Merge implements Contents.
+func (r *Reduced[T]) Merge(dst []byte, parts []Part) ([]byte, error) {
+	v, err := r.Result(parts, 0, 0)
+	if err != nil {
+		return dst, err
+	}
+	return r.codec.Encode(dst, v)
+}
+
+// Result implements Contents.
+func (r *Reduced[T]) Result(parts []Part, _, _ int64) (all T, err error) {
+	for i, p := range parts {
+		v, err := r.codec.Decode(p.Acc)
+		if err == nil && i > 0 {
+			v, err = r.Fn.Reduce(all, v)
+		}
+		if err != nil {
+			return all, err
+		}
+		all = v
+	}
+	return all, nil
+}
+
+// Drop implements Contents.
+func (r *Reduced[T]) Drop(int64, int64) error { return nil }
+
+// Listed keeps the values one by one. The accumulator counts them.
+type Listed[T any] struct{ values *timeline[T] }
+
+// ElementsState has the values of windows whose function sees them all.
+const ElementsState = "window-values"
+
+// Open implements Contents.
+func (l *Listed[T]) Open(op *chain.Operator) (typ string, err error) {
+	l.values, err = timelineOf[T](op, ElementsState)
+	return "int64", err
+}
+
+// Accumulate implements Contents.
+func (l *Listed[T]) Accumulate(dst, old []byte, v T, place int64) ([]byte, error) {
+	n := counted(old)
+	return binary.LittleEndian.AppendUint64(dst, n+1), l.values.add(place, n, v)
+}
+
+// counted is an accumulator that counts.
+func counted(acc []byte) uint64 {
+	if acc == nil {
+		return 0
+	}
+	return binary.LittleEndian.Uint64(acc)
+}
+
+// Merge implements Contents.
+func (l *Listed[T]) Merge(dst []byte, parts []Part) ([]byte, error) {
+	return mergeCounted(dst, parts), nil
+}
+
+func mergeCounted(dst []byte, parts []Part) []byte {
+	n := uint64(0)
+	for _, p := range parts {
+		n += counted(p.Acc)
+	}
+	return binary.LittleEndian.AppendUint64(dst, n)
+}
+
+// Result implements Contents.
+func (l *Listed[T]) Result(_ []Part, from, to int64) ([]T, error) {
+	return l.values.list(from, to-1)
+}
+
+// Drop implements Contents.
+func (l *Listed[T]) Drop(from, to int64) error {
+	return l.values.drop(from, to-1)
+}

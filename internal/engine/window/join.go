@@ -1,0 +1,95 @@
+package window
+
+import (
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Pairing makes one value of two that a join has matched.
+type Pairing[L, R, OUT any] struct {
+	Join func(left L, right *R) (OUT, error)
+	// LeftOuter: a left value without a right one counts, too.
+	LeftOuter bool
+}
+
+func (f *Pairing[L, R, OUT]) put(left L, right *R, out *chain.Collector[OUT]) error {
+	v, err := f.Join(left, right)
+	if err == nil {
+		out.Collect(v)
+	}
+	return err
+}
+
+// emit joins one pair as a unit that fails on its own. What it makes has a time. window is nil unless the join has windows.
+func (f *Pairing[L, R, OUT]) emit(op *chain.Operator, left L, right *R, at int64, window *Window, out *chain.Collector[OUT]) error {
+	before := op.Task.OutputAt
+	defer op.Time.PutOutAt(before)
+	op.Time.PutOutAt(chain.OutputTime{Ms: at, Set: true})
+	_, err := op.RunUnit(func() error {
+		out.Begin()
+		return out.Take(f.put(left, right, out))
+	}, func() (string, string, chain.Letter) {
+		l := chain.Letter{"left": op.InLetter(LeftState, left), "right": op.InLetter(RightState, right)}
+		if window != nil {
+			l["window"] = *window
+		}
+		return "pair", "a pair", l
+	})
+	out.Err = nil
+	return err
+}
+
+var joinNames = map[holdfastv1.OperatorKind]string{
+	holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW_JOIN: "WindowJoin", holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN: "IntervalJoin",
+	holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN: "TableJoin", holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF: "TableJoinAsOf",
+}
+
+// AddJoin adds the operator of a join.
+func AddJoin[K any, L, R, OUT any](left *chain.KeyedStream[K, L], right *chain.KeyedStream[K, R], uid string, missing bool, fn Joiner[K, L, R, OUT]) *chain.Stream[OUT] {
+	d := fn.Definition()
+	if missing {
+		left.Base.Graph.Problem(fmt.Errorf("the join %q needs a function", uid))
+	}
+	out := chain.Connect(left, right, uid, joinNames[d.GetKind()], fn, func(fn Joiner[K, L, R, OUT], c *chain.Collector[OUT]) chain.CoHandler[L, R] {
+		return chain.CoHandler[L, R]{
+			First:  func(v L) error { c.Begin(); return c.End(fn.TakeLeft(v, c)) },
+			Second: func(v R) error { c.Begin(); return c.End(fn.TakeRight(v, c)) },
+			Timer:  chain.OnTimer(fn.OnTimer, c),
+		}
+	})
+	n := out.Node
+	if n.Definition = d; d.GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN || d.GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF {
+		for i := len(left.Base.Parts); i < len(n.Inputs); i++ {
+			n.Inputs[i].Table = true
+			n.Inputs[i].From.LoadTable()
+		}
+	}
+	return out
+}
+
+// Joiner is the function behind a join.
+type Joiner[K, L, R, OUT any] interface {
+	Open(op *chain.Operator) error
+	OnTimer(timer chain.Timer, key K, out *chain.Collector[OUT]) error
+	TakeLeft(v L, out *chain.Collector[OUT]) error
+	TakeRight(v R, out *chain.Collector[OUT]) error
+	Definition() *holdfastv1.OperatorDefinition
+}
+
+// NewWindowJoin returns the function of a join that matches the values of a key in the same window.
+func NewWindowJoin[K any, L, R, OUT any](left *chain.KeyedStream[K, L], right *chain.KeyedStream[K, R], uid string, windows Assigner, join Pairing[L, R, OUT]) Joiner[K, L, R, OUT] {
+	plan := Plan{Assigner: windows}
+	if err := plan.check(); err != nil {
+		left.Base.Graph.Problem(fmt.Errorf("the windows of operator %q: %w", uid, err))
+	}
+	fn := &operator[K, sided[L, R], bothSides[L, R], OUT]{plan: plan}
+	fn.selector = func(v sided[L, R]) K {
+		if v.isRight {
+			return right.Selector(v.right)
+		}
+		return left.Selector(v.left)
+	}
+	return &windowJoin[K, L, R, OUT]{windows: fn, join: join}
+}

@@ -1,0 +1,188 @@
+package window
+
+import (
+	"math"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// openWindows are the windows of the key in hand that are open: its state, its timers, and the results of the call in hand.
+type openWindows[T, V any] struct {
+	StoredParts
+	contents Contents[T, V]
+	// deferred is contents, if that adds values later; else nil.
+	deferred DeferredContents
+	// typ is that of the accumulators.
+	typ        string
+	time       *chain.TimerService
+	early      *chain.TimerService
+	processing bool
+	// revises is set if closed windows are kept until data time has passed them.
+	revises  bool
+	lateness int64
+	// closedThrough is the last ms of the newest window that an earlier version of the program has given up.
+	closedThrough int64
+	every         int64 // ms between early results, 0: there are none
+	results       []windowResult[V]
+	// acc is used again.
+	acc []byte
+}
+
+// windowResult is what a window has made of its values.
+type windowResult[V any] struct {
+	window Window
+	value  V
+	// revision is nil for a first result.
+	revision *Revision
+}
+
+// The type of accumulators is a part of the state's name: one of another type is another state, which nodes do not drop unasked.
+const windowsState = "windows-"
+
+// Names of timers. After revisionTimers comes the start of the window, unless it is a session.
+const earlyTimers, revisionTimers = "early", "revise:"
+
+// mostClosedParts is how many parts a key may keep only for revisions: each value of the key is copied with all of them.
+const mostClosedParts = 256
+
+func openWindowsOf[T, V any](op *chain.Operator, plan *Plan, kept Contents[T, V]) (*openWindows[T, V], error) {
+	o := &openWindows[T, V]{
+		StoredParts: StoredParts{Op: op}, contents: kept, time: op.Timers(), processing: plan.Assigner.processing,
+		lateness: plan.Lateness.Milliseconds(), every: plan.Early.Milliseconds(),
+	}
+	o.early, o.revises, o.closedThrough = o.time.Named(earlyTimers), plan.Late == nil && !o.processing, math.MinInt64
+	if o.Op.BuiltIn = true; o.Op.Runtime != nil {
+		o.closedThrough = o.Op.Runtime.ClosedThrough(o.Op.UID)
+	}
+	typ, err := kept.Open(op)
+	o.typ = typ
+	if err != nil {
+		return nil, err
+	}
+	o.Format = PartFormat{numbers: typ == "int64" || typ == "float64", fields: plan.Assigner.kind.fields()}
+	o.Index, err = o.Op.Declare(&holdfastv1.StateDescriptor{Name: windowsState + strings.ReplaceAll(typ, ":", "-"), Kind: holdfastv1.StateKind_STATE_KIND_VALUE, Type: "bytes"}, nil)
+	if o.deferred, _ = kept.(DeferredContents); o.deferred != nil {
+		o.deferred.Bind(o.StoredParts)
+	}
+	return o, err
+}
+
+// at is the time that counts for the value in hand, and reached the newest ms that is over.
+func (o *openWindows[T, V]) at() int64 {
+	if o.processing {
+		return o.time.CurrentProcessingTime()
+	}
+	return o.time.Timestamp()
+}
+
+func (o *openWindows[T, V]) reached() int64 {
+	if o.processing {
+		return o.time.CurrentProcessingTime() - 1
+	}
+	return o.time.CurrentWatermark()
+}
+
+// horizon returns the time by which windows are given up.
+func (o *openWindows[T, V]) horizon() int64 {
+	if o.revises {
+		return o.time.DataTime()
+	}
+	return o.reached()
+}
+
+// givenUp reports whether records are late for a window, by a time that is not after the horizon.
+func (o *openWindows[T, V]) givenUp(w Window, at int64) bool {
+	return w.GivenUp(at, o.lateness) || w.MaxTime() <= o.closedThrough
+}
+
+// expiry returns the time at which a window is given up.
+func (o *openWindows[T, V]) expiry(w Window) int64 {
+	return Later(w.MaxTime(), o.lateness)
+}
+
+// revise notes that a closed window is to be emitted again at the end of the batch.
+func (o *openWindows[T, V]) revise(window string) error {
+	return o.Op.Time.Set(slot.DataTime, slot.Earliest, revisionTimers+window, true)
+}
+
+// keepUntil sets a timer for when data time reaches the expiry of a closed window.
+func (o *openWindows[T, V]) keepUntil(expiry int64) error {
+	return o.time.Set(slot.DataTime, expiry, true)
+}
+
+// closedParts are those of a key that are kept only for revisions.
+type closedParts struct {
+	parts, bytes int
+	// first is the earliest of their expiries.
+	first int64
+}
+
+func (c *closedParts) add(p Part, expiry int64) {
+	if c.parts == 0 || expiry < c.first {
+		c.first = expiry
+	}
+	c.parts, c.bytes = c.parts+1, c.bytes+len(p.Acc)
+}
+
+// keep sets the timer that gives up the first of the closed parts, and asks for room if they are too many.
+func (o *openWindows[T, V]) keep(closed closedParts) error {
+	if closed.parts == 0 {
+		return nil
+	}
+	if closed.parts > mostClosedParts || o.Op.Runtime.CheckValueBytes(2*closed.bytes) != nil {
+		o.Op.Runtime.StateNearLimit()
+	}
+	return o.keepUntil(closed.first)
+}
+
+// add takes a value into a part.
+func (o *openWindows[T, V]) add(p *Part, v T, place int64) (err error) {
+	o.acc, err = o.contents.Accumulate(o.acc[:0], p.Acc, v, place)
+	p.Acc = o.acc
+	return err
+}
+
+// give adds the result of a window, which has some parts. If that cannot be computed, only this result fails.
+func (o *openWindows[T, V]) give(w Window, parts []Part, from, to int64, revision *Revision) error {
+	if f := o.deferred; f != nil { // a value that cannot be added fails itself
+		if err := f.Settle(); err != nil {
+			return err
+		}
+	}
+	var v V
+	done, err := o.Op.RunUnit(func() (err error) {
+		v, err = o.contents.Result(parts, from, to)
+		return err
+	}, func() (string, string, chain.Letter) {
+		var accumulators []any
+		for _, p := range parts {
+			accumulators = append(accumulators, chain.TypedValue(o.typ, p.Acc))
+		}
+		return "window", "the window " + w.String(), chain.Letter{"window": w, "accumulators": accumulators}
+	})
+	if done && err == nil {
+		o.results = append(o.results, windowResult[V]{w, v, revision})
+	}
+	return err
+}
+
+// wake sets a timer for when a ms is over.
+func (o *openWindows[T, V]) wake(over int64) error {
+	if o.processing {
+		return o.time.RegisterProcessingTimeTimer(over + 1)
+	}
+	return o.time.RegisterEventTimeTimer(over)
+}
+
+// change notes that early results are to have a part.
+func (o *openWindows[T, V]) change(parts []Part, i int) error {
+	if o.every == 0 || parts[i].changed {
+		return nil
+	}
+	parts[i].changed = true
+	now := o.time.CurrentProcessingTime()
+	return o.early.RegisterProcessingTimeTimer(now - now%o.every + o.every)
+}

@@ -1,0 +1,154 @@
+package window
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+)
+
+// Part is what is kept of some of the values of a key: of a slice of time, a session, or a block of values that are counted.
+type Part struct {
+	// Start and end are its time, or the numbers of its values; of a slice, which has an end by itself, end is 0.
+	Start, end int64
+	// first and last are the times of values that are counted.
+	first, last int64
+	// changed: early results have not had it yet. Of a session that the watermark has closed: its revision is pending.
+	changed bool
+	Acc     []byte
+}
+
+// PartFormat is how the parts of a key are written, one after the other, in little endian:
+//
+//	start * 2 + changed, 8 bytes | end, 8 bytes, not of slices | first and last, 16 bytes, of counted values | accumulator
+//
+// Before an accumulator that is not a number stands its length, in 4 bytes. So a count in a tumbling window has 16 bytes, which is what
+// the working copy keeps beside its key.
+//
+// After the sessions come those whose results a revision is to replace, with start and end swapped and an empty accumulator.
+type PartFormat struct {
+	numbers bool
+	fields  int
+}
+
+// NumberBytes is the size of an encoded int64 or float64.
+const NumberBytes = 8
+
+var errWindowState = errors.New("the stored windows are damaged, or were made by another function")
+
+func (f PartFormat) head() int { return f.fields * NumberBytes }
+
+// Next takes the first part apart. Its accumulator stays where it is.
+func (f PartFormat) Next(b []byte) (p Part, rest []byte, err error) {
+	size := NumberBytes
+	head := f.head()
+	if !f.numbers && len(b) >= head+4 {
+		size = int(binary.LittleEndian.Uint32(b[head:]))
+		head += 4
+	}
+	if len(b) < head || size > len(b)-head {
+		return p, nil, errWindowState
+	}
+	var fields [4]int64
+	for i := range f.fields {
+		fields[i] = int64(binary.LittleEndian.Uint64(b[i*NumberBytes:]))
+	}
+	p = Part{Start: fields[0] >> 1, changed: fields[0]&1 != 0, end: fields[1], first: fields[2], last: fields[3]}
+	p.Acc = b[head : head+size : head+size]
+	return p, b[head+size:], nil
+}
+
+func (f PartFormat) append(dst []byte, p Part) []byte {
+	place := p.Start << 1
+	if p.changed {
+		place |= 1
+	}
+	fields := [4]int64{place, p.end, p.first, p.last}
+	for _, n := range fields[:f.fields] {
+		dst = binary.LittleEndian.AppendUint64(dst, uint64(n))
+	}
+	if !f.numbers {
+		dst = binary.LittleEndian.AppendUint32(dst, uint32(len(p.Acc)))
+	}
+	return append(dst, p.Acc...)
+}
+
+// IsReplaced reports whether a part is only the note of a session that a revision is to replace.
+func (f PartFormat) IsReplaced(p Part) bool {
+	return p.end < p.Start && f.fields == sessionFields
+}
+
+const sessionFields = 2
+
+// find is where the accumulator of a slice begins, in parts that have numbers and have not changed; below 0: there is none.
+func (f PartFormat) find(b []byte, start int64) int {
+	for at := len(b) - 2*NumberBytes; at >= 0; at -= 2 * NumberBytes {
+		if int64(binary.LittleEndian.Uint64(b[at:])) == start<<1 {
+			return at + NumberBytes
+		}
+	}
+	return -1
+}
+
+// StoredParts are the parts of the key in hand, in a state of the operator.
+type StoredParts struct {
+	Op     *chain.Operator
+	Index  int
+	Format PartFormat
+	// replaced are the sessions of the key whose results a revision is to replace. load sets them, and save keeps them.
+	replaced []Window
+	// What follows is used again.
+	parts         []Part
+	held, scratch []byte
+}
+
+// Load gives the parts of the key, which stay valid until the next load.
+func (o *StoredParts) Load() ([]Part, error) {
+	e, err := o.Op.Entry(o.Index)
+	if err != nil {
+		return nil, err
+	}
+	held, _ := e.Value()
+	o.held, o.parts, o.replaced = append(o.held[:0], held...), o.parts[:0], o.replaced[:0]
+	for b := o.held; len(b) > 0; {
+		var p Part
+		if p, b, err = o.Format.Next(b); err != nil {
+			return nil, o.Op.StateError(o.Index, "read", err)
+		}
+		if o.Format.IsReplaced(p) {
+			o.replaced = append(o.replaced, Window{Start: p.end, End: p.Start})
+		} else {
+			o.parts = append(o.parts, p)
+		}
+	}
+	return o.parts, nil
+}
+
+// Save keeps the parts of the key.
+func (o *StoredParts) Save(parts []Part) error {
+	e, err := o.Op.Entry(o.Index)
+	if err != nil {
+		return err
+	}
+	if len(parts) == 0 {
+		e.Delete()
+		return nil
+	}
+	o.scratch = o.scratch[:0]
+	for _, p := range parts {
+		o.scratch = o.Format.append(o.scratch, p)
+	}
+	for _, w := range o.replaced {
+		note := Part{Start: w.End, end: w.Start}
+		if o.Format.numbers {
+			note.Acc = make([]byte, NumberBytes)
+		}
+		o.scratch = o.Format.append(o.scratch, note)
+	}
+	if err := o.Op.Runtime.CheckPieced(len(o.scratch)); err != nil {
+		return o.Op.StateError(o.Index, "write", fmt.Errorf("the open windows of a key: %w", err))
+	}
+	e.Put(o.scratch)
+	return nil
+}

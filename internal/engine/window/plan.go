@@ -1,0 +1,82 @@
+package window
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Stream is a stream whose values are in windows.
+type Stream[K any, T any] struct {
+	Keyed *chain.KeyedStream[K, T]
+	Plan  Plan
+	// All: there is one key for everything.
+	All bool
+}
+
+// Plan is what the program says of its windows.
+type Plan struct {
+	Assigner Assigner
+	Lateness time.Duration
+	// Late is the ID of the side output for late values, or nil.
+	Late  *string
+	Early time.Duration
+}
+
+func (p *Plan) check() error {
+	if err := p.Assigner.check(); err != nil {
+		return err
+	}
+	byTime := p.Assigner.kind != byCount
+	switch {
+	case p.Lateness < 0 || p.Lateness%time.Millisecond != 0 || p.Early < 0 || p.Early%time.Millisecond != 0:
+		return fmt.Errorf("the lateness and the time between early results must be whole milliseconds from 0 on, and are %s and %s", p.Lateness, p.Early)
+	case (p.Lateness != 0 || p.Late != nil) && (!byTime || p.Assigner.processing):
+		return fmt.Errorf("nothing is late where windows go by the clock or by count: leave out the allowed lateness and the output of late records")
+	case p.Early != 0 && !byTime:
+		return fmt.Errorf("windows by count have no early results")
+	}
+	return nil
+}
+
+// Add adds the operator. aggregate is the kind of what it computes, and begin is windowing.begin.
+func Add[K any, T, V, OUT any](w *Stream[K, T], uid, aggregate string, missing bool, begin func() (Contents[T, V], Finisher[K, V, OUT], any)) *chain.Stream[OUT] {
+	env := w.Keyed.Base.Graph
+	if err := w.Plan.check(); err != nil {
+		env.Problem(fmt.Errorf("the windows of operator %q: %w", uid, err))
+	}
+	var fn *operator[K, T, V, OUT]
+	if !missing {
+		fn = &operator[K, T, V, OUT]{plan: w.Plan, selector: w.Keyed.Selector, begin: begin}
+	}
+	out := chain.Operate(w.Keyed, uid, "Window", fn, func(fn *operator[K, T, V, OUT], out chain.Emitter[OUT], here chain.Place) chain.Handler[T] {
+		c := &chain.Collector[OUT]{Emit: out, Here: here}
+		fn.out = c
+		return chain.Handler[T]{Timer: chain.OnTimer(fn.OnTimer, c), Value: func(v T) error {
+			c.Begin()
+			return c.End(fn.take(v))
+		}}
+	})
+	out.Node.Definition = &holdfastv1.OperatorDefinition{
+		Kind: holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW, Windows: w.Plan.Assigner.definition(), Aggregates: []*holdfastv1.AggregateDefinition{{Kind: aggregate}},
+		AllowedLatenessMs: milliseconds(w.Plan.Lateness), LateOutput: w.Plan.Late != nil, EarlyResultsMs: milliseconds(w.Plan.Early),
+	}
+	if w.All {
+		out.SetParallelism(1)
+	}
+	return out
+}
+
+// Revision marks a result that is emitted after the watermark has closed its window.
+type Revision struct {
+	// Replaces lists the sessions, emitted earlier, that have become part of a revised session.
+	Replaces []Window
+}
+
+// RevisionOf returns the revision that is being emitted to a collector, or nil for a first result.
+func RevisionOf[OUT any](out *chain.Collector[OUT]) *Revision {
+	r, _ := out.Here.Task.Revision.(*Revision)
+	return r
+}

@@ -1,0 +1,116 @@
+package window
+
+import (
+	"encoding/binary"
+	"errors"
+
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// sided is a value of one of two streams.
+type sided[L, R any] struct {
+	left    L
+	right   R
+	isRight bool
+}
+
+// bothSides are the values of two streams.
+type bothSides[L, R any] struct {
+	left  []L
+	right []R
+}
+
+// bothListed keeps the values of two streams in a window one by one.
+type bothListed[L, R any] struct {
+	left  *timeline[L]
+	right *timeline[R]
+}
+
+// LeftState and RightState are the names of the states in which joins keep their values.
+const LeftState, RightState = "left-values", "right-values"
+
+func (b *bothListed[L, R]) Open(op *chain.Operator) (typ string, err error) {
+	if b.left, err = timelineOf[L](op, LeftState); err == nil {
+		b.right, err = timelineOf[R](op, RightState)
+	}
+	return "int64", err
+}
+
+func (b *bothListed[L, R]) Accumulate(dst, old []byte, v sided[L, R], place int64) ([]byte, error) {
+	n := counted(old)
+	dst = binary.LittleEndian.AppendUint64(dst, n+1)
+	if v.isRight {
+		return dst, b.right.add(place, n, v.right)
+	}
+	return dst, b.left.add(place, n, v.left)
+}
+
+func (b *bothListed[L, R]) Merge(dst []byte, parts []Part) ([]byte, error) {
+	return mergeCounted(dst, parts), nil
+}
+
+func (b *bothListed[L, R]) Result(_ []Part, from, to int64) (v bothSides[L, R], err error) {
+	if v.left, err = b.left.list(from, to-1); err == nil {
+		v.right, err = b.right.list(from, to-1)
+	}
+	return v, err
+}
+
+func (b *bothListed[L, R]) Drop(from, to int64) error {
+	return errors.Join(b.left.drop(from, to-1), b.right.drop(from, to-1))
+}
+
+// windowJoin is the windows of two streams.
+type windowJoin[K any, L, R, OUT any] struct {
+	windows *operator[K, sided[L, R], bothSides[L, R], OUT]
+	join    Pairing[L, R, OUT]
+}
+
+func (w *windowJoin[K, L, R, OUT]) Definition() *holdfastv1.OperatorDefinition {
+	return &holdfastv1.OperatorDefinition{Kind: holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW_JOIN, Windows: w.windows.plan.Assigner.definition(), LeftOuter: w.join.LeftOuter}
+}
+
+// joinAll emits the pairs of a window.
+func (w *windowJoin[K, L, R, OUT]) joinAll(_ K, window Window, v bothSides[L, R], _ *chain.Collector[OUT]) error {
+	op, out := w.windows.op, w.windows.out
+	at := op.Task.Timestamp()
+	for _, left := range v.left {
+		for i := range v.right {
+			if err := w.join.emit(op, left, &v.right[i], at, &window, out); err != nil {
+				return err
+			}
+		}
+		if len(v.right) == 0 && w.join.LeftOuter {
+			if err := w.join.emit(op, left, nil, at, &window, out); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Open declares the states.
+func (w *windowJoin[K, L, R, OUT]) Open(op *chain.Operator) error {
+	w.windows = chain.Copy(w.windows)
+	w.windows.begin = func() (Contents[sided[L, R], bothSides[L, R]], Finisher[K, bothSides[L, R], OUT], any) {
+		return &bothListed[L, R]{}, w.joinAll, nil
+	}
+	return w.windows.Open(op)
+}
+
+func (w *windowJoin[K, L, R, OUT]) TakeLeft(v L, out *chain.Collector[OUT]) error {
+	w.windows.out = out
+	return w.windows.take(sided[L, R]{left: v})
+}
+
+func (w *windowJoin[K, L, R, OUT]) TakeRight(v R, out *chain.Collector[OUT]) error {
+	w.windows.out = out
+	return w.windows.take(sided[L, R]{right: v, isRight: true})
+}
+
+// OnTimer handles a timer of the current key.
+func (w *windowJoin[K, L, R, OUT]) OnTimer(timer chain.Timer, key K, out *chain.Collector[OUT]) error {
+	w.windows.out = out
+	return w.windows.OnTimer(timer, key, out)
+}

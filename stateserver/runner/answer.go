@@ -1,0 +1,209 @@
+package runner
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/engine/rounds"
+	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
+)
+
+// answerReader takes the answer to a batch. Nothing of it is believed before it is checked.
+type answerReader struct {
+	*instance
+	checker
+	batch *rounds.Batch
+	to    rounds.Effects
+	// emitted counts the records of its outputs that a step takes.
+	emitted int
+}
+
+var errAccumulators = errors.New("a fold emits one accumulator for each record, in their order, and none is null")
+
+// take takes one message of it.
+func (a *answerReader) take(m *simplev1.Answer) error {
+	for _, c := range m.GetChanges() {
+		if err := a.changes(c); err != nil || a.err != nil {
+			return a.failed("S9", err)
+		}
+	}
+	if err := a.timers(m.GetTimers()); err != nil || a.err != nil {
+		return a.failed("S11", err)
+	}
+	for _, o := range m.GetOutputs() {
+		if err := a.output(o); err != nil || a.err != nil {
+			return a.failed("S8", err)
+		}
+	}
+	return nil
+}
+
+// failed is the error of what took a part of the answer, or the end of the session where that part broke a rule.
+func (a *answerReader) failed(rule string, err error) error {
+	if a.err != nil {
+		return a.breaks(rule, a.err)
+	}
+	return err
+}
+
+// keyCount is the number of keys of the call.
+func (a *answerReader) keyCount() int {
+	if !a.batch.Keyed {
+		return 0
+	}
+	return len(a.batch.Keys.Lengths)
+}
+
+func (a *answerReader) changes(c *simplev1.Changes) error {
+	state, keys, operations := int(c.GetState()), c.GetKeyIndexes(), c.GetOperations()
+	if state >= len(a.GetStates()) {
+		a.fail("it changes the state %d, and the function has %d", state, len(a.GetStates()))
+		return nil
+	}
+	kind, size := a.GetStates()[state].GetKind(), valueBytes(a.GetStates()[state])
+	isList, isMap := kind == simplev1.StateKind_STATE_KIND_LIST, kind == simplev1.StateKind_STATE_KIND_MAP
+	a.indexes("key_indexes", keys, a.keyCount())
+	a.numbers("operations", len(operations), len(keys))
+	values, mapKeys := a.column("values", c.GetValues(), len(keys)), a.column("map_keys", c.GetMapKeys(), len(keys))
+	var err error
+	for i := 0; i < len(keys) && err == nil && a.err == nil; i++ {
+		key, value, mapKey, operation := int(keys[i]), values.next(), mapKeys.next(), simplev1.Operation_OPERATION_SET
+		if len(operations) > 0 {
+			operation = operations[i]
+		}
+		if operation == simplev1.Operation_OPERATION_SET && (isList || isMap) {
+			a.elements(value, isMap, size)
+		} else if value != nil {
+			a.size("a value of the state", value, size)
+		}
+		switch {
+		case a.err != nil:
+		case operation == simplev1.Operation_OPERATION_SET:
+			err = a.to.Set(state, key, value)
+		case operation == simplev1.Operation_OPERATION_ADD && isList && value != nil:
+			err = a.to.Add(state, key, value)
+		case operation == simplev1.Operation_OPERATION_PUT && isMap && mapKey != nil:
+			err = a.to.Put(state, key, mapKey, value)
+		default:
+			a.fail("a change of the state %d, which is a %s, has %s: ADD needs a list and a value, PUT a map and a map key", state, kind, operation)
+		}
+	}
+	return err
+}
+
+func (a *answerReader) timers(t *simplev1.Timers) (err error) {
+	keys, times, operations := t.GetKeyIndexes(), t.GetTimes(), t.GetOperations()
+	switch {
+	case len(times) != len(keys) || len(operations) != len(keys):
+		a.fail("its timers have %d keys, %d times and %d operations", len(keys), len(times), len(operations))
+	case len(keys) > 0 && !a.GetTimers():
+		a.fail("it has timers, and the function is declared without")
+	}
+	a.indexes("key_indexes", keys, a.keyCount())
+	names := a.column("names", t.GetNames(), len(keys))
+	for i := 0; i < len(keys) && err == nil && a.err == nil; i++ {
+		switch name, op := names.next(), operations[i]; {
+		case bytes.IndexByte(name, 0) >= 0:
+			a.fail("the name of a timer has a character 0")
+		case op < simplev1.TimerOperation_TIMER_OPERATION_SET_EVENT || op > simplev1.TimerOperation_TIMER_OPERATION_DELETE_PROCESSING:
+			a.fail("a timer has the operation %s", op)
+		default:
+			set := op == simplev1.TimerOperation_TIMER_OPERATION_SET_EVENT || op == simplev1.TimerOperation_TIMER_OPERATION_SET_PROCESSING
+			err = a.to.SetTimer(int(keys[i]), op >= simplev1.TimerOperation_TIMER_OPERATION_SET_PROCESSING, times[i], name, set)
+		}
+	}
+	return err
+}
+
+func (a *answerReader) output(o *simplev1.Output) (err error) {
+	records, causes, u := o.GetRecords(), o.GetCauses(), a.uses[o.GetOutput()]
+	n, times := int(records.GetCount()), records.GetTimestamps()
+	if len(causes) == 0 && n > len(a.batch.Rows) {
+		a.fail("an output has %d records without causes, and the call has %d", n, len(a.batch.Rows))
+	}
+	a.numbers("causes", len(causes), n)
+	a.numbers("timestamps", len(times), n)
+	a.indexes("causes", causes, len(a.batch.Rows))
+	values, keys := a.column("values", records.GetValues(), n), a.column("keys", records.GetKeys(), n)
+	if a.err != nil || u == nil || n == 0 {
+		return nil
+	}
+	a.checkKeys(keys, u)
+	more := a.more(records, u)
+	for i := 0; i < n && err == nil && a.err == nil; i++ {
+		cause := i
+		if len(causes) > 0 {
+			cause = int(causes[i])
+		}
+		r, time := row{Key: keys.next(), Value: values.next()}, a.batch.Times[cause]
+		if values.absent() {
+			r.Value = a.batch.Rows[cause].Value
+		}
+		if len(times) > 0 {
+			time = times[i]
+		}
+		if more != nil {
+			r.More = more(i)
+		}
+		if a.folds && (cause != a.emitted || r.Value == nil) {
+			return a.breaks("S15", errAccumulators)
+		}
+		if a.emitted++; a.err == nil {
+			err = a.to.Emit(o.GetOutput(), cause, r, time)
+		}
+	}
+	return err
+}
+
+// checkKeys looks whether they are what the keyed inputs need that take them.
+func (a *answerReader) checkKeys(keys cells, u *use) {
+	for _, typ := range u.keyTypes {
+		size := int32(keyBytes[typ])
+		switch {
+		case keys.absent() || slices.Contains(keys.lengths, -1):
+			a.fail("a keyed input takes an output, and a record of it has no key")
+		case size != 0 && slices.ContainsFunc(keys.lengths, func(n int32) bool { return n != size }):
+			a.fail("a key of the type %s does not have %d bytes", typ, size)
+		}
+	}
+}
+
+// more makes what reads the columns that few outputs have, for one record after the other; nil: there are none.
+func (a *answerReader) more(records *simplev1.Records, u *use) func(i int) *rounds.More {
+	n, partitions, times := int(records.GetCount()), records.GetPartitions(), records.GetTimestamps()
+	headers, topics := a.column("headers", records.GetHeaders(), n), a.column("topics", records.GetTopics(), n)
+	if a.numbers("partitions", len(partitions), n); u.custom && len(partitions) == 0 {
+		a.fail("PARTITIONING_CUSTOM takes an output, and that has no partitions")
+	}
+	var has rounds.Has
+	for field, there := range map[rounds.Has]bool{
+		rounds.HasHeaders: !headers.absent(), rounds.HasTopic: !topics.absent(), rounds.HasPartition: len(partitions) > 0, rounds.HasTimestamp: u.kafka && len(times) > 0,
+	} {
+		if there {
+			has |= field
+		}
+	}
+	if has == 0 {
+		return nil
+	}
+	var room []rounds.More
+	return func(i int) *rounds.More {
+		if len(room) == 0 {
+			room = make([]rounds.More, min(moreAtOnce, n-i))
+		}
+		m := &room[0]
+		room = room[1:]
+		m.Has, m.Headers, m.Topic = has, headers.next(), topics.next()
+		if err := eachHeader(m.Headers, func(_, _ []byte) {}); err != nil {
+			a.fail("%w", err)
+		}
+		if has&rounds.HasPartition != 0 {
+			m.Partition = partitions[i]
+		}
+		if has&rounds.HasTimestamp != 0 {
+			m.Timestamp = times[i]
+		}
+		return m
+	}
+}

@@ -1,0 +1,369 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/config"
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/job"
+	"github.com/holdfast-io/holdfast/internal/engine/rounds"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Bounds of a plan.
+const (
+	maxSteps, maxInputs   = 1000, 4000
+	maxOutputs, maxStates = 256, 256
+	maxVariables          = 1000
+	// maxName is for the release and the client.
+	maxName = 128
+)
+
+type (
+	row    = rounds.Row
+	stream = chain.Stream[row]
+	keyed  = chain.KeyedStream[string, row]
+)
+
+// planner builds the graph of a job from a plan.
+type planner struct {
+	session *session
+	plan    *simplev1.Plan
+	env     *job.Environment
+	graph   *rounds.Graph
+	// attached collects the functions of a plan that attaches to the job of another program.
+	attached *job.Attached
+	// job is the name by which secrets are given.
+	job string
+	// outputs and uses are by step, and then by the number of the output.
+	outputs [][]*stream
+	uses    []map[uint32]*use
+	// folds are the steps that windows name as theirs.
+	folds []int
+}
+
+// use is what the steps that take an output need of its records.
+type use struct {
+	// keyTypes are those of keyed inputs.
+	keyTypes      []string
+	kafka, custom bool
+}
+
+// run builds the job of a plan, and works for it until ctx ends.
+func run(ctx context.Context, x *session, plan *simplev1.Plan) error {
+	if err := checkPlan(plan); err != nil {
+		return refusal{fmt.Errorf("the plan cannot run: %w", err)}
+	}
+	env := job.OnNode(options(x, plan))
+	b := &planner{session: x, plan: plan, env: env, graph: rounds.New(env.Graph)}
+	x.change(func() { x.ready = env.Ready })
+	if err := b.findJob(ctx); err != nil {
+		return err
+	}
+	switch {
+	case plan.GetSubmitted() != nil:
+		return b.runSources(ctx)
+	case plan.GetAttach():
+		b.attached = env.AttachTo(env.JobName)
+		if err := b.eachStep(b.attach); err != nil {
+			return err
+		}
+		return b.attached.ExecuteOnNode(ctx)
+	}
+	if err := b.build(); err != nil {
+		return err
+	}
+	return env.ExecuteOnNode(ctx)
+}
+
+// findJob finds the name of the job that the slots will work for. Rights and secrets go by that, whatever else the plan says.
+func (b *planner) findJob(ctx context.Context) (err error) {
+	if b.job = b.env.JobName; b.plan.GetSubmitted() != nil {
+		b.job, err = b.nameOf(ctx, b.plan.GetSubmitted().GetJobId())
+	}
+	if err == nil {
+		err = b.session.cfg.Node().MayRun(b.session.ctx, b.job)
+	}
+	if err == nil || ctx.Err() != nil {
+		return ctx.Err()
+	}
+	b.session.leaveFor(err)
+	return slot.NewFatal(err)
+}
+
+func (b *planner) nameOf(ctx context.Context, jobID string) (string, error) {
+	conn, err := b.session.dial(job.ThisNode)
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close()
+	found, err := holdfastv1.NewJobServiceClient(conn).Describe(ctx, &holdfastv1.DescribeRequest{Job: jobID})
+	return found.GetJob().GetSummary().GetName(), err
+}
+
+func checkPlan(plan *simplev1.Plan) error {
+	inputs := 0
+	for _, s := range plan.GetSteps() {
+		inputs += len(s.GetInputs())
+	}
+	switch n := len(plan.GetSteps()); {
+	case n == 0 || n > maxSteps:
+		return fmt.Errorf("it has %d steps, and must have 1 to %d", n, maxSteps)
+	case inputs > maxInputs:
+		return fmt.Errorf("its steps have %d inputs, and may have %d", inputs, maxInputs)
+	case len(plan.GetEnvironment()) > maxVariables || len(plan.GetSettings()) > maxVariables:
+		return fmt.Errorf("it has more than %d variables or settings", maxVariables)
+	case len(plan.GetRelease()) > maxName || len(plan.GetClient()) > maxName:
+		return fmt.Errorf("its release and its client may have %d bytes each", maxName)
+	case plan.GetAttach() && plan.GetSubmitted() != nil:
+		return errors.New("it has both attach and submitted")
+	}
+	return nil
+}
+
+// options are what the program says of its process.
+func options(x *session, plan *simplev1.Plan) *job.NodeOptions {
+	variables := plan.GetEnvironment()
+	from := config.Sources{Reader: config.ForProgram, Program: plan.GetSettings()}
+	if file := plan.GetConfigFile(); file != "" {
+		from.File, from.FileText = cmp.Or(variables[config.FileVariable], config.FileVariable), []byte(file)
+	}
+	for name, value := range variables {
+		if len(name) <= maxName { // the others are no keys, and it takes long to find which one was meant
+			from.Environ = append(from.Environ, name+"="+value)
+		}
+	}
+	_, own := plan.GetSettings()["parallelism.default"]
+	name, version, _ := strings.Cut(cmp.Or(plan.GetClient(), "simple-mode"), " ")
+	var t ticket
+	x.change(func() { t = x.ticket })
+	return &job.NodeOptions{
+		JobName: plan.GetJobName(), Release: plan.GetRelease(), Getenv: func(name string) string { return variables[name] },
+		Configuration: configure(from, plan, x.log), OwnParallelism: own, ProcessID: t.process, ClientName: name, ClientVersion: version,
+		Admitted: t.stage == stageAdmitted, StandsBy: t.stage != stageNew, Dial: x.dial, Logger: x.log, Memory: x.cfg.Memory,
+	}
+}
+
+// eachStep calls add with each step, and says of which one an error is.
+func (b *planner) eachStep(add func(index int, s *simplev1.Step, step rounds.Step) error) error {
+	for i, s := range b.plan.GetSteps() {
+		step := rounds.Step{
+			UID: cmp.Or(s.GetUid(), fmt.Sprintf("step-%d", i)), Name: s.GetName(),
+			Parallelism: int(s.GetParallelism()), MaxParallelism: int(s.GetMaxParallelism()), NewChain: s.GetNewChain(),
+		}
+		if err := add(i, s, step); err != nil {
+			return refusal{fmt.Errorf("the plan cannot run: step %d (%.128q): %w", i, step.UID, err)}
+		}
+	}
+	return nil
+}
+
+// build makes the graph of a job.
+func (b *planner) build() error {
+	b.env.MaxParallel = int(b.plan.GetMaxParallelism())
+	if letters := b.plan.GetDeadLetters(); letters != nil {
+		to, err := b.kafkaSink(letters)
+		if err != nil {
+			return refusal{fmt.Errorf("the plan cannot run: dead letters: %w", err)}
+		}
+		b.env.RecordErrors = new(chain.DeadLetter(to, ""))
+	}
+	if err := b.eachStep(b.noteUses); err != nil {
+		return err
+	}
+	return b.eachStep(func(i int, s *simplev1.Step, step rounds.Step) error {
+		outputs, err := b.step(i, s, step)
+		if b.outputs = append(b.outputs, outputs); err != nil || s.GetOnError() == nil {
+			return err
+		}
+		return b.setPolicy(step.UID, s.GetOnError())
+	})
+}
+
+// setPolicy gives a step its own action for records that fail.
+func (b *planner) setPolicy(uid string, e *simplev1.RecordErrors) error {
+	var action chain.ErrorAction
+	var d durations
+	switch e.GetAction() {
+	case "fail":
+	case "skip":
+		action = chain.Skip()
+	case "retry":
+		action = chain.Retry().WithBackoff(d.of("initial_backoff_ms", e.GetInitialBackoffMs()), d.of("max_backoff_ms", e.GetMaxBackoffMs())).
+			WithTimeout(d.of("timeout_ms", e.GetTimeoutMs()))
+	case "dead-letter":
+		if action = chain.DeadLetter(nil, e.GetDeadLetterTopic()); e.GetDeadLetters() != nil {
+			to, err := b.kafkaSink(e.GetDeadLetters())
+			if err != nil {
+				return fmt.Errorf("dead letters: %w", err)
+			}
+			action = chain.DeadLetter(to, "")
+		}
+	default:
+		return fmt.Errorf("the action of on_error must be fail, retry, skip or dead-letter, got %.40q", e.GetAction())
+	}
+	b.env.Policies[uid] = action
+	return d.err
+}
+
+// noteUses notes what a step takes.
+func (b *planner) noteUses(i int, s *simplev1.Step, _ rounds.Step) error {
+	for _, in := range s.GetInputs() {
+		if int(in.GetStep()) >= i || in.GetOutput() >= maxOutputs {
+			return fmt.Errorf("it takes output %d of step %d, and can take outputs below %d of the steps before it", in.GetOutput(), in.GetStep(), maxOutputs)
+		}
+		uses := b.uses[in.GetStep()]
+		u := cmp.Or(uses[in.GetOutput()], &use{})
+		if uses[in.GetOutput()] = u; isKeyed(in) && !slices.Contains(u.keyTypes, keyType(in)) {
+			u.keyTypes = append(u.keyTypes, keyType(in))
+		}
+		u.kafka, u.custom = u.kafka || s.GetKafkaSink() != nil, u.custom || in.GetPartitioning() == simplev1.Partitioning_PARTITIONING_CUSTOM
+	}
+	if w := s.GetWindow(); w != nil && w.Fold != nil {
+		if int(w.GetFold()) >= i {
+			return fmt.Errorf("its fold is step %d, and must be a step before it", w.GetFold())
+		}
+		b.folds = append(b.folds, int(w.GetFold()))
+	}
+	b.uses = append(b.uses, map[uint32]*use{})
+	return nil
+}
+
+// step adds one, and returns its outputs.
+func (b *planner) step(i int, s *simplev1.Step, step rounds.Step) ([]*stream, error) {
+	if slices.Contains(b.folds, i) { // it is a part of its window, and no operator
+		return nil, checkFold(s)
+	}
+	arguments, err := b.arguments(s)
+	if err != nil {
+		return nil, err
+	}
+	switch kind := s.GetKind().(type) {
+	case *simplev1.Step_KafkaSource, *simplev1.Step_GivenSource:
+		if len(arguments) > 0 {
+			return nil, errors.New("a source has no inputs")
+		}
+		out, err := b.source(s, step)
+		return []*stream{out}, err
+	case *simplev1.Step_Function:
+		return b.function(i, s, step, arguments)
+	case *simplev1.Step_Window:
+		return b.window(step, kind.Window, arguments, b.uses[i][1] != nil)
+	case *simplev1.Step_Join:
+		return b.join(step, kind.Join, arguments)
+	case *simplev1.Step_Elsewhere:
+		return b.elsewhere(step, kind.Elsewhere, arguments)
+	case *simplev1.Step_KafkaSink:
+		return nil, b.sink(step, kind.KafkaSink, arguments)
+	}
+	return nil, errors.New("it is of no kind that this node knows")
+}
+
+func isKeyed(in *simplev1.Input) bool {
+	p := in.GetPartitioning()
+	return p == simplev1.Partitioning_PARTITIONING_BY_KEY || p == simplev1.Partitioning_PARTITIONING_CO_PARTITIONED
+}
+
+func keyType(in *simplev1.Input) string { return cmp.Or(in.GetKeyType(), "bytes") }
+
+// arguments are the streams that a step takes: none, one or two.
+func (b *planner) arguments(s *simplev1.Step) (arguments []chain.Input[row], err error) {
+	var inputs [2][]*simplev1.Input
+	for _, in := range s.GetInputs() {
+		if in.GetArgument() > 1 {
+			return nil, fmt.Errorf("an input has the argument %d, and there are 0 and 1", in.GetArgument())
+		}
+		inputs[in.GetArgument()] = append(inputs[in.GetArgument()], in)
+	}
+	if len(inputs[0]) == 0 && len(inputs[1]) > 0 {
+		return nil, errors.New("it has inputs for argument 1, and none for argument 0")
+	}
+	if len(inputs[1]) > 0 && isKeyed(inputs[0][0]) && isKeyed(inputs[1][0]) && keyType(inputs[0][0]) != keyType(inputs[1][0]) {
+		return nil, fmt.Errorf("its arguments have keys of the types %.20q and %.20q, and equal keys would not meet", keyType(inputs[0][0]), keyType(inputs[1][0]))
+	}
+	for i := 0; i < len(inputs) && len(inputs[i]) > 0; i++ {
+		argument, err := b.argument(inputs[i])
+		if err != nil {
+			return nil, err
+		}
+		arguments = append(arguments, argument)
+	}
+	return arguments, nil
+}
+
+// argument is the union of some inputs.
+func (b *planner) argument(inputs []*simplev1.Input) (chain.Input[row], error) {
+	first := inputs[0]
+	var parts []*stream
+	for _, in := range inputs {
+		if (isKeyed(in) || isKeyed(first)) && (in.GetPartitioning() != first.GetPartitioning() || keyType(in) != keyType(first)) {
+			return nil, errors.New("the inputs of an argument are all keyed in the same way and with keys of one type, or none is keyed")
+		}
+		part, err := b.input(in)
+		if err != nil {
+			return nil, err
+		}
+		parts = append(parts, part)
+	}
+	all := chain.Union(parts[0], parts[1:]...)
+	switch {
+	case !isKeyed(first):
+		return all, nil
+	case first.GetPartitioning() == simplev1.Partitioning_PARTITIONING_BY_KEY:
+		return b.graph.KeyBy(all, keyType(first), holdfastv1.Partitioning_PARTITIONING_HASH), nil
+	}
+	return b.graph.KeyBy(all, keyType(first), holdfastv1.Partitioning_PARTITIONING_CO_PARTITIONED), nil
+}
+
+func (b *planner) input(in *simplev1.Input) (*stream, error) {
+	from, outputs := b.plan.GetSteps()[in.GetStep()], b.outputs[in.GetStep()]
+	if int(in.GetOutput()) >= len(outputs) {
+		return nil, fmt.Errorf("step %d has no output %d", in.GetStep(), in.GetOutput())
+	}
+	s := outputs[in.GetOutput()]
+	switch in.GetPartitioning() {
+	case simplev1.Partitioning_PARTITIONING_UNSPECIFIED:
+		return s, nil
+	case simplev1.Partitioning_PARTITIONING_BY_KEY, simplev1.Partitioning_PARTITIONING_CO_PARTITIONED:
+		if _, known := keyBytes[keyType(in)]; !known {
+			return nil, fmt.Errorf("the type of keys is %.40q, and must be one of %s", keyType(in), strings.Join(slices.Sorted(maps.Keys(keyBytes)), ", "))
+		}
+		if !hasKeys(from) {
+			return nil, fmt.Errorf("it takes step %d by key, whose records have none; put a function between them that makes the keys", in.GetStep())
+		}
+		return s, nil
+	case simplev1.Partitioning_PARTITIONING_REBALANCE:
+		return chain.Partitioned(s, holdfastv1.Partitioning_PARTITIONING_REBALANCE, nil), nil
+	case simplev1.Partitioning_PARTITIONING_BROADCAST:
+		return chain.Partitioned(s, holdfastv1.Partitioning_PARTITIONING_BROADCAST, nil), nil
+	case simplev1.Partitioning_PARTITIONING_CUSTOM:
+		if from.GetFunction() == nil {
+			return nil, fmt.Errorf("PARTITIONING_CUSTOM takes the output of a function, and step %d is none", in.GetStep())
+		}
+		return chain.Partitioned(s, holdfastv1.Partitioning_PARTITIONING_REBALANCE, func(r row, subtasks int) int {
+			return (int(r.More.Partition)%subtasks + subtasks) % subtasks
+		}), nil
+	}
+	return nil, fmt.Errorf("this node does not know the partitioning %d", in.GetPartitioning())
+}
+
+// keyBytes has the types of keys with their sizes, 0 for any.
+var keyBytes = map[string]int{"bytes": 0, "string": 0, "int64": 8, "float64": 8, "bool": 1}
+
+func hasKeys(s *simplev1.Step) bool {
+	switch kind := s.GetKind().(type) {
+	case *simplev1.Step_KafkaSource:
+		return kind.KafkaSource.GetWithKeys()
+	case *simplev1.Step_GivenSource:
+		return kind.GivenSource.GetRecords().GetKeys() != nil
+	}
+	return s.GetElsewhere() == nil
+}

@@ -1,0 +1,168 @@
+// Package runner is the node's side of the simple mode (docs/simple-mode.md): it builds the job of a plan with the Go engine, runs it
+// inside the node, and calls the program for its functions. DESIGN.md has the reasons.
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"runtime/debug"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-io/holdfast/internal/budget"
+	"github.com/holdfast-io/holdfast/internal/engine/job"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Node is what the runner needs of the node that it is in. Each ctx is that of a stream, or comes from it: the node acts for its caller.
+type Node interface {
+	// DialFor connects to the node itself where address is empty, else to the operator service of the node with that client address. The
+	// connection breaks when ctx ends.
+	DialFor(ctx context.Context, address string, opts ...grpc.DialOption) (*grpc.ClientConn, error)
+	// MayRun returns a status unless the caller may run the job of this name. The stream ends when that no longer holds.
+	MayRun(ctx context.Context, job string) error
+	// Secrets fills the references in properties of Kafka for a job that the caller may run.
+	//
+	// # Errors
+	//
+	// A status where the job may not have a secret; another error where the node lacks one.
+	Secrets(ctx context.Context, job string, properties map[string]string) (map[string]string, error)
+}
+
+// Config is what the runner is told of its node.
+type Config struct {
+	// Node is asked for with each stream: the service is made before its node.
+	Node func() Node
+	// Memory is charged with working copies and answers. nil: there is no limit.
+	Memory *budget.Budget
+	// HeartbeatInterval and SessionTimeout are those of the full protocol.
+	HeartbeatInterval, SessionTimeout time.Duration
+	// Logger is the node's. What concerns a job goes to its program.
+	Logger *slog.Logger
+}
+
+// Service implements [simplev1.SimpleServiceServer].
+type Service struct {
+	simplev1.UnimplementedSimpleServiceServer
+	cfg Config
+}
+
+// New makes the service.
+func New(cfg Config) *Service { return &Service{cfg: cfg} }
+
+// planTimeout is how long a stream may take to say its plan, and endTimeout to take its last message.
+const planTimeout, endTimeout = 10 * time.Second, 5 * time.Second
+
+// Run implements [simplev1.SimpleServiceServer].
+func (s *Service) Run(stream grpc.BidiStreamingServer[simplev1.RunRequest, simplev1.RunResponse]) error {
+	x := newSession(s.cfg, stream)
+	defer x.end(errGone)
+	plans := make(chan *simplev1.Plan, 1)
+	go x.read(plans)
+	select {
+	case plan := <-plans:
+		go x.speak()
+		go s.execute(x, plan)
+	case <-x.ctx.Done():
+	}
+	<-x.ctx.Done()
+	last, ok := errors.AsType[ending](context.Cause(x.ctx))
+	if !ok {
+		return statusOf(context.Cause(x.ctx))
+	}
+	sent := make(chan error, 1)
+	go func() { sent <- x.sendLast(last.End) }()
+	select {
+	case err := <-sent:
+		return err
+	case <-time.After(endTimeout):
+		return status.Error(codes.Unavailable, "the program does not read its stream")
+	}
+}
+
+// execute runs a plan, and ends the session with what came of it.
+func (s *Service) execute(x *session, plan *simplev1.Plan) {
+	defer func() {
+		if r := recover(); r != nil {
+			s.cfg.Logger.Error("a plan of the simple mode made the runner panic", "panic", r, "stack", string(debug.Stack()))
+			x.end(ending{&simplev1.End{ExitStatus: 1, Reason: "INTERNAL", Message: text(fmt.Sprintf("the node has a fault, which its log has: %v", r))}})
+		}
+	}()
+	err := run(x.working, x, plan)
+	if x.working.Err() != nil && errors.Is(err, context.Canceled) {
+		x.end(ending{&simplev1.End{ExitStatus: 1, Reason: "STOPPED", Message: "the program was told to stop; the job waits for another process"}})
+		return
+	}
+	x.end(ending{endOf(err)})
+}
+
+// ending is the cause of a session that ends with a message. Any other is told by the status of the stream, and the program goes on elsewhere.
+type ending struct{ *simplev1.End }
+
+// Error implements error.
+func (e ending) Error() string { return e.GetMessage() }
+
+// errGone ends a session whose stream has.
+var errGone = status.Error(codes.Unavailable, "the stream of the program has ended")
+
+func statusOf(cause error) error {
+	if _, ok := status.FromError(cause); ok {
+		return cause
+	}
+	return errGone
+}
+
+// violation is the end of a program that has broken a rule.
+func violation(rule, format string, args ...any) ending {
+	return ending{&simplev1.End{
+		ExitStatus: 1, Reason: "PROTOCOL_VIOLATION", Message: text(fmt.Sprintf("the client breaks rule %s of docs/simple-mode.md: %s", rule, fmt.Sprintf(format, args...))),
+	}}
+}
+
+// refusal says that a plan can never run.
+type refusal struct{ error }
+
+// Unwrap is for errors.Is and errors.As.
+func (r refusal) Unwrap() error { return r.error }
+
+// endOf says for a program what its job has returned.
+func endOf(err error) *simplev1.End {
+	if err == nil {
+		return &simplev1.End{JobStatus: "FINISHED"}
+	}
+	end := &simplev1.End{ExitStatus: uint32(job.ExitCode(err)), Message: text(err.Error())}
+	reason, _ := slot.ReasonOf(err)
+	if ended, ok := errors.AsType[*job.EndedError](err); ok {
+		reason, end.JobStatus = ended.Reason.GetReason(), strings.TrimPrefix(ended.Status.String(), "JOB_STATUS_")
+	} else if refused, ok := errors.AsType[*slot.FatalError](err); ok {
+		reason = refused.Reason
+	} else if errors.As(err, &refusal{}) {
+		end.ExitStatus = job.ExitRefused
+	}
+	switch {
+	case reason != holdfastv1.ErrorReason_ERROR_REASON_UNSPECIFIED:
+		end.Reason = slot.ReasonName(reason)
+	case end.ExitStatus == job.ExitRefused:
+		end.Reason = "INVALID_JOB_SPEC"
+	}
+	return end
+}
+
+// maxText bounds what is said to people in one message.
+const maxText = 16 << 10
+
+// text makes a string that a message can have.
+func text(s string) string {
+	if len(s) > maxText {
+		s = s[:maxText] + " ..."
+	}
+	return strings.ToValidUTF8(s, "?")
+}

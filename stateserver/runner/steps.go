@@ -1,0 +1,199 @@
+package runner
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+	_ "time/tzdata"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/rounds"
+	"github.com/holdfast-io/holdfast/internal/engine/window"
+	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+const (
+	// maxMillis is a hundred years: sums of a few such times do not overflow.
+	maxMillis = 100 * 366 * 24 * 3600 * 1000
+	// maxOverlap is in how many sliding windows a record may be.
+	maxOverlap = 100_000
+)
+
+// durations reads times of a plan, and keeps what is wrong with the first.
+type durations struct{ err error }
+
+func (d *durations) signed(name string, ms int64) time.Duration {
+	if ms > maxMillis || ms < -maxMillis {
+		d.err = cmp.Or(d.err, fmt.Errorf("%s is more than 100 years", name))
+		return 0
+	}
+	return time.Duration(ms) * time.Millisecond
+}
+
+func (d *durations) of(name string, ms uint64) time.Duration {
+	return d.signed(name, int64(min(ms, maxMillis+1)))
+}
+
+// function adds a step that the program does.
+func (b *planner) function(i int, s *simplev1.Step, step rounds.Step, arguments []chain.Input[row]) ([]*stream, error) {
+	if len(arguments) == 0 {
+		return nil, errors.New("a function needs an input")
+	}
+	if s.GetFunction().GetSink() && (len(b.uses[i]) > 0 || len(arguments) > 1) {
+		return nil, errors.New("a sink has one argument and no output")
+	}
+	timestamps := slices.ContainsFunc(s.GetInputs(), func(in *simplev1.Input) bool {
+		return b.plan.GetSteps()[in.GetStep()].GetKafkaSource().GetWithTimestamps()
+	})
+	fn, err := b.declare(i, s.GetFunction(), b.uses[i], timestamps)
+	if err != nil {
+		return nil, err
+	}
+	return b.graph.Function(step, fn, arguments, slices.Sorted(maps.Keys(b.uses[i]))), nil
+}
+
+// attach adds a function for the job of another program.
+func (b *planner) attach(i int, s *simplev1.Step, step rounds.Step) error {
+	f := s.GetFunction()
+	switch {
+	case f == nil || len(s.GetInputs()) > 0:
+		return errors.New("with attach each step is a function without inputs")
+	case len(f.GetOperatorStates()) > 0 || f.GetSnapshots() || f.GetSink() || f.GetAssignsTimestamps():
+		return errors.New("a function for the job of another program has no operator state, is no sink, and assigns no timestamps")
+	}
+	fn, err := b.declare(i, f, map[uint32]*use{0: {}}, false)
+	if err == nil {
+		b.graph.Attach(&b.attached.Attachment, step.UID, fn, &holdfastv1.Elsewhere{InputType: f.GetInputType(), OutputType: f.GetOutputType()}, f.GetKeyType())
+	}
+	return err
+}
+
+// declare describes the function of step i, whose outputs have some uses.
+func (b *planner) declare(i int, f *simplev1.Function, uses map[uint32]*use, timestamps bool) (fn *rounds.Function, err error) {
+	if f.GetSink() && (len(f.GetStates()) > 0 || f.GetTimers() || f.GetAssignsTimestamps()) {
+		return nil, errors.New("a sink has no keyed state and no timers, and assigns no timestamps")
+	}
+	fn = &rounds.Function{Snapshots: f.GetSnapshots(), Time: f.GetTime(), Timers: f.GetTimers(), AssignsTimestamps: f.GetAssignsTimestamps(), Sink: f.GetSink()}
+	if fn.States, err = keyedStates(f.GetStates()); err != nil {
+		return nil, err
+	}
+	if fn.OperatorStates, err = operatorStates(f.GetOperatorStates()); err != nil {
+		return nil, err
+	}
+	declared := &function{
+		session: b.session, step: uint32(i), Function: f, uses: uses, timestamps: timestamps || f.GetTime() || f.GetTimers() || f.GetAssignsTimestamps(),
+	}
+	fn.Open = declared.open
+	return fn, nil
+}
+
+func (b *planner) elsewhere(step rounds.Step, e *simplev1.Elsewhere, arguments []chain.Input[row]) ([]*stream, error) {
+	if len(arguments) != 1 {
+		return nil, errors.New("a function of another program takes one argument")
+	}
+	states, err := keyedStates(e.GetStates())
+	if err != nil {
+		return nil, err
+	}
+	types := &holdfastv1.Elsewhere{InputType: e.GetInputType(), OutputType: e.GetOutputType()}
+	return []*stream{b.graph.Elsewhere(step, arguments[0], types, states, e.GetTimers())}, nil
+}
+
+// keyedArguments are those of a window or a join.
+func keyedArguments(arguments []chain.Input[row], n int) (all []*keyed, ok bool) {
+	for _, a := range arguments {
+		if k, ok := a.(*keyed); ok {
+			all = append(all, k)
+		}
+	}
+	return all, len(all) == n && len(arguments) == n
+}
+
+func (b *planner) window(step rounds.Step, w *simplev1.Window, arguments []chain.Input[row], late bool) ([]*stream, error) {
+	in, ok := keyedArguments(arguments, 1)
+	typ, aggregate := cmp.Or(w.GetType(), "bytes"), w.GetAggregate()
+	switch {
+	case !ok:
+		return nil, errors.New("windows take one keyed argument")
+	case aggregate < 0 || aggregate > simplev1.Aggregate_AGGREGATE_AVERAGE:
+		return nil, fmt.Errorf("this node does not know the aggregate %d", aggregate)
+	case aggregate > simplev1.Aggregate_AGGREGATE_COUNT && typ != "int64" && typ != "float64":
+		return nil, fmt.Errorf("%s needs the type int64 or float64, and has %.40q", aggregate, typ)
+	case w.Fold != nil && (aggregate != simplev1.Aggregate_AGGREGATE_UNSPECIFIED || w.GetAssigner().GetCount() > 0):
+		return nil, errors.New("windows with a fold go by time, and have no aggregate")
+	}
+	var d durations
+	windows, how := d.assigner(w.GetAssigner()), rounds.Window{Aggregate: rounds.Aggregate(aggregate), Kind: text(w.GetAggregateKind()), Type: typ, Late: late}
+	if how.Lateness, how.Early = d.of("allowed_lateness_ms", w.GetAllowedLatenessMs()), d.of("early_results_ms", w.GetEarlyResultsMs()); d.err != nil {
+		return nil, d.err
+	}
+	if w.Fold != nil {
+		f := &function{session: b.session, step: w.GetFold(), Function: b.plan.GetSteps()[w.GetFold()].GetFunction(), uses: map[uint32]*use{0: {}}, folds: true}
+		how.Fold, how.AccumulatorType = &rounds.Function{Open: f.open}, cmp.Or(f.GetOutputType(), "bytes")
+	}
+	results, tooLate := b.graph.Window(step, in[0], windows, how)
+	return []*stream{results, tooLate}, nil
+}
+
+// checkFold looks at a step that a window names as its fold.
+func checkFold(s *simplev1.Step) error {
+	if f := s.GetFunction(); len(s.GetInputs()) > 0 || !proto.Equal(f, &simplev1.Function{OutputType: f.GetOutputType()}) {
+		return errors.New("the fold of a window is a function without inputs, and has nothing but an output_type")
+	}
+	return nil
+}
+
+func (d *durations) assigner(a *simplev1.WindowAssigner) (windows window.Assigner) {
+	size, gap := d.of("size_ms", a.GetSizeMs()), d.of("gap_ms", a.GetGapMs())
+	slide := cmp.Or(d.of("slide_ms", a.GetSlideMs()), size)
+	switch {
+	case min(size, 1)+min(gap, 1)+time.Duration(min(a.GetCount(), 1)) != 1:
+		d.err = cmp.Or(d.err, errors.New("an assigner has one of size_ms, gap_ms and count"))
+	case a.GetCount() > 0:
+		windows = window.Counted(int(a.GetCount()), int(cmp.Or(a.GetCountSlide(), a.GetCount())))
+	case gap > 0:
+		windows = window.Sessions(gap, a.GetProcessingTime())
+	case size/slide > maxOverlap:
+		d.err = cmp.Or(d.err, fmt.Errorf("a record would be in %d sliding windows, and may be in %d", size/slide, maxOverlap))
+	default:
+		windows = window.Sliding(size, slide, a.GetProcessingTime())
+	}
+	if name := a.GetTimeZone(); name != "" {
+		zone, err := time.LoadLocation(name)
+		if err != nil || zone == time.Local { // each node may have another one
+			d.err = cmp.Or(d.err, fmt.Errorf("%.60q is no time zone of the IANA database, such as Europe/Berlin", name))
+		}
+		windows.Zone = zone
+	}
+	windows.Offset = d.signed("offset_ms", a.GetOffsetMs())
+	return windows
+}
+
+func (b *planner) join(step rounds.Step, j *simplev1.Join, arguments []chain.Input[row]) ([]*stream, error) {
+	in, ok := keyedArguments(arguments, 2)
+	switch {
+	case !ok:
+		return nil, errors.New("a join takes two keyed arguments")
+	case j.GetKind() < simplev1.JoinKind_JOIN_KIND_WINDOW || j.GetKind() > simplev1.JoinKind_JOIN_KIND_TABLE_AS_OF:
+		return nil, fmt.Errorf("this node does not know the kind of join %d", j.GetKind())
+	}
+	var d durations
+	var windows window.Assigner
+	if j.GetKind() == simplev1.JoinKind_JOIN_KIND_WINDOW {
+		windows = d.assigner(j.GetAssigner())
+	}
+	join := rounds.Join{
+		Kind: rounds.JoinKind(j.GetKind()), LeftOuter: j.GetLeftOuter(), LeftType: cmp.Or(j.GetLeftType(), "bytes"), RightType: cmp.Or(j.GetRightType(), "bytes"),
+		Lower: d.signed("lower_ms", j.GetLowerMs()), Upper: d.signed("upper_ms", j.GetUpperMs()),
+	}
+	if d.err != nil {
+		return nil, d.err
+	}
+	return []*stream{b.graph.Join(step, in[0], in[1], join, windows)}, nil
+}
