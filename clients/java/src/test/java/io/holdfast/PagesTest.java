@@ -1,0 +1,36 @@
+package io.holdfast;
+
+import static org.junit.jupiter.api.Assertions.*;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.regex.Pattern;
+import javax.tools.ToolProvider;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Compiles the Java examples of the manual, as members of one class. */
+class PagesTest {
+    private static final Pattern EXAMPLE = Pattern.compile("(?ms)^```java\n(.*?)^```");
+    private static final String PRELUDE = """
+            import io.holdfast.*; import io.holdfast.functions.*; import io.holdfast.state.*; import io.holdfast.time.*;
+            import java.sql.SQLException; import java.time.Duration;
+            record Event(long at) {}
+            record Order(String number, String item, long count) {}
+            record Payment(String number) {}
+            class Examples {
+            """;
+
+    @Test
+    void examplesCompile(@TempDir Path dir) throws Exception {
+        StringBuilder source = new StringBuilder(PRELUDE);
+        for (String page : List.of("state.md", "time.md", "failed-records.md")) {
+            List<String> examples = EXAMPLE.matcher(Files.readString(Path.of("../../docs", page))).results().map(m -> m.group(1)).toList();
+            assertFalse(examples.isEmpty(), page + " has no Java example");
+            examples.forEach(source::append);
+        }
+        Path file = Files.writeString(dir.resolve("Examples.java"), source + "}");
+        assertEquals(0, ToolProvider.getSystemJavaCompiler().run(null, null, null, "-proc:none", file.toString()), "the errors are above");
+    }
+}
