@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"context"
 	"time"
 
 	"google.golang.org/grpc"
@@ -10,117 +9,80 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/engine/job"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
-	"github.com/holdfast-io/holdfast/internal/grpccodec"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-const (
-	// hostBytes is above any message of a host.
-	hostBytes = 16 << 20
-	// leaveAfter is how long a program stays at a node that has sent one of its slots away: the others are about to end the same checkpoint.
-	leaveAfter = 500 * time.Millisecond
-)
+// leaveAfter is how long a program stays at a node that has sent one of its slots away, so that the other slots can finish the
+// same checkpoint.
+const leaveAfter = 500 * time.Millisecond
 
-// dial is job.NodeOptions.Dial. What the Go client would do at another node, the program has to: its stream ends then.
-func (x *session) dial(address string) (*grpc.ClientConn, error) {
-	here := address == job.ThisNode
-	if here {
+// link connects the engine to the node for one session. It implements job.Embedder. When a Go program would switch to another
+// node, link ends the session, so that the program in the simple mode does the same.
+type link struct{ *session }
+
+// Dial implements job.Embedder. The node checks each call against the permissions of the program.
+func (l link) Dial(address string) (*grpc.ClientConn, error) {
+	if address == job.ThisNode {
 		address = ""
 	}
-	return x.cfg.Node().DialFor(x.ctx, address,
-		grpc.WithDisableRetry(), grpc.WithInitialWindowSize(1<<20), grpc.WithInitialConnWindowSize(4<<20),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(hostBytes), grpc.ForceCodecV2(grpccodec.Codec{})),
-		grpc.WithChainUnaryInterceptor(x.watchCall),
-		grpc.WithChainStreamInterceptor(func(ctx context.Context, d *grpc.StreamDesc, cc *grpc.ClientConn, method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
-			s, err := open(ctx, d, cc, method, opts...)
-			if err != nil {
-				return nil, err
-			}
-			return &hostStream{ClientStream: s, session: x, here: here}, nil
-		}))
+	return l.cfg.Node().DialFor(l.ctx, address, job.DialOptions()...)
 }
 
-// watchCall learns what has become of a submission.
-func (x *session) watchCall(ctx context.Context, method string, in, out any, cc *grpc.ClientConn, call grpc.UnaryInvoker, opts ...grpc.CallOption) error {
-	err := call(ctx, method, in, out, cc, opts...)
-	if method == holdfastv1.JobService_Attach_FullMethodName && !x.welcomed.Load() { // later the slots say what is wrong with the node
-		x.leaveFor(err)
-	}
-	if method != holdfastv1.JobService_Submit_FullMethodName {
-		return err
-	}
+// Submitted implements job.Embedder. It records the outcome in the ticket, which the program gets before any call.
+func (l link) Submitted(err error) {
 	switch reason, _ := slot.ReasonOf(err); {
 	case err == nil:
-		x.change(func() { x.ticket.stage = stageAdmitted })
+		l.change(func() { l.ticket.stage = stageAdmitted })
 	case reason == holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED:
-		x.change(func() { x.ticket.stage = max(x.ticket.stage, stageStandsBy) })
+		l.change(func() { l.ticket.stage = max(l.ticket.stage, stageStandsBy) })
 	default:
-		x.leaveFor(err)
+		l.leaveFor(err)
 	}
-	x.beat(false) // before any call
+	l.beat(false)
+}
+
+// AttachFailed implements job.Embedder. Once a slot has been welcomed, the slots report problems of the node.
+func (l link) AttachFailed(err error) {
+	if !l.welcomed.Load() {
+		l.leaveFor(err)
+	}
+}
+
+// Gone implements slot.Embedder.
+func (l link) Gone() bool { return l.ctx.Err() != nil }
+
+// Welcomed implements slot.Embedder. Heartbeats pass the addresses on to the program.
+func (l link) Welcomed(addresses []string) {
+	l.change(func() { l.addresses = addresses })
+	l.welcomed.Store(true)
+}
+
+// Refused implements slot.Embedder.
+func (l link) Refused(address string, err error) {
+	if address == job.ThisNode {
+		l.leaveFor(err)
+	}
+}
+
+// SentAway implements slot.Embedder. If this node is draining, it ends the session.
+func (l link) SentAway(address, why string) error {
+	if address != job.ThisNode {
+		return nil
+	}
+	select {
+	case <-time.After(leaveAfter):
+	case <-l.ctx.Done():
+	}
+	err := status.Error(codes.Unavailable, why)
+	l.end(err)
 	return err
 }
 
-// leaveFor ends the session if an error says that this node cannot do now what another may.
+// leaveFor ends the session if err means that this node is unavailable or overloaded, so that the program tries another one.
 func (x *session) leaveFor(err error) {
 	switch reason, _ := slot.ReasonOf(err); {
 	case reason == holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED:
 	case status.Code(err) == codes.Unavailable, reason == holdfastv1.ErrorReason_ERROR_REASON_OVERLOADED:
 		x.end(status.Error(codes.Unavailable, status.Convert(err).Message()))
 	}
-}
-
-// hostStream is that of a slot.
-type hostStream struct {
-	grpc.ClientStream
-	session *session
-	// here: it leads to this node. welcomed belongs to who receives.
-	here, welcomed bool
-}
-
-// SendMsg implements grpc.ClientStream. Of a program that is gone nothing more is heard: calls that fail for that are no failures of its code.
-func (s *hostStream) SendMsg(m any) error {
-	if s.session.ctx.Err() != nil {
-		return errGone
-	}
-	if up, _ := m.(*holdfastv1.OperatorMessage); up.GetHello() != nil {
-		up.GetHello().AcceptsMoves = false // the slot stays at the node of its program, so the leader must not pause the job to move it
-	}
-	return s.ClientStream.SendMsg(m)
-}
-
-// RecvMsg implements grpc.ClientStream.
-func (s *hostStream) RecvMsg(into any) error {
-	x := s.session
-	for {
-		if err := s.ClientStream.RecvMsg(into); err != nil {
-			if s.here && !s.welcomed {
-				x.leaveFor(err)
-			}
-			return err
-		}
-		m, _ := into.(*holdfastv1.HostMessage)
-		switch w, away := m.GetWelcome(), m.GetGoAway(); {
-		case w != nil: // the addresses are for the program: a slot leaves this node only for the state of a subtask
-			x.change(func() { x.addresses = w.GetAddresses() })
-			x.welcomed.Store(true)
-			s.welcomed, w.Addresses = true, nil
-		case away.GetMayStay():
-			continue
-		case away != nil && away.GetAddress() == "" && s.here:
-			return s.leave(away.GetReason().GetMessage())
-		}
-		return nil
-	}
-}
-
-// leave ends the stream of the program.
-func (s *hostStream) leave(why string) error {
-	select {
-	case <-time.After(leaveAfter):
-	case <-s.session.ctx.Done():
-	}
-	err := status.Error(codes.Unavailable, why)
-	s.session.end(err)
-	return err
 }

@@ -100,7 +100,7 @@ func (b *planner) findJob(ctx context.Context) (err error) {
 }
 
 func (b *planner) nameOf(ctx context.Context, jobID string) (string, error) {
-	conn, err := b.session.dial(job.ThisNode)
+	conn, err := link{b.session}.Dial(job.ThisNode)
 	if err != nil {
 		return "", err
 	}
@@ -148,7 +148,7 @@ func options(x *session, plan *simplev1.Plan) *job.NodeOptions {
 	return &job.NodeOptions{
 		JobName: plan.GetJobName(), Release: plan.GetRelease(), Getenv: func(name string) string { return variables[name] },
 		Configuration: configure(from, plan, x.log), OwnParallelism: own, ProcessID: t.process, ClientName: name, ClientVersion: version,
-		Admitted: t.stage == stageAdmitted, StandsBy: t.stage != stageNew, Dial: x.dial, Logger: x.log, Memory: x.cfg.Memory,
+		Admitted: t.stage == stageAdmitted, StandsBy: t.stage != stageNew, Embedder: link{x}, Logger: x.log, Memory: x.cfg.Memory,
 	}
 }
 

@@ -191,5 +191,9 @@ func (s *generations) askOne(ctx context.Context, address string, request *holdf
 	defer conn.Close()
 	ctx, cancel := context.WithTimeout(ctx, submitTimeout)
 	defer cancel()
-	return holdfastv1.NewJobServiceClient(conn).Attach(ctx, request)
+	answer, err := holdfastv1.NewJobServiceClient(conn).Attach(ctx, request)
+	if h := s.a.env.onNode; h != nil && err != nil {
+		h.Embedder.AttachFailed(err)
+	}
+	return answer, err
 }

@@ -18,19 +18,23 @@ import (
 )
 
 func (e *Environment) dial(address string) (*grpc.ClientConn, error) {
-	if e.hosted != nil {
-		return e.hosted.Dial(address)
+	if e.onNode != nil {
+		return e.onNode.Embedder.Dial(address)
 	}
-	return grpc.NewClient(address,
+	return grpc.NewClient(address, append(DialOptions(),
 		grpc.WithTransportCredentials(e.Credentials(address)),
 		e.bearer.For(address),
-		grpc.WithDisableRetry(),
 		grpc.WithNoProxy(), // HTTPS_PROXY is for the web: few proxies let other ports through
-		grpc.WithInitialWindowSize(1<<20),
-		grpc.WithInitialConnWindowSize(4<<20),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessage), grpc.ForceCodecV2(grpccodec.Codec{})),
 		grpc.WithUnaryInterceptor(refuseLarge),
-	)
+	)...)
+}
+
+// DialOptions returns the options that every connection from the engine to a node needs.
+func DialOptions() []grpc.DialOption {
+	return []grpc.DialOption{
+		grpc.WithDisableRetry(), grpc.WithInitialWindowSize(1 << 20), grpc.WithInitialConnWindowSize(4 << 20),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessage), grpc.ForceCodecV2(grpccodec.Codec{})),
+	}
 }
 
 // connectTimeout is how long a node may take to answer.

@@ -49,8 +49,8 @@ type Environment struct {
 	// MaxIdleLag is 0 if the default of the nodes applies.
 	MaxIdleLag time.Duration
 
-	// hosted is set if a node runs the job for a program in the simple mode.
-	hosted *NodeOptions
+	// onNode is set if a node runs the job for a program in the simple mode.
+	onNode *NodeOptions
 }
 
 // FromProcess returns the environment that the variables of this process and its configuration file describe. After applying the

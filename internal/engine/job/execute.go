@@ -154,7 +154,11 @@ func (e *Environment) submitTo(ctx context.Context, address string, request *hol
 	defer conn.Close()
 	ctx, cancel := context.WithTimeout(ctx, submitTimeout)
 	defer cancel()
-	return holdfastv1.NewJobServiceClient(conn).Submit(ctx, request)
+	answer, err := holdfastv1.NewJobServiceClient(conn).Submit(ctx, request)
+	if e.onNode != nil {
+		e.onNode.Embedder.Submitted(err)
+	}
+	return answer, err
 }
 
 // mayTryAgain: sending the same submission again is safe whatever became of it.

@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"sync/atomic"
 
+	"google.golang.org/grpc"
+
 	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/config"
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
@@ -22,8 +24,19 @@ const (
 	maxWorkingCopy = 1 << 30
 )
 
-// ThisNode is the address that NodeOptions.Dial gets for the node itself.
+// ThisNode is the address that Embedder.Dial gets for the node itself.
 const ThisNode = "this node"
+
+// Embedder is the part of a node that runs a job for a program in the simple mode.
+type Embedder interface {
+	slot.Embedder
+	// Dial connects to a node on behalf of the program, with DialOptions.
+	Dial(address string) (*grpc.ClientConn, error)
+	// Submitted reports the outcome of each call of Submit: nil, or a gRPC status.
+	Submitted(err error)
+	// AttachFailed reports the status of each call of Attach that failed.
+	AttachFailed(err error)
+}
 
 // NodeOptions replace everything that a Go program takes from its process.
 type NodeOptions struct {
@@ -38,7 +51,7 @@ type NodeOptions struct {
 	ProcessID, ClientName, ClientVersion string
 	// Admitted is set if the process has run the job before. StandsBy is also set if it has found another release running the job.
 	Admitted, StandsBy bool
-	Dial               slot.Dialer
+	Embedder           Embedder
 	Logger             *slog.Logger
 	// Memory is the budget of the node.
 	Memory *budget.Budget
@@ -47,7 +60,7 @@ type NodeOptions struct {
 // OnNode returns the environment in which a node runs the job of a program in the simple mode. It uses no variable, file or signal
 // of the node's process.
 func OnNode(o *NodeOptions) *Environment {
-	e := &Environment{Graph: chain.NewGraph(), Addresses: []string{ThisNode}, hosted: o}
+	e := &Environment{Graph: chain.NewGraph(), Addresses: []string{ThisNode}, onNode: o}
 	e.Log = o.Logger
 	e.readSettings(o.Getenv, o.Configuration)
 	e.JobName, e.ProcessID, e.submission.release = cmp.Or(e.JobName, o.JobName), cmp.Or(e.ProcessID, o.ProcessID), cmp.Or(e.submission.release, o.Release)
@@ -72,7 +85,7 @@ func (e *Environment) ExecuteOnNode(ctx context.Context) error {
 	if err != nil {
 		return &programError{err}
 	}
-	return e.execute(ctx, spec, e.hosted.StandsBy)
+	return e.execute(ctx, spec, e.onNode.StandsBy)
 }
 
 // ExecuteOnNode is Execute for an environment that OnNode has made.

@@ -41,8 +41,8 @@ func (e *Environment) runSlots(ctx context.Context, spec *holdfastv1.JobSpec, no
 	}
 	cfg.Program = e.NewProgram(spec, local)
 	slots := cmp.Or(e.Slots, streams, e.Parallelism)
-	if h := e.hosted; h != nil {
-		cfg.Memory = h.Memory
+	if h := e.onNode; h != nil {
+		cfg.Memory, cfg.Embedder = h.Memory, h.Embedder
 		if cfg.ClientName, cfg.Version = h.ClientName, h.ClientVersion; slots < 1 || slots > maxSlots {
 			return &programError{fmt.Errorf("a process in the simple mode runs 1 to %d subtasks, and this one would run %d; set HOLDFAST_TASK_SLOTS, and start several", maxSlots, slots)}
 		}

@@ -36,6 +36,9 @@ func (r *reader) read(ctx context.Context) error {
 	for {
 		m, err := r.stream.Recv()
 		if err != nil {
+			if e := r.session.cfg.Embedder; e != nil && !r.welcomed {
+				e.Refused(r.address, err)
+			}
 			if errors.Is(err, io.EOF) && r.session.isClosing() {
 				return nil
 			}
@@ -61,6 +64,16 @@ func (r *reader) handle(ctx context.Context, msg *holdfastv1.HostMessage) (bool,
 		r.session.log.Info("job ended", "status", m.JobEnded.GetStatus())
 		r.pass(msg)
 		return true, nil
+	}
+	if e, away := r.session.cfg.Embedder, msg.GetGoAway(); e != nil && away != nil {
+		if away.GetMayStay() {
+			return false, nil
+		}
+		if away.GetAddress() == "" {
+			if err := e.SentAway(r.address, away.GetReason().GetMessage()); err != nil {
+				return false, streamError(ctx, err)
+			}
+		}
 	}
 	if !r.welcomed {
 		return false, fmt.Errorf("the node sent %T before Welcome", msg.GetMessage())
@@ -181,7 +194,11 @@ func (r *reader) pass(msg *holdfastv1.HostMessage) {
 func (r *reader) welcome(ctx context.Context, w *holdfastv1.Welcome) {
 	s := r.session
 	r.welcomed = true
-	s.cfg.Addresses.Add(w.GetAddresses())
+	if e := s.cfg.Embedder; e != nil {
+		e.Welcomed(w.GetAddresses())
+	} else {
+		s.cfg.Addresses.Add(w.GetAddresses())
+	}
 	r.sessionTimeout = millis(w.GetSessionTimeoutMs(), defaultSessionTimeout)
 	r.watchdog.Reset(r.sessionTimeout)
 	r.gen = s.attach(r.stream)

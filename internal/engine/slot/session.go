@@ -133,6 +133,9 @@ func (s *session) backOff(ctx context.Context) {
 func (s *session) connect(ctx context.Context, address string) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+	if s.gone() {
+		return errors.New("the program has disconnected")
+	}
 	conn, err := s.cfg.Dial(address)
 	if err != nil {
 		return fmt.Errorf("dial %s: %w", address, err)
@@ -165,7 +168,7 @@ func (s *session) hello() *holdfastv1.OperatorMessage {
 		OperatorUids:    s.cfg.OperatorUIDs,
 		InstanceId:      s.instanceID,
 		ProcessId:       s.cfg.ProcessID,
-		AcceptsMoves:    true,
+		AcceptsMoves:    s.cfg.Embedder == nil,
 		AcceptsEdges:    true,
 		AcceptsDivided:  true,
 		AcceptsTime:     true,
@@ -207,7 +210,7 @@ func (s *session) detach() {
 func (s *session) send(gen uint64, m *holdfastv1.OperatorMessage) bool {
 	s.sendMu.Lock()
 	defer s.sendMu.Unlock()
-	if s.stream == nil || s.gen != gen || s.closing {
+	if s.stream == nil || s.gen != gen || s.closing || s.gone() {
 		return false
 	}
 	return s.stream.Send(m) == nil

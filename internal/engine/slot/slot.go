@@ -52,6 +52,8 @@ type Config struct {
 	WorkingCopyBytes int
 	// Memory is the budget of the node in which the slot runs; nil outside a node.
 	Memory *budget.Budget
+	// Embedder is nil outside a node.
+	Embedder Embedder
 	// DirtyBytes of unflushed changes force a flush, and stop the processing
 	// until some of it is gone.
 	DirtyBytes int
