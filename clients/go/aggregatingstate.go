@@ -9,46 +9,42 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// AggregateFunction makes an OUT of any number of INs, over an accumulator that is what
-// the state keeps.
+// AggregateFunction computes a result from any number of values, one value at a time. Only its accumulator is stored.
 type AggregateFunction[IN, ACC, OUT any] interface {
-	// CreateAccumulator begins without a value.
+	// CreateAccumulator returns an accumulator that has seen no values.
 	CreateAccumulator() ACC
-	// Add takes a value in.
+	// Add returns the accumulator with one more value.
 	Add(value IN, accumulator ACC) ACC
-	// GetResult is the result so far.
+	// GetResult returns the result for the values added so far.
 	GetResult(accumulator ACC) OUT
-	// Merge makes one accumulator of two.
+	// Merge combines two accumulators into one.
 	Merge(a, b ACC) ACC
 }
 
-// AggregatingStateDescriptor declares a state that keeps an accumulator for each key.
-// ACC is as T in ValueStateDescriptor.
+// AggregatingStateDescriptor declares a state that keeps an accumulator for each key. [ValueStateDescriptor] lists the types that
+// ACC may be.
 //
-// With Count the node does it: nothing is fetched until Get. Every other function runs
-// here.
+// With [Count], the node does the counting, so nothing is fetched until Get is called. All other functions run in the program.
 type AggregatingStateDescriptor[IN, ACC, OUT any] struct {
-	// Name is unique in the operator. State is found again by it.
+	// Name identifies the state in checkpoints and savepoints. It must be unique among all states of the operator.
 	Name      string
 	Aggregate AggregateFunction[IN, ACC, OUT]
-	// TypeVersion counts the changes of ACC, by the program's own count.
+	// TypeVersion is the version of ACC. Increase it when ACC changes.
 	TypeVersion uint32
-	// Migrations convert what older versions of ACC wrote, when it is read. They need a TypeVersion.
+	// Migrations convert values from older versions of ACC when they are read. They require a TypeVersion.
 	Migrations []Migration[ACC]
-	// TTL is how long the accumulator lives after something was added; the zero
-	// StateTTLConfig: for ever.
+	// TTL sets the time to live of the accumulator, counted from the last Add. By default nothing expires.
 	TTL StateTTLConfig
 }
 
-// AggregatingState is what was added for the key of the record in hand. It may be used
-// only while a record is processed, by the function that got it.
+// AggregatingState aggregates the values added for the current key. Only the function that declared the state may use it, and only
+// while that function processes a record or a timer.
 type AggregatingState[IN, ACC, OUT any] struct {
 	value *state.Accumulator[ACC]
 	fn    AggregateFunction[IN, ACC, OUT]
 }
 
-// GetAggregatingState declares a state and returns access to it. It is called in Open,
-// and in each Open with the same descriptors.
+// GetAggregatingState declares an aggregating state and returns it. Call it in Open, with the same descriptor every time.
 func GetAggregatingState[IN, ACC, OUT any](ctx RuntimeContext, d AggregatingStateDescriptor[IN, ACC, OUT]) (*AggregatingState[IN, ACC, OUT], error) {
 	if chain.IsNilValue(d.Aggregate) {
 		return nil, fmt.Errorf("state %q: %w", d.Name, errNoFunction)
@@ -57,7 +53,7 @@ func GetAggregatingState[IN, ACC, OUT any](ctx RuntimeContext, d AggregatingStat
 	return &AggregatingState[IN, ACC, OUT]{value, d.Aggregate}, err
 }
 
-// Add adds a value.
+// Add adds a value to the accumulator of the current key.
 func (s *AggregatingState[IN, ACC, OUT]) Add(v IN) error {
 	if s.value.OnNode() {
 		return s.value.Apply(s.fn.Add(v, s.fn.CreateAccumulator()))
@@ -74,7 +70,7 @@ func (s *AggregatingState[IN, ACC, OUT]) Add(v IN) error {
 	return s.value.Put(s.fn.Add(v, acc))
 }
 
-// Get is the result for all that was added; found is false where nothing was.
+// Get returns the result for the current key. found is false if no value has been added.
 func (s *AggregatingState[IN, ACC, OUT]) Get() (result OUT, found bool, err error) {
 	acc, found, err := s.value.Get()
 	if err != nil || !found {
@@ -83,7 +79,7 @@ func (s *AggregatingState[IN, ACC, OUT]) Get() (result OUT, found bool, err erro
 	return s.fn.GetResult(acc), true, nil
 }
 
-// Clear forgets what was added.
+// Clear removes the accumulator of the current key.
 func (s *AggregatingState[IN, ACC, OUT]) Clear() error { return s.value.Clear() }
 
 func (d AggregatingStateDescriptor[IN, ACC, OUT]) spec() state.Spec[ACC] {

@@ -9,32 +9,34 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 )
 
-// Attached is a job of another program, some of whose operators run in this one.
+// Attached is another program's job, for which this program runs some operators.
 type Attached struct{ job *job.Attached }
 
-// Attach gives functions to a job that another program submits, or will, for the operators that it declares with [Elsewhere]:
+// Attach lets this program provide functions for the operators that another program's job declares with [Elsewhere]. The job may
+// be submitted later.
 //
 //	job := env.Attach("fraud")
 //	holdfast.AttachMap(job, "scorer", score)
 //	err := job.Execute(ctx)
 //
-// Nothing of env counts for the job but how the cluster is reached: settings and checkpoints are those of its program.
+// The environment only says how to reach the cluster. The job's settings and checkpoints come from the program that submits it.
 func (e *StreamExecutionEnvironment) Attach(job string) *Attached {
 	return &Attached{e.job.AttachTo(job)}
 }
 
-// AttachMap gives fn to an operator of a job. See [Map] for what a function may be, and [Elsewhere] for the types.
+// AttachMap provides fn for the job's operator with the given uid. See [Map] for how functions are run, and [Elsewhere] for the
+// types that they may use.
 func AttachMap[IN, OUT any](job *Attached, uid string, fn MapFunction[IN, OUT]) {
 	chain.AttachFunction(&job.job.Attachment, uid, "Map", "", fn, chain.WithoutKey(mapping[IN, OUT]))
 }
 
-// AttachFlatMap is AttachMap for a function that puts out any number of values.
+// AttachFlatMap is like [AttachMap], for a function that emits any number of values.
 func AttachFlatMap[IN, OUT any](job *Attached, uid string, fn FlatMapFunction[IN, OUT]) {
 	chain.AttachFunction(&job.job.Attachment, uid, "FlatMap", "", fn, chain.WithoutKey(flatMapping[IN, OUT]))
 }
 
-// AttachProcess is AttachFlatMap for a function that is told the key, which the job's program has made. With OnTimer ([TimerFunction]) it
-// has timers, if the job declares them ([WithTimers]).
+// AttachProcess is like [AttachFlatMap], for a function that also receives the key. The job's program computes the keys. The
+// function can set timers if it implements [TimerFunction] and the job declares [WithTimers].
 func AttachProcess[K Key, IN, OUT any](job *Attached, uid string, fn KeyedProcessFunction[K, IN, OUT]) {
 	decode := chain.KeyDecoder[K]()
 	chain.AttachFunction(&job.job.Attachment, uid, "KeyedProcess", statecodec.KeyType[K](), fn, func(fn KeyedProcessFunction[K, IN, OUT], out chain.Emitter[OUT], here chain.Place) chain.Handler[chain.Arrived[IN]] {
@@ -50,9 +52,9 @@ func AttachProcess[K Key, IN, OUT any](job *Attached, uid string, fn KeyedProces
 	})
 }
 
-// Execute waits until the job has the operators, runs their functions while it lives, and returns nil when it has FINISHED. New
-// versions of the job's program change nothing for this one.
+// Execute waits until the job exists and has the attached operators, then runs their functions. It returns nil when the job has
+// FINISHED, and keeps running when a new release of the job's program takes over.
 //
-// SIGINT, SIGTERM and the end of ctx are as for [StreamExecutionEnvironment.Execute], and so are the errors. A *StatusError also
-// tells that the job declares an operator with other types.
+// Signals, the end of ctx and errors are handled as in [StreamExecutionEnvironment.Execute]. Execute also returns a [*StatusError]
+// if the job declares an operator with different types.
 func (a *Attached) Execute(ctx context.Context) error { return publicError(a.job.Execute(ctx)) }

@@ -7,7 +7,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// StateBackend says where working state lives.
+// StateBackend selects where the nodes keep the working state of a job.
 type StateBackend interface {
 	stateBackend() *holdfastv1.StateBackend
 }
@@ -15,8 +15,8 @@ type StateBackend interface {
 // MemoryStateBackend keeps state in the replicated memory of the nodes. It is
 // the default.
 type MemoryStateBackend struct {
-	// MaxSize is the most bytes of keys and values that one named state of a
-	// subtask may have; 0 means state.memory.max-size, 5 MiB by default.
+	// MaxSize limits the bytes of keys and values in each named state of a subtask. If it is 0, state.memory.max-size applies, which
+	// is 5 MiB by default.
 	MaxSize uint64
 }
 
@@ -24,8 +24,8 @@ func (b MemoryStateBackend) stateBackend() *holdfastv1.StateBackend {
 	return &holdfastv1.StateBackend{Name: "memory", MemoryMaxSize: b.MaxSize}
 }
 
-// FilesystemStateBackend keeps state on the heap of the node that hosts a subtask
-// (Flink's HashMapStateBackend). Without checkpoints it is lost with that node.
+// FilesystemStateBackend keeps state on the heap of the node that hosts a subtask, like Flink's HashMapStateBackend. Without
+// checkpoints, the state is lost if that node fails.
 type FilesystemStateBackend struct{}
 
 func (FilesystemStateBackend) stateBackend() *holdfastv1.StateBackend {
@@ -40,11 +40,10 @@ func (RocksDBStateBackend) stateBackend() *holdfastv1.StateBackend {
 	return &holdfastv1.StateBackend{Name: "rocksdb"}
 }
 
-// NamedStateBackend is a backend by the name of its factory, which the nodes must
-// have.
+// NamedStateBackend selects a backend by name. The nodes must have a backend factory with that name.
 type NamedStateBackend struct {
 	Name string
-	// Options are told to the factory.
+	// Options are passed to the factory.
 	Options map[string]string
 }
 
@@ -52,7 +51,7 @@ func (b NamedStateBackend) stateBackend() *holdfastv1.StateBackend {
 	return &holdfastv1.StateBackend{Name: b.Name, Options: maps.Clone(b.Options)}
 }
 
-// SetStateBackend says where working state lives.
+// SetStateBackend selects where the nodes keep the job's working state.
 func (e *StreamExecutionEnvironment) SetStateBackend(b StateBackend) {
 	if b == nil {
 		e.job.Problem(errors.New("SetStateBackend needs a backend"))

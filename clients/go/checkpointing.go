@@ -9,28 +9,26 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// ExternalizedCheckpointRetention says what becomes of the completed checkpoints of
-// a job that ends early.
+// ExternalizedCheckpointRetention selects what happens to the completed checkpoints of a job that fails or is cancelled.
 type ExternalizedCheckpointRetention int
 
-// The retentions of SetExternalizedCheckpointRetention. Those that keep checkpoints
-// need a directory for them.
+// The choices for [StreamExecutionEnvironment.SetExternalizedCheckpointRetention]. Keeping checkpoints requires a checkpoint
+// directory.
 const (
-	// NoExternalizedCheckpoints deletes them; the default.
+	// NoExternalizedCheckpoints always deletes the checkpoints. It is the default.
 	NoExternalizedCheckpoints ExternalizedCheckpointRetention = iota
-	// DeleteOnCancellation keeps them if the job fails.
+	// DeleteOnCancellation keeps the checkpoints if the job fails, and deletes them if it is cancelled.
 	DeleteOnCancellation
-	// RetainOnCancellation keeps them if it fails or is cancelled.
+	// RetainOnCancellation keeps the checkpoints if the job fails or is cancelled.
 	RetainOnCancellation
 )
 
-// JobManagerCheckpointStorage keeps checkpoints in the log, which is for small
-// state: see SetCheckpointStorage.
+// JobManagerCheckpointStorage, passed to [StreamExecutionEnvironment.SetCheckpointStorage], keeps checkpoints in the cluster's
+// replicated log. It suits small state only.
 const JobManagerCheckpointStorage = "jobmanager"
 
-// SetCheckpointStorage says where checkpoints go, as file://, s3:// or hdfs:// with a
-// path that every node can reach and allows (storage.allowed-roots), or
-// JobManagerCheckpointStorage. Without it they are kept in the log too.
+// SetCheckpointStorage sets where checkpoints are written. url is a file://, s3:// or hdfs:// directory that every node can reach
+// and allows (storage.allowed-roots), or [JobManagerCheckpointStorage], which is the default.
 func (e *StreamExecutionEnvironment) SetCheckpointStorage(url string) {
 	if strings.EqualFold(url, JobManagerCheckpointStorage) {
 		e.job.Checkpoint.Storage, e.job.Checkpoint.Directory = holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_JOBMANAGER, ""
@@ -43,13 +41,12 @@ func (e *StreamExecutionEnvironment) SetCheckpointStorage(url string) {
 	e.job.Checkpoint.Storage, e.job.Checkpoint.Directory = holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM, url
 }
 
-// SetDefaultSavepointDirectory says where savepoints go that name no directory.
+// SetDefaultSavepointDirectory sets the directory for savepoints that are taken without naming one.
 func (e *StreamExecutionEnvironment) SetDefaultSavepointDirectory(url string) {
 	e.job.Checkpoint.SavepointDirectory = url
 }
 
-// SetExternalizedCheckpointRetention says what becomes of the completed checkpoints
-// of the job if it is cancelled or fails.
+// SetExternalizedCheckpointRetention sets whether completed checkpoints are kept when the job fails or is cancelled.
 func (e *StreamExecutionEnvironment) SetExternalizedCheckpointRetention(r ExternalizedCheckpointRetention) {
 	switch r {
 	case NoExternalizedCheckpoints:
@@ -63,14 +60,14 @@ func (e *StreamExecutionEnvironment) SetExternalizedCheckpointRetention(r Extern
 	}
 }
 
-// EnableIncrementalCheckpoints writes what changed since the checkpoint before, where
-// the state backend can tell. That is the default with a checkpoint directory.
+// EnableIncrementalCheckpoints sets whether a checkpoint writes only the changes since the previous one, if the state backend
+// supports that. It is on by default for jobs with a checkpoint directory.
 func (e *StreamExecutionEnvironment) EnableIncrementalCheckpoints(on bool) {
 	e.job.Checkpoint.Incremental, e.job.IncrementalSet = on, true
 }
 
-// SetDataInlineThreshold sets up to which size the state of a subtask is kept in the
-// log with its checkpoint, and not in a file; 20 KiB by default.
+// SetDataInlineThreshold sets the size up to which a checkpoint keeps a subtask's state in the replicated log instead of a file.
+// The default is 20 KiB.
 func (e *StreamExecutionEnvironment) SetDataInlineThreshold(bytes int) {
 	if bytes < 1 {
 		e.job.Problem(fmt.Errorf("the inline threshold must be at least 1 byte, and is %d", bytes))
@@ -79,15 +76,14 @@ func (e *StreamExecutionEnvironment) SetDataInlineThreshold(bytes int) {
 	e.job.Checkpoint.InlineThreshold = uint64(bytes)
 }
 
-// CheckpointingMode is what a checkpoint guarantees.
+// CheckpointingMode selects the guarantee that checkpoints give for state.
 type CheckpointingMode int
 
 // The modes of EnableCheckpointing.
 const (
-	// ExactlyOnce: after a failure state is as if each record had been seen
-	// exactly once.
+	// With ExactlyOnce, the state after a failure reflects each record exactly once.
 	ExactlyOnce CheckpointingMode = iota
-	// AtLeastOnce: as if each record had been seen once or more.
+	// With AtLeastOnce, the state after a failure reflects each record once or more.
 	AtLeastOnce
 )
 
@@ -98,8 +94,8 @@ func (m CheckpointingMode) proto() holdfastv1.CheckpointMode {
 	return holdfastv1.CheckpointMode_CHECKPOINT_MODE_EXACTLY_ONCE
 }
 
-// EnableCheckpointing begins a checkpoint every interval. Without a mode it is
-// the one of execution.checkpointing.mode, ExactlyOnce by default.
+// EnableCheckpointing starts a checkpoint every interval. If no mode is given, execution.checkpointing.mode applies, which is
+// [ExactlyOnce] by default.
 func (e *StreamExecutionEnvironment) EnableCheckpointing(interval time.Duration, mode ...CheckpointingMode) {
 	if interval < time.Millisecond {
 		e.job.Problem(fmt.Errorf("the checkpoint interval must be at least 1 ms, and is %s", interval))
@@ -111,8 +107,7 @@ func (e *StreamExecutionEnvironment) EnableCheckpointing(interval time.Duration,
 	}
 }
 
-// SetCheckpointTimeout aborts a checkpoint that takes longer; 10 minutes by
-// default.
+// SetCheckpointTimeout sets how long a checkpoint may take before it is aborted. The default is 10 minutes.
 func (e *StreamExecutionEnvironment) SetCheckpointTimeout(d time.Duration) {
 	if d < time.Millisecond {
 		e.job.Problem(fmt.Errorf("the checkpoint timeout must be at least 1 ms, and is %s", d))
@@ -121,8 +116,7 @@ func (e *StreamExecutionEnvironment) SetCheckpointTimeout(d time.Duration) {
 	e.job.Checkpoint.TimeoutMs = uint64(d.Milliseconds())
 }
 
-// SetMinPauseBetweenCheckpoints sets the least time from the end of a checkpoint
-// to the beginning of the next; none by default.
+// SetMinPauseBetweenCheckpoints sets the minimum time from the end of one checkpoint to the start of the next. The default is 0.
 func (e *StreamExecutionEnvironment) SetMinPauseBetweenCheckpoints(d time.Duration) {
 	if d < 0 {
 		e.job.Problem(fmt.Errorf("the pause between checkpoints must not be negative, and is %s", d))
@@ -131,8 +125,8 @@ func (e *StreamExecutionEnvironment) SetMinPauseBetweenCheckpoints(d time.Durati
 	e.job.Checkpoint.MinPauseMs = uint64(d.Milliseconds())
 }
 
-// SetMaxConcurrentCheckpoints is here because Flink has it: 1 is the only number
-// that this version does, and Execute says so of another.
+// SetMaxConcurrentCheckpoints exists for programs ported from Flink. Only 1 is supported; with any other number Execute returns an
+// error.
 func (e *StreamExecutionEnvironment) SetMaxConcurrentCheckpoints(n int) {
 	if n != 1 {
 		e.job.Problem(fmt.Errorf("the number of concurrent checkpoints must be 1, and is %d: "+
@@ -140,9 +134,8 @@ func (e *StreamExecutionEnvironment) SetMaxConcurrentCheckpoints(n int) {
 	}
 }
 
-// SetTolerableCheckpointFailureNumber sets how many checkpoints may fail one
-// after the other before the job restarts from the newest completed one; 0 by
-// default.
+// SetTolerableCheckpointFailureNumber sets how many checkpoints in a row may fail before the job restarts from the newest
+// completed one. The default is 0.
 func (e *StreamExecutionEnvironment) SetTolerableCheckpointFailureNumber(n uint32) {
 	e.job.Checkpoint.TolerableFailedCheckpoints = n
 }

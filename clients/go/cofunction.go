@@ -2,27 +2,28 @@ package holdfast
 
 import "github.com/holdfast-io/holdfast/internal/engine/chain"
 
-// CoFlatMapFunction takes the values of two streams, each by a method of its own. Both have the same state.
+// CoFlatMapFunction processes two streams, with one method for each. Both methods share the same state.
 type CoFlatMapFunction[IN1, IN2, OUT any] interface {
 	FlatMap1(value IN1, out Collector[OUT]) error
 	FlatMap2(value IN2, out Collector[OUT]) error
 }
 
-// KeyedCoProcessFunction is a CoFlatMapFunction that is told the key.
+// KeyedCoProcessFunction is like [CoFlatMapFunction], but its methods also receive the key.
 type KeyedCoProcessFunction[K Key, IN1, IN2, OUT any] interface {
 	ProcessElement1(value IN1, key K, out Collector[OUT]) error
 	ProcessElement2(value IN2, key K, out Collector[OUT]) error
 }
 
-// KeyedBroadcastProcessFunction takes the values of a keyed stream, and those of one that every subtask gets as a whole. These have no
-// key: they change a broadcast state, which is there for all keys.
+// KeyedBroadcastProcessFunction processes a keyed stream together with a broadcast stream, which every subtask receives in full.
+// Broadcast values have no key. They typically update a [BroadcastState], which the function reads for values of any key.
 type KeyedBroadcastProcessFunction[K Key, IN, BROADCAST, OUT any] interface {
 	ProcessElement(value IN, key K, out Collector[OUT]) error
 	ProcessBroadcastElement(value BROADCAST, out Collector[OUT]) error
 }
 
-// CoFlatMap connects two streams in one function. If both are keyed, values with the same key meet in its keyed state. If one is
-// keyed and the other is not, that other has no keyed state: with Broadcast it changes a broadcast state, which the first reads. See Map.
+// CoFlatMap applies one function to two streams. If both streams are keyed, values with equal keys share the function's keyed
+// state. Values of a stream without keys cannot use keyed state, but after [Broadcast] they can update a [BroadcastState]. See
+// [Map] for how functions are run.
 func CoFlatMap[IN1, IN2, OUT any](first Stream[IN1], second Stream[IN2], uid string, fn CoFlatMapFunction[IN1, IN2, OUT]) *DataStream[OUT] {
 	return &DataStream[OUT]{chain.Connect(first.input(), second.input(), uid, "CoFlatMap", fn, func(fn CoFlatMapFunction[IN1, IN2, OUT], c *chain.Collector[OUT]) chain.CoHandler[IN1, IN2] {
 		return chain.CoHandler[IN1, IN2]{
@@ -32,7 +33,8 @@ func CoFlatMap[IN1, IN2, OUT any](first Stream[IN1], second Stream[IN2], uid str
 	})}
 }
 
-// CoProcess connects two keyed streams in one function. With OnTimer ([TimerFunction]) it has timers. See CoFlatMap.
+// CoProcess is like [CoFlatMap] for two keyed streams, but passes the key to fn. The function can set timers if it implements
+// [TimerFunction].
 func CoProcess[K Key, IN1, IN2, OUT any](first *KeyedStream[K, IN1], second *KeyedStream[K, IN2], uid string, fn KeyedCoProcessFunction[K, IN1, IN2, OUT]) *DataStream[OUT] {
 	return &DataStream[OUT]{chain.Connect(first.input(), second.input(), uid, "KeyedCoProcess", fn, func(fn KeyedCoProcessFunction[K, IN1, IN2, OUT], c *chain.Collector[OUT]) chain.CoHandler[IN1, IN2] {
 		return chain.CoHandler[IN1, IN2]{
@@ -43,8 +45,8 @@ func CoProcess[K Key, IN1, IN2, OUT any](first *KeyedStream[K, IN1], second *Key
 	})}
 }
 
-// BroadcastProcess connects a keyed stream with one that every subtask gets as a whole. With OnTimer ([TimerFunction]) it has timers.
-// See CoFlatMap.
+// BroadcastProcess applies one function to a keyed stream and to a second stream, which it broadcasts to every subtask. The
+// function can set timers if it implements [TimerFunction]. See [Map] for how functions are run.
 func BroadcastProcess[K Key, IN, BROADCAST, OUT any](keyed *KeyedStream[K, IN], broadcast *DataStream[BROADCAST], uid string, fn KeyedBroadcastProcessFunction[K, IN, BROADCAST, OUT]) *DataStream[OUT] {
 	return &DataStream[OUT]{chain.Connect(keyed.input(), Broadcast(broadcast).input(), uid, "KeyedBroadcastProcess", fn, func(fn KeyedBroadcastProcessFunction[K, IN, BROADCAST, OUT], c *chain.Collector[OUT]) chain.CoHandler[IN, BROADCAST] {
 		return chain.CoHandler[IN, BROADCAST]{

@@ -5,7 +5,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// StateDescriptor is any of the descriptors of keyed state.
+// StateDescriptor is any descriptor of keyed state, such as a [ValueStateDescriptor].
 type StateDescriptor interface {
 	declaration() (*holdfastv1.StateDescriptor, error)
 }
@@ -39,17 +39,17 @@ type timersDescriptor struct{}
 
 func (timersDescriptor) declaration() (*holdfastv1.StateDescriptor, error) { return nil, nil }
 
-// WithTimers stands among the states that are declared with [Elsewhere], and lets the function have timers.
+// WithTimers, passed to [Elsewhere] with the state descriptors, allows the function in the other program to set timers.
 func WithTimers() StateDescriptor { return timersDescriptor{} }
 
-// Elsewhere gives each value to a function that another program has, in any language, and goes on with what that puts out:
+// Elsewhere sends each value to a function in another program, written in any language, and returns the stream of its results:
 //
 //	scores := holdfast.Elsewhere[Score](holdfast.KeyBy(payments, Account), "scorer")
 //
-// The other program attaches its function to the job, by the uid ([StreamExecutionEnvironment.Attach], in Python env.attach).
-// Until one has, the job waits. Programs of several languages read and write strings, []byte, bool, float64, integers as int64,
-// proto messages, and everything else as JSON. The function has the keyed states that are declared here, which stay when
-// another version of its program takes its place.
+// The other program provides the function under the same uid, with [StreamExecutionEnvironment.Attach] (env.attach in Python). The
+// job waits until it has done so. Strings, []byte, bool, float64, integers (as int64) and proto messages are sent as they are; all
+// other types are sent as JSON. The function can use the keyed states declared here. They are kept when a new version of the other
+// program takes over.
 func Elsewhere[OUT, IN any](s Stream[IN], uid string, states ...StateDescriptor) *DataStream[OUT] {
 	g := s.input().DataStream().Graph
 	in, out := chain.PortableCodecs[IN, OUT](g, uid)

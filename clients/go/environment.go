@@ -13,83 +13,84 @@ import (
 	"github.com/holdfast-io/holdfast/internal/grpctls"
 )
 
-// DefaultAddress is where a node listens by default.
+// DefaultAddress is the address on which a node listens by default.
 const DefaultAddress = "127.0.0.1:7070"
 
-// StreamExecutionEnvironment is where a job is built and executed. It is not
-// safe for concurrent use.
+// StreamExecutionEnvironment builds a job and executes it. It is not safe for concurrent use.
 type StreamExecutionEnvironment struct{ job *job.Environment }
 
-// Option sets what otherwise comes from the environment of the process.
+// Option overrides a setting that would otherwise come from an environment variable or a default.
 type Option func(*StreamExecutionEnvironment)
 
-// WithAddresses sets the nodes (host:port), instead of HOLDFAST_ADDRESS.
+// WithAddresses sets the addresses of the nodes (host:port). It overrides HOLDFAST_ADDRESS.
 func WithAddresses(addresses ...string) Option {
 	return func(e *StreamExecutionEnvironment) { e.job.Addresses = addresses }
 }
 
-// WithSubmissionID names one act of submitting, instead of
-// HOLDFAST_SUBMISSION_ID.
+// WithSubmissionID sets the id that identifies this submission of the job. It overrides HOLDFAST_SUBMISSION_ID.
 func WithSubmissionID(id string) Option {
 	return func(e *StreamExecutionEnvironment) { e.job.SubmissionID = id }
 }
 
-// WithProcessID names this process, instead of HOLDFAST_PROCESS_ID.
+// WithProcessID sets the id of this process. It overrides HOLDFAST_PROCESS_ID.
 func WithProcessID(id string) Option {
 	return func(e *StreamExecutionEnvironment) { e.job.ProcessID = id }
 }
 
-// WithLogger sets where the client logs; standard error by default. Of contents of records it
-// has only the first 100 bytes of one that failed.
+// WithLogger sets the client's logger; the default writes to standard error. The client logs no record contents, except the first
+// 100 bytes of a record that failed.
 func WithLogger(log *slog.Logger) Option {
 	return func(e *StreamExecutionEnvironment) { e.job.Log = log }
 }
 
-// WithTransportCredentials sets how connections are secured, instead of
-// HOLDFAST_TLS_CA_FILE and the other variables of TLS.
+// WithTransportCredentials sets how connections to nodes are secured. It overrides HOLDFAST_TLS_CA_FILE and the other TLS
+// variables.
 func WithTransportCredentials(c credentials.TransportCredentials) Option {
 	return func(e *StreamExecutionEnvironment) {
 		e.job.Credentials = func(string) credentials.TransportCredentials { return c }
 	}
 }
 
-// WithToken sets the token by which nodes know this program, instead of HOLDFAST_TOKEN and HOLDFAST_TOKEN_FILE.
+// WithToken sets the token that authenticates this program. It overrides HOLDFAST_TOKEN and HOLDFAST_TOKEN_FILE.
 func WithToken(token string) Option {
 	return func(e *StreamExecutionEnvironment) {
 		e.job.Token = grpctls.Token{Value: token, ValueSetting: "WithToken"}
 	}
 }
 
-// WithTokenFile is WithToken for a file, which is read again for each call.
+// WithTokenFile is like [WithToken], but reads the token from a file before each call to a node.
 func WithTokenFile(path string) Option {
 	return func(e *StreamExecutionEnvironment) {
 		e.job.Token = grpctls.Token{File: path, FileSetting: "WithTokenFile"}
 	}
 }
 
-// WithTaskSlots sets how many subtasks this process offers to run, instead of
-// HOLDFAST_TASK_SLOTS; as many as the job has by default.
+// WithTaskSlots sets how many subtasks this process offers to run. It overrides HOLDFAST_TASK_SLOTS. By default a process offers
+// to run all subtasks of the job.
 func WithTaskSlots(n int) Option {
 	return func(e *StreamExecutionEnvironment) { e.job.Slots = n }
 }
 
-// GetExecutionEnvironment reads the environment of the process. The nodes are those of
-// HOLDFAST_ADDRESS (comma separated), else this machine's current local cluster
-// (`holdfast cluster start`), else the one at DefaultAddress. It also reads
-// HOLDFAST_SUBMISSION_ID, HOLDFAST_PROCESS_ID, HOLDFAST_PARALLELISM,
-// HOLDFAST_TASK_SLOTS and HOLDFAST_JOB_NAME. With HOLDFAST_TLS_CA_FILE the
-// connections have TLS, with HOLDFAST_TLS_CERT_FILE and HOLDFAST_TLS_KEY_FILE they
-// show a certificate, and HOLDFAST_TLS_SERVER_NAME is what the nodes' certificates
-// are for if it is not the host; the files are read again for each connection.
-// HOLDFAST_TOKEN or HOLDFAST_TOKEN_FILE gives the token by which nodes know the program; it is
-// sent only with TLS, on loopback or by a Unix socket.
+// GetExecutionEnvironment returns an environment that is configured by the options and by these environment variables:
 //
-// HOLDFAST_RELEASE names the version of the program, which is the commit that it was built from or a hash of the executable
-// by default: another one takes over the job. HOLDFAST_READY_FILE and HOLDFAST_READY_ADDRESS answer readiness probes.
+//	HOLDFAST_ADDRESS          the nodes, separated by commas; by default this machine's local
+//	                          cluster (holdfast cluster start), or else DefaultAddress
+//	HOLDFAST_JOB_NAME         overrides the name that is passed to Execute
+//	HOLDFAST_PARALLELISM      the default parallelism of operators
+//	HOLDFAST_TASK_SLOTS       see WithTaskSlots
+//	HOLDFAST_SUBMISSION_ID    see WithSubmissionID
+//	HOLDFAST_PROCESS_ID       see WithProcessID
+//	HOLDFAST_TLS_CA_FILE      turns on TLS; TLS files are read again for each connection
+//	HOLDFAST_TLS_CERT_FILE    the client certificate, with HOLDFAST_TLS_KEY_FILE
+//	HOLDFAST_TLS_SERVER_NAME  the name in the nodes' certificates, if it is not the host name
+//	HOLDFAST_TOKEN            the program's token, or use HOLDFAST_TOKEN_FILE; it is sent only
+//	                          over TLS, loopback or a Unix socket
+//	HOLDFAST_RELEASE          the program's version; a different version takes over the job. By
+//	                          default it is the commit of the build or a hash of the executable
+//	HOLDFAST_READY_FILE       answers readiness probes, as does HOLDFAST_READY_ADDRESS
 //
-// What the program does not set of a job comes from the file that HOLDFAST_CONFIG names and from variables such as
-// HOLDFAST_EXECUTION_CHECKPOINTING_INTERVAL; docs/configuration.md has the list.
-// Execute reports what is wrong with any of them.
+// Job settings that the program does not set come from the file named by HOLDFAST_CONFIG, and from variables such as
+// HOLDFAST_EXECUTION_CHECKPOINTING_INTERVAL; docs/configuration.md lists them. Execute reports invalid settings.
 func GetExecutionEnvironment(options ...Option) *StreamExecutionEnvironment {
 	e := &StreamExecutionEnvironment{job.FromProcess()}
 	e.job.OpenUserFunction = openRichFunction
@@ -100,23 +101,23 @@ func GetExecutionEnvironment(options ...Option) *StreamExecutionEnvironment {
 	return e
 }
 
-// AutoParallelism leaves the parallelism to the cluster: as many subtasks as the processes of the job have slots. It follows them
-// while the job runs.
+// AutoParallelism lets the cluster choose the parallelism: one subtask for each slot that the job's processes offer. The cluster
+// rescales the job when processes come and go.
 const AutoParallelism = -1
 
-// SetParallelism sets the number of subtasks of every operator that has none of its own, over
-// HOLDFAST_PARALLELISM. It may be AutoParallelism.
+// SetParallelism sets the number of subtasks for operators that do not set their own. n may be [AutoParallelism]. It overrides
+// HOLDFAST_PARALLELISM.
 func (e *StreamExecutionEnvironment) SetParallelism(n int) { e.job.Parallelism = n }
 
-// Parallelism is the number of subtasks of every operator that has none of its own.
+// Parallelism returns the number of subtasks for operators that do not set their own.
 func (e *StreamExecutionEnvironment) Parallelism() int { return e.job.Parallelism }
 
-// SetMaxParallelism sets the number of key groups; 0 means 128. A
-// co-partitioned source must not have more partitions.
+// SetMaxParallelism sets the number of key groups, which is the highest parallelism that the job can be rescaled to; 0 means 128.
+// With [KeyByCoPartitioned], the source must not have more partitions than this.
 func (e *StreamExecutionEnvironment) SetMaxParallelism(n int) { e.job.MaxParallel = n }
 
-// SetFlushMaxDelay sets how old a change may get before it is flushed, where
-// checkpoints are enabled; 1 second by default.
+// SetFlushMaxDelay sets how long a change of state may wait before it is sent to the node, in a job with checkpoints. The default
+// is 1 second.
 func (e *StreamExecutionEnvironment) SetFlushMaxDelay(d time.Duration) {
 	if d < time.Millisecond {
 		e.job.Problem(fmt.Errorf("the flush delay must be at least 1 ms, and is %s", d))
@@ -125,12 +126,12 @@ func (e *StreamExecutionEnvironment) SetFlushMaxDelay(d time.Duration) {
 	e.job.FlushDelay = d
 }
 
-// SetWorkingCopySize sets how many bytes of state a slot keeps in memory before
-// it forgets what it did not use of late; 64 MiB by default.
+// SetWorkingCopySize sets how many bytes of state each slot caches in the program's memory. Above that size, entries that were not
+// used recently are evicted. The default is 128 MiB (state.working-copy.size).
 func (e *StreamExecutionEnvironment) SetWorkingCopySize(bytes int) { e.job.CopyBytes = bytes }
 
-// Connect connects to a node as a program does that runs a job: by its options, else HOLDFAST_ADDRESS and the other variables
-// of GetExecutionEnvironment. It is for what a program does beside its job. The caller closes the connection.
+// Connect returns a gRPC connection to a node, for calls to the cluster's services. It finds the node and the credentials as
+// [GetExecutionEnvironment] does. The caller must close the connection.
 func Connect(ctx context.Context, options ...Option) (*grpc.ClientConn, error) {
 	conn, err := GetExecutionEnvironment(options...).job.Connect(ctx)
 	return conn, publicError(err)

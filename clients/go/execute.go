@@ -13,18 +13,17 @@ import (
 // Version is the version of this client.
 const Version = version.Version
 
-// JobError tells that the job ended otherwise than by finishing.
+// JobError reports that the job ended without finishing, for example because it failed or was cancelled.
 type JobError struct {
 	Status holdfastv1.JobStatus
-	// Reason is why; it may be nil.
+	// Reason says why the job ended. It may be nil.
 	Reason *holdfastv1.Error
 }
 
 // Error implements error.
 func (e *JobError) Error() string { return (*job.EndedError)(e).Error() }
 
-// StatusError tells that a node refuses the job or this client, and that trying
-// again is of no use.
+// StatusError reports that a node refused the job or this client, and that retrying will not help.
 type StatusError struct {
 	Reason   holdfastv1.ErrorReason
 	Message  string
@@ -34,18 +33,16 @@ type StatusError struct {
 // Error implements error.
 func (e *StatusError) Error() string { return (*slot.FatalError)(e).Error() }
 
-// Execute submits the job, or joins it where it runs already, and processes
-// what this process is assigned. It returns nil when the job has FINISHED.
+// Execute submits the job, or joins it if it is already running, and runs the subtasks that the cluster assigns to this process.
+// It returns nil when the job has FINISHED.
 //
-// HOLDFAST_JOB_NAME, if set, takes the place of name. SIGINT, SIGTERM and the
-// end of ctx let the record in hand be finished; the job itself goes on, and
-// waits for another process.
+// HOLDFAST_JOB_NAME, if set, overrides name. On SIGINT, SIGTERM or the end of ctx, Execute finishes the current record and
+// returns. The job stays in the cluster and waits for another process.
 //
 // # Errors
 //
-// *JobError where the job ended otherwise, *StatusError where a node refuses it,
-// ctx.Err() where the program was told to stop, any other where the program is
-// not one that can run.
+// Execute returns a [*JobError] if the job ended without finishing, a [*StatusError] if a node refused it, and ctx.Err() if the
+// program was told to stop. Any other error means that the program cannot run as it is written or configured.
 func (e *StreamExecutionEnvironment) Execute(ctx context.Context, name string) error {
 	return publicError(e.job.Execute(ctx, name))
 }
@@ -63,13 +60,12 @@ func publicError(err error) error {
 	return err
 }
 
-// ExitRefused is the exit code of a program whose job is refused for good, EX_CONFIG
-// of sysexits.h. `holdfast run` does not start such a program again.
+// ExitRefused is the exit code of a program whose job can never run (EX_CONFIG in sysexits.h). `holdfast run` does not restart
+// such a program.
 const ExitRefused = 78
 
-// ExitCode is the exit code for what [StreamExecutionEnvironment.Execute] returned: 0
-// for nil, ExitRefused where the cluster refused the job and would do so again or the
-// program can never run, else 1.
+// ExitCode returns the exit code for the result of [StreamExecutionEnvironment.Execute]: 0 for nil, [ExitRefused] if the program
+// is invalid or the cluster would refuse the job again, and 1 otherwise.
 func ExitCode(err error) int {
 	if refused, ok := errors.AsType[*StatusError](err); ok && job.Forbidden(refused.Reason) {
 		return ExitRefused

@@ -11,27 +11,27 @@ import (
 // Record is one record of a source, as a deserializer sees it.
 type Record = source.Record
 
-// Deserializer makes a value of a record. An error fails the attempt.
+// Deserializer turns a record into a value. If it returns an error, the job's [RecordErrorAction] applies.
 type Deserializer[T any] func(Record) (T, error)
 
-// SimpleStringSchema takes the value of a record as text; a null becomes an empty string.
+// SimpleStringSchema is a [Deserializer] that returns the record's value as a string. A null value becomes an empty string.
 func SimpleStringSchema(r Record) (string, error) { return string(r.Value), nil }
 
-// SimpleBytesSchema takes the value of a record where it lies, without a copy: functions may
-// read it until they return, and copy what they keep. A null is nil.
+// SimpleBytesSchema is a [Deserializer] that returns the record's value without copying it. Functions may read the bytes until
+// they return, and must copy any that they keep. A null value becomes nil.
 func SimpleBytesSchema(r Record) ([]byte, error) { return r.Value, nil }
 
-// Collector takes the results of a function.
+// Collector receives the values that a function emits.
 type Collector[T any] interface {
 	Collect(value T)
 }
 
-// MapFunction makes one value of one.
+// MapFunction turns each value into exactly one result.
 type MapFunction[IN, OUT any] interface {
 	Map(value IN) (OUT, error)
 }
 
-// FlatMapFunction makes any number of values of one.
+// FlatMapFunction turns each value into any number of results.
 type FlatMapFunction[IN, OUT any] interface {
 	FlatMap(value IN, out Collector[OUT]) error
 }
@@ -41,41 +41,41 @@ type FilterFunction[T any] interface {
 	Filter(value T) (bool, error)
 }
 
-// KeyedProcessFunction is a FlatMapFunction that is told the key.
+// KeyedProcessFunction is like [FlatMapFunction], but also receives the key.
 type KeyedProcessFunction[K Key, IN, OUT any] interface {
 	ProcessElement(value IN, key K, out Collector[OUT]) error
 }
 
-// RichFunction is what any function may also be: Open is called before the
-// first record of each attempt, and is where state is declared.
+// RichFunction is an optional interface for any function. Open is called before the first record of each attempt, and is the place
+// to declare state.
 //
-// Open is also called once by Execute, with nothing to process afterwards,
-// because the job's specification names the states.
+// Execute also calls Open once before it submits the job, to learn which states the function declares. No records follow that
+// call.
 type RichFunction interface {
 	Open(ctx RuntimeContext) error
 }
 
-// Closer is what any function may also be: Close is called at the end of each
-// attempt, and after the Open of Execute.
+// Closer is an optional interface for any function. Close is called at the end of each attempt, and after the call of Open with
+// which Execute learns the function's states.
 type Closer interface {
 	Close() error
 }
 
-// RuntimeContext tells a function where it runs.
+// RuntimeContext describes the subtask in which a function runs. A [RichFunction] receives it in Open.
 type RuntimeContext interface {
 	JobName() string
 	OperatorUID() string
 	// SubtaskIndex is from 0 to Parallelism-1.
 	SubtaskIndex() int
 	Parallelism() int
-	// Attempt rises with each new attempt. It is 0 in the Open of Execute.
+	// Attempt increases with each restart of the subtask. It is 0 when Execute calls Open to learn the function's states.
 	Attempt() uint64
 	Logger() *slog.Logger
 	// Context returns the context to pass to calls of other services. It is cancelled when the attempt ends, for example
 	// because the job was cancelled or the process is stopping. The current record is then not counted as failed: the next
 	// attempt processes it again.
 	Context() context.Context
-	// TimerService is for functions that need the time, or timers. Where one asks for it event time goes through the job.
+	// TimerService gives access to time and timers. Calling it in Open turns on event time for the job.
 	TimerService() *TimerService
 
 	operator() *chain.Operator

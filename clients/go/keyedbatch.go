@@ -2,13 +2,13 @@ package holdfast
 
 import "github.com/holdfast-io/holdfast/internal/engine/chain"
 
-// KeyedBatchFunction is a function on a keyed stream that takes many values at a time: there
-// is no call for each, and no cut of a checkpoint between them.
+// KeyedBatchFunction processes many values of a keyed stream in one call. This saves a call for each value. A checkpoint never
+// falls inside a batch.
 type KeyedBatchFunction[IN, OUT any] interface {
 	ProcessBatch(batch *KeyedBatch[IN], out Collector[OUT]) error
 }
 
-// KeyedBatchFunc makes a KeyedBatchFunction of a plain function.
+// KeyedBatchFunc adapts a plain function to [KeyedBatchFunction].
 type KeyedBatchFunc[IN, OUT any] func(batch *KeyedBatch[IN], out Collector[OUT]) error
 
 // ProcessBatch implements KeyedBatchFunction.
@@ -16,19 +16,17 @@ func (f KeyedBatchFunc[IN, OUT]) ProcessBatch(batch *KeyedBatch[IN], out Collect
 	return f(batch, out)
 }
 
-// KeyedBatch is some values of a keyed stream, in their order, at least one. It is valid
-// until ProcessBatch returns.
+// KeyedBatch holds one or more values of a keyed stream, in stream order. It is valid until ProcessBatch returns.
 type KeyedBatch[T any] struct{ batch *chain.Batch[T] }
 
-// Values are the values. They must not be changed.
+// Values returns the values of the batch. The caller must not modify them.
 func (b *KeyedBatch[T]) Values() []T { return b.batch.Values() }
 
-// Use makes the key of value i the current one: states are those of that key until the next
-// call.
+// Use makes the key of value i the current key. The function's states refer to that key until the next call of Use.
 func (b *KeyedBatch[T]) Use(i int) { b.batch.Use(i) }
 
-// ProcessBatch applies fn to the values of a keyed stream, as many at a time as were read at
-// once. Behind another operator with a key it is one at a time. See Map.
+// ProcessBatch applies fn to the values of a keyed stream in batches, each with the values that were read together. After another
+// keyed operator in the same chain, each batch has one value. See [Map] for how functions are run.
 func ProcessBatch[K Key, IN, OUT any](s *KeyedStream[K, IN], uid string, fn KeyedBatchFunction[IN, OUT]) *DataStream[OUT] {
 	return &DataStream[OUT]{chain.Operate(s.keyed, uid, "KeyedBatchProcess", fn, func(fn KeyedBatchFunction[IN, OUT], out chain.Emitter[OUT], here chain.Place) chain.Handler[IN] {
 		c, current := &chain.Collector[OUT]{Emit: out, Here: here}, new(KeyedBatch[IN])

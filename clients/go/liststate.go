@@ -2,27 +2,24 @@ package holdfast
 
 import "github.com/holdfast-io/holdfast/internal/engine/state"
 
-// ListStateDescriptor declares a state with a list for each key. T is as in
-// ValueStateDescriptor. A large list is kept in parts: only each element is bounded by the limit
-// of a value (128 KiB).
+// ListStateDescriptor declares a state with a list for each key. [ValueStateDescriptor] lists the types that T may be. A large
+// list is stored in parts, so the size limit of a value (128 KiB) applies to each element, not to the list.
 type ListStateDescriptor[T any] struct {
-	// Name is unique in the operator. State is found again by it.
+	// Name identifies the state in checkpoints and savepoints. It must be unique among all states of the operator.
 	Name string
-	// TypeVersion counts the changes of T, by the program's own count.
+	// TypeVersion is the version of T. Increase it when T changes.
 	TypeVersion uint32
-	// Migrations convert what older versions of T wrote, when it is read. They need a TypeVersion.
+	// Migrations convert values from older versions of T when they are read. They require a TypeVersion.
 	Migrations []Migration[T]
-	// TTL is how long an element lives; the zero StateTTLConfig: for ever.
+	// TTL sets the time to live of each element. By default nothing expires.
 	TTL StateTTLConfig
 }
 
-// ListState is the list of the key of the record in hand. It may be used only while a
-// record is processed, by the function that got it. A program that only adds never
-// reads: elements go to the node without the list being fetched.
+// ListState is the list of the current key. Only the function that declared the state may use it, and only while that function
+// processes a record or a timer. Adding elements does not fetch the list from the node.
 type ListState[T any] struct{ state *state.List[T] }
 
-// GetListState declares a state and returns access to it. It is called in Open, and in
-// each Open with the same descriptors.
+// GetListState declares a list state and returns it. Call it in Open, with the same descriptor every time.
 func GetListState[T any](ctx RuntimeContext, d ListStateDescriptor[T]) (*ListState[T], error) {
 	s, err := state.NewList(ctx.operator(), d.spec())
 	if err != nil {
@@ -31,17 +28,16 @@ func GetListState[T any](ctx RuntimeContext, d ListStateDescriptor[T]) (*ListSta
 	return &ListState[T]{s}, nil
 }
 
-// Get is the list of the current key, empty where it has none. The slice is the
-// caller's.
+// Get returns the list of the current key, which may be empty. The caller may modify the slice.
 func (s *ListState[T]) Get() ([]T, error) { return s.state.Get() }
 
-// Add puts an element at the end of the list.
+// Add appends an element to the list.
 func (s *ListState[T]) Add(v T) error { return s.state.AddAll(v) }
 
-// AddAll puts elements at the end of the list.
+// AddAll appends elements to the list.
 func (s *ListState[T]) AddAll(values ...T) error { return s.state.AddAll(values...) }
 
-// Update replaces the whole list. No values are Clear.
+// Update replaces the whole list. An empty slice clears it.
 func (s *ListState[T]) Update(values []T) error { return s.state.Update(values) }
 
 // Clear removes the list of the current key.

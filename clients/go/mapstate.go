@@ -6,27 +6,24 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/state"
 )
 
-// MapStateDescriptor declares a state with a map for each key of the stream. V is as in
-// ValueStateDescriptor. A large map is kept by entry: only each entry is bounded by the limit
-// of a value (128 KiB).
+// MapStateDescriptor declares a state with a map for each key of the stream. [ValueStateDescriptor] lists the types that V may be.
+// A large map is stored entry by entry, so the size limit of a value (128 KiB) applies to each entry, not to the map.
 type MapStateDescriptor[K Key, V any] struct {
-	// Name is unique in the operator. State is found again by it.
+	// Name identifies the state in checkpoints and savepoints. It must be unique among all states of the operator.
 	Name string
-	// TypeVersion counts the changes of V, by the program's own count.
+	// TypeVersion is the version of V. Increase it when V changes.
 	TypeVersion uint32
-	// Migrations convert what older versions of V wrote, when it is read. They need a TypeVersion.
+	// Migrations convert values from older versions of V when they are read. They require a TypeVersion.
 	Migrations []Migration[V]
-	// TTL is how long an entry lives; the zero StateTTLConfig: for ever.
+	// TTL sets the time to live of each entry. By default nothing expires.
 	TTL StateTTLConfig
 }
 
-// MapState is the map of the key of the record in hand. It may be used only while a
-// record is processed, by the function that got it. A program that only puts and
-// removes never reads: the changes go to the node without the map being fetched.
+// MapState is the map of the stream's current key. Only the function that declared the state may use it, and only while that
+// function processes a record or a timer. Putting and removing entries does not fetch the map from the node.
 type MapState[K Key, V any] struct{ state *state.Map[K, V] }
 
-// GetMapState declares a state and returns access to it. It is called in Open, and in
-// each Open with the same descriptors.
+// GetMapState declares a map state and returns it. Call it in Open, with the same descriptor every time.
 func GetMapState[K Key, V any](ctx RuntimeContext, d MapStateDescriptor[K, V]) (*MapState[K, V], error) {
 	s, err := state.NewMap[K](ctx.operator(), d.spec())
 	if err != nil {
@@ -35,16 +32,16 @@ func GetMapState[K Key, V any](ctx RuntimeContext, d MapStateDescriptor[K, V]) (
 	return &MapState[K, V]{s}, nil
 }
 
-// Get is the value of a key of the map; found is false where it has none.
+// Get returns the value for key. found is false if the map does not contain key.
 func (s *MapState[K, V]) Get(key K) (value V, found bool, err error) { return s.state.Get(key) }
 
-// Contains tells whether the map has a key.
+// Contains reports whether the map contains key.
 func (s *MapState[K, V]) Contains(key K) (bool, error) { return s.state.Contains(key) }
 
-// Put sets the value of a key of the map.
+// Put sets the value for key.
 func (s *MapState[K, V]) Put(key K, value V) error { return s.state.Put(key, value) }
 
-// PutAll sets the values of keys: maps.All of a map, or any sequence.
+// PutAll sets the values for several keys. To pass a Go map, use maps.All.
 func (s *MapState[K, V]) PutAll(entries iter.Seq2[K, V]) error {
 	for key, value := range entries {
 		if err := s.Put(key, value); err != nil {
@@ -54,21 +51,20 @@ func (s *MapState[K, V]) PutAll(entries iter.Seq2[K, V]) error {
 	return nil
 }
 
-// Remove removes a key of the map.
+// Remove removes key from the map.
 func (s *MapState[K, V]) Remove(key K) error { return s.state.Remove(key) }
 
 // Clear removes the map of the current key.
 func (s *MapState[K, V]) Clear() error { return s.state.Clear() }
 
-// IsEmpty tells whether the map has no entry.
+// IsEmpty reports whether the map has no entries.
 func (s *MapState[K, V]) IsEmpty() (bool, error) { return s.state.IsEmpty() }
 
-// Entries are the keys and values of the map as they are now, in the order of the
-// encoded keys. A large map is read in pages, as the iteration comes to them: it must end
-// with the record in hand.
+// Entries iterates over the map as it is now, in the order of the encoded keys. A large map is fetched page by page during the
+// iteration, so finish iterating before the function returns.
 func (s *MapState[K, V]) Entries() (iter.Seq2[K, V], error) { return s.state.Entries() }
 
-// Keys are the keys of the map as they are now.
+// Keys iterates over the keys of the map, like [MapState.Entries].
 func (s *MapState[K, V]) Keys() (iter.Seq[K], error) {
 	all, err := s.Entries()
 	if err != nil {
@@ -79,7 +75,7 @@ func (s *MapState[K, V]) Keys() (iter.Seq[K], error) {
 	}, nil
 }
 
-// Values are the values of the map as they are now.
+// Values iterates over the values of the map, like [MapState.Entries].
 func (s *MapState[K, V]) Values() (iter.Seq[V], error) {
 	all, err := s.Entries()
 	if err != nil {
@@ -94,9 +90,9 @@ func (d MapStateDescriptor[K, V]) spec() state.Spec[V] {
 	return state.Spec[V]{Name: d.Name, Version: d.TypeVersion, Migrations: d.Migrations, TTL: d.TTL.config}
 }
 
-// Prefetch tells which entry of its map a function is going to look at for a value of the stream. The entries of many
-// records are fetched at once then, instead of one by one as they are needed: that counts where maps are large. It changes no
-// result. It is called in Open, and entry must have no side effects.
+// Prefetch speeds up reads from large maps. entry returns the map key that the function will read for a value of the stream, so
+// that the entries for many values can be fetched together. Results do not change. Call Prefetch in Open; entry must have no side
+// effects.
 func Prefetch[IN any, K Key, V any](s *MapState[K, V], entry func(v IN) K) {
 	s.state.Prefetch(func(v any) (key K, ok bool) {
 		in, ok := v.(IN)

@@ -5,51 +5,43 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// CheckpointedFunction is what any function may also be: SnapshotState is called at the
-// barrier of each checkpoint, between two records, before the operator state is taken,
-// and with 0 at the end of a bounded source. It is where a function puts what it keeps
-// in fields into its operator state. An error declines the checkpoint.
+// CheckpointedFunction is an optional interface for any function. SnapshotState is the place to copy the function's fields into
+// its operator state. It is called for each checkpoint, between two records and before the operator state is saved. At the end of
+// a bounded source it is called with the id 0. An error declines the checkpoint.
 //
-// Flink's initializeState is Open here: operator state is restored when the call that
-// declares it returns.
+// Open takes the role of Flink's initializeState: operator state is already restored when the call that declares it returns.
 type CheckpointedFunction interface {
 	SnapshotState(checkpointID uint64) error
 }
 
-// OperatorListStateDescriptor declares a list that a subtask has for itself, and not
-// for a key. T is as in ValueStateDescriptor.
+// OperatorListStateDescriptor declares a list that belongs to a subtask, not to a key. [ValueStateDescriptor] lists the types that
+// T may be.
 type OperatorListStateDescriptor[T any] struct {
-	// Name is unique in the operator, among its keyed states too. State is found again
-	// by it.
+	// Name identifies the state in checkpoints and savepoints. It must be unique among all states of the operator.
 	Name string
-	// TypeVersion counts the changes of T, by the program's own count.
+	// TypeVersion is the version of T. Increase it when T changes.
 	TypeVersion uint32
-	// Migrations convert what older versions of T wrote, when it is read. They need a TypeVersion.
+	// Migrations convert values from older versions of T when they are read. They require a TypeVersion.
 	Migrations []Migration[T]
 }
 
-// OperatorListState is a list of the subtask. It lives in the memory of this process
-// and is written with checkpoints, as a whole: it is for what is small. All operator
-// states of a subtask together have at most 128 KiB on the memory backend and 2 MiB on
-// the others; a checkpoint that finds more is declined. A job without checkpoints
-// cannot have any.
+// OperatorListState is a list that belongs to a subtask. It lives in the program's memory and is written in full with each
+// checkpoint, so keep it small. All operator states of a subtask together may have 128 KiB with the memory backend and 2 MiB with
+// other backends; otherwise the checkpoint is declined. Operator state requires checkpoints.
 //
-// It may be used in Open, while a record is processed, and in SnapshotState, by the
-// function that got it.
+// The function that declared the state may use it in Open, while processing a record, and in SnapshotState.
 type OperatorListState[T any] struct{ state *state.OperatorList[T] }
 
-// GetOperatorListState declares a list whose elements are dealt out evenly when the
-// parallelism changes; at the same one every subtask gets its own back. It is called in
-// Open, and in each Open with the same descriptors. It is Flink's
-// OperatorStateStore.getListState.
+// GetOperatorListState declares an operator list and returns it, like Flink's OperatorStateStore.getListState. When the
+// parallelism changes, the elements are distributed evenly over the subtasks; otherwise each subtask gets its own list back. Call
+// it in Open, with the same descriptor every time.
 func GetOperatorListState[T any](ctx RuntimeContext, d OperatorListStateDescriptor[T]) (*OperatorListState[T], error) {
 	return listOf(ctx, d, holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_SPLIT_DISTRIBUTE)
 }
 
-// GetUnionListState declares a list of which every subtask gets the elements of all
-// when it is restored, also at the same parallelism: keep your own with Update, or
-// it grows. It is called as GetOperatorListState. It is Flink's
-// OperatorStateStore.getUnionListState.
+// GetUnionListState declares an operator list and returns it, like Flink's OperatorStateStore.getUnionListState. On every restore,
+// each subtask gets the elements of all subtasks. Use Update to keep only the subtask's own elements, or the list grows with each
+// restore. Call it in Open, with the same descriptor every time.
 func GetUnionListState[T any](ctx RuntimeContext, d OperatorListStateDescriptor[T]) (*OperatorListState[T], error) {
 	return listOf(ctx, d, holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_UNION)
 }
@@ -62,16 +54,16 @@ func listOf[T any](ctx RuntimeContext, d OperatorListStateDescriptor[T], mode ho
 	return &OperatorListState[T]{s}, nil
 }
 
-// Get is the list. The slice is the caller's.
+// Get returns the list. The caller may modify the slice.
 func (s *OperatorListState[T]) Get() ([]T, error) { return s.state.Get() }
 
-// Add puts an element at the end of the list.
+// Add appends an element to the list.
 func (s *OperatorListState[T]) Add(v T) error { return s.AddAll(v) }
 
-// AddAll puts elements at the end of the list.
+// AddAll appends elements to the list.
 func (s *OperatorListState[T]) AddAll(values ...T) error { return s.state.AddAll(values...) }
 
-// Update replaces the whole list. No values are Clear.
+// Update replaces the whole list. An empty slice clears it.
 func (s *OperatorListState[T]) Update(values []T) error { return s.state.Update(values) }
 
 // Clear removes all elements.

@@ -7,49 +7,51 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// TypeSerializer writes values that go to other subtasks, and reads them there. It is called by several goroutines.
+// TypeSerializer encodes and decodes values that are sent to other subtasks. It must be safe for concurrent use.
 type TypeSerializer[T any] interface {
-	// Serialize appends a value to dst.
+	// Serialize appends the encoded value to dst.
 	Serialize(dst []byte, value T) ([]byte, error)
-	// Deserialize keeps nothing of b.
+	// Deserialize decodes a value. The result must not refer to b.
 	Deserialize(b []byte) (T, error)
 }
 
-// Returns says how the values of this stream are written where they go to other subtasks. Without it that follows from their type:
-// everything comes back as it was, and what could not (a channel, a function, an interface, a field that is not exported) is refused
-// by Execute.
+// Returns sets how the values of this stream are encoded when they are sent to other subtasks. By default the encoding is derived
+// from their type and preserves every value exactly. Execute refuses types for which that is impossible: channels, functions,
+// interfaces and structs with unexported fields.
 func (s *DataStream[T]) Returns(serializer TypeSerializer[T]) *DataStream[T] {
 	s.stream.Returns(serializer)
 	return s
 }
 
-// SetParallelism sets the number of subtasks of the operator that makes this stream, over that of the environment. If the next one
-// has another number, its subtasks get one value after the other, as with Rebalance.
+// SetParallelism sets the number of subtasks of the operator that produces this stream. It overrides the environment's
+// parallelism. If the next operator has a different parallelism, values are distributed round-robin, as with [Rebalance].
 func (s *DataStream[T]) SetParallelism(n int) *DataStream[T] {
 	s.stream.SetParallelism(n)
 	return s
 }
 
-// SetMaxParallelism sets the number of key groups of the operator that makes this stream, over that of the environment.
+// SetMaxParallelism sets the number of key groups of the operator that produces this stream. It overrides the environment's
+// setting.
 func (s *DataStream[T]) SetMaxParallelism(n int) *DataStream[T] {
 	s.stream.SetMaxParallelism(n)
 	return s
 }
 
-// StartNewChain lets the operator that makes this stream begin a chain: its subtasks get their values from those before it through the
-// nodes, and run beside them.
+// StartNewChain makes the operator that produces this stream the first of a new chain. Its subtasks then run concurrently with the
+// upstream operators, and receive their values through the nodes.
 func (s *DataStream[T]) StartNewChain() *DataStream[T] {
 	s.stream.StartNewChain()
 	return s
 }
 
-// DisableChaining is StartNewChain, for the operators behind this one too: it is alone in its chain.
+// DisableChaining runs the operator that produces this stream in a chain of its own, apart from both upstream and downstream
+// operators.
 func (s *DataStream[T]) DisableChaining() *DataStream[T] {
 	s.stream.DisableChaining()
 	return s
 }
 
-// Union is the values of several streams as one. There is no order between them.
+// Union merges several streams into one. The order of values from different streams is not defined.
 func Union[T any](first *DataStream[T], more ...*DataStream[T]) *DataStream[T] {
 	all := chain.Union(first.stream)
 	for _, s := range more {
@@ -58,18 +60,18 @@ func Union[T any](first *DataStream[T], more ...*DataStream[T]) *DataStream[T] {
 	return &DataStream[T]{all}
 }
 
-// Rebalance gives the subtasks of the next operator one value after the other, and so the same number.
+// Rebalance distributes values round-robin over the subtasks of the next operator.
 func Rebalance[T any](s *DataStream[T]) *DataStream[T] {
 	return &DataStream[T]{chain.Partitioned(s.stream, holdfastv1.Partitioning_PARTITIONING_REBALANCE, nil)}
 }
 
-// Broadcast gives every subtask of the next operator all values.
+// Broadcast sends every value to every subtask of the next operator.
 func Broadcast[T any](s *DataStream[T]) *DataStream[T] {
 	return &DataStream[T]{chain.Partitioned(s.stream, holdfastv1.Partitioning_PARTITIONING_BROADCAST, nil)}
 }
 
-// PartitionCustom gives each value to the subtask of the next operator that partitioner names for its key, from 0 to subtasks-1.
-// It is no KeyBy: there is no keyed state behind it.
+// PartitionCustom sends each value to the subtask of the next operator that partitioner returns for its key, from 0 to subtasks-1.
+// Unlike [KeyBy], it does not make keyed state available.
 func PartitionCustom[K, T any](s *DataStream[T], partitioner func(key K, subtasks int) int, selector func(T) K) *DataStream[T] {
 	if partitioner == nil || selector == nil {
 		s.stream.Graph.Problem(errors.New("PartitionCustom needs a partitioner and a function for the key"))

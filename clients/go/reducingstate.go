@@ -10,44 +10,42 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// ReduceFunction makes one value of two. It must be associative.
+// ReduceFunction combines two values into one. It must be associative.
 type ReduceFunction[T any] interface {
 	Reduce(a, b T) (T, error)
 }
 
-// ReduceFunc makes a ReduceFunction of a plain function.
+// ReduceFunc adapts a plain function to [ReduceFunction].
 type ReduceFunc[T any] func(a, b T) (T, error)
 
 // Reduce implements ReduceFunction.
 func (f ReduceFunc[T]) Reduce(a, b T) (T, error) { return f(a, b) }
 
-// ReducingStateDescriptor declares a state that keeps one value for each key: what a
-// function makes of all that was added. T is as in ValueStateDescriptor.
+// ReducingStateDescriptor declares a state that combines all values added for a key into one value. [ValueStateDescriptor] lists
+// the types that T may be.
 //
-// With Sum of integers, Min and Max the node does it: what is added goes there, and
-// nothing is fetched until Get. Every other function runs here.
+// With [Min], [Max] and the [Sum] of integers, the node combines the values, so nothing is fetched until Get is called. All other
+// functions run in the program.
 type ReducingStateDescriptor[T any] struct {
-	// Name is unique in the operator. State is found again by it.
+	// Name identifies the state in checkpoints and savepoints. It must be unique among all states of the operator.
 	Name   string
 	Reduce ReduceFunction[T]
-	// TypeVersion counts the changes of T, by the program's own count.
+	// TypeVersion is the version of T. Increase it when T changes.
 	TypeVersion uint32
-	// Migrations convert what older versions of T wrote, when it is read. They need a TypeVersion.
+	// Migrations convert values from older versions of T when they are read. They require a TypeVersion.
 	Migrations []Migration[T]
-	// TTL is how long the value lives after something was added; the zero
-	// StateTTLConfig: for ever.
+	// TTL sets the time to live of the value, counted from the last Add. By default nothing expires.
 	TTL StateTTLConfig
 }
 
-// ReducingState is what was added for the key of the record in hand. It may be used
-// only while a record is processed, by the function that got it.
+// ReducingState combines the values added for the current key. Only the function that declared the state may use it, and only
+// while that function processes a record or a timer.
 type ReducingState[T any] struct {
 	value *state.Accumulator[T]
 	fn    ReduceFunction[T]
 }
 
-// GetReducingState declares a state and returns access to it. It is called in Open,
-// and in each Open with the same descriptors.
+// GetReducingState declares a reducing state and returns it. Call it in Open, with the same descriptor every time.
 func GetReducingState[T any](ctx RuntimeContext, d ReducingStateDescriptor[T]) (*ReducingState[T], error) {
 	if chain.IsNilValue(d.Reduce) {
 		return nil, fmt.Errorf("state %q: %w", d.Name, errNoFunction)
@@ -56,7 +54,7 @@ func GetReducingState[T any](ctx RuntimeContext, d ReducingStateDescriptor[T]) (
 	return &ReducingState[T]{value, d.Reduce}, err
 }
 
-// Add adds a value.
+// Add combines v with the value of the current key.
 func (s *ReducingState[T]) Add(v T) error {
 	if s.value.OnNode() {
 		return s.value.Apply(v)
@@ -73,10 +71,10 @@ func (s *ReducingState[T]) Add(v T) error {
 	return s.value.Put(v)
 }
 
-// Get is the value of all that was added; found is false where nothing was.
+// Get returns the combined value of the current key. found is false if no value has been added.
 func (s *ReducingState[T]) Get() (value T, found bool, err error) { return s.value.Get() }
 
-// Clear forgets what was added.
+// Clear removes the value of the current key.
 func (s *ReducingState[T]) Clear() error { return s.value.Clear() }
 
 var errNoFunction = errors.New("the state needs a function")

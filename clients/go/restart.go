@@ -10,7 +10,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// RestartStrategy says what follows the failure of a subtask.
+// RestartStrategy decides whether and when a job restarts after a subtask has failed.
 type RestartStrategy interface {
 	restartStrategy() *holdfastv1.RestartStrategy
 }
@@ -23,37 +23,35 @@ type restartStrategy struct {
 
 func (r restartStrategy) restartStrategy() *holdfastv1.RestartStrategy { return r.p }
 
-// NoRestart lets the first failure fail the job.
+// NoRestart returns a strategy that fails the job at its first failure.
 func NoRestart() RestartStrategy { return restartStrategy{p: job.NoRestart()} }
 
-// FixedDelayRestart restarts at most attempts times, each after delay.
+// FixedDelayRestart returns a strategy that restarts the job at most attempts times, each time after delay.
 func FixedDelayRestart(attempts uint32, delay time.Duration) RestartStrategy {
 	return restartStrategy{job.FixedDelay(attempts, delay), notNegative("the delay of FixedDelayRestart", delay)}
 }
 
-// FailureRateRestart restarts after delay until more than maxFailures failures
-// fall into one interval.
+// FailureRateRestart returns a strategy that restarts the job after delay, until more than maxFailures failures occur within one
+// interval.
 func FailureRateRestart(maxFailures uint32, interval, delay time.Duration) RestartStrategy {
 	problem := errors.Join(notNegative("the interval of FailureRateRestart", interval), notNegative("the delay of FailureRateRestart", delay))
 	return restartStrategy{job.FailureRate(maxFailures, interval, delay), problem}
 }
 
-// ExponentialDelay are the options of Flink's restart-strategy.exponential-delay.
+// ExponentialDelay holds the options of [ExponentialDelayRestart]. They match Flink's restart-strategy.exponential-delay.
 type ExponentialDelay struct {
 	InitialBackoff    time.Duration
 	MaxBackoff        time.Duration
 	BackoffMultiplier float64
-	// ResetBackoffThreshold: running this long without a failure sets the
-	// backoff back.
+	// ResetBackoffThreshold is how long the job must run without a failure for the delay to return to InitialBackoff.
 	ResetBackoffThreshold time.Duration
-	// JitterFactor is the share by which the backoff varies.
+	// JitterFactor is the random variation of the delay, as a fraction of the delay.
 	JitterFactor float64
-	// AttemptsBeforeResetBackoff fails the job after this many restarts; 0 means
-	// never.
+	// AttemptsBeforeResetBackoff is the number of restarts after which the job fails; 0 means no limit.
 	AttemptsBeforeResetBackoff uint32
 }
 
-// ExponentialDelayRestart restarts after a delay that grows with each failure.
+// ExponentialDelayRestart returns a strategy that restarts the job after a delay which grows with each failure.
 func ExponentialDelayRestart(d ExponentialDelay) RestartStrategy {
 	problem := errors.Join(notNegative("ExponentialDelay.InitialBackoff", d.InitialBackoff), notNegative("ExponentialDelay.MaxBackoff", d.MaxBackoff),
 		notNegative("ExponentialDelay.ResetBackoffThreshold", d.ResetBackoffThreshold))
@@ -72,9 +70,8 @@ func notNegative(what string, d time.Duration) error {
 	return nil
 }
 
-// SetRestartStrategy says what follows a failure; nothing of restart-strategy.*
-// counts then. Without either the server decides: fixed delay without bound where
-// checkpoints are disabled, else exponential delay.
+// SetRestartStrategy sets how the job restarts after a failure. It overrides all restart-strategy.* keys. By default, a job with
+// checkpoints restarts with an exponential delay, and a job without checkpoints restarts with a fixed delay and no limit.
 func (e *StreamExecutionEnvironment) SetRestartStrategy(r RestartStrategy) {
 	if e.job.Restart = nil; r == nil {
 		return

@@ -2,46 +2,43 @@ package holdfast
 
 import holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 
-// ClaimMode says whose the files are from which a job begins.
+// ClaimMode says who owns the files of the snapshot from which a job starts.
 type ClaimMode int
 
 // The claim modes of WithRestore.
 const (
-	// NoClaim: the user's. The job never deletes them.
+	// NoClaim leaves the files to the user. The job never deletes them.
 	NoClaim ClaimMode = iota
-	// Claim: the job's. They go once newer checkpoints have taken their place.
+	// Claim gives the files to the job, which deletes them once newer checkpoints have replaced them.
 	Claim
 )
 
-// OutputMode says what becomes of output of exactly-once sinks that a snapshot has and
-// that is not published yet, and of the job that made it.
+// OutputMode says how a restored job treats the job that took the snapshot, and the snapshot's exactly-once output that has not
+// been published yet.
 type OutputMode int
 
 // The output modes of WithRestore.
 const (
-	// TakeOverEnded: as TakeOver if the cluster knows that the job that made the
-	// snapshot is over. Else the new job is refused.
+	// TakeOverEnded acts like TakeOver if the cluster knows that the old job has ended. Otherwise the new job is refused.
 	TakeOverEnded OutputMode = iota
-	// TakeOver: that job is over. What it had not published up to the snapshot is
-	// published once, what came later is not, and its sinks are closed.
+	// TakeOver declares that the old job has ended, and closes its sinks. Its unpublished output from before the snapshot is published
+	// once, and its later output is dropped.
 	TakeOver
-	// Fork: that job goes on. Together both publish once what the snapshot has.
+	// Fork lets the old job continue. Between them, the two jobs publish the snapshot's output once.
 	Fork
 )
 
-// Restore is what a job begins from that is made, and not joined.
+// Restore names the snapshot from which a new job starts. It has no effect when the program joins a running job.
 type Restore struct {
 	// Path is the directory of a savepoint or of a retained checkpoint.
 	Path string
-	// AllowNonRestoredState lets the job begin although the snapshot has state that
-	// the program does not have.
+	// AllowNonRestoredState lets the job start even if the snapshot has state that the program does not declare.
 	AllowNonRestoredState bool
 	ClaimMode             ClaimMode
 	OutputMode            OutputMode
 }
 
-// WithRestore lets the job begin from a savepoint, instead of what
-// execution.state-recovery.* says.
+// WithRestore starts the job from a savepoint or a retained checkpoint. It overrides execution.state-recovery.*.
 func WithRestore(r Restore) Option {
 	return func(e *StreamExecutionEnvironment) {
 		mode := holdfastv1.ClaimMode_CLAIM_MODE_NO_CLAIM

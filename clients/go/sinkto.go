@@ -5,32 +5,29 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 )
 
-// Serializer makes a record of a value: it fills r, which is empty and whose Value has
-// room to append to. An error fails the attempt.
+// Serializer turns a value into a record by filling in r. r is empty, and r.Value has spare capacity to append to. If it returns
+// an error, the job's [RecordErrorAction] applies.
 type Serializer[T any] func(value T, r *sink.Record) error
 
-// SimpleStringSerializer puts text into the value of a record.
+// SimpleStringSerializer is a [Serializer] that writes a string as the record's value.
 func SimpleStringSerializer(value string, r *sink.Record) error {
 	r.Value = append(r.Value, value...)
 	return nil
 }
 
-// SinkTo writes each value to a sink. The uid names the sink in the job.
+// SinkTo writes each value to a sink. uid identifies the sink in the job. The sink has the same parallelism as the stream.
 //
-// With checkpoints records leave at once, and with the guarantee at-least-once each
-// checkpoint waits until what was put out before its cut is confirmed. Without
-// checkpoints they leave when what they tell is durable in the state; what is not written
-// yet when an attempt ends otherwise than by the end of its job or process is lost, so
-// that only the guarantee none is possible.
+// In a job with checkpoints, records are written immediately. With the guarantee at-least-once, each checkpoint waits until the
+// sink has confirmed all earlier records.
 //
-// With the guarantee exactly-once, which needs checkpoints, records go to the host, and
-// the hosts write what is before the cut of a completed checkpoint, whatever becomes of
-// this process: readers with isolation.level=read_committed see each of them once.
+// With the guarantee exactly-once, which requires checkpoints, records go to the nodes. The nodes publish them when their
+// checkpoint has completed, even if this process has died. Readers with isolation.level=read_committed see each record once.
 //
-// Where event time goes through the job a record has the time of its value, unless the serializer sets another one. A Kafka record
-// whose time is negative, or more than 50 minutes ahead of the clock, gets the time of writing.
+// In a job without checkpoints, a record is written once the state changes that led to it are durable. Unwritten records are lost
+// if the attempt fails, so only the guarantee none is possible.
 //
-// A sink has the parallelism of the stream that it ends.
+// If the job uses event time, a record gets the timestamp of its value, unless the serializer sets one. A Kafka record whose
+// timestamp is negative or more than 50 minutes in the future gets the current time instead.
 func SinkTo[T any](s *DataStream[T], uid string, sk sink.Sink, serialize Serializer[T]) {
 	chain.SinkTo(s.stream, uid, sk, serialize)
 }

@@ -8,27 +8,26 @@ import (
 
 // ValueStateDescriptor declares a state with one value for each key.
 //
-// T may be an integer (kept as int64), float64, bool, string, []byte, a proto
-// message (by pointer), or anything that encoding/json can write and read.
+// T may be an integer type (stored as int64), float64, bool, string, []byte, a pointer to a proto message, or any type that
+// encoding/json can encode and decode.
 type ValueStateDescriptor[T any] struct {
-	// Name is unique in the operator. State is found again by it.
+	// Name identifies the state in checkpoints and savepoints. It must be unique among all states of the operator.
 	Name string
-	// Default is what Value returns for a key without a value.
+	// Default is returned by [ValueState.Value] for a key that has no value.
 	Default T
-	// TypeVersion counts the changes of T, by the program's own count.
+	// TypeVersion is the version of T. Increase it when T changes.
 	TypeVersion uint32
-	// Migrations convert what older versions of T wrote, when it is read. They need a TypeVersion.
+	// Migrations convert values from older versions of T when they are read. They require a TypeVersion.
 	Migrations []Migration[T]
-	// TTL is how long a value lives; the zero StateTTLConfig: for ever.
+	// TTL sets the time to live of a value. By default nothing expires.
 	TTL StateTTLConfig
 }
 
-// ValueState is the value of the key of the record in hand. It may be used only
-// while a record is processed, by the function that got it.
+// ValueState is the value of the current key. Only the function that declared the state may use it, and only while that function
+// processes a record or a timer.
 type ValueState[T any] struct{ state *state.Value[T] }
 
-// GetState declares a state and returns access to it. It is called in Open, and
-// in each Open with the same descriptors.
+// GetState declares a value state and returns it. Call it in Open, with the same descriptor every time.
 func GetState[T any](ctx RuntimeContext, d ValueStateDescriptor[T]) (*ValueState[T], error) {
 	s, err := state.NewValue(ctx.operator(), d.spec(), d.Default)
 	if err != nil {
@@ -37,7 +36,7 @@ func GetState[T any](ctx RuntimeContext, d ValueStateDescriptor[T]) (*ValueState
 	return &ValueState[T]{s}, nil
 }
 
-// Value is the value of the current key, or the default.
+// Value returns the value of the current key, or the descriptor's Default if the key has none.
 func (s *ValueState[T]) Value() (T, error) { return s.state.Value() }
 
 // Update sets the value of the current key.
@@ -50,12 +49,14 @@ func (d ValueStateDescriptor[T]) spec() state.Spec[T] {
 	return state.Spec[T]{Name: d.Name, Version: d.TypeVersion, Migrations: d.Migrations, TTL: d.TTL.config}
 }
 
-// Migration converts the values of an older version of the type of a state to T. MigrateFrom makes it.
+// Migration converts stored values from an older version of a state's type to T. Create one with [MigrateFrom].
 type Migration[T any] = stored.Migration[T]
 
-// MigrateFrom converts values that were written as version of the type of a state, which was Old then; 0 is the version of
-// a state that declares none. They are converted whenever they are read, and stay as they are until they are written. So
-// a large state begins as fast as ever, and the migration is needed as long as there may be such values.
+// MigrateFrom returns a migration for values that were stored with the given TypeVersion, when the state's type was Old. A state
+// without a TypeVersion has version 0.
+//
+// A value is converted each time it is read, and keeps its old form until it is written. So a job with large state starts without
+// delay, but it needs the migration for as long as old values may exist.
 func MigrateFrom[Old, T any](version uint32, convert func(old Old) (T, error)) Migration[T] {
 	return statecodec.MigrateFrom(version, convert)
 }

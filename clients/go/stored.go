@@ -14,27 +14,27 @@ func storedState[T any](s state.Spec[T], kind holdfastv1.StateKind, keyType stri
 	return stored.State[T]{Descriptor: d, Values: values}, err
 }
 
-// Stored is for package savepoint.
+// Stored describes the state's encoding for package savepoint. Programs do not call it.
 func (d ValueStateDescriptor[T]) Stored() (stored.State[T], error) {
 	return storedState(d.spec(), holdfastv1.StateKind_STATE_KIND_VALUE, "")
 }
 
-// Stored is for package savepoint.
+// Stored describes the state's encoding for package savepoint. Programs do not call it.
 func (d ListStateDescriptor[T]) Stored() (stored.State[T], error) {
 	return storedState(d.spec(), holdfastv1.StateKind_STATE_KIND_LIST, "")
 }
 
-// Stored is for package savepoint.
+// Stored describes the state's encoding for package savepoint. Programs do not call it.
 func (d ReducingStateDescriptor[T]) Stored() (stored.State[T], error) {
 	return storedState(d.spec(), holdfastv1.StateKind_STATE_KIND_REDUCING, "")
 }
 
-// Stored is for package savepoint: the values are the accumulators.
+// Stored describes the state's encoding for package savepoint. Programs do not call it.
 func (d AggregatingStateDescriptor[IN, ACC, OUT]) Stored() (stored.State[ACC], error) {
 	return storedState(d.spec(), holdfastv1.StateKind_STATE_KIND_AGGREGATING, "")
 }
 
-// Stored is for package savepoint.
+// Stored describes the state's encoding for package savepoint. Programs do not call it.
 func (d MapStateDescriptor[K, V]) Stored() (stored.MapState[K, V], error) {
 	keys, err := statecodec.New[K]()
 	if err != nil {
@@ -44,7 +44,7 @@ func (d MapStateDescriptor[K, V]) Stored() (stored.MapState[K, V], error) {
 	return stored.MapState[K, V]{State: s, Keys: keys}, err
 }
 
-// Stored is for package savepoint.
+// Stored describes the state's encoding for package savepoint. Programs do not call it.
 func (d OperatorListStateDescriptor[T]) Stored() (stored.OperatorState[T], error) {
 	c, err := statecodec.Versioned(d.TypeVersion, d.Migrations)
 	return stored.OperatorState[T]{
@@ -52,7 +52,7 @@ func (d OperatorListStateDescriptor[T]) Stored() (stored.OperatorState[T], error
 	}, err
 }
 
-// Stored is for package savepoint.
+// Stored describes the state's encoding for package savepoint. Programs do not call it.
 func (d BroadcastStateDescriptor[K, V]) Stored() (stored.BroadcastState[K, V], error) {
 	keys, err := statecodec.New[K]()
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 type TimeDomain uint8
 
 const (
-	// EventTime goes on with the watermark.
+	// EventTime advances with the watermark.
 	EventTime TimeDomain = iota
 	// ProcessingTime is the clock of the node.
 	ProcessingTime
@@ -18,56 +18,60 @@ const (
 // String implements fmt.Stringer.
 func (d TimeDomain) String() string { return chain.DomainName(slot.Domain(d)) }
 
-// Timer is one that fires.
+// Timer describes a timer that is firing.
 type Timer struct {
-	// Timestamp is what it was set for, in ms since 1970.
+	// Timestamp is the time for which the timer was set, in milliseconds since 1970.
 	Timestamp  int64
 	TimeDomain TimeDomain
-	// Name is that of [TimerService.Named], mostly empty.
+	// Name is the name given to [TimerService.Named], or empty.
 	Name string
 }
 
-// TimerFunction is what the functions of [Process], [CoProcess] and [BroadcastProcess] may also be: OnTimer is called for each timer that
-// they have set, with the state of its key. What it puts out has the timer's timestamp.
+// TimerFunction is an optional interface for the functions of [Process], [CoProcess] and [BroadcastProcess]. OnTimer is called
+// when a timer that the function has set fires. The timer's key is then the current key, and emitted values get the timer's
+// timestamp.
 type TimerFunction[K Key, OUT any] interface {
 	OnTimer(timer Timer, key K, out Collector[OUT]) error
 }
 
-// TimerService tells a function the time, and sets timers. Times are in ms since 1970. RuntimeContext has it.
+// TimerService gives a function the current time and lets it set timers. Get it from the [RuntimeContext] in Open. Times are in
+// milliseconds since 1970.
 //
-// A timer is one for its key, time, name and clock, however often it is set. It is state: checkpoints have it, and it fires
-// once. One for a time that is over fires right after the record in hand; in strict time, with the next watermark.
+// A timer is identified by its key, time, name and clock; setting it again has no effect. Timers are part of checkpoints, and each
+// fires once. A timer whose time has already passed fires right after the current record or, in strict time, with the next
+// watermark.
 type TimerService struct{ timers *chain.TimerService }
 
-// Named is for timers of another name, without a character 0: OnTimer tells them apart by it.
+// Named returns a TimerService whose timers have the given name, so that OnTimer can tell them apart. The name must not contain a
+// NUL character.
 func (s *TimerService) Named(name string) *TimerService { return &TimerService{s.timers.Named(name)} }
 
-// CurrentWatermark is how far event time has come: math.MinInt64 at the beginning, math.MaxInt64 at its end. In OnTimer it is
-// the watermark that fires the timer.
+// CurrentWatermark returns the current watermark: math.MinInt64 at the start, and math.MaxInt64 when the input has ended. In
+// OnTimer it returns the watermark that fired the timer.
 func (s *TimerService) CurrentWatermark() int64 { return s.timers.CurrentWatermark() }
 
-// CurrentProcessingTime is the clock of the node.
+// CurrentProcessingTime returns the time of the node's clock.
 func (s *TimerService) CurrentProcessingTime() int64 { return s.timers.CurrentProcessingTime() }
 
-// Timestamp is that of the record in hand, or of the timer that fires; 0 for a record without one.
+// Timestamp returns the timestamp of the current record or timer, or 0 if the record has none.
 func (s *TimerService) Timestamp() int64 { return s.timers.Timestamp() }
 
-// RegisterEventTimeTimer sets a timer for the key in hand, which fires when the watermark reaches the time.
+// RegisterEventTimeTimer sets a timer for the current key that fires when the watermark reaches time.
 func (s *TimerService) RegisterEventTimeTimer(time int64) error {
 	return s.timers.RegisterEventTimeTimer(time)
 }
 
-// RegisterProcessingTimeTimer sets a timer for the key in hand, which fires when the clock reaches the time.
+// RegisterProcessingTimeTimer sets a timer for the current key that fires when the node's clock reaches time.
 func (s *TimerService) RegisterProcessingTimeTimer(time int64) error {
 	return s.timers.RegisterProcessingTimeTimer(time)
 }
 
-// DeleteEventTimeTimer deletes a timer of the key in hand. One that is not there is no error.
+// DeleteEventTimeTimer deletes an event-time timer of the current key, if it exists.
 func (s *TimerService) DeleteEventTimeTimer(time int64) error {
 	return s.timers.Set(slot.EventTime, time, false)
 }
 
-// DeleteProcessingTimeTimer deletes a timer of the key in hand. One that is not there is no error.
+// DeleteProcessingTimeTimer deletes a processing-time timer of the current key, if it exists.
 func (s *TimerService) DeleteProcessingTimeTimer(time int64) error {
 	return s.timers.Set(slot.ProcessingTime, time, false)
 }

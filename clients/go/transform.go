@@ -2,11 +2,10 @@ package holdfast
 
 import "github.com/holdfast-io/holdfast/internal/engine/chain"
 
-// Map applies fn to each value. A pointer to a struct is copied for each
-// attempt, so what Open puts into its fields belongs to that attempt.
+// Map applies fn to each value. uid identifies the operator in the job.
 //
-// A function on a stream without a key may be called for some records ahead of
-// the operators behind it; it is no place for side effects.
+// If fn is a pointer to a struct, each attempt of each subtask gets its own shallow copy, so Open can safely set its fields. On a
+// stream without keys, fn may run several records ahead of the downstream operators, so it should have no side effects.
 func Map[IN, OUT any](s Stream[IN], uid string, fn MapFunction[IN, OUT]) *DataStream[OUT] {
 	out := chain.Transform(s.input(), uid, "Map", fn, mapping[IN, OUT])
 	out.Node.Single = true
@@ -24,7 +23,7 @@ func mapping[IN, OUT any](fn MapFunction[IN, OUT], out chain.Emitter[OUT], here 
 	}
 }
 
-// Filter keeps the values that fn wants. See Map.
+// Filter keeps the values for which fn returns true. See [Map] for how functions are run.
 func Filter[T any](s Stream[T], uid string, fn FilterFunction[T]) *DataStream[T] {
 	kept := chain.Transform(s.input(), uid, "Filter", fn, func(fn FilterFunction[T], out chain.Emitter[T], here chain.Place) func(T) error {
 		return func(v T) error {
@@ -40,7 +39,7 @@ func Filter[T any](s Stream[T], uid string, fn FilterFunction[T]) *DataStream[T]
 	return &DataStream[T]{kept}
 }
 
-// FlatMap applies fn to each value. See Map.
+// FlatMap applies fn to each value; fn emits any number of results. See [Map] for how functions are run.
 func FlatMap[IN, OUT any](s Stream[IN], uid string, fn FlatMapFunction[IN, OUT]) *DataStream[OUT] {
 	return &DataStream[OUT]{chain.Transform(s.input(), uid, "FlatMap", fn, flatMapping[IN, OUT])}
 }
@@ -53,7 +52,8 @@ func flatMapping[IN, OUT any](fn FlatMapFunction[IN, OUT], out chain.Emitter[OUT
 	}
 }
 
-// Process applies fn to each value and its key. With OnTimer ([TimerFunction]) it has timers. See Map.
+// Process applies fn to each value and its key. The function can set timers if it implements [TimerFunction]. See [Map] for how
+// functions are run.
 func Process[K Key, IN, OUT any](s *KeyedStream[K, IN], uid string, fn KeyedProcessFunction[K, IN, OUT]) *DataStream[OUT] {
 	selector := s.keyed.Selector
 	return &DataStream[OUT]{chain.Operate(s.input(), uid, "KeyedProcess", fn, func(fn KeyedProcessFunction[K, IN, OUT], out chain.Emitter[OUT], here chain.Place) chain.Handler[IN] {

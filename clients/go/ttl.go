@@ -6,36 +6,34 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/state"
 )
 
-// StateTTLConfig says how long the values of a state live: Flink's StateTtlConfig, on
-// processing time. Elements of a list and entries of a map live each for itself. The
-// time is that of the node that has the state.
+// StateTTLConfig sets the time to live of a state's values, like Flink's StateTtlConfig. It uses the clock of the node that has
+// the state. Each element of a list and each entry of a map expires individually.
 type StateTTLConfig struct{ config state.TTL }
 
-// UpdateType says what makes a value live on.
+// UpdateType says which accesses restart a value's time to live.
 type UpdateType int
 
 // The update types.
 const (
-	// OnCreateAndWrite is the default: creating and writing.
+	// OnCreateAndWrite restarts the time whenever the value is written. It is the default.
 	OnCreateAndWrite UpdateType = iota
-	// OnReadAndWrite: reading, too. A value that is read is flushed like one that is
-	// written.
+	// OnReadAndWrite also restarts the time when the value is read. Each read then costs as much as a write.
 	OnReadAndWrite
 )
 
-// StateVisibility says whether a value is seen that is over and still there.
+// StateVisibility says whether a read returns a value that has expired but has not been removed yet.
 type StateVisibility int
 
 // The visibilities.
 const (
-	// NeverReturnExpired is the default.
+	// NeverReturnExpired treats an expired value as absent. It is the default.
 	NeverReturnExpired StateVisibility = iota
-	// ReturnExpiredIfNotCleanedUp returns it as long as it is there.
+	// ReturnExpiredIfNotCleanedUp returns an expired value until it has been removed.
 	ReturnExpiredIfNotCleanedUp
 )
 
-// NewStateTTLConfig makes values live for ttl after they were created or written last.
-// It is counted in milliseconds.
+// NewStateTTLConfig returns a configuration in which values expire ttl after they were last written. The resolution is one
+// millisecond.
 func NewStateTTLConfig(ttl time.Duration) StateTTLConfig {
 	return StateTTLConfig{state.TTL{Set: true, Duration: ttl}}
 }

@@ -8,71 +8,72 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 )
 
-// TimestampAssigner makes the timestamp of a value, in ms since 1970. recordTimestamp is that of its record.
+// TimestampAssigner returns the timestamp of a value, in milliseconds since 1970. recordTimestamp is the timestamp of the source
+// record.
 type TimestampAssigner[T any] func(value T, recordTimestamp int64) int64
 
-// Never is for WithQuiet.
+// Never, passed to [WatermarkStrategy.WithQuiet], stops the clock from ever advancing event time.
 const Never time.Duration = math.MaxInt64
 
-// WatermarkStrategy says how a source tells the time: what timestamps its values have, and how late they may come.
-// [ForBoundedOutOfOrderness] and [ForMonotonousTimestamps] make one.
+// WatermarkStrategy says how a source derives its watermark: which timestamps its values have, and how far out of order they may
+// be. Create one with [ForBoundedOutOfOrderness] or [ForMonotonousTimestamps].
 type WatermarkStrategy[T any] struct {
 	assigner TimestampAssigner[T]
 	settings chain.Watermarks
 }
 
-// ForBoundedOutOfOrderness is for values that may be older than those before them, by at most so much.
+// ForBoundedOutOfOrderness returns a strategy for values that arrive out of order by at most the given duration.
 func ForBoundedOutOfOrderness[T any](most time.Duration) WatermarkStrategy[T] {
 	return WatermarkStrategy[T]{settings: chain.Watermarks{OutOfOrderness: most}}
 }
 
-// ForMonotonousTimestamps is for values of which none is older than the one before it in its split.
+// ForMonotonousTimestamps returns a strategy for values whose timestamps never decrease within a split.
 func ForMonotonousTimestamps[T any]() WatermarkStrategy[T] { return WatermarkStrategy[T]{} }
 
-// WithTimestampAssigner takes timestamps from the values, and not from the records.
+// WithTimestampAssigner takes timestamps from the values instead of from the source records.
 func (w WatermarkStrategy[T]) WithTimestampAssigner(assigner TimestampAssigner[T]) WatermarkStrategy[T] {
 	w.assigner = assigner
 	return w
 }
 
-// WithIdleness says how long a split must have been read to its end to hold back no time any more. It is 5 seconds, if
-// nothing else is said. A split that still has records to read is never idle.
+// WithIdleness sets how long a split must have had no new records before it stops holding back the watermark. The default is 5
+// seconds. A split that has unread records is never idle.
 func (w WatermarkStrategy[T]) WithIdleness(after time.Duration) WatermarkStrategy[T] {
 	w.settings.Idle = after
 	return w
 }
 
-// WithQuiet says how long all splits must have been idle until time goes on by the clock, so that the last window closes,
-// too. It is 10 seconds, if nothing else is said, and may be [Never].
+// WithQuiet sets how long all splits must have been idle before the clock advances event time, so that the last window closes. The
+// default is 10 seconds; [Never] turns this off.
 func (w WatermarkStrategy[T]) WithQuiet(after time.Duration) WatermarkStrategy[T] {
 	w.settings.Quiet = after
 	return w
 }
 
-// WithWatermarkAlignment lets the subtasks of all sources of a job with this group wait for each other: one whose watermark is ahead
-// of the slowest by more than maxDrift stops reading. That bounds what windows and joins keep while a backlog is read. Nobody waits
-// for a source that is idle, or whose time has not moved for 10 seconds.
+// WithWatermarkAlignment keeps the job's sources in the same group close together in event time: a subtask pauses reading while
+// its watermark is more than maxDrift ahead of the slowest one. This limits the state of windows and joins while a backlog is
+// read. Subtasks do not wait for a source that is idle, or whose watermark has not moved for 10 seconds.
 func (w WatermarkStrategy[T]) WithWatermarkAlignment(group string, maxDrift time.Duration) WatermarkStrategy[T] {
 	w.settings.Group, w.settings.Drift = group, maxDrift
 	return w
 }
 
-// EnableStrictTime lets only records move event time, as in Flink. Each window then has one result, but a silent partition holds all
-// windows open, unless its source has WithIdleness. It is the key pipeline.strict-time.
+// EnableStrictTime lets only records advance event time, as in Flink; it sets pipeline.strict-time. Each window then has one
+// result, but a partition without records keeps all windows open, unless its source uses [WatermarkStrategy.WithIdleness].
 //
-// By default the clock closes windows too, and records that come afterwards revise their results: see [Revision].
+// By default the clock also closes windows, and records that arrive afterwards revise their results: see [Revision].
 func (e *StreamExecutionEnvironment) EnableStrictTime() { e.job.StrictTime = true }
 
-// SetMaxIdleLag sets how long a partition may be silent while others deliver, before closed windows stop being kept for its records.
-// It is the key pipeline.max-idle-lag, and 5 minutes by default.
+// SetMaxIdleLag sets how long closed windows are kept for the records of a partition that is silent while other partitions
+// deliver. It sets pipeline.max-idle-lag, which is 5 minutes by default.
 func (e *StreamExecutionEnvironment) SetMaxIdleLag(lag time.Duration) {
 	if e.job.MaxIdleLag = lag; lag < time.Millisecond {
 		e.job.Problem(fmt.Errorf("the max idle lag must be at least 1 ms, got %s", lag))
 	}
 }
 
-// AssignTimestampsAndWatermarks says how time is told from a source. It stands right behind [FromSource], or behind [Map] and [Filter]
-// that make the values of its records. Without it a job that needs time takes the timestamps of the records, which may be 5 seconds late.
+// AssignTimestampsAndWatermarks sets the watermark strategy of a source. s must come from [FromSource], with at most [Map] and
+// [Filter] in between. By default, a job uses the timestamps of the source records and allows them to be 5 seconds out of order.
 func AssignTimestampsAndWatermarks[T any](s *DataStream[T], strategy WatermarkStrategy[T]) *DataStream[T] {
 	chain.AssignWatermarks(s.stream, strategy.settings, strategy.assigner)
 	return s

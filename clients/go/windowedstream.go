@@ -9,10 +9,10 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/window"
 )
 
-// WindowedStream is a stream whose values are in windows.
+// WindowedStream is a keyed stream whose values are grouped into windows.
 type WindowedStream[K Key, T any] struct{ windows window.Stream[K, T] }
 
-// WindowResult is what came of the values of a key in a window.
+// WindowResult is the result of one window for one key.
 type WindowResult[K Key, OUT any] struct {
 	Key    K          `json:"key"`
 	Window TimeWindow `json:"window"`
@@ -21,15 +21,17 @@ type WindowResult[K Key, OUT any] struct {
 	Revision *Revision `json:"revision,omitempty"`
 }
 
-// Revision marks the result of a window that is emitted after the watermark has closed the window. That happens when records come in order
-// after the clock has moved time on, as after a pause of their producer. A revision has the whole result, and replaces any earlier one of
-// its window. There are none in strict time: see [StreamExecutionEnvironment.EnableStrictTime].
+// Revision marks a window result that is emitted after the watermark has closed the window. This happens when the clock has
+// advanced event time and older records then arrive, for example after their producer has paused. A revision holds the complete
+// result and replaces any earlier result of its window. There are no revisions in strict time: see
+// [StreamExecutionEnvironment.EnableStrictTime].
 type Revision struct {
 	// Replaces lists the sessions, emitted earlier, that have become part of a revised session.
 	Replaces []TimeWindow `json:"replaces,omitempty"`
 }
 
-// RevisionOf tells a [ProcessWindowFunction] whether its call is for a revision. It returns nil for a first result.
+// RevisionOf returns the revision that a [ProcessWindowFunction] is being called for, or nil for a window's first result. Pass it
+// the collector of the call.
 func RevisionOf[OUT any](out Collector[OUT]) *Revision {
 	c, ok := out.(*chain.Collector[OUT])
 	if !ok || window.RevisionOf(c) == nil {
@@ -42,46 +44,49 @@ func RevisionOf[OUT any](out Collector[OUT]) *Revision {
 	return r
 }
 
-// Window puts the values of each key into windows:
+// Window groups the values of each key into windows:
 //
 //	perMinute := holdfast.Window(words, holdfast.TumblingEventTimeWindows(time.Minute))
 //	counts := holdfast.AggregateWindow(perMinute, "counts", holdfast.Count[string]())
 //
-// A window gives its result when the watermark has reached its end. Records that come after the clock has moved the watermark
-// there lead to a [Revision].
+// A window emits its result when the watermark reaches its end. If the clock has advanced the watermark, records that still arrive
+// for the window cause a [Revision].
 func Window[K Key, T any](s *KeyedStream[K, T], windows WindowAssigner) *WindowedStream[K, T] {
 	return &WindowedStream[K, T]{window.Stream[K, T]{Keyed: s.keyed, Plan: window.Plan{Assigner: windows.assigner}}}
 }
 
-// WindowAll puts all values into windows, whatever their keys. One subtask has them all, and the key of the results is "".
+// WindowAll groups all values into windows, without keys. One subtask processes them all, and the results have the key "".
 func WindowAll[T any](s *DataStream[T], windows WindowAssigner) *WindowedStream[string, T] {
 	w := Window(KeyBy(s, func(T) string { return "" }), windows)
 	w.windows.All = true
 	return w
 }
 
-// AllowedLateness keeps windows for so long after their end. Each value that comes meanwhile gives the result once more.
+// AllowedLateness keeps each window for the given time after its end. Each value that arrives during that time makes the window
+// emit an updated result.
 func (w *WindowedStream[K, T]) AllowedLateness(lateness time.Duration) *WindowedStream[K, T] {
 	c := *w
 	c.windows.Plan.Lateness = lateness
 	return &c
 }
 
-// SideOutputLateData puts out values that are too late for their windows under a tag, for [GetSideOutput]. Without it they are left out.
+// SideOutputLateData sends values that are too late for their windows to a side output; read it with [GetSideOutput]. By default
+// late values are dropped.
 func (w *WindowedStream[K, T]) SideOutputLateData(tag OutputTag[T]) *WindowedStream[K, T] {
 	c := *w
 	c.windows.Plan.Late = &tag.ID
 	return &c
 }
 
-// EarlyResults also gives what a window has so far, each time that the clock has gone on by so much and something has changed.
+// EarlyResults makes open windows emit their result so far at the given interval of processing time, if they have received new
+// values.
 func (w *WindowedStream[K, T]) EarlyResults(every time.Duration) *WindowedStream[K, T] {
 	c := *w
 	c.windows.Plan.Early = every
 	return &c
 }
 
-// AggregateWindow gives a result for each window. Of its values only the accumulator is kept.
+// AggregateWindow computes one result for each window with fn. Only the accumulator is stored, not the values.
 func AggregateWindow[K Key, T, ACC, OUT any](w *WindowedStream[K, T], uid string, fn AggregateFunction[T, ACC, OUT]) *DataStream[WindowResult[K, OUT]] {
 	start := func() (window.Contents[T, OUT], window.Finisher[K, OUT, WindowResult[K, OUT]], any) {
 		return &window.Aggregated[T, ACC, OUT]{Fn: fn}, asResult[K, OUT], nil
@@ -89,7 +94,7 @@ func AggregateWindow[K Key, T, ACC, OUT any](w *WindowedStream[K, T], uid string
 	return &DataStream[WindowResult[K, OUT]]{window.Add(&w.windows, uid, aggregate.Kind(fn, "aggregate"), chain.IsNilValue(fn), start)}
 }
 
-// ReduceWindow makes one value of all in a window.
+// ReduceWindow combines all values of each window into one with fn.
 func ReduceWindow[K Key, T any](w *WindowedStream[K, T], uid string, fn ReduceFunction[T]) *DataStream[WindowResult[K, T]] {
 	start := func() (window.Contents[T, T], window.Finisher[K, T, WindowResult[K, T]], any) {
 		return &window.Reduced[T]{Fn: fn}, asResult[K, T], nil
@@ -102,13 +107,13 @@ func asResult[K Key, OUT any](key K, w window.Window, value OUT, out *chain.Coll
 	return nil
 }
 
-// ProcessWindowFunction makes any number of values of those in a window. They come in the order of their times; in strict time,
-// in the order of their arrival.
+// ProcessWindowFunction turns all values of a window into any number of results. The values are ordered by timestamp or, in strict
+// time, by arrival.
 type ProcessWindowFunction[K Key, IN, OUT any] interface {
 	Process(key K, window TimeWindow, elements []IN, out Collector[OUT]) error
 }
 
-// ProcessWindowFunc makes a ProcessWindowFunction of a plain function.
+// ProcessWindowFunc adapts a plain function to [ProcessWindowFunction].
 type ProcessWindowFunc[K Key, IN, OUT any] func(key K, window TimeWindow, elements []IN, out Collector[OUT]) error
 
 // Process implements ProcessWindowFunction.
@@ -116,8 +121,8 @@ func (f ProcessWindowFunc[K, IN, OUT]) Process(key K, window TimeWindow, element
 	return f(key, window, elements, out)
 }
 
-// ProcessWindow gives a function all values of a window. Until then the cluster keeps them one by one; their type is as in
-// [ValueStateDescriptor]. AggregateWindow needs less room.
+// ProcessWindow calls fn with all values of each window. The cluster stores every value until then, so [AggregateWindow] needs
+// less space. [ValueStateDescriptor] lists the types that T may be.
 func ProcessWindow[K Key, T, OUT any](w *WindowedStream[K, T], uid string, fn ProcessWindowFunction[K, T, OUT]) *DataStream[OUT] {
 	start := func() (window.Contents[T, []T], window.Finisher[K, []T, OUT], any) {
 		fn := chain.Copy(fn)

@@ -1,5 +1,5 @@
-// Package datagen is a source that makes its records: the same ones for the
-// same options, so that any position can be gone on from.
+// Package datagen is a source that generates records. The same options always give the same records, so reading can continue
+// from any position.
 package datagen
 
 import (
@@ -14,11 +14,11 @@ import (
 
 // Options say what to generate.
 type Options struct {
-	// Splits are read by different subtasks; 0 means 1.
+	// Splits is the number of splits, which different subtasks can read; 0 means 1.
 	Splits int
-	// Records of each split; 0 means without end.
+	// Records is the number of records in each split; 0 means unlimited.
 	Records int64
-	// RecordsPerSecond of each split; 0 means as fast as possible.
+	// RecordsPerSecond is the rate of each split; 0 means as fast as possible.
 	RecordsPerSecond float64
 	// Keys is the number of different keys in each split; 0 means 1.
 	Keys int64
@@ -30,7 +30,7 @@ type Options struct {
 // "<split>:<offset>". A key occurs in one split only.
 type Source struct{ o Options }
 
-// NewSource makes a source.
+// NewSource returns a source that generates records as o describes.
 func NewSource(o Options) *Source {
 	if o.Splits == 0 {
 		o.Splits = 1

@@ -14,14 +14,14 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
-// MaxLine is the longest line, in bytes, that can be read.
+// MaxLine is the maximum length of a line, in bytes.
 const MaxLine = 16 << 20
 
 // Source reads files, each of which is a split. Every process that may run the
 // job must have the same files under the same paths.
 type Source struct{ paths []string }
 
-// NewSource reads the files once, from beginning to end.
+// NewSource returns a source that reads each file once, from start to end.
 func NewSource(paths ...string) *Source { return &Source{paths} }
 
 // Spec implements source.Source.

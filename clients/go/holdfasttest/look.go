@@ -6,8 +6,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 
-// Value is what an operator keeps for a key in a ValueState, ReducingState or AggregatingState; of the last it is the accumulator.
-// found is false where the key has none.
+// Value returns what an operator has stored for a key in a ValueState or a ReducingState, or the accumulator in an
+// AggregatingState. found is false if the key has no value.
 func Value[T any, K holdfast.Key](test *Test, uid, state string, key K) (value T, found bool) {
 	test.t.Helper()
 	b, rules, found := stored(test, uid, state, key)
@@ -20,7 +20,7 @@ func Value[T any, K holdfast.Key](test *Test, uid, state string, key K) (value T
 	return decode[T](test, b), true
 }
 
-// List is what an operator keeps for a key in a ListState.
+// List returns the elements that an operator has stored for a key in a ListState.
 func List[T any, K holdfast.Key](test *Test, uid, state string, key K) (elements []T) {
 	test.t.Helper()
 	b, rules, _ := stored(test, uid, state, key)
@@ -34,13 +34,13 @@ func List[T any, K holdfast.Key](test *Test, uid, state string, key K) (elements
 	return elements
 }
 
-// MapKey is a key of a map of Go.
+// MapKey is the constraint for keys that both a MapState and a Go map can have.
 type MapKey interface {
 	holdfast.Key
 	comparable
 }
 
-// Map is what an operator keeps for a key in a MapState.
+// Map returns the entries that an operator has stored for a key in a MapState.
 func Map[MK MapKey, V any, K holdfast.Key](test *Test, uid, state string, key K) map[MK]V {
 	test.t.Helper()
 	b, rules, _ := stored(test, uid, state, key)
@@ -55,7 +55,8 @@ func Map[MK MapKey, V any, K holdfast.Key](test *Test, uid, state string, key K)
 	return entries
 }
 
-// Timers are those that an operator has set for a key, in the order in which they fire: first those of event time.
+// Timers returns the timers that an operator has set for a key: first the event-time timers, then the processing-time timers, each
+// in firing order.
 func Timers[K holdfast.Key](test *Test, uid string, key K) (timers []holdfast.Timer) {
 	test.t.Helper()
 	n, of := test.start(), string(statecodec.KeyEncoder[K]()(nil, key))

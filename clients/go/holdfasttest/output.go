@@ -8,20 +8,20 @@ import (
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 )
 
-// Output has what comes out of a stream.
+// Output collects the values of a stream for a test to check.
 type Output[T any] struct {
 	test *Test
 	mu   sync.Mutex
 	rows []Row[T]
 }
 
-// Row is a value that came out, with its time in ms since 1970.
+// Row is an emitted value with its timestamp, in milliseconds since 1970.
 type Row[T any] struct {
 	Time  int64
 	Value T
 }
 
-// NewOutput looks at a stream: the result of a function, or a side output of it.
+// NewOutput collects the values of a stream, such as the results or a side output of a function.
 func NewOutput[T any](test *Test, s holdfast.Stream[T]) *Output[T] {
 	test.t.Helper()
 	test.building("NewOutput")
@@ -49,7 +49,7 @@ func (p *tap[T]) Map(v T) (struct{}, error) {
 	return struct{}{}, nil
 }
 
-// TakeRows returns what has come out since it was last taken.
+// TakeRows returns the values emitted since the output was last taken or checked, with their timestamps.
 func (o *Output[T]) TakeRows() []Row[T] {
 	o.test.t.Helper()
 	o.test.start().readTables()
@@ -64,7 +64,7 @@ func (o *Output[T]) takeRows() []Row[T] {
 	return rows
 }
 
-// Take is TakeRows without times.
+// Take is like [Output.TakeRows], without the timestamps.
 func (o *Output[T]) Take() []T {
 	o.test.t.Helper()
 	var values []T
@@ -74,7 +74,7 @@ func (o *Output[T]) Take() []T {
 	return values
 }
 
-// Expect fails the test unless exactly these values have come out since it was last looked, in this order.
+// Expect fails the test unless exactly these values were emitted, in this order, since the output was last taken or checked.
 func (o *Output[T]) Expect(values ...T) {
 	o.test.t.Helper()
 	if n := o.test.start(); len(values) > 0 { // to expect nothing leaves values waiting for their table

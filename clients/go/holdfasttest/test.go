@@ -8,11 +8,11 @@
 //	words.Send("a", "b", "a")
 //	counts.Expect("a 1", "b 1", "a 2")
 //
-// Rows that are sent before the first watermark, and before the test first takes or expects any output, are what the table of a join has when the job
-// starts: values wait for them.
+// The program runs as it does in a job, with the client's real state, limits and timers, against a node inside the test's process.
+// Each call returns when all its effects have happened.
 //
-// The lines between are those of the program. It runs as in a job, with the client's own state, limits and timers; the node that it
-// talks to is in the process of the test. A call returns when everything that follows from it has happened.
+// For a table join, rows that are sent before the first watermark and before the test first checks any output form the initial
+// table. Values wait until these rows have been read.
 package holdfasttest
 
 import (
@@ -34,9 +34,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Test is a part of a program under test. It is for one goroutine.
+// Test runs a part of a program without a cluster. It is not safe for concurrent use.
 type Test struct {
-	// Env is where the program is built. It may be configured before the first value is sent.
+	// Env is the environment in which the program is built. Configure it before sending the first value.
 	Env *holdfast.StreamExecutionEnvironment
 
 	t      testing.TB
@@ -51,7 +51,7 @@ type Test struct {
 	taps   int
 }
 
-// New begins a test. Its clock shows 1970 until Advance.
+// New returns a test whose clock stands at the start of 1970 until [Test.Advance] is called.
 func New(t testing.TB) *Test {
 	t.Helper()
 	test := &Test{t: t, host: faketest.NewHost(t), values: &values{}}
@@ -110,14 +110,14 @@ func (test *Test) start() *node {
 // startsWithin is how long the functions may take to open.
 const startsWithin = 30 * time.Second
 
-// Watermark says that no older values are to come, in ms since 1970: timers that are due fire, and windows close.
+// Watermark advances the watermark to time, in milliseconds since 1970. Due timers fire and windows close.
 func (test *Test) Watermark(time int64) {
 	test.t.Helper()
 	test.start().watermark(time, time)
 }
 
-// Quiet moves the watermark as the clock of a cluster does while no records come. Windows close as with [Test.Watermark], but values that
-// follow for them lead to revisions until a call of Watermark has passed them.
+// Quiet advances the watermark as a cluster's clock does when no records arrive. Windows close as with [Test.Watermark], but
+// values that still arrive for them cause revisions, until Watermark is called with a later time.
 func (test *Test) Quiet(time int64) {
 	test.t.Helper()
 	n := test.start()
@@ -127,13 +127,13 @@ func (test *Test) Quiet(time int64) {
 	n.watermark(time, n.data)
 }
 
-// End says that no more values come, and event time goes to its end.
+// End ends all inputs and advances event time to its end.
 func (test *Test) End() {
 	test.t.Helper()
 	test.start().watermark(endOfTime, endOfTime)
 }
 
-// Advance lets time pass: timers of processing time that are due fire.
+// Advance moves the clock forward. Due processing-time timers fire.
 func (test *Test) Advance(by time.Duration) {
 	test.t.Helper()
 	n := test.start()
@@ -141,7 +141,7 @@ func (test *Test) Advance(by time.Duration) {
 	n.settle()
 }
 
-// Restart goes on as another process does, from a checkpoint: with all state and timers, and nothing that a function has in its fields.
+// Restart continues from a checkpoint, as another process would. State and timers are kept, but the fields of functions are reset.
 func (test *Test) Restart() {
 	test.t.Helper()
 	n := test.start()
@@ -151,7 +151,7 @@ func (test *Test) Restart() {
 
 // Input is a stream into which a test sends values.
 type Input[T any] struct {
-	// Stream is what the program begins with in place of a source.
+	// Stream replaces the program's source.
 	Stream *holdfast.DataStream[T]
 
 	test  *Test
@@ -164,7 +164,7 @@ type sent struct {
 	value any
 }
 
-// NewInput adds a stream. All are to be there before the first value is sent.
+// NewInput adds an input stream. Add all inputs before sending the first value.
 func NewInput[T any](test *Test) *Input[T] {
 	test.t.Helper()
 	test.building("NewInput")
@@ -188,13 +188,13 @@ func (test *Test) building(what string) {
 	}
 }
 
-// Send sends values, whose time is that of the clock.
+// Send sends values with the current time of the test's clock as their timestamp.
 func (in *Input[T]) Send(values ...T) {
 	in.test.t.Helper()
 	in.SendAt(in.test.clock.Now(), values...)
 }
 
-// SendAt sends values of a time, in ms since 1970.
+// SendAt sends values with the given timestamp, in milliseconds since 1970.
 func (in *Input[T]) SendAt(time int64, values ...T) {
 	in.test.t.Helper()
 	n := in.test.start()

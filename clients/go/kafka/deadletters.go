@@ -16,7 +16,7 @@ var connectionProperties = []string{
 // letterBytes is above what topics usually take: a letter is larger than its record, and the topic's own bound counts.
 const letterBytes = "10000000"
 
-// DeadLetterSink is a topic on the cluster that the source reads. holdfast.DeadLetterTopic asks for it.
+// DeadLetterSink returns a sink for a topic on the cluster that the source reads. holdfast.DeadLetterTopic uses it.
 func (s *Source) DeadLetterSink(topic string, guarantee sink.DeliveryGuarantee) sink.Sink {
 	p := maps.Clone(s.properties)
 	maps.DeleteFunc(p, func(name, _ string) bool {

@@ -17,16 +17,16 @@ import (
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
 )
 
-// Engine is what reads and writes Kafka.
+// Engine names the implementation that reads from and writes to Kafka.
 type Engine string
 
 // The engines. They give the same records, positions and errors.
 const (
-	// Columnar is in Go alone, and many times faster: it reads without an object for a record. It
-	// does not know every property.
+	// Columnar is written in pure Go and is many times faster, because it does not allocate an object for each record. It does not
+	// support every property.
 	Columnar Engine = "columnar"
-	// Librdkafka is confluent-kafka-go, which needs cgo. A program has it that imports
-	// github.com/holdfast-io/holdfast/clients/go/kafka/librdkafka; in others Columnar takes its place.
+	// Librdkafka uses confluent-kafka-go, which needs cgo. It is available if the program imports
+	// github.com/holdfast-io/holdfast/clients/go/kafka/librdkafka; otherwise Columnar is used.
 	Librdkafka Engine = "librdkafka"
 )
 

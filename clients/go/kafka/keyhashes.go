@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
 )
 
-// KeyHashes implements source.KeyHasher: the two that nearly all producers have.
+// KeyHashes implements source.KeyHasher. It returns the two hashes that nearly all Kafka producers use.
 func (s *Source) KeyHashes() []source.KeyHash {
 	return []source.KeyHash{
 		{Name: "murmur2 (the default of Java's producer)", Partition: func(key []byte, n uint32) uint32 {

@@ -17,8 +17,8 @@ type TopicPartition struct {
 	Partition uint32
 }
 
-// OffsetResetStrategy says where reading begins where a group has no committed offset,
-// or one that is not there any more. The values are Kafka's.
+// OffsetResetStrategy says where reading starts if the group has no committed offset, or if that offset no longer exists. The
+// values are Kafka's.
 type OffsetResetStrategy string
 
 // The strategies of CommittedOffsets.
@@ -28,8 +28,8 @@ const (
 	ResetNone     OffsetResetStrategy = "none"
 )
 
-// OffsetsInitializer says where reading begins, or ends: Flink's class of this name. It
-// is asked once, where the splits of a job are found; a restore never asks it.
+// OffsetsInitializer says where reading starts or stops, like Flink's class of the same name. It is evaluated once, when the job
+// discovers its splits, and not when the job is restored.
 type OffsetsInitializer struct {
 	mode      mode
 	timestamp int64
@@ -48,28 +48,27 @@ const (
 	modeSpecific  mode = "specific-offsets"
 )
 
-// Earliest is the first offset of each partition.
+// Earliest selects the first offset of each partition.
 func Earliest() OffsetsInitializer { return OffsetsInitializer{mode: modeEarliest} }
 
-// Latest is the end of each partition: behind its last record, or with
-// isolation.level=read_committed behind the last one that may be read.
+// Latest selects the end of each partition: the offset after its last record or, with isolation.level=read_committed, after its
+// last readable record.
 func Latest() OffsetsInitializer { return OffsetsInitializer{mode: modeLatest} }
 
-// CommittedOffsets are those of the group (group.id), and where it has none what reset
-// says; with ResetNone such a partition ends the job.
+// CommittedOffsets selects the offsets that the consumer group (group.id) has committed. reset applies to partitions without a
+// committed offset; with [ResetNone], such a partition ends the job.
 func CommittedOffsets(reset OffsetResetStrategy) OffsetsInitializer {
 	return OffsetsInitializer{mode: modeCommitted, reset: reset}
 }
 
-// Timestamp is the first record of each partition with this time or a later one, in ms
-// since 1970, and the end of the partition where there is none.
+// Timestamp selects the first record in each partition whose timestamp is at least millis (milliseconds since 1970), or the end of
+// the partition if there is no such record.
 func Timestamp(millis int64) OffsetsInitializer {
 	return OffsetsInitializer{mode: modeTimestamp, timestamp: millis}
 }
 
-// Offsets are next offsets by partition. A partition that is not among them begins, as
-// in Flink, at the group's committed offset, else at its first one; as a place to stop
-// it is the end of the partition.
+// Offsets selects the given offset in each partition. As in Flink, a partition that is not listed starts at the group's committed
+// offset, or else at its first offset. When used as a bound, an unlisted partition stops at its end.
 func Offsets(offsets map[TopicPartition]int64) OffsetsInitializer {
 	return OffsetsInitializer{mode: modeSpecific, offsets: maps.Clone(offsets)}
 }

@@ -9,18 +9,18 @@ import (
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 )
 
-// OnNodes returns the source as one that nodes read: they connect to Kafka, and the program gets the records from them. Its properties
-// are then for the nodes, as those of an exactly-once sink are: they name no files, and may refer to secrets.
+// OnNodes returns a source that the nodes read: they connect to Kafka and pass the records to the program. The nodes then use the
+// source's properties, as they do for an exactly-once sink, so the properties cannot name files but may refer to secrets.
 //
-// The program deserializes in an operator of its own, UID-records, which begins a chain. So such a source cannot be followed by
-// KeyByCoPartitioned or a timestamp assigner, and cannot be the table of a join.
+// The program deserializes the records in a separate operator, UID-records, which starts a new chain. Such a source therefore
+// cannot be followed by KeyByCoPartitioned or a timestamp assigner, and cannot be the table of a join.
 func (s *Source) OnNodes() *Source {
 	c := *s
 	c.onNodes = true
 	return &c
 }
 
-// ForNodes is what a node is told of the source, nil if the program reads it. holdfast.FromSource asks for it.
+// ForNodes returns the description of the source for the nodes, or nil if the program reads it. holdfast.FromSource calls it.
 func (s *Source) ForNodes() *simplev1.KafkaSource {
 	if !s.onNodes {
 		return nil

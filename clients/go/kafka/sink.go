@@ -23,16 +23,16 @@ type Sink struct {
 	token      TokenFunc  // nil: the properties say where tokens are
 }
 
-// NewSink writes to a topic, and to others where a record names one. The properties are
-// those of librdkafka's producer, whichever [Engine] writes. Two defaults are Kafka's own: enable.idempotence is true
-// where acks allows it, so that what is sent again is in order and not there twice, and partitioner is murmur2_random
-// in jobs that have not written by another one before. Without more the guarantee is
-// sink.None, as in Flink. What is wrong with the properties is told by Execute.
+// NewSink returns a sink that writes to topic, unless a record names another topic. The default guarantee is sink.None, as in
+// Flink. Execute reports invalid properties.
 //
-// With sink.ExactlyOnce there is no producer in this process: the properties are those of
-// the producer on the host, by Kafka's names, and are in the job's specification. So a
-// password stands in them as ${env:HOLDFAST_SECRET_NAME} or ${file:PATH}, which the host
-// reads when it connects; docs/exactly-once.md says which it gives out.
+// The properties are librdkafka's producer properties, whichever [Engine] is used. Two defaults follow Kafka's Java client
+// instead: enable.idempotence is true if acks allows it, so that retries neither reorder nor duplicate records, and partitioner is
+// murmur2_random, unless the job has already written with a different partitioner.
+//
+// With sink.ExactlyOnce, the nodes write instead of the program. The properties then configure the nodes' producer, use Kafka's
+// names, and are stored in the job's specification. So write a password as ${env:HOLDFAST_SECRET_NAME} or ${file:PATH}, which the
+// node resolves when it connects; docs/exactly-once.md says which secrets a job may use.
 func NewSink(topic string, properties Properties) *Sink {
 	return &Sink{topics: []string{topic}, properties: maps.Clone(properties), weak: new(sync.Once), sizes: &learnedSizes{by: map[string]int32{}}}
 }
@@ -44,8 +44,8 @@ func (s *Sink) WithDeliveryGuarantee(g sink.DeliveryGuarantee) *Sink {
 	return &c
 }
 
-// WithTopics returns the sink with more topics that records may name. Only
-// sink.ExactlyOnce needs it: the host must know the topics beforehand.
+// WithTopics returns the sink with more topics that records may name. Only sink.ExactlyOnce requires this, because the nodes must
+// know the topics in advance.
 func (s *Sink) WithTopics(topics ...string) *Sink {
 	c := *s
 	c.topics = slices.Concat(s.topics, topics)

@@ -1,8 +1,7 @@
 // Package kafka is the Kafka source and sink.
 //
-// Positions belong to checkpoints, so partitions are assigned with explicit
-// offsets. The group's offsets are committed with each checkpoint, for display and
-// for the next job of the group; a job that has a checkpoint does not look at them.
+// Checkpoints store the source's positions, so partitions are assigned with explicit offsets. The consumer group's offsets are
+// committed with each checkpoint, for monitoring and for the group's next job. A job that has a checkpoint ignores them.
 package kafka
 
 import (
@@ -67,25 +66,25 @@ func (s *Source) longestQuestion() time.Duration {
 // defaultDiscovery is how often partitions that were added are looked for.
 const defaultDiscovery = 30 * time.Second
 
-// NewSource reads a topic from the group's committed offsets, or, where there
-// are none, from where auto.offset.reset says; isolation.level is read_committed
-// by default. Without checkpoints nothing is committed, and each process that takes
-// over begins so anew: leave group.id out, unless it has an offset to begin at. What
-// is wrong with the properties is told by Execute.
+// NewSource returns a source that reads a topic. It starts at the group's committed offsets or, if there are none, where
+// auto.offset.reset says. isolation.level is read_committed by default. Execute reports invalid properties.
+//
+// A job without checkpoints commits no offsets, so every process that takes over starts from there again. In such a job, leave out
+// group.id unless the group has offsets to start from.
 func NewSource(topic string, properties Properties) *Source {
 	return NewTopicsSource([]string{topic}, properties)
 }
 
-// NewTopicsSource is NewSource for several topics.
+// NewTopicsSource is like [NewSource] for several topics.
 func NewTopicsSource(topics []string, properties Properties) *Source {
 	p := Properties{"isolation.level": "read_committed", "auto.offset.reset": "latest"}
 	maps.Copy(p, properties)
 	return &Source{topics: slices.Clone(topics), properties: p, resets: properties["auto.offset.reset"] != ""}
 }
 
-// NewTopicPatternSource is NewSource for all topics whose whole name matches a regular
-// expression, those too that come later (partition.discovery.interval.ms): Flink's
-// setTopicPattern. Kafka's internal topics never match.
+// NewTopicPatternSource is like [NewSource] for all topics whose whole name matches a regular expression, like Flink's
+// setTopicPattern. Topics that are created later are found every partition.discovery.interval.ms. Kafka's internal topics never
+// match.
 func NewTopicPatternSource(pattern string, properties Properties) *Source {
 	s := NewTopicsSource(nil, properties)
 	re, err := regexp.Compile("^(?:" + pattern + ")$")
@@ -130,17 +129,17 @@ func (s *Source) discovery() (time.Duration, error) {
 	return every, nil
 }
 
-// WithStartingOffsets returns the source with another place to begin at: Flink's
-// setStartingOffsets. It counts where nothing was checkpointed.
+// WithStartingOffsets returns the source with a different starting point, like Flink's setStartingOffsets. Positions in a
+// checkpoint take precedence.
 func (s *Source) WithStartingOffsets(o OffsetsInitializer) *Source {
 	c := *s
 	c.starting = &o
 	return &c
 }
 
-// WithBounded returns the source with an end: Flink's setBounded. The offsets at which
-// it stops are fixed once, when the job finds its splits, and every restart stops at the
-// same place. Then the job is FINISHED, with checkpoints after a last one.
+// WithBounded returns the source with a stopping point, like Flink's setBounded. The stop offsets are fixed when the job discovers
+// its splits, and stay the same across restarts. When they are reached, the job takes a last checkpoint, if it has checkpoints,
+// and is FINISHED.
 func (s *Source) WithBounded(o OffsetsInitializer) *Source {
 	c := *s
 	c.stopping = &o

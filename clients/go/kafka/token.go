@@ -6,26 +6,27 @@ import (
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
 )
 
-// OAuthBearerToken is what a client shows to a broker that wants SASL/OAUTHBEARER.
+// OAuthBearerToken authenticates a client to a broker that uses SASL/OAUTHBEARER.
 type OAuthBearerToken struct {
 	Value string
-	// Extensions are for the broker, beside the token; nil for none.
+	// Extensions are sent to the broker with the token. They may be nil.
 	Extensions map[string]string
 }
 
-// TokenFunc returns a token that is valid now. It is called for each new connection, by any goroutine, and again before
-// the broker ends the session. An error is one of the connection: it is tried again.
+// TokenFunc returns a currently valid token. It is called from any goroutine, for each new connection and again before the
+// broker's session expires. An error is treated as a connection failure and retried.
 type TokenFunc func(context.Context) (OAuthBearerToken, error)
 
-// WithOAuthBearerToken returns the source with tokens of the program's own, for sasl.mechanism=OAUTHBEARER. Without them the
-// properties say where tokens are: docs/kafka.md has them.
+// WithOAuthBearerToken returns the source with a function that supplies tokens for sasl.mechanism=OAUTHBEARER. By default the
+// properties say where tokens come from: see docs/kafka.md.
 func (s *Source) WithOAuthBearerToken(token TokenFunc) *Source {
 	c := *s
 	c.token = token
 	return &c
 }
 
-// WithOAuthBearerToken is that of a [Source]. With the guarantee exactly-once the nodes write, which need properties.
+// WithOAuthBearerToken is like [Source.WithOAuthBearerToken]. It cannot serve an exactly-once sink, because the nodes write and
+// need properties for their tokens.
 func (s *Sink) WithOAuthBearerToken(token TokenFunc) *Sink {
 	c := *s
 	c.token = token

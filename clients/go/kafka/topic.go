@@ -26,32 +26,35 @@ type Topic struct {
 	retention  time.Duration
 }
 
-// NewTopic is a topic that nothing but one Through writes to. It has to exist, unless it is [Topic.Managed]. The properties are
-// those of a source; the nodes, which write to it where the job is exactly once, have from them how to connect.
+// NewTopic returns a topic for one call of Through; nothing else may write to it. The topic must exist unless it is
+// [Topic.Managed]. The properties are those of a source. In an exactly-once job the nodes write to the topic, and take their
+// connection settings from the same properties.
 func NewTopic(name string, properties Properties) *Topic {
 	return &Topic{name: name, properties: maps.Clone(properties), retention: time.Hour}
 }
 
-// WithPublisherProperties returns the topic with properties of the nodes' producer, over those of NewTopic. A password
-// stands in them as a reference, and certificates as PEM: see NewSink about sink.ExactlyOnce.
+// WithPublisherProperties returns the topic with properties for the nodes' producer, which override those given to [NewTopic].
+// Write passwords as references and certificates as PEM text: see [NewSink].
 func (t *Topic) WithPublisherProperties(p Properties) *Topic {
 	c := *t
 	c.published = maps.Clone(p)
 	return &c
 }
 
-// Managed returns the topic as one that the job looks after. It creates the topic if that does not exist, with as many partitions,
-// or with four for each subtask behind it if partitions is 0. Records stay until they have been read, and for an hour more
-// (WithRetention). The cluster deletes the topic with the state of the job, unless the job is at least once, or a savepoint of it may
-// need the topic. If the topic existed before the job, neither the topic nor its records are ever deleted.
+// Managed returns a topic that the job manages itself. If the topic does not exist, the job creates it with the given number of
+// partitions; 0 means four for each subtask that reads it. Records are deleted an hour after they have been read (see
+// [Topic.WithRetention]).
+//
+// The cluster deletes the topic together with the job's state, unless the job runs at least once or one of its savepoints may need
+// the topic. If the topic existed before the job, neither the topic nor its records are ever deleted.
 func (t *Topic) Managed(partitions int) *Topic {
 	c := *t
 	c.managed, c.partitions = true, partitions
 	return &c
 }
 
-// WithRetention returns the topic with another time for which records stay once a completed checkpoint says that they were read.
-// For as long a savepoint can be restored, and a copy of the job can be behind, without a record missing.
+// WithRetention sets how long a managed topic keeps records after a completed checkpoint has covered them. A savepoint can be this
+// old, and a copy of the job can lag this far, without missing records.
 func (t *Topic) WithRetention(d time.Duration) *Topic {
 	c := *t
 	c.retention = max(d, 0)
@@ -61,18 +64,19 @@ func (t *Topic) WithRetention(d time.Duration) *Topic {
 // compression is the property of a producer that may stand among those of the consumer.
 const compression = "compression.type"
 
-// Name is that of the topic.
+// Name returns the name of the topic.
 func (t *Topic) Name() string { return t.name }
 
-// Source reads the topic from its first record on, with as many subtasks as parallelism says. Once ended says that nothing more is
-// written, its end is that of the source.
+// Source returns a source that reads the topic from its first record, with the given number of subtasks. Once ended returns true,
+// the source stops at the end of the topic.
 func (t *Topic) Source(parallelism func() int, ended func() bool) source.Source {
 	p := maps.Clone(t.properties)
 	delete(p, compression)
 	return &topicSource{Source: NewSource(t.name, p).WithStartingOffsets(Earliest()), topic: t, parallelism: parallelism, ended: ended}
 }
 
-// Sink writes to the topic. A key always goes to one partition, whatever the job was told before.
+// Sink returns a sink that writes to the topic. Records with the same key always go to the same partition, regardless of the
+// configured partitioner.
 func (t *Topic) Sink(guarantee sink.DeliveryGuarantee) sink.Sink {
 	p := Properties{}
 	for name, v := range t.properties {

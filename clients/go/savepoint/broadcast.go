@@ -9,7 +9,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// ReadBroadcast yields the entries of a broadcast map, which all subtasks have alike: those of one of them.
+// ReadBroadcast iterates over the entries of a broadcast state. It reads the copy of one subtask, since all copies are equal.
 func ReadBroadcast[K holdfast.Key, V any](ctx context.Context, s *Savepoint, operator string, d holdfast.BroadcastStateDescriptor[K, V]) iter.Seq2[Entry[K, V], error] {
 	return func(yield func(Entry[K, V], error) bool) {
 		failed := func(err error) {
@@ -40,7 +40,7 @@ func ReadBroadcast[K holdfast.Key, V any](ctx context.Context, s *Savepoint, ope
 	}
 }
 
-// WriteBroadcast writes a map that every subtask gets, as GetBroadcastState has it: maps.All of a map, or any sequence.
+// WriteBroadcast writes a state that every subtask gets from holdfast.GetBroadcastState. To pass a Go map, use maps.All.
 func WriteBroadcast[K holdfast.Key, V any](to *Draft, operator string, d holdfast.BroadcastStateDescriptor[K, V], entries iter.Seq2[K, V]) error {
 	state, err := d.Stored()
 	if err == nil {

@@ -1,9 +1,9 @@
-// Package savepoint reads savepoints and checkpoints, entry by entry and typed, and writes savepoints from which jobs begin:
-// another one with changes, or one of a program's own, for example from a database. It is what Flink calls the State
-// Processor API.
+// Package savepoint reads the state in savepoints and checkpoints as typed entries, and writes savepoints from which jobs can start.
+// A new savepoint is either a changed copy of an existing one or is built from scratch, for example from a database. Flink calls
+// this the State Processor API.
 //
-// A node reads and writes the files, so that a program needs no rights on the storage: paths are as `holdfast savepoint`
-// has them, and lie below the allowed roots of the node.
+// A node reads and writes the files, so the program needs no access to the storage. Paths have the same form as for
+// `holdfast savepoint`, and must be below the node's allowed roots.
 package savepoint
 
 import (
@@ -25,7 +25,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Savepoint is a savepoint, or a checkpoint, that is read. It may be used by several goroutines.
+// Savepoint is a savepoint or checkpoint that is open for reading. It is safe for concurrent use.
 type Savepoint struct {
 	conn        *grpc.ClientConn
 	client      holdfastv1.StateServiceClient
@@ -33,8 +33,8 @@ type Savepoint struct {
 	description *holdfastv1.SnapshotDescription
 }
 
-// Open opens a savepoint by its directory. The node is found as by holdfast.GetExecutionEnvironment. The caller closes the
-// Savepoint.
+// Open opens the savepoint in the directory path. It finds a node as holdfast.GetExecutionEnvironment does. The caller must close
+// the Savepoint.
 func Open(ctx context.Context, path string, options ...holdfast.Option) (*Savepoint, error) {
 	conn, err := holdfast.Connect(ctx, options...)
 	if err != nil {
@@ -66,10 +66,10 @@ func refused(err error) error {
 	return &holdfast.StatusError{Reason: f.Reason, Message: f.Message, Metadata: f.Metadata}
 }
 
-// Description tells what is in the savepoint: its job, its operators with their states, and the positions of the sources.
+// Description returns the savepoint's job, its operators with their states, and the positions of its sources.
 func (s *Savepoint) Description() *holdfastv1.SnapshotDescription { return s.description }
 
-// Close ends the connection. The savepoint stays.
+// Close closes the connection to the node. It does not delete the savepoint.
 func (s *Savepoint) Close() error { return s.conn.Close() }
 
 // State is a descriptor of a state that keeps values or lists: ValueStateDescriptor, ListStateDescriptor,
@@ -82,15 +82,15 @@ type State[T any] interface {
 type Entry[K holdfast.Key, T any] struct {
 	Key   K
 	Value T
-	// Updated is when it was written last, of a state that is declared with a TTL; zero when it is written: now.
+	// Updated is the time of the last write, for a state with a TTL. When writing an entry, zero means now.
 	Updated time.Time
-	// Partition is that of the source, where the stream is co-partitioned; else it says nothing.
+	// Partition is the source partition of the key if the stream is co-partitioned. Otherwise it has no meaning.
 	Partition uint32
 }
 
-// Read yields the entries of a state as a job that declares d would have them: a TTL, wider types and migrations are as they
-// would be after a restore. The key has the type of the stream's keys. A list comes element by element, in order, those of a
-// key one after the other. An error ends it.
+// Read iterates over the entries of a state as a restored job that declares d would see them, with its TTL, wider types and
+// migrations applied. K is the type of the stream's keys. A list yields one entry for each element, in order, and the elements of
+// a key are adjacent. The iteration stops after an error.
 func Read[K holdfast.Key, T any](ctx context.Context, s *Savepoint, operator string, d State[T]) iter.Seq2[Entry[K, T], error] {
 	return func(yield func(Entry[K, T], error) bool) {
 		state, err := d.Stored()
@@ -150,7 +150,7 @@ type MapEntry[K, MK holdfast.Key, V any] struct {
 	Partition uint32
 }
 
-// ReadMap is Read for a state that keeps maps: they come entry by entry, in the order of their encoded keys.
+// ReadMap is like [Read] for a map state. The entries of each map come in the order of their encoded keys.
 func ReadMap[K, MK holdfast.Key, V any](ctx context.Context, s *Savepoint, operator string, d holdfast.MapStateDescriptor[MK, V]) iter.Seq2[MapEntry[K, MK, V], error] {
 	return func(yield func(MapEntry[K, MK, V], error) bool) {
 		state, err := d.Stored()
@@ -192,7 +192,7 @@ func ReadMap[K, MK holdfast.Key, V any](ctx context.Context, s *Savepoint, opera
 	}
 }
 
-// ReadOperatorList yields the elements of an operator list, those of one subtask after the other.
+// ReadOperatorList iterates over the elements of an operator list, subtask by subtask.
 func ReadOperatorList[T any](ctx context.Context, s *Savepoint, operator string, d holdfast.OperatorListStateDescriptor[T]) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		var none T

@@ -17,7 +17,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Draft is a savepoint that is being written. It is for one goroutine. Commit makes it; until then there is none.
+// Draft is a savepoint that is being written. The savepoint exists only after [Draft.Commit]. A Draft is not safe for concurrent
+// use.
 type Draft struct {
 	conn   *grpc.ClientConn // nil: it is the Savepoint's
 	cancel context.CancelFunc
@@ -25,8 +26,8 @@ type Draft struct {
 	flush  []func() error
 }
 
-// Create begins a savepoint that has nothing but what the program writes. It gets a directory of its own in directory. The
-// node is found as by Open. What it refuses a later call tells, Commit at the latest. The caller closes the Draft.
+// Create starts an empty savepoint in a new subdirectory of directory. It finds a node as [Open] does. If the node refuses the
+// savepoint, a later call returns the error, Commit at the latest. The caller must close the Draft.
 func Create(ctx context.Context, directory string, options ...holdfast.Option) (*Draft, error) {
 	conn, err := holdfast.Connect(ctx, options...)
 	if err != nil {
@@ -40,9 +41,9 @@ func Create(ctx context.Context, directory string, options ...holdfast.Option) (
 	return d, nil
 }
 
-// Change begins a savepoint that has everything that s has, but for what the program writes or removes: positions and output
-// that is not published, too. It gets a directory of its own in directory, and s stays as it is. The caller closes the Draft,
-// and s after it.
+// Change starts a new savepoint as a copy of s, including its positions and unpublished output, in a new subdirectory of
+// directory. The program can then replace or remove parts of the copy; s is not modified. The caller must close the Draft before
+// it closes s.
 func (s *Savepoint) Change(ctx context.Context, directory string) (*Draft, error) {
 	return begin(ctx, s.conn, &holdfastv1.BeginSnapshot{Directory: urlOf(directory), Base: s.path})
 }
@@ -74,15 +75,14 @@ func (d *Draft) change(c *holdfastv1.OperatorChange) error {
 	return d.send(&holdfastv1.WriteSnapshotRequest{Part: &holdfastv1.WriteSnapshotRequest_Operator{Operator: c}})
 }
 
-// Position is the offset of the next record to read.
+// Position is the offset of the next record to read in a partition.
 type Position struct {
 	Topic      string
 	Partition  uint32
 	NextOffset int64
 }
 
-// SetPositions says where a source begins, in place of everything that was known of it. Partitions without a position are
-// read from their first offset.
+// SetPositions replaces all positions of a source. Partitions without a position are read from their first offset.
 func (d *Draft) SetPositions(source string, positions ...Position) error {
 	c := &holdfastv1.OperatorChange{OperatorUid: source}
 	for _, p := range positions {
@@ -91,23 +91,23 @@ func (d *Draft) SetPositions(source string, positions ...Position) error {
 	return d.change(c)
 }
 
-// SetMaxParallelism sets the number of key groups of the state of an operator, which the job must have too. Without it they
-// are what they were, or 128.
+// SetMaxParallelism sets the number of key groups of an operator's state, which must match the restored job. The default is the
+// number in the original savepoint, or 128.
 func (d *Draft) SetMaxParallelism(operator string, n uint32) error {
 	return d.change(&holdfastv1.OperatorChange{OperatorUid: operator, MaxParallelism: n})
 }
 
-// RemoveOperator leaves out an operator with its state and positions.
+// RemoveOperator removes an operator, with its states and positions.
 func (d *Draft) RemoveOperator(operator string) error {
 	return d.change(&holdfastv1.OperatorChange{OperatorUid: operator, Removed: true})
 }
 
-// RemoveState leaves out a state, keyed or not.
+// RemoveState removes a keyed state or an operator state.
 func (d *Draft) RemoveState(operator, name string) error {
 	return d.change(&holdfastv1.OperatorChange{OperatorUid: operator, RemovedStates: []string{name}})
 }
 
-// Commit writes the savepoint, and tells its directory.
+// Commit writes the savepoint and returns its directory.
 func (d *Draft) Commit() (path string, err error) {
 	for _, flush := range d.flush {
 		if err := flush(); err != nil {
@@ -121,7 +121,7 @@ func (d *Draft) Commit() (path string, err error) {
 	return answer.Path, nil
 }
 
-// Close lets go of the Draft. Without Commit nothing is left of it.
+// Close releases the Draft. If it was not committed, it is discarded.
 func (d *Draft) Close() error {
 	d.cancel()
 	if d.conn == nil {
@@ -137,7 +137,7 @@ type Writer[K holdfast.Key, T any] struct {
 	state stored.State[T]
 }
 
-// Write begins a state of an operator, as d declares it. What the operator had of this name is not kept.
+// Write returns a writer for the state that d declares in an operator. It replaces any existing state with that name.
 func Write[K holdfast.Key, T any](to *Draft, operator string, d State[T]) (*Writer[K, T], error) {
 	state, err := d.Stored()
 	if err == nil {
@@ -153,12 +153,12 @@ func Write[K holdfast.Key, T any](to *Draft, operator string, d State[T]) (*Writ
 	return w, nil
 }
 
-// Put sets the value of a key. Of a list it adds an element.
+// Put sets the value of a key or, for a list state, appends an element.
 func (w *Writer[K, T]) Put(key K, value T) error {
 	return w.PutEntry(Entry[K, T]{Key: key, Value: value})
 }
 
-// PutEntry is Put with the time of the entry and its partition.
+// PutEntry is like Put, but also sets the entry's time and partition.
 func (w *Writer[K, T]) PutEntry(e Entry[K, T]) error {
 	value, err := w.state.Values.Encode(nil, e.Value)
 	if err != nil {
@@ -190,7 +190,7 @@ type MapWriter[K, MK holdfast.Key, V any] struct {
 	state   stored.MapState[MK, V]
 }
 
-// WriteMap is Write for a state that keeps maps.
+// WriteMap is like [Write] for a map state.
 func WriteMap[K, MK holdfast.Key, V any](to *Draft, operator string, d holdfast.MapStateDescriptor[MK, V]) (*MapWriter[K, MK, V], error) {
 	state, err := d.Stored()
 	if err == nil {
@@ -206,12 +206,12 @@ func WriteMap[K, MK holdfast.Key, V any](to *Draft, operator string, d holdfast.
 	return w, nil
 }
 
-// Put sets the value of a key in the map of a key.
+// Put sets the value for mapKey in the map of key.
 func (w *MapWriter[K, MK, V]) Put(key K, mapKey MK, value V) error {
 	return w.PutEntry(MapEntry[K, MK, V]{Key: key, MapKey: mapKey, Value: value})
 }
 
-// PutEntry is Put with the time of the entry and its partition.
+// PutEntry is like Put, but also sets the entry's time and partition.
 func (w *MapWriter[K, MK, V]) PutEntry(e MapEntry[K, MK, V]) error {
 	value, err := w.state.Values.Encode(nil, e.Value)
 	if err != nil {
@@ -221,12 +221,12 @@ func (w *MapWriter[K, MK, V]) PutEntry(e MapEntry[K, MK, V]) error {
 	return w.add(w.keys.encode(nil, e.Key), stamped(w.state.Descriptor, e.Updated, entry), e.Partition, false)
 }
 
-// WriteOperatorList writes a list that is dealt out to the subtasks, as GetOperatorListState has it.
+// WriteOperatorList writes a state for holdfast.GetOperatorListState. Its elements are distributed over the subtasks.
 func WriteOperatorList[T any](to *Draft, operator string, d holdfast.OperatorListStateDescriptor[T], values ...T) error {
 	return writeList(to, operator, d, holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_SPLIT_DISTRIBUTE, values)
 }
 
-// WriteUnionList writes a list that each subtask gets, as GetUnionListState has it.
+// WriteUnionList writes a state for holdfast.GetUnionListState. Every subtask gets all its elements.
 func WriteUnionList[T any](to *Draft, operator string, d holdfast.OperatorListStateDescriptor[T], values ...T) error {
 	return writeList(to, operator, d, holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_UNION, values)
 }

@@ -15,24 +15,23 @@ type Header struct {
 
 // Record is one record of the output.
 type Record struct {
-	// Topic is where it goes; empty is the topic of the sink.
+	// Topic is the destination; empty means the sink's default topic.
 	Topic string
-	// Partition is where in the topic it goes; nil, or -1: where the key says.
+	// Partition is the destination partition. If it is nil or -1, the key determines the partition.
 	Partition *int32
-	// Key is nil for none, which is not the same as an empty one.
+	// Key is nil for a record without a key, which differs from an empty key.
 	Key []byte
 	// Value is nil for a tombstone.
 	Value   []byte
 	Headers []Header
-	// Timestamp is the zero time for none: the writer takes that of writing.
+	// Timestamp is the record's time. If it is zero, the writer uses the time of writing.
 	Timestamp time.Time
 }
 
-// Batch is records one after the other, as [Batch.Append] wrote them. Its bytes mean
-// nothing outside the process.
+// Batch is a sequence of records, encoded by [Batch.Append]. The encoding is not meant to leave the process.
 type Batch []byte
 
-// Append adds a record. What it refers to is copied.
+// Append returns the batch with a copy of r added.
 func (b Batch) Append(r *Record) Batch {
 	b = appendBytes(b, []byte(r.Topic), false)
 	partition := int64(noPartition)
@@ -71,8 +70,8 @@ func appendBytes(b, v []byte, null bool) []byte {
 
 var errBatch = errors.New("the bytes are no batch of records")
 
-// Next reads the first record into r, whose bytes are those of the batch, and returns
-// what is behind it. The headers of r are used again.
+// Next decodes the first record into r and returns the rest of the batch. The bytes in r point into the batch, and r.Headers is
+// reused.
 func (b Batch) Next(r *Record) (Batch, error) {
 	d := decoder{b: b}
 	r.Topic = string(d.bytes())

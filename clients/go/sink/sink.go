@@ -1,7 +1,7 @@
-// Package sink is the contract between Holdfast and where output goes: a sink makes
-// writers, and a writer takes batches of records and tells which of them are safe.
+// Package sink defines the interfaces through which a job writes records. A sink opens writers, and a writer takes batches of
+// records and reports which of them are stored durably.
 //
-// The package kafka implements it; a program can bring its own.
+// The package kafka implements these interfaces, and so can a program.
 package sink
 
 import (
@@ -11,23 +11,21 @@ import (
 	"log/slog"
 )
 
-// DeliveryGuarantee is what a reader of the output sees after failures, with Flink's
-// names.
+// DeliveryGuarantee says what readers of the output see after failures. The names are Flink's.
 type DeliveryGuarantee int
 
 const (
-	// None gives no guarantee: output may be lost, and come twice.
+	// None gives no guarantee: records may be lost or duplicated.
 	None DeliveryGuarantee = iota
-	// AtLeastOnce loses nothing that a completed checkpoint has counted, and may write
-	// it again after a failure. It needs checkpoints.
+	// AtLeastOnce loses no record that a completed checkpoint covers, but may duplicate records after a failure. It requires
+	// checkpoints.
 	AtLeastOnce
-	// ExactlyOnce shows each record once to those who read committed ones. It needs
-	// checkpoints. The program writes nothing itself: output goes to the host with the
-	// stream, and the hosts publish that of a checkpoint once it is completed.
+	// ExactlyOnce shows each record once to readers of committed records. It requires checkpoints. The program sends its output to the
+	// nodes, which publish it when its checkpoint has completed.
 	ExactlyOnce
 )
 
-// String is the name as Flink writes it.
+// String returns the name of the guarantee as Flink writes it.
 func (g DeliveryGuarantee) String() string {
 	switch g {
 	case None:
@@ -40,65 +38,58 @@ func (g DeliveryGuarantee) String() string {
 	return fmt.Sprintf("DeliveryGuarantee(%d)", int(g))
 }
 
-// Spec names what a sink writes to. It becomes a part of the job's specification, which
-// is in the replicated log, so it never carries secrets.
+// Spec describes what a sink writes to. It becomes part of the job's specification in the replicated log, so it must not contain
+// secrets.
 type Spec struct {
-	// Connector is "kafka", or a name of the program's own.
+	// Connector is "kafka", or the name of a custom sink.
 	Connector string
-	// Topics are Kafka topics, or paths. With ExactlyOnce they are all that records may
-	// name, and the first is that of records that name none.
+	// Topics are Kafka topics, or paths. With ExactlyOnce, records may name only these topics, and the first is the default.
 	Topics    []string
 	Guarantee DeliveryGuarantee
-	// Properties are for display and for telling two jobs apart. With ExactlyOnce they are
-	// those of the producer on the host.
+	// Properties are for display and for telling two jobs apart. With ExactlyOnce they configure the producer on the node.
 	Properties map[string]string
-	// Managed: the topics are there for this job alone. With ExactlyOnce the cluster deletes those that the job created
-	// together with its state.
+	// Managed reports that the topics exist only for this job. With ExactlyOnce, the cluster deletes the topics that the job has
+	// created when it deletes the job's state.
 	Managed bool
 }
 
 // ErrPermanent means that a sink can never work as it is configured.
 var ErrPermanent = errors.New("sink cannot be written as configured")
 
-// Sink makes writers. Its methods are called from several goroutines.
+// Sink opens writers. It must be safe for concurrent use.
 type Sink interface {
-	// Spec describes the sink. An error means that its configuration can never work; it
-	// ends the program before a job is made.
+	// Spec describes the sink. An error means that the configuration can never work, and ends the program before the job is submitted.
 	Spec() (Spec, error)
-	// Open makes the writer of one attempt. It waits for nothing outside. With ExactlyOnce
-	// there is no writer, and it is not called.
+	// Open returns the writer for one attempt. It must not wait for the external system. With ExactlyOnce it is not called.
 	Open(ctx context.Context, options OpenOptions) (Writer, error)
 }
 
-// OpenOptions tell a sink what its writer is for.
+// OpenOptions are passed to a sink when it opens a writer.
 type OpenOptions struct {
 	Logger *slog.Logger
-	// Notify is to be called, from any goroutine, when everything of a generation became
-	// safe, when a writer that was full is no more, and when it failed.
+	// Notify must be called, from any goroutine, when a generation has become safe, when a full writer has room again, and when the
+	// writer has failed.
 	Notify func()
-	// Properties are those that the job's specification has of the sink. Beside those of Spec there may be what the
-	// cluster has decided, so that a sink goes on as it began: the partitioner of one for Kafka.
+	// Properties are the sink's properties in the job's specification. In addition to those from Spec, they may hold choices that the
+	// cluster has recorded so that they never change, such as the partitioner of a Kafka sink.
 	Properties map[string]string
 }
 
-// Writer writes for one attempt. All methods but Close return at once, and are called
-// by one goroutine.
+// Writer writes the records of one attempt. One goroutine calls its methods, and all except Close must return immediately.
 type Writer interface {
-	// Write takes every record of a batch, full or not. The batch is the caller's again
-	// when Write returns.
+	// Write accepts all records of a batch, even if the writer is full. It must not keep the batch after returning.
 	Write(Batch) error
-	// Mark ends a generation: what was written since the last Mark belongs to it.
-	// Generations are numbered from 1.
+	// Mark ends the current generation, which has the records written since the previous Mark, and returns its number. Numbers start
+	// at 1.
 	Mark() uint64
-	// Safe is the newest generation of which, and of all before it, every record is
-	// where it cannot be lost; 0 is none.
+	// Safe returns the highest generation up to which all records are stored durably, or 0 if there is none.
 	//
 	// # Errors
 	//
-	// Some record will never be written. The attempt fails with it.
+	// An error means that some record will never be written. It fails the attempt.
 	Safe() (uint64, error)
-	// Full tells that no more records should come for now.
+	// Full reports whether the job should pause before it writes more records.
 	Full() bool
-	// Close ends the writer and drops what is not written.
+	// Close releases the writer and drops any unwritten records.
 	Close() error
 }

@@ -1,8 +1,7 @@
 package source
 
-// Batch is a number of records: their bytes one after the other, and for each record where
-// its key and value are in them. A batch is reused, so that reading makes no garbage of its
-// own.
+// Batch holds records in one buffer, with the position of each key and value. Batches are reused, so that reading does not
+// allocate.
 type Batch struct {
 	data []byte
 	rows []Row
@@ -14,23 +13,23 @@ type Batch struct {
 // rowSpan is the rows [from, to).
 type rowSpan struct{ from, to int }
 
-// Row is a record whose key and value are parts of a run of bytes.
+// Row describes a record whose key and value are ranges in a shared buffer.
 type Row struct {
 	Offset int64
 	// TimestampMillis is the record's time in ms since 1970, 0 if it has none.
 	TimestampMillis int64
-	// KeyFrom and KeyTo bound the key in the bytes, ValueFrom and ValueTo the value; Null as
-	// the first is a null. Headers begin at ValueTo, also after a null: see AppendRecords.
+	// KeyFrom and KeyTo bound the key in the buffer, and ValueFrom and ValueTo bound the value. KeyFrom or ValueFrom is [Null] for a
+	// null key or value. For [Batch.AppendRecords], the headers start at ValueTo, even if the value is null.
 	KeyFrom, KeyTo, ValueFrom, ValueTo int32
 	// Split is the index of the record's split in OpenOptions.Splits.
 	Split       int32
 	LeaderEpoch int32
 }
 
-// Null stands for the place of what is not there.
+// Null is the start position of a null key or value in a [Row].
 const Null = -1
 
-// Entry is one record on its way into a batch.
+// Entry is a record to be appended to a [Batch].
 type Entry struct {
 	// Split is the index of the record's split in OpenOptions.Splits.
 	Split       int
@@ -38,14 +37,14 @@ type Entry struct {
 	LeaderEpoch int32
 	// TimestampMillis is the record's time in ms since 1970, 0 if it has none.
 	TimestampMillis int64
-	// Key and Value are copied. Nil is kept apart from empty.
+	// Key and Value are copied. A nil slice means null, which differs from empty.
 	Key   []byte
 	Value []byte
 	// Headers are copied, too.
 	Headers []Header
 }
 
-// Append adds a record. Offsets of one split must rise.
+// Append adds a record. Offsets must increase within each split.
 func (b *Batch) Append(e Entry) {
 	r := Row{Offset: e.Offset, TimestampMillis: e.TimestampMillis, Split: int32(e.Split), LeaderEpoch: e.LeaderEpoch}
 	r.KeyFrom, r.KeyTo = b.put(e.Key)
@@ -76,15 +75,15 @@ func (b *Batch) put(p []byte) (from, to int32) {
 	return from, int32(len(b.data))
 }
 
-// AppendRecords is AppendRows for records of Kafka: in data the headers of each follow its value, as in a record batch
-// of format v2.
+// AppendRecords is like [Batch.AppendRows] for Kafka records, whose headers follow their value in data, encoded as in a record
+// batch of format v2.
 func (b *Batch) AppendRecords(data []byte, rows []Row) {
 	b.head(len(b.rows), len(rows))
 	b.AppendRows(data, rows)
 }
 
-// AppendRows adds records whose keys and values are in data, both of which are copied: one
-// copy for all of them, with what is between. Offsets of one split must rise.
+// AppendRows adds records whose keys and values are ranges in data. It copies rows and all of data. Offsets must increase within
+// each split.
 func (b *Batch) AppendRows(data []byte, rows []Row) {
 	by, n := int32(len(b.data)), len(b.rows)
 	b.data = append(b.data, data...)
@@ -105,19 +104,19 @@ func (b *Batch) AppendRows(data []byte, rows []Row) {
 	}
 }
 
-// Len is the number of records.
+// Len returns the number of records.
 func (b *Batch) Len() int { return len(b.rows) }
 
-// Bytes is how many bytes the keys and values take.
+// Bytes returns the size of the keys and values.
 func (b *Batch) Bytes() int { return len(b.data) }
 
 // Reset empties the batch and keeps its memory.
 func (b *Batch) Reset() { b.data, b.rows, b.headed = b.data[:0], b.rows[:0], b.headed[:0] }
 
-// Key is the key of record i, nil if it has none. It is valid until Reset.
+// Key returns the key of record i, or nil if it has none. The bytes are valid until Reset.
 func (b *Batch) Key(i int) []byte { return b.cell(b.rows[i].KeyFrom, b.rows[i].KeyTo) }
 
-// Value is the value of record i, nil if it is null. It is valid until Reset.
+// Value returns the value of record i, or nil if it is null. The bytes are valid until Reset.
 func (b *Batch) Value(i int) []byte { return b.cell(b.rows[i].ValueFrom, b.rows[i].ValueTo) }
 
 func (b *Batch) cell(from, to int32) []byte {
@@ -130,7 +129,7 @@ func (b *Batch) cell(from, to int32) []byte {
 	return b.data[from:to:to]
 }
 
-// Record is record i, which is of a split. Its bytes are valid until Reset.
+// Record returns record i, with the topic and partition of the given split. Its bytes are valid until Reset.
 func (b *Batch) Record(i int, of *Split) Record {
 	r := &b.rows[i]
 	return Record{
@@ -140,16 +139,16 @@ func (b *Batch) Record(i int, of *Split) Record {
 	}
 }
 
-// Split is the index of the split of record i.
+// Split returns the index of the split that record i belongs to.
 func (b *Batch) Split(i int) int { return int(b.rows[i].Split) }
 
-// Offset is the offset of record i.
+// Offset returns the offset of record i.
 func (b *Batch) Offset(i int) int64 { return b.rows[i].Offset }
 
-// LeaderEpoch is the leader epoch of record i, -1 if unknown.
+// LeaderEpoch returns the leader epoch of record i, or -1 if it is unknown.
 func (b *Batch) LeaderEpoch(i int) int32 { return b.rows[i].LeaderEpoch }
 
-// TimestampMillis is the time of record i in ms since 1970, 0 if it has none.
+// TimestampMillis returns the timestamp of record i in milliseconds since 1970, or 0 if it has none.
 func (b *Batch) TimestampMillis(i int) int64 { return b.rows[i].TimestampMillis }
 
 // Record is one record as a deserializer sees it.
@@ -160,8 +159,8 @@ type Record struct {
 	Offset    int64
 	// TimestampMillis is in ms since 1970, 0 if there is none.
 	TimestampMillis int64
-	// Key and Value are nil where they are null. They are valid until the functions behind
-	// the source have processed the record; what is kept for longer must be copied.
+	// Key and Value are nil if they are null. They are valid until the downstream functions have processed the record; copy any bytes
+	// that you keep for longer.
 	Key   []byte
 	Value []byte
 

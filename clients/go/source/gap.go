@@ -2,10 +2,10 @@ package source
 
 import "fmt"
 
-// Gap is why the records after a position are not there.
+// Gap says why the records after a position are missing.
 type Gap string
 
-// The kinds of gaps. "" is for sources that do not tell them apart.
+// The kinds of gaps. A source that cannot tell them apart uses "".
 const (
 	GapRetention    Gap = "retention"     // they were deleted before they were read
 	GapTruncated    Gap = "truncated"     // the log lost records that were read
@@ -13,14 +13,14 @@ const (
 	GapOtherCluster Gap = "other_cluster" // it is another cluster
 )
 
-// OffsetOutOfRangeError means that the source no longer has, or does not yet
-// have, the offset that reading is to continue from, or has something else there.
+// OffsetOutOfRangeError reports that reading cannot continue at an offset, because the source no longer has it, does not have it
+// yet, or has different records there.
 type OffsetOutOfRangeError struct {
 	Topic     string
 	Partition uint32
-	// Offset is the one asked for.
+	// Offset is the requested offset.
 	Offset int64
-	// First is where reading can continue: mostly the first offset that the source still has.
+	// First is where reading can continue, usually the first offset that the source still has.
 	First int64
 	Gap   Gap
 	// Others is how many more splits of the reader have a gap.

@@ -5,15 +5,15 @@ import (
 	"slices"
 )
 
-// Header is a name and a value that a producer has put beside the key and the value of a record.
+// Header is a name and a value that a producer has attached to a record.
 type Header struct {
 	Key string
 	// Value is nil where it is null.
 	Value []byte
 }
 
-// Headers are those of the record, in its order; there may be several with one key. They are decoded with each call.
-// Their values are valid as long as Value is.
+// Headers returns the record's headers in order; several may have the same key. Each call decodes them again. Their values are
+// valid as long as the record's Value.
 func (r Record) Headers() []Header {
 	var all []Header
 	for d := r.headers(); d.next(); {
@@ -22,8 +22,8 @@ func (r Record) Headers() []Header {
 	return all
 }
 
-// Header is the value of the last header with a key, as Kafka's lastHeader has it; nil if there is none, or if it is
-// null. It is valid as long as Value is.
+// Header returns the value of the last header with the given key, like Kafka's lastHeader. It returns nil if there is no such
+// header or its value is null. The bytes are valid as long as the record's Value.
 func (r Record) Header(key string) (value []byte) {
 	for d := r.headers(); d.next(); {
 		if string(d.key) == key {

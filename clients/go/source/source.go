@@ -1,9 +1,7 @@
-// Package source is the contract between Holdfast and what it reads from: a
-// source has splits, and a reader delivers the records of some of them in
-// batches, each record with its split and its offset.
+// Package source defines the interfaces through which a job reads records. A source has splits, and a reader delivers the records
+// of some splits in batches, each record with its split and its offset.
 //
-// The packages kafka, file and datagen implement it; a program can bring its
-// own.
+// The packages kafka, file and datagen implement these interfaces, and so can a program.
 package source
 
 import (
@@ -13,17 +11,15 @@ import (
 	"time"
 )
 
-// Spec names what a source reads. It becomes a part of the job's
-// specification, so it never carries secrets.
+// Spec describes what a source reads. It becomes part of the job's specification, so it must not contain secrets.
 type Spec struct {
-	// Connector is "kafka", "file", "datagen", or a name of the program's own.
+	// Connector is "kafka", "file", "datagen", or the name of a custom source.
 	Connector string
 	// Topics are Kafka topics, or paths.
 	Topics []string
-	// TopicPattern, instead of Topics, is of all whose whole name matches, those too that
-	// come later.
+	// TopicPattern, used instead of Topics, selects all topics whose whole name matches, including topics that are created later.
 	TopicPattern string
-	// DiscoveryInterval is how often splits that were added are looked for; 0: never.
+	// DiscoveryInterval is how often to look for new splits; 0 means never.
 	DiscoveryInterval time.Duration
 	// Properties are for display and for telling two jobs apart.
 	Properties map[string]string
@@ -34,24 +30,20 @@ type Spec struct {
 type Split struct {
 	Topic     string
 	Partition uint32
-	// StartOffset is the next offset to read. It counts only where Resolved is
-	// set.
+	// StartOffset is the next offset to read. It is valid only if Resolved is set.
 	StartOffset int64
-	// Resolved tells that StartOffset is a number to be used as it is. A split
-	// without one is resolved by Open.
+	// Resolved reports that StartOffset is valid. Otherwise Open finds the start offset.
 	Resolved bool
-	// StopOffset is the first offset that is not read any more, and counts only where
-	// Bounded is set.
+	// StopOffset is the first offset that is not read. It is valid only if Bounded is set.
 	StopOffset int64
 	Bounded    bool
-	// Origin is what StartOffset is of.
+	// Origin identifies the log that StartOffset refers to.
 	Origin Origin
-	// LeaderEpoch is that of the last record before StartOffset, and counts only where
-	// Origin has a topic.
+	// LeaderEpoch is the epoch of the last record before StartOffset. It is valid only if Origin has a TopicID.
 	LeaderEpoch int32
 }
 
-// Start is the position of a split of which nothing is read yet.
+// Start returns the position of the split before any record has been read.
 func (s Split) Start() Position {
 	p := Position{NextOffset: s.StartOffset, LeaderEpoch: -1, Origin: s.Origin}
 	if s.Origin.TopicID != (Origin{}).TopicID {
@@ -60,14 +52,14 @@ func (s Split) Start() Position {
 	return p
 }
 
-// Origin says which log an offset is of, as far as Kafka names it: a topic of the same
-// name may be another one. What is zero is not known.
+// Origin identifies the Kafka log that an offset refers to, since different topics can have the same name. Zero fields are
+// unknown.
 type Origin struct {
 	TopicID   [16]byte
 	ClusterID string
 }
 
-// Position is where reading one split goes on.
+// Position is where reading continues in one split.
 type Position struct {
 	// NextOffset is the offset of the next record to read, never of the last
 	// one read.
@@ -75,28 +67,25 @@ type Position struct {
 	// LeaderEpoch is Kafka's leader epoch of the last record read, -1 if
 	// unknown.
 	LeaderEpoch int32
-	// Origin is what NextOffset is of.
+	// Origin identifies the log that NextOffset refers to.
 	Origin Origin
 }
 
-// Source makes readers. Its methods are called from several goroutines.
+// Source lists splits and opens readers for them. It must be safe for concurrent use.
 type Source interface {
-	// Spec describes the source. An error means that its configuration can
-	// never work; it ends the program before a job is made.
+	// Spec describes the source. An error means that the configuration can never work, and ends the program before the job is
+	// submitted.
 	Spec() (Spec, error)
-	// DiscoverSplits lists every split. With ResolveOffsets each one carries a
-	// start offset as a number, without it none does. The stop offsets of a bounded
-	// source are always given: they are fixed here, for every attempt.
+	// DiscoverSplits lists all splits. It sets their start offsets only if ResolveOffsets is set. A bounded source always sets the
+	// stop offsets, which then apply to every attempt.
 	//
 	// # Errors
 	//
-	// ErrSourceNotFound where the source does not exist, ErrPermanent where
-	// trying again is of no use. Where the outside is merely down it logs,
-	// waits and tries again until ctx ends.
+	// It returns ErrSourceNotFound if the source does not exist, and ErrPermanent if retrying cannot help. While the external system
+	// is unavailable, it logs, waits and retries until ctx ends.
 	DiscoverSplits(ctx context.Context, options DiscoverOptions) ([]Split, error)
-	// Open begins reading the given splits at their start offsets. A split
-	// that is not Resolved is resolved now. Open may wait for the outside
-	// until ctx ends.
+	// Open starts reading the given splits at their start offsets, and finds the start offset of each split that is not Resolved. It
+	// may wait for the external system until ctx ends.
 	//
 	// # Errors
 	//
@@ -104,39 +93,39 @@ type Source interface {
 	Open(ctx context.Context, options OpenOptions) (Reader, error)
 }
 
-// Mover is a Source that a person can move while its job keeps the state (holdfast seek).
+// Mover is a [Source] whose positions can be changed with `holdfast seek` while the job keeps its state.
 type Mover interface {
-	// FindOffsets lists the splits that are to move, each with the start offset that the destination means. Of
-	// Destination.Offsets these are the ones that it names.
+	// FindOffsets lists the splits to move, each with its start offset at the destination. If Destination.Offsets is set, only the
+	// splits that it names are moved.
 	//
 	// # Errors
 	//
-	// As of DiscoverSplits; ErrPermanent also where an offset is not there.
+	// The same as DiscoverSplits, and ErrPermanent if an offset does not exist.
 	FindOffsets(ctx context.Context, to Destination) ([]Split, error)
 }
 
-// Destination is where a source is to continue; one field is set.
+// Destination says where a source continues after `holdfast seek`. One of Earliest, Latest, Time and Offsets is set.
 type Destination struct {
 	Earliest, Latest bool
-	// Time is that of the first record to read, or of one before it.
+	// Time selects the first record whose timestamp is at or after it.
 	Time time.Time
 	// Offsets are splits with their start offsets.
 	Offsets []Split
 	Logger  *slog.Logger
 }
 
-// KeyHasher is a Source whose producers place a record by a hash of its key, unless they are told otherwise. What is
-// keyed with KeyByCoPartitioned is compared with that.
+// KeyHasher is a [Source] whose producers choose a record's partition by a hash of its key by default. Jobs with
+// KeyByCoPartitioned use the hashes to detect keys that are in the wrong partition.
 type KeyHasher interface {
-	// KeyHashes are the hashes that are in use.
+	// KeyHashes returns the hashes that producers commonly use.
 	KeyHashes() []KeyHash
 }
 
-// KeyHash is a way to place records.
+// KeyHash is one way to map keys to partitions.
 type KeyHash struct {
-	// Name says who places records so.
+	// Name identifies the hash in error messages.
 	Name string
-	// Partition is that of a key, of so many.
+	// Partition returns the partition for a key, given the number of partitions.
 	Partition func(key []byte, partitions uint32) uint32
 }
 
@@ -144,16 +133,15 @@ type KeyHash struct {
 type DiscoverOptions struct {
 	// ResolveOffsets asks for start offsets as numbers.
 	ResolveOffsets bool
-	// Known are splits whose positions are known: they are listed, too, but need no start
-	// offset.
+	// Known are the splits that already have positions. They must be listed too, but need no start offset.
 	Known []Split
-	// NewAtFirstOffset: a split that is not among Known is new, and begins at the first
-	// offset that it has, whatever the source is told to begin at.
+	// If NewAtFirstOffset is set, splits that are not in Known start at their first offset, regardless of the source's configured
+	// start.
 	NewAtFirstOffset bool
-	// Restored: the job begins from a snapshot, with the positions of Known.
+	// Restored reports that the job starts from a snapshot, with the positions in Known.
 	Restored bool
-	// WithoutGroup: the job leaves the state of an earlier one behind. What its consumer group has committed is that one's,
-	// and the source begins where it would without any.
+	// WithoutGroup reports that the job discards the state of an earlier job. The source must ignore the offsets that its consumer
+	// group has committed, since they belong to that job.
 	WithoutGroup bool
 	// Created, if not nil, is called before DiscoverSplits returns, for each topic that the source has created for the job.
 	// The cluster records the id: see [TopicKeeper].
@@ -163,12 +151,12 @@ type DiscoverOptions struct {
 
 // OpenOptions tell a source what to read.
 type OpenOptions struct {
-	// Splits are what this reader reads. Records name them by their index here.
+	// Splits are the splits to read. Records refer to a split by its index in this slice.
 	Splits []Split
-	// CheckpointsEnabled tells whether positions will be committed for display.
+	// CheckpointsEnabled reports whether CommitForDisplay will be called.
 	CheckpointsEnabled bool
-	// AcceptGap: a split whose start is not there any more is no *OffsetOutOfRangeError. A
-	// person has accepted that, and it begins where reading can continue.
+	// AcceptGap reports that a user has accepted missing records. A split whose start offset no longer exists then starts where
+	// reading can continue, instead of causing an *OffsetOutOfRangeError.
 	AcceptGap bool
 	Logger    *slog.Logger
 }
@@ -176,61 +164,56 @@ type OpenOptions struct {
 // Reader reads some splits of a source. Poll, Positions and Close are called
 // by one goroutine; CommitForDisplay may be called by another one meanwhile.
 type Reader interface {
-	// Poll appends at most max records to b. It returns as soon as it has some,
-	// and without any after at most 100 ms or when ctx ends. io.EOF, with or
-	// without records, means that a bounded source is at its end.
+	// Poll appends at most max records to b. It returns as soon as it has any records, and otherwise after at most 100 ms or when ctx
+	// ends. io.EOF, with or without records, means that a bounded source has reached its end.
 	Poll(ctx context.Context, b *Batch, max int) error
-	// Positions appends one position a split, in the order of the splits: what
-	// the next Poll would read. It may be beyond the last record's offset + 1,
-	// where offsets have gaps, and never below.
+	// Positions appends, for each split in order, the position from which the next Poll would read. That is at least the last record's
+	// offset + 1, and may be more if offsets have gaps.
 	Positions(dst []Position) []Position
-	// CommitForDisplay publishes the positions of a decided checkpoint where
-	// people look for them, for example as a Kafka group's offsets. They are in the
-	// order of the splits, and splits that were added since have none. It returns
-	// at once, and failing is no error: nothing is ever read back from there
-	// while the job lives.
+	// CommitForDisplay publishes the positions of a completed checkpoint for monitoring, for example as the offsets of a Kafka
+	// consumer group. Positions are in the order of the splits; splits added after the checkpoint have none. It must return
+	// immediately. Failures do not matter, because a running job never reads these positions back.
 	CommitForDisplay(positions []Position)
 	Close() error
 }
 
-// SplitAdder is a Reader that takes more splits while it reads. Without it an attempt that
-// is given some begins anew with them.
+// SplitAdder is a [Reader] that can take more splits while it reads. With other readers, the attempt restarts when it gets new
+// splits.
 type SplitAdder interface {
-	// AddSplits reads these, too, from their start offsets, and one that is not Resolved
-	// from its first offset. They come behind those that are there, in Positions and as
-	// indexes of records. It is called by the goroutine of Poll.
+	// AddSplits starts reading the given splits at their start offsets, or at their first offset if they are not Resolved. They follow
+	// the existing splits, both in Positions and in the split indexes of records. It is called by the goroutine that calls Poll.
 	//
 	// # Errors
 	//
-	// As of Open.
+	// The same as Source.Open.
 	AddSplits(ctx context.Context, splits []Split) error
 }
 
-// TopicKeeper is a Reader that deletes records which were read, in topics that its job created and in no others.
+// TopicKeeper is a [Reader] that deletes records after they have been read, but only in topics that its job has created.
 type TopicKeeper interface {
-	// SetCreatedTopics gives the ids that the cluster has recorded for the job. It is called whenever a checkpoint completes, by
-	// the goroutine of CommitForDisplay and before that.
+	// SetCreatedTopics passes the ids of the topics that the job has created. It is called for each completed checkpoint, right before
+	// CommitForDisplay and by the same goroutine.
 	SetCreatedTopics(ids [][]byte)
 }
 
 // HighWatermarker is a Reader that knows where its splits end.
 type HighWatermarker interface {
-	// HighWatermarks appends the offset behind the last record of each split, in the
-	// order of the splits, -1 where it is not known yet. It asks nobody, and may be called
-	// by another goroutine than Poll.
+	// HighWatermarks appends, for each split in order, the offset after its last record, or -1 if that is not known yet. It must not
+	// make network calls, and may be called concurrently with Poll.
 	HighWatermarks(dst []int64) []int64
 }
 
-// EndWatcher is a Reader that can lose touch with its splits. Event time goes on without a split only while that is known to have
-// nothing more, and the ends of a [HighWatermarker] alone are believed however old they are.
+// EndWatcher is a [Reader] whose knowledge of where its splits end can become stale. Event time advances without a split only
+// while the split is known to have no unread records. Without this interface, the ends from [HighWatermarker] are trusted
+// regardless of their age.
 type EndWatcher interface {
-	// RecentEnds is HighWatermarks with -1 for each split whose end was not confirmed within the last few seconds, or
-	// may be older than since. It is called about ten times a second, and only in jobs with event time.
+	// RecentEnds is like HighWatermarks, but appends -1 for a split whose end was not confirmed in the last few seconds, or may have
+	// been confirmed before since. It is called about ten times a second, and only in jobs with event time.
 	RecentEnds(dst []int64, since time.Time) []int64
 }
 
-// ErrSourceNotFound means that what the source names does not exist.
+// ErrSourceNotFound reports that the topic or file which a source names does not exist.
 var ErrSourceNotFound = errors.New("source not found")
 
-// ErrPermanent means that a call can never succeed as it is configured.
+// ErrPermanent reports that a call can never succeed with the source's configuration.
 var ErrPermanent = errors.New("source cannot be read as configured")
