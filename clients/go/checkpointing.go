@@ -56,7 +56,7 @@ func (e *StreamExecutionEnvironment) SetExternalizedCheckpointRetention(r Extern
 	case RetainOnCancellation:
 		e.job.Checkpoint.Retention = holdfastv1.CheckpointRetention_CHECKPOINT_RETENTION_RETAIN_ON_CANCELLATION
 	default:
-		e.job.Problem(fmt.Errorf("the retention of checkpoints is NoExternalizedCheckpoints, DeleteOnCancellation or RetainOnCancellation, not %d", r))
+		e.job.Problem(fmt.Errorf("the checkpoint retention must be NoExternalizedCheckpoints, DeleteOnCancellation or RetainOnCancellation, got %d", r))
 	}
 }
 
@@ -70,7 +70,7 @@ func (e *StreamExecutionEnvironment) EnableIncrementalCheckpoints(on bool) {
 // The default is 20 KiB.
 func (e *StreamExecutionEnvironment) SetDataInlineThreshold(bytes int) {
 	if bytes < 1 {
-		e.job.Problem(fmt.Errorf("the inline threshold must be at least 1 byte, and is %d", bytes))
+		e.job.Problem(fmt.Errorf("the inline threshold must be at least 1 byte, got %d", bytes))
 		return
 	}
 	e.job.Checkpoint.InlineThreshold = uint64(bytes)
@@ -98,7 +98,7 @@ func (m CheckpointingMode) proto() holdfastv1.CheckpointMode {
 // [ExactlyOnce] by default.
 func (e *StreamExecutionEnvironment) EnableCheckpointing(interval time.Duration, mode ...CheckpointingMode) {
 	if interval < time.Millisecond {
-		e.job.Problem(fmt.Errorf("the checkpoint interval must be at least 1 ms, and is %s", interval))
+		e.job.Problem(fmt.Errorf("the checkpoint interval must be at least 1 ms, got %s", interval))
 		return
 	}
 	e.job.Checkpoint.IntervalMs = uint64(interval.Milliseconds())
@@ -110,7 +110,7 @@ func (e *StreamExecutionEnvironment) EnableCheckpointing(interval time.Duration,
 // SetCheckpointTimeout sets how long a checkpoint may take before it is aborted. The default is 10 minutes.
 func (e *StreamExecutionEnvironment) SetCheckpointTimeout(d time.Duration) {
 	if d < time.Millisecond {
-		e.job.Problem(fmt.Errorf("the checkpoint timeout must be at least 1 ms, and is %s", d))
+		e.job.Problem(fmt.Errorf("the checkpoint timeout must be at least 1 ms, got %s", d))
 		return
 	}
 	e.job.Checkpoint.TimeoutMs = uint64(d.Milliseconds())
@@ -119,7 +119,7 @@ func (e *StreamExecutionEnvironment) SetCheckpointTimeout(d time.Duration) {
 // SetMinPauseBetweenCheckpoints sets the minimum time from the end of one checkpoint to the start of the next. The default is 0.
 func (e *StreamExecutionEnvironment) SetMinPauseBetweenCheckpoints(d time.Duration) {
 	if d < 0 {
-		e.job.Problem(fmt.Errorf("the pause between checkpoints must not be negative, and is %s", d))
+		e.job.Problem(fmt.Errorf("the pause between checkpoints must not be negative, got %s", d))
 		return
 	}
 	e.job.Checkpoint.MinPauseMs = uint64(d.Milliseconds())
@@ -129,8 +129,8 @@ func (e *StreamExecutionEnvironment) SetMinPauseBetweenCheckpoints(d time.Durati
 // error.
 func (e *StreamExecutionEnvironment) SetMaxConcurrentCheckpoints(n int) {
 	if n != 1 {
-		e.job.Problem(fmt.Errorf("the number of concurrent checkpoints must be 1, and is %d: "+
-			"a subtask seals its working copy for one checkpoint at a time, so a second one could only wait for the first", n))
+		e.job.Problem(fmt.Errorf("the number of concurrent checkpoints must be 1, got %d: "+
+			"a subtask takes only one checkpoint at a time", n))
 	}
 }
 

@@ -148,7 +148,7 @@ func TestSetFlushMaxDelay_Bound(t *testing.T) {
 	env := configured(t, "# nothing\n")
 	env.SetFlushMaxDelay(0)
 	numbers(env, "s")
-	if _, err := env.job.Spec("job"); err == nil || !strings.Contains(err.Error(), "the flush delay must be at least 1 ms, and is 0s") {
+	if _, err := env.job.Spec("job"); err == nil || !strings.Contains(err.Error(), "the flush delay must be at least 1 ms, got 0s") {
 		t.Errorf("%v", err)
 	}
 }
@@ -204,8 +204,8 @@ func TestSetCheckpointing_WhatIsWrong(t *testing.T) {
 	_, err := env.job.Spec("job")
 	for _, want := range []string{
 		"SetCheckpointStorage needs a directory, as file:///path, s3://bucket/path or hdfs://host:port/path, or JobManagerCheckpointStorage",
-		"the retention of checkpoints is NoExternalizedCheckpoints, DeleteOnCancellation or RetainOnCancellation, not 7",
-		"the inline threshold must be at least 1 byte, and is 0",
+		"the checkpoint retention must be NoExternalizedCheckpoints, DeleteOnCancellation or RetainOnCancellation, got 7",
+		"the inline threshold must be at least 1 byte, got 0",
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("no %q in %v", want, err)

@@ -343,7 +343,7 @@ func TestExecute_RefusesWhatCannotGoToOtherSubtasks(t *testing.T) {
 		defer cancel()
 		return env.Execute(ctx, "job")
 	}
-	const want = `operator "opened": what it puts out goes to other subtasks, those of "next", and cannot: holdfast_test.closing.Done is of type chan struct {}`
+	const want = `the output of operator "opened" cannot be sent to the subtasks of "next": holdfast_test.closing.Done is of type chan struct {}`
 	if err := build(2); err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got  %v\nwant %s", err, want)
 	}

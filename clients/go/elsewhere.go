@@ -39,7 +39,7 @@ type timersDescriptor struct{}
 
 func (timersDescriptor) declaration() (*holdfastv1.StateDescriptor, error) { return nil, nil }
 
-// WithTimers, passed to [Elsewhere] with the state descriptors, allows the function in the other program to set timers.
+// WithTimers allows the function in the other program to set timers. Pass it to [Elsewhere] with the state descriptors.
 func WithTimers() StateDescriptor { return timersDescriptor{} }
 
 // Elsewhere sends each value to a function in another program, written in any language, and returns the stream of its results:
@@ -61,7 +61,7 @@ func Elsewhere[OUT, IN any](s Stream[IN], uid string, states ...StateDescriptor)
 			continue
 		}
 		declared, err := d.declaration()
-		g.Problem(chain.WrapElsewhere(uid, "has a state", err))
+		g.Problem(chain.WrapElsewhere(uid, "state", err))
 		n.States = append(n.States, declared)
 	}
 	return &DataStream[OUT]{results}

@@ -120,7 +120,7 @@ func (e *StreamExecutionEnvironment) SetMaxParallelism(n int) { e.job.MaxParalle
 // is 1 second.
 func (e *StreamExecutionEnvironment) SetFlushMaxDelay(d time.Duration) {
 	if d < time.Millisecond {
-		e.job.Problem(fmt.Errorf("the flush delay must be at least 1 ms, and is %s", d))
+		e.job.Problem(fmt.Errorf("the flush delay must be at least 1 ms, got %s", d))
 		return
 	}
 	e.job.FlushDelay = d

@@ -84,34 +84,34 @@ func TestExecute_TellsWhatIsWrongBeforeAnythingRuns(t *testing.T) {
 		{"Open fails", "no database", func(env *StreamExecutionEnvironment) {
 			Map(numbers(env, "s"), "m", &stateful{open: errors.New("no database")})
 		}},
-		{"parallelism 0", "the job cannot run: the parallelism must be at least 1, and is 0", func(env *StreamExecutionEnvironment) { numbers(env, "s"); env.SetParallelism(0) }},
-		{"parallelism 100,000", "the job cannot run: the parallelism must be at most 32768, and is 100000", func(env *StreamExecutionEnvironment) { numbers(env, "s"); env.SetParallelism(100_000) }},
-		{"max parallelism", "the job cannot run: the max parallelism must be at most 32768, and is 4294967297", func(env *StreamExecutionEnvironment) { numbers(env, "s"); env.SetMaxParallelism(1<<32 + 1) }},
-		{"interval 0", "the job cannot run: the checkpoint interval must be at least 1 ms, and is 0s", func(env *StreamExecutionEnvironment) { numbers(env, "s"); env.EnableCheckpointing(0) }},
-		{"negative interval", "the job cannot run: the checkpoint interval must be at least 1 ms, and is -1s", func(env *StreamExecutionEnvironment) { numbers(env, "s"); env.EnableCheckpointing(-time.Second) }},
-		{"timeout 0", "the job cannot run: the checkpoint timeout must be at least 1 ms, and is 0s", func(env *StreamExecutionEnvironment) { numbers(env, "s"); env.SetCheckpointTimeout(0) }},
-		{"negative pause", "the job cannot run: the pause between checkpoints must not be negative, and is -1s", func(env *StreamExecutionEnvironment) {
+		{"parallelism 0", "the job cannot run: the parallelism must be at least 1, got 0", func(env *StreamExecutionEnvironment) { numbers(env, "s"); env.SetParallelism(0) }},
+		{"parallelism 100,000", "the job cannot run: the parallelism must be at most 32768, got 100000", func(env *StreamExecutionEnvironment) { numbers(env, "s"); env.SetParallelism(100_000) }},
+		{"max parallelism", "the job cannot run: the max parallelism must be at most 32768, got 4294967297", func(env *StreamExecutionEnvironment) { numbers(env, "s"); env.SetMaxParallelism(1<<32 + 1) }},
+		{"interval 0", "the job cannot run: the checkpoint interval must be at least 1 ms, got 0s", func(env *StreamExecutionEnvironment) { numbers(env, "s"); env.EnableCheckpointing(0) }},
+		{"negative interval", "the job cannot run: the checkpoint interval must be at least 1 ms, got -1s", func(env *StreamExecutionEnvironment) { numbers(env, "s"); env.EnableCheckpointing(-time.Second) }},
+		{"timeout 0", "the job cannot run: the checkpoint timeout must be at least 1 ms, got 0s", func(env *StreamExecutionEnvironment) { numbers(env, "s"); env.SetCheckpointTimeout(0) }},
+		{"negative pause", "the job cannot run: the pause between checkpoints must not be negative, got -1s", func(env *StreamExecutionEnvironment) {
 			numbers(env, "s")
 			env.SetMinPauseBetweenCheckpoints(-time.Second)
 		}},
-		{"negative delay", "the job cannot run: the delay of FixedDelayRestart must not be negative, and is -1s", func(env *StreamExecutionEnvironment) {
+		{"negative delay", "the job cannot run: the delay of FixedDelayRestart must not be negative, got -1s", func(env *StreamExecutionEnvironment) {
 			numbers(env, "s")
 			env.SetRestartStrategy(FixedDelayRestart(1, -time.Second))
 		}},
-		{"negative backoff", "the job cannot run: ExponentialDelay.MaxBackoff must not be negative, and is -1s", func(env *StreamExecutionEnvironment) {
+		{"negative backoff", "the job cannot run: ExponentialDelay.MaxBackoff must not be negative, got -1s", func(env *StreamExecutionEnvironment) {
 			numbers(env, "s")
 			env.SetRestartStrategy(ExponentialDelayRestart(ExponentialDelay{MaxBackoff: -time.Second, BackoffMultiplier: 1}))
 		}},
 		{"name with a slash", `the job cannot run: the job name "a/b" must be 1 to 128 of the characters A-Z a-z 0-9 . _ - and space, the first one neither dot nor space`, func(env *StreamExecutionEnvironment) { numbers(env, "s"); env.job.JobName = "a/b" }},
-		{"concurrent checkpoints", "must be 1, and is 2: a subtask seals its working copy for one checkpoint at a time", func(env *StreamExecutionEnvironment) {
+		{"concurrent checkpoints", "must be 1, got 2: a subtask takes only one checkpoint at a time", func(env *StreamExecutionEnvironment) {
 			numbers(env, "s")
 			env.SetMaxConcurrentCheckpoints(2)
 		}},
 		{"backend", "backend", func(env *StreamExecutionEnvironment) { numbers(env, "s"); env.SetStateBackend(nil) }},
-		{"exactly-once without checkpoints", `operator "k": the delivery guarantee exactly-once publishes output with checkpoints, and the job has none; enable them (EnableCheckpointing, execution.checkpointing.interval), or take the guarantee none`, func(env *StreamExecutionEnvironment) {
+		{"exactly-once without checkpoints", `operator "k": the delivery guarantee exactly-once needs checkpoints, but the job has none; enable them (EnableCheckpointing, execution.checkpointing.interval), or use the guarantee none`, func(env *StreamExecutionEnvironment) {
 			SinkTo(numbers(env, "s"), "k", onceSink("kafka"), SimpleStringSerializer)
 		}},
-		{"exactly-once elsewhere", `operator "k": the delivery guarantee exactly-once is for the connector kafka, which the hosts write to themselves, and this one is "own"; take at-least-once`, func(env *StreamExecutionEnvironment) {
+		{"exactly-once elsewhere", `operator "k": the delivery guarantee exactly-once needs the connector kafka, got "own"; use at-least-once`, func(env *StreamExecutionEnvironment) {
 			SinkTo(numbers(env, "s"), "k", onceSink("own"), SimpleStringSerializer)
 			env.EnableCheckpointing(time.Second)
 		}},

@@ -61,12 +61,12 @@ func TestOperatorState_Declarations(t *testing.T) {
 			_, err1 := GetUnionListState(runtimeContext{op}, OperatorListStateDescriptor[string]{Name: "a"})
 			_, err2 := GetBroadcastState(runtimeContext{op}, BroadcastStateDescriptor[string, string]{Name: "a"})
 			return errors.Join(err1, err2)
-		}, `operator state "a": declare: the operator has two states of this name`},
+		}, `operator state "a": declare: the operator has two states with this name`},
 		"keyed too": {func(op *chain.Operator) error {
 			_, err1 := GetOperatorListState(runtimeContext{op}, OperatorListStateDescriptor[string]{Name: "a"})
 			_, err2 := GetState(runtimeContext{op}, ValueStateDescriptor[string]{Name: "a"})
 			return errors.Join(err1, err2)
-		}, "the operator has two states of this name"},
+		}, "the operator has two states with this name"},
 		"too late": {func(op *chain.Operator) error {
 			op.Opened = true
 			_, err := GetOperatorListState(runtimeContext{op}, OperatorListStateDescriptor[string]{Name: "a"})

@@ -70,7 +70,7 @@ func (e *StreamExecutionEnvironment) OnRecordErrorOf(uid string, a RecordErrorAc
 // also covers the key selector of a keyed operator and the deserializer of a source.
 func (s *DataStream[T]) OnRecordError(a RecordErrorAction) *DataStream[T] {
 	if s.stream.Node == nil {
-		s.stream.Graph.Problem(errors.New("OnRecordError is for one operator: call it before Union, Rebalance, Broadcast and PartitionCustom"))
+		s.stream.Graph.Problem(errors.New("OnRecordError applies to one operator: call it before Union, Rebalance, Broadcast and PartitionCustom"))
 		return s
 	}
 	s.stream.Graph.Policies[s.stream.Node.UID] = a.action

@@ -65,7 +65,7 @@ func ExponentialDelayRestart(d ExponentialDelay) RestartStrategy {
 // ever.
 func notNegative(what string, d time.Duration) error {
 	if d < 0 {
-		return fmt.Errorf("%s must not be negative, and is %s", what, d)
+		return fmt.Errorf("%s must not be negative, got %s", what, d)
 	}
 	return nil
 }

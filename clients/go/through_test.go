@@ -71,12 +71,12 @@ func TestThrough_DeadLettersHaveItsParallelism(t *testing.T) {
 
 func TestThrough_Refusals(t *testing.T) {
 	for want, build := range map[string]func(env *StreamExecutionEnvironment){
-		"Through needs a topic": func(env *StreamExecutionEnvironment) { KeyBy(numbers(env, "s"), itself).Through(nil) },
+		"the topic of Through is nil": func(env *StreamExecutionEnvironment) { KeyBy(numbers(env, "s"), itself).Through(nil) },
 		"the job has none; enable them (EnableCheckpointing": func(env *StreamExecutionEnvironment) {
 			env.job.Checkpoint.IntervalMs = 0
 			KeyBy(numbers(env, "s"), itself).Through(between("t"))
 		},
-		`what operator "m" puts out cannot go through a topic: chan int`: func(env *StreamExecutionEnvironment) {
+		`the output of operator "m" cannot go through a topic: chan int`: func(env *StreamExecutionEnvironment) {
 			made := Map(numbers(env, "s"), "m", MapFunc[string, chan int](func(string) (chan int, error) { return nil, nil }))
 			KeyBy(made, func(chan int) string { return "" }).Through(between("t"))
 		},

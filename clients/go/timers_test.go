@@ -113,7 +113,7 @@ func TestWatermarksBelongToSources(t *testing.T) {
 			s := AssignTimestampsAndWatermarks(numbers(env, "s"), ForMonotonousTimestamps[string]())
 			AssignTimestampsAndWatermarks(same(s), ForMonotonousTimestamps[string]())
 		},
-		"whole milliseconds from 0 on, and is -1s": func(env *StreamExecutionEnvironment) {
+		"a whole number of milliseconds and not negative, got -1s": func(env *StreamExecutionEnvironment) {
 			AssignTimestampsAndWatermarks(numbers(env, "s"), ForBoundedOutOfOrderness[string](-time.Second))
 		},
 	} {

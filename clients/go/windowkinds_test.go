@@ -180,13 +180,13 @@ func TestMinOf_BeginsAboveEveryNumber(t *testing.T) {
 func TestWindow_RefusesWhatCannotBe(t *testing.T) {
 	minute := holdfast.TumblingEventTimeWindows(time.Minute)
 	for want, change := range map[string]func(k *holdfast.KeyedStream[string, string]) *holdfast.WindowedStream[string, string]{
-		"windows need a size": func(k *holdfast.KeyedStream[string, string]) *holdfast.WindowedStream[string, string] {
+		"slide of windows must": func(k *holdfast.KeyedStream[string, string]) *holdfast.WindowedStream[string, string] {
 			return holdfast.Window(k, holdfast.TumblingEventTimeWindows(0))
 		},
-		"the gap of sessions": func(k *holdfast.KeyedStream[string, string]) *holdfast.WindowedStream[string, string] {
+		"the gap of session windows": func(k *holdfast.KeyedStream[string, string]) *holdfast.WindowedStream[string, string] {
 			return holdfast.Window(k, holdfast.EventTimeSessionWindows(time.Microsecond))
 		},
-		"windows by count need": func(k *holdfast.KeyedStream[string, string]) *holdfast.WindowedStream[string, string] {
+		"count windows need": func(k *holdfast.KeyedStream[string, string]) *holdfast.WindowedStream[string, string] {
 			return holdfast.Window(k, holdfast.CountWindows(0))
 		},
 		"only tumbling and sliding windows have an offset": func(k *holdfast.KeyedStream[string, string]) *holdfast.WindowedStream[string, string] {
@@ -195,10 +195,10 @@ func TestWindow_RefusesWhatCannotBe(t *testing.T) {
 		"must be whole milliseconds": func(k *holdfast.KeyedStream[string, string]) *holdfast.WindowedStream[string, string] {
 			return holdfast.Window(k, minute).AllowedLateness(-time.Second)
 		},
-		"nothing is late": func(k *holdfast.KeyedStream[string, string]) *holdfast.WindowedStream[string, string] {
+		"have no late records": func(k *holdfast.KeyedStream[string, string]) *holdfast.WindowedStream[string, string] {
 			return holdfast.Window(k, holdfast.TumblingProcessingTimeWindows(time.Minute)).AllowedLateness(time.Second)
 		},
-		"no early results": func(k *holdfast.KeyedStream[string, string]) *holdfast.WindowedStream[string, string] {
+		"cannot have early results": func(k *holdfast.KeyedStream[string, string]) *holdfast.WindowedStream[string, string] {
 			return holdfast.Window(k, holdfast.CountWindows(2)).EarlyResults(time.Second)
 		},
 	} {

@@ -19,7 +19,7 @@ type answerReader struct {
 	emitted int
 }
 
-var errAccumulators = errors.New("a fold emits one accumulator for each record, in their order, and none is null")
+var errAccumulators = errors.New("a fold must emit one non-null accumulator for each record, in the order of the records")
 
 // take takes one message of it.
 func (a *answerReader) take(m *simplev1.Answer) error {
@@ -58,7 +58,7 @@ func (a *answerReader) keyCount() int {
 func (a *answerReader) changes(c *simplev1.Changes) error {
 	state, keys, operations := int(c.GetState()), c.GetKeyIndexes(), c.GetOperations()
 	if state >= len(a.GetStates()) {
-		a.fail("it changes the state %d, and the function has %d", state, len(a.GetStates()))
+		a.fail("it changes state %d, but the function has only %d states", state, len(a.GetStates()))
 		return nil
 	}
 	kind, size := a.GetStates()[state].GetKind(), valueBytes(a.GetStates()[state])
@@ -86,7 +86,7 @@ func (a *answerReader) changes(c *simplev1.Changes) error {
 		case operation == simplev1.Operation_OPERATION_PUT && isMap && mapKey != nil:
 			err = a.to.Put(state, key, mapKey, value)
 		default:
-			a.fail("a change of the state %d, which is a %s, has %s: ADD needs a list and a value, PUT a map and a map key", state, kind, operation)
+			a.fail("state %d is a %s and cannot be changed with %s: ADD needs a list and a value, and PUT needs a map and a map key", state, kind, operation)
 		}
 	}
 	return err
@@ -96,18 +96,18 @@ func (a *answerReader) timers(t *simplev1.Timers) (err error) {
 	keys, times, operations := t.GetKeyIndexes(), t.GetTimes(), t.GetOperations()
 	switch {
 	case len(times) != len(keys) || len(operations) != len(keys):
-		a.fail("its timers have %d keys, %d times and %d operations", len(keys), len(times), len(operations))
+		a.fail("its timers must have equally many keys, times and operations, got %d, %d and %d", len(keys), len(times), len(operations))
 	case len(keys) > 0 && !a.GetTimers():
-		a.fail("it has timers, and the function is declared without")
+		a.fail("it changes timers, but the function is declared without timers")
 	}
 	a.indexes("key_indexes", keys, a.keyCount())
 	names := a.column("names", t.GetNames(), len(keys))
 	for i := 0; i < len(keys) && err == nil && a.err == nil; i++ {
 		switch name, op := names.next(), operations[i]; {
 		case bytes.IndexByte(name, 0) >= 0:
-			a.fail("the name of a timer has a character 0")
+			a.fail("the name of a timer must not contain a NUL character")
 		case op < simplev1.TimerOperation_TIMER_OPERATION_SET_EVENT || op > simplev1.TimerOperation_TIMER_OPERATION_DELETE_PROCESSING:
-			a.fail("a timer has the operation %s", op)
+			a.fail("a timer has the unknown operation %s", op)
 		default:
 			set := op == simplev1.TimerOperation_TIMER_OPERATION_SET_EVENT || op == simplev1.TimerOperation_TIMER_OPERATION_SET_PROCESSING
 			err = a.to.SetTimer(int(keys[i]), op >= simplev1.TimerOperation_TIMER_OPERATION_SET_PROCESSING, times[i], name, set)
@@ -120,7 +120,7 @@ func (a *answerReader) output(o *simplev1.Output) (err error) {
 	records, causes, u := o.GetRecords(), o.GetCauses(), a.uses[o.GetOutput()]
 	n, times := int(records.GetCount()), records.GetTimestamps()
 	if len(causes) == 0 && n > len(a.batch.Rows) {
-		a.fail("an output has %d records without causes, and the call has %d", n, len(a.batch.Rows))
+		a.fail("an output without causes has %d records, but the call has only %d", n, len(a.batch.Rows))
 	}
 	a.numbers("causes", len(causes), n)
 	a.numbers("timestamps", len(times), n)
@@ -162,9 +162,9 @@ func (a *answerReader) checkKeys(keys cells, u *use) {
 		size := int32(keyBytes[typ])
 		switch {
 		case keys.absent() || slices.Contains(keys.lengths, -1):
-			a.fail("a keyed input takes an output, and a record of it has no key")
+			a.fail("a record has no key, but its output goes to a keyed input")
 		case size != 0 && slices.ContainsFunc(keys.lengths, func(n int32) bool { return n != size }):
-			a.fail("a key of the type %s does not have %d bytes", typ, size)
+			a.fail("a key of type %s must have %d bytes", typ, size)
 		}
 	}
 }
@@ -174,7 +174,7 @@ func (a *answerReader) more(records *simplev1.Records, u *use) func(i int) *roun
 	n, partitions, times := int(records.GetCount()), records.GetPartitions(), records.GetTimestamps()
 	headers, topics := a.column("headers", records.GetHeaders(), n), a.column("topics", records.GetTopics(), n)
 	if a.numbers("partitions", len(partitions), n); u.custom && len(partitions) == 0 {
-		a.fail("PARTITIONING_CUSTOM takes an output, and that has no partitions")
+		a.fail("an output has no partitions, but it goes to an input with PARTITIONING_CUSTOM")
 	}
 	var has rounds.Has
 	for field, there := range map[rounds.Has]bool{

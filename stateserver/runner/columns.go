@@ -46,7 +46,7 @@ func (c *checker) fail(format string, args ...any) {
 // numbers checks a column of them, which has so many: none, or one for each row.
 func (c *checker) numbers(name string, has, rows int) {
 	if has != 0 && has != rows {
-		c.fail("the column %s has %d rows, and must have %d", name, has, rows)
+		c.fail("the column %s has %d rows, but must have %d", name, has, rows)
 	}
 }
 
@@ -54,7 +54,7 @@ func (c *checker) numbers(name string, has, rows int) {
 func (c *checker) indexes(name string, indexes []uint32, below int) {
 	for _, i := range indexes {
 		if int(i) >= below {
-			c.fail("the column %s has the index %d, and the call has %d", name, i, below)
+			c.fail("the column %s has the index %d, but its indexes must be below %d", name, i, below)
 			return
 		}
 	}
@@ -66,12 +66,12 @@ func (c *checker) column(name string, column *simplev1.Column, rows int) cells {
 	sum := 0
 	for _, n := range column.GetLengths() {
 		if sum += max(int(n), 0); n < -1 {
-			c.fail("the column %s has the length %d", name, n)
+			c.fail("the column %s has the length %d, but lengths must be at least -1", name, n)
 		}
 	}
 	switch {
 	case sum != len(column.GetData()):
-		c.fail("the lengths of the column %s are %d in all, and its data has %d bytes", name, sum, len(column.GetData()))
+		c.fail("the lengths of the column %s add up to %d, but its data has %d bytes", name, sum, len(column.GetData()))
 	case c.err != nil || len(column.GetLengths()) == 0:
 	case sum == 0:
 		return cells{[]byte{}, column.GetLengths()}
@@ -84,7 +84,7 @@ func (c *checker) column(name string, column *simplev1.Column, rows int) cells {
 // size checks a value of a type whose values have so many bytes; 0: any.
 func (c *checker) size(what string, value []byte, bytes int) {
 	if bytes != 0 && len(value) != bytes {
-		c.fail("%s has %d bytes, and its type has %d", what, len(value), bytes)
+		c.fail("%s has %d bytes, but its type needs %d", what, len(value), bytes)
 	}
 }
 
@@ -136,7 +136,7 @@ func appendHeaders(dst []byte, headers []source.Header) []byte {
 	return dst
 }
 
-var errHeaders = errors.New("headers are no list of name, value, name, value")
+var errHeaders = errors.New("headers must be a list of alternating names and values")
 
 // eachHeader reads what appendHeaders has written.
 func eachHeader(list []byte, take func(name, value []byte)) error {

@@ -47,7 +47,7 @@ func (b *planner) sourceOf(s *simplev1.Step) (source.Source, rounds.Reader, erro
 	}
 	k := s.GetKafkaSource()
 	if k == nil {
-		return nil, nil, errors.New("it is no source")
+		return nil, nil, errors.New("the step must be a source")
 	}
 	properties, err := b.properties(k.GetProperties())
 	if err != nil {
@@ -56,7 +56,7 @@ func (b *planner) sourceOf(s *simplev1.Step) (source.Source, rounds.Reader, erro
 	src := kafka.NewTopicsSource(k.GetTopics(), properties)
 	if k.GetTopicPattern() != "" {
 		if src = kafka.NewTopicPatternSource(k.GetTopicPattern(), properties); len(k.GetTopics()) > 0 {
-			return nil, nil, errors.New("it has both topics and a pattern")
+			return nil, nil, errors.New("a source must have either topics or a pattern, but this one has both")
 		}
 	}
 	if k.GetStart() != nil {
@@ -106,7 +106,7 @@ func offsets(o *simplev1.Offsets) (none kafka.OffsetsInitializer, _ error) {
 		}
 		return kafka.Offsets(each), nil
 	}
-	return none, fmt.Errorf("the mode of offsets is %.40q, and must be earliest-offset, latest-offset, group-offsets, timestamp or specific-offsets", o.GetMode())
+	return none, fmt.Errorf("the mode of offsets must be earliest-offset, latest-offset, group-offsets, timestamp or specific-offsets, got %.40q", o.GetMode())
 }
 
 // moreAtOnce is for how many rows memory is taken at a time.
@@ -190,7 +190,7 @@ func (b *planner) kafkaSink(k *simplev1.KafkaSink) (_ *kafka.Sink, err error) {
 	guarantee, known := guarantees[k.GetGuarantee()]
 	switch {
 	case !known:
-		return nil, fmt.Errorf("the guarantee is %.40q, and must be none, at-least-once or exactly-once", k.GetGuarantee())
+		return nil, fmt.Errorf("the guarantee must be none, at-least-once or exactly-once, got %.40q", k.GetGuarantee())
 	case len(k.GetTopics()) == 0:
 		return nil, errors.New("a sink needs a topic")
 	}
@@ -209,7 +209,7 @@ func (b *planner) sink(step rounds.Step, k *simplev1.KafkaSink, arguments []chai
 		in, _ = arguments[0].(*stream)
 	}
 	if in == nil {
-		return errors.New("a Kafka sink takes one argument, which is not keyed")
+		return errors.New("a Kafka sink must have exactly one argument, which must not be keyed")
 	}
 	to, err := b.kafkaSink(k)
 	if err == nil {

@@ -116,15 +116,15 @@ func checkPlan(plan *simplev1.Plan) error {
 	}
 	switch n := len(plan.GetSteps()); {
 	case n == 0 || n > maxSteps:
-		return fmt.Errorf("it has %d steps, and must have 1 to %d", n, maxSteps)
+		return fmt.Errorf("it has %d steps, but must have 1 to %d", n, maxSteps)
 	case inputs > maxInputs:
-		return fmt.Errorf("its steps have %d inputs, and may have %d", inputs, maxInputs)
+		return fmt.Errorf("its steps have %d inputs, but the limit is %d", inputs, maxInputs)
 	case len(plan.GetEnvironment()) > maxVariables || len(plan.GetSettings()) > maxVariables:
 		return fmt.Errorf("it has more than %d variables or settings", maxVariables)
 	case len(plan.GetRelease()) > maxName || len(plan.GetClient()) > maxName:
-		return fmt.Errorf("its release and its client may have %d bytes each", maxName)
+		return fmt.Errorf("the names of its release and its client may have at most %d bytes each", maxName)
 	case plan.GetAttach() && plan.GetSubmitted() != nil:
-		return errors.New("it has both attach and submitted")
+		return errors.New("it sets both attach and submitted, but may set only one")
 	}
 	return nil
 }
@@ -218,7 +218,7 @@ func (b *planner) setPolicy(uid string, e *simplev1.RecordErrors) error {
 func (b *planner) noteUses(i int, s *simplev1.Step, _ rounds.Step) error {
 	for _, in := range s.GetInputs() {
 		if int(in.GetStep()) >= i || in.GetOutput() >= maxOutputs {
-			return fmt.Errorf("it takes output %d of step %d, and can take outputs below %d of the steps before it", in.GetOutput(), in.GetStep(), maxOutputs)
+			return fmt.Errorf("it takes output %d of step %d, but an input must be an output below %d of an earlier step", in.GetOutput(), in.GetStep(), maxOutputs)
 		}
 		uses := b.uses[in.GetStep()]
 		u := cmp.Or(uses[in.GetOutput()], &use{})
@@ -229,7 +229,7 @@ func (b *planner) noteUses(i int, s *simplev1.Step, _ rounds.Step) error {
 	}
 	if w := s.GetWindow(); w != nil && w.Fold != nil {
 		if int(w.GetFold()) >= i {
-			return fmt.Errorf("its fold is step %d, and must be a step before it", w.GetFold())
+			return fmt.Errorf("its fold must be an earlier step, got step %d", w.GetFold())
 		}
 		b.folds = append(b.folds, int(w.GetFold()))
 	}
@@ -249,7 +249,7 @@ func (b *planner) step(i int, s *simplev1.Step, step rounds.Step) ([]*stream, er
 	switch kind := s.GetKind().(type) {
 	case *simplev1.Step_KafkaSource, *simplev1.Step_GivenSource:
 		if len(arguments) > 0 {
-			return nil, errors.New("a source has no inputs")
+			return nil, errors.New("a source must have no inputs")
 		}
 		out, err := b.source(s, step)
 		return []*stream{out}, err
@@ -264,7 +264,7 @@ func (b *planner) step(i int, s *simplev1.Step, step rounds.Step) ([]*stream, er
 	case *simplev1.Step_KafkaSink:
 		return nil, b.sink(step, kind.KafkaSink, arguments)
 	}
-	return nil, errors.New("it is of no kind that this node knows")
+	return nil, errors.New("this node does not know the kind of the step; upgrade the nodes")
 }
 
 func isKeyed(in *simplev1.Input) bool {
@@ -279,15 +279,15 @@ func (b *planner) arguments(s *simplev1.Step) (arguments []chain.Input[row], err
 	var inputs [2][]*simplev1.Input
 	for _, in := range s.GetInputs() {
 		if in.GetArgument() > 1 {
-			return nil, fmt.Errorf("an input has the argument %d, and there are 0 and 1", in.GetArgument())
+			return nil, fmt.Errorf("the argument of an input must be 0 or 1, got %d", in.GetArgument())
 		}
 		inputs[in.GetArgument()] = append(inputs[in.GetArgument()], in)
 	}
 	if len(inputs[0]) == 0 && len(inputs[1]) > 0 {
-		return nil, errors.New("it has inputs for argument 1, and none for argument 0")
+		return nil, errors.New("it has inputs for argument 1, but none for argument 0")
 	}
 	if len(inputs[1]) > 0 && isKeyed(inputs[0][0]) && isKeyed(inputs[1][0]) && keyType(inputs[0][0]) != keyType(inputs[1][0]) {
-		return nil, fmt.Errorf("its arguments have keys of the types %.20q and %.20q, and equal keys would not meet", keyType(inputs[0][0]), keyType(inputs[1][0]))
+		return nil, fmt.Errorf("the keys of its arguments must have the same type, got %.20q and %.20q", keyType(inputs[0][0]), keyType(inputs[1][0]))
 	}
 	for i := 0; i < len(inputs) && len(inputs[i]) > 0; i++ {
 		argument, err := b.argument(inputs[i])
@@ -305,7 +305,7 @@ func (b *planner) argument(inputs []*simplev1.Input) (chain.Input[row], error) {
 	var parts []*stream
 	for _, in := range inputs {
 		if (isKeyed(in) || isKeyed(first)) && (in.GetPartitioning() != first.GetPartitioning() || keyType(in) != keyType(first)) {
-			return nil, errors.New("the inputs of an argument are all keyed in the same way and with keys of one type, or none is keyed")
+			return nil, errors.New("if one input of an argument is keyed, all must be keyed in the same way and with the same key type")
 		}
 		part, err := b.input(in)
 		if err != nil {
@@ -334,10 +334,10 @@ func (b *planner) input(in *simplev1.Input) (*stream, error) {
 		return s, nil
 	case simplev1.Partitioning_PARTITIONING_BY_KEY, simplev1.Partitioning_PARTITIONING_CO_PARTITIONED:
 		if _, known := keyBytes[keyType(in)]; !known {
-			return nil, fmt.Errorf("the type of keys is %.40q, and must be one of %s", keyType(in), strings.Join(slices.Sorted(maps.Keys(keyBytes)), ", "))
+			return nil, fmt.Errorf("the key type is %.40q, but must be one of %s", keyType(in), strings.Join(slices.Sorted(maps.Keys(keyBytes)), ", "))
 		}
 		if !hasKeys(from) {
-			return nil, fmt.Errorf("it takes step %d by key, whose records have none; put a function between them that makes the keys", in.GetStep())
+			return nil, fmt.Errorf("it takes step %d by key, but that step's records have no keys; add a function in between that sets them", in.GetStep())
 		}
 		return s, nil
 	case simplev1.Partitioning_PARTITIONING_REBALANCE:
@@ -346,7 +346,7 @@ func (b *planner) input(in *simplev1.Input) (*stream, error) {
 		return chain.Partitioned(s, holdfastv1.Partitioning_PARTITIONING_BROADCAST, nil), nil
 	case simplev1.Partitioning_PARTITIONING_CUSTOM:
 		if from.GetFunction() == nil {
-			return nil, fmt.Errorf("PARTITIONING_CUSTOM takes the output of a function, and step %d is none", in.GetStep())
+			return nil, fmt.Errorf("PARTITIONING_CUSTOM needs the output of a function, but step %d is not a function", in.GetStep())
 		}
 		return chain.Partitioned(s, holdfastv1.Partitioning_PARTITIONING_REBALANCE, func(r row, subtasks int) int {
 			return (int(r.More.Partition)%subtasks + subtasks) % subtasks

@@ -82,7 +82,7 @@ func newSession(cfg Config, stream grpc.BidiStreamingServer[simplev1.RunRequest,
 // read takes the messages of the program until the session ends.
 func (x *session) read(plans chan<- *simplev1.Plan) {
 	silent := time.AfterFunc(planTimeout, func() {
-		x.end(status.Error(codes.Unavailable, "the program is silent: it sends its plan at once, and answers each heartbeat (rule S3 of docs/simple-mode.md)"))
+		x.end(status.Error(codes.Unavailable, "the program is silent: it must send its plan immediately and answer each heartbeat (rule S3 of docs/simple-mode.md)"))
 	})
 	defer silent.Stop()
 	for first := true; x.ctx.Err() == nil; first = false {
@@ -92,7 +92,7 @@ func (x *session) read(plans chan<- *simplev1.Plan) {
 		case err != nil:
 			x.end(unread(err))
 		case first != (m.GetPlan() != nil):
-			x.end(violation("S1", "a stream has one plan, as its first message"))
+			x.end(violation("S1", "a stream must have exactly one plan, as its first message"))
 		case first:
 			x.ticket = readTicket(m.GetPlan().GetTicket())
 			plans <- m.GetPlan()
@@ -119,7 +119,7 @@ func (x *session) answered(a *simplev1.Answer) {
 	defer x.mu.Unlock()
 	c := x.calls[a.GetId()]
 	if c == nil {
-		x.end(violation("S6", "an answer has the id %d, and no such call is open", a.GetId()))
+		x.end(violation("S6", "an answer has the id %d, but no such call is open", a.GetId()))
 		return
 	}
 	if c.bytes, x.heldBytes = c.bytes+bytes, x.heldBytes+bytes; x.heldBytes > maxAnswerBytes {

@@ -34,7 +34,7 @@ func keyedStates(states []*simplev1.State) (all []*holdfastv1.StateDescriptor, e
 		kind, ok := keyedKinds[s.GetKind()]
 		switch {
 		case !ok:
-			return nil, fmt.Errorf("the state %.128q is of the kind %s, which is none of keyed state", s.GetName(), s.GetKind())
+			return nil, fmt.Errorf("the state %.128q has the kind %s, which is not a kind of keyed state", s.GetName(), s.GetKind())
 		case s.GetTtlMs() > maxMillis:
 			return nil, fmt.Errorf("the TTL of the state %.128q is more than 100 years", s.GetName())
 		}
@@ -53,9 +53,9 @@ func operatorStates(states []*simplev1.State) (all []*holdfastv1.OperatorStateDe
 		mode, ok := operatorKinds[s.GetKind()]
 		switch {
 		case !ok:
-			return nil, fmt.Errorf("the state %.128q is of the kind %s, which is none of operator state", s.GetName(), s.GetKind())
+			return nil, fmt.Errorf("the state %.128q has the kind %s, which is not a kind of operator state", s.GetName(), s.GetKind())
 		case s.GetTtlMs() != 0:
-			return nil, fmt.Errorf("the state %.128q has a TTL, which is for keyed state", s.GetName())
+			return nil, fmt.Errorf("the state %.128q has a TTL, but only keyed state can have one", s.GetName())
 		}
 		all = append(all, &holdfastv1.OperatorStateDescriptor{
 			Name: s.GetName(), Mode: mode, Type: s.GetType(), MapKeyType: s.GetMapKeyType(), TypeVersion: s.GetTypeVersion(), Migrates: migrates(s),

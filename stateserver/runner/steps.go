@@ -46,7 +46,7 @@ func (b *planner) function(i int, s *simplev1.Step, step rounds.Step, arguments 
 		return nil, errors.New("a function needs an input")
 	}
 	if s.GetFunction().GetSink() && (len(b.uses[i]) > 0 || len(arguments) > 1) {
-		return nil, errors.New("a sink has one argument and no output")
+		return nil, errors.New("a sink must have one argument and no output")
 	}
 	timestamps := slices.ContainsFunc(s.GetInputs(), func(in *simplev1.Input) bool {
 		return b.plan.GetSteps()[in.GetStep()].GetKafkaSource().GetWithTimestamps()
@@ -63,9 +63,9 @@ func (b *planner) attach(i int, s *simplev1.Step, step rounds.Step) error {
 	f := s.GetFunction()
 	switch {
 	case f == nil || len(s.GetInputs()) > 0:
-		return errors.New("with attach each step is a function without inputs")
+		return errors.New("in a plan with attach, each step must be a function without inputs")
 	case len(f.GetOperatorStates()) > 0 || f.GetSnapshots() || f.GetSink() || f.GetAssignsTimestamps():
-		return errors.New("a function for the job of another program has no operator state, is no sink, and assigns no timestamps")
+		return errors.New("a function for another program's job cannot have operator state, be a sink, or assign timestamps")
 	}
 	fn, err := b.declare(i, f, map[uint32]*use{0: {}}, false)
 	if err == nil {
@@ -77,7 +77,7 @@ func (b *planner) attach(i int, s *simplev1.Step, step rounds.Step) error {
 // declare describes the function of step i, whose outputs have some uses.
 func (b *planner) declare(i int, f *simplev1.Function, uses map[uint32]*use, timestamps bool) (fn *rounds.Function, err error) {
 	if f.GetSink() && (len(f.GetStates()) > 0 || f.GetTimers() || f.GetAssignsTimestamps()) {
-		return nil, errors.New("a sink has no keyed state and no timers, and assigns no timestamps")
+		return nil, errors.New("a sink cannot have keyed state or timers, or assign timestamps")
 	}
 	fn = &rounds.Function{Snapshots: f.GetSnapshots(), Time: f.GetTime(), Timers: f.GetTimers(), AssignsTimestamps: f.GetAssignsTimestamps(), Sink: f.GetSink()}
 	if fn.States, err = keyedStates(f.GetStates()); err != nil {
@@ -95,7 +95,7 @@ func (b *planner) declare(i int, f *simplev1.Function, uses map[uint32]*use, tim
 
 func (b *planner) elsewhere(step rounds.Step, e *simplev1.Elsewhere, arguments []chain.Input[row]) ([]*stream, error) {
 	if len(arguments) != 1 {
-		return nil, errors.New("a function of another program takes one argument")
+		return nil, errors.New("a function of another program must have one argument")
 	}
 	states, err := keyedStates(e.GetStates())
 	if err != nil {
@@ -120,13 +120,13 @@ func (b *planner) window(step rounds.Step, w *simplev1.Window, arguments []chain
 	typ, aggregate := cmp.Or(w.GetType(), "bytes"), w.GetAggregate()
 	switch {
 	case !ok:
-		return nil, errors.New("windows take one keyed argument")
+		return nil, errors.New("a window must have one keyed argument")
 	case aggregate < 0 || aggregate > simplev1.Aggregate_AGGREGATE_AVERAGE:
 		return nil, fmt.Errorf("this node does not know the aggregate %d", aggregate)
 	case aggregate > simplev1.Aggregate_AGGREGATE_COUNT && typ != "int64" && typ != "float64":
-		return nil, fmt.Errorf("%s needs the type int64 or float64, and has %.40q", aggregate, typ)
+		return nil, fmt.Errorf("%s needs the type int64 or float64, got %.40q", aggregate, typ)
 	case w.Fold != nil && (aggregate != simplev1.Aggregate_AGGREGATE_UNSPECIFIED || w.GetAssigner().GetCount() > 0):
-		return nil, errors.New("windows with a fold go by time, and have no aggregate")
+		return nil, errors.New("a window with a fold cannot be a count window or have an aggregate")
 	}
 	var d durations
 	windows, how := d.assigner(w.GetAssigner()), rounds.Window{Aggregate: rounds.Aggregate(aggregate), Kind: text(w.GetAggregateKind()), Type: typ, Late: late}
@@ -144,7 +144,7 @@ func (b *planner) window(step rounds.Step, w *simplev1.Window, arguments []chain
 // checkFold looks at a step that a window names as its fold.
 func checkFold(s *simplev1.Step) error {
 	if f := s.GetFunction(); len(s.GetInputs()) > 0 || !proto.Equal(f, &simplev1.Function{OutputType: f.GetOutputType()}) {
-		return errors.New("the fold of a window is a function without inputs, and has nothing but an output_type")
+		return errors.New("the fold of a window must be a function without inputs that sets only output_type")
 	}
 	return nil
 }
@@ -154,20 +154,20 @@ func (d *durations) assigner(a *simplev1.WindowAssigner) (windows window.Assigne
 	slide := cmp.Or(d.of("slide_ms", a.GetSlideMs()), size)
 	switch {
 	case min(size, 1)+min(gap, 1)+time.Duration(min(a.GetCount(), 1)) != 1:
-		d.err = cmp.Or(d.err, errors.New("an assigner has one of size_ms, gap_ms and count"))
+		d.err = cmp.Or(d.err, errors.New("an assigner must set exactly one of size_ms, gap_ms and count"))
 	case a.GetCount() > 0:
 		windows = window.Counted(int(a.GetCount()), int(cmp.Or(a.GetCountSlide(), a.GetCount())))
 	case gap > 0:
 		windows = window.Sessions(gap, a.GetProcessingTime())
 	case size/slide > maxOverlap:
-		d.err = cmp.Or(d.err, fmt.Errorf("a record would be in %d sliding windows, and may be in %d", size/slide, maxOverlap))
+		d.err = cmp.Or(d.err, fmt.Errorf("a record would be in %d sliding windows, but the limit is %d; use a larger slide", size/slide, maxOverlap))
 	default:
 		windows = window.Sliding(size, slide, a.GetProcessingTime())
 	}
 	if name := a.GetTimeZone(); name != "" {
 		zone, err := time.LoadLocation(name)
 		if err != nil || zone == time.Local { // each node may have another one
-			d.err = cmp.Or(d.err, fmt.Errorf("%.60q is no time zone of the IANA database, such as Europe/Berlin", name))
+			d.err = cmp.Or(d.err, fmt.Errorf("%.60q is not a time zone of the IANA database, such as Europe/Berlin", name))
 		}
 		windows.Zone = zone
 	}
@@ -179,7 +179,7 @@ func (b *planner) join(step rounds.Step, j *simplev1.Join, arguments []chain.Inp
 	in, ok := keyedArguments(arguments, 2)
 	switch {
 	case !ok:
-		return nil, errors.New("a join takes two keyed arguments")
+		return nil, errors.New("a join must have two keyed arguments")
 	case j.GetKind() < simplev1.JoinKind_JOIN_KIND_WINDOW || j.GetKind() > simplev1.JoinKind_JOIN_KIND_TABLE_AS_OF:
 		return nil, fmt.Errorf("this node does not know the kind of join %d", j.GetKind())
 	}

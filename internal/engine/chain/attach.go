@@ -69,7 +69,7 @@ func AttachFunction[IN, OUT, F any](job *Attachment, uid, kind, keyType string, 
 		env.Problem(fmt.Errorf("operator %q: %w", uid, err))
 	}
 	if len(op.operatorStates) > 0 {
-		env.Problem(fmt.Errorf("operator %q runs in another program than its job, and can have keyed state only", uid))
+		env.Problem(fmt.Errorf("operator %q is attached to another program's job, so it cannot have operator state; use keyed state", uid))
 	}
 	job.Add(n, op, &holdfastv1.Elsewhere{InputType: in.Name, OutputType: to.Name})
 }

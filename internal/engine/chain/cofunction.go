@@ -19,7 +19,7 @@ func Connect[IN1, IN2, OUT, F any](first Input[IN1], second Input[IN2], uid, kin
 		return out
 	}
 	if by1 != nil && by2 != nil && by1.KeyType != by2.KeyType {
-		env.Problem(fmt.Errorf("operator %q connects a stream with keys of type %s and one with keys of type %s, and equal keys would not meet", uid, by1.KeyType, by2.KeyType))
+		env.Problem(fmt.Errorf("operator %q connects streams whose keys must have the same type, got %s and %s", uid, by1.KeyType, by2.KeyType))
 	}
 	n.Plan = func(op *Operator) error {
 		op.Fires = bind(fn, nil).Timer != nil

@@ -100,7 +100,7 @@ func (g *Graph) deadLetterSink(a ErrorAction, src source.Source) (sink.Sink, err
 		}
 		beside, ok := src.(deadLetterSource)
 		if !ok {
-			return nil, errors.New("the source is not Kafka: give holdfast.DeadLetter a sink")
+			return nil, errors.New("a dead-letter topic needs a Kafka source; for other sources, pass a sink to holdfast.DeadLetter")
 		}
 		guarantee := sink.None
 		if g.Checkpoint.GetIntervalMs() > 0 {
@@ -114,7 +114,7 @@ func (g *Graph) deadLetterSink(a ErrorAction, src source.Source) (sink.Sink, err
 	}
 	read, err := src.Spec()
 	if err == nil && readsSink(read, written) {
-		err = fmt.Errorf("the source reads the dead-letter topic %s: its records would come again and again", written.Topics[0])
+		err = fmt.Errorf("the source reads the dead-letter topic %s: its failed records would loop forever; use another topic for dead letters", written.Topics[0])
 	}
 	return to, err
 }

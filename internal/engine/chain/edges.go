@@ -163,7 +163,7 @@ func (o *Output[T]) Connect(b *Builder, direct bool) (func(T) error, error) {
 		return all, nil
 	}
 	if direct {
-		return nil, fmt.Errorf("timestamps are assigned behind operator %q, which has state", o.Node.UID)
+		return nil, fmt.Errorf("timestamps cannot be assigned after operator %q, because it has state; assign them right after the source", o.Node.UID)
 	}
 	b.Runtime.OwnTimestamps()
 	return func(v T) error {
@@ -179,7 +179,7 @@ func (o *Output[T]) send(b *Builder, c consumer[T], e *holdfastv1.EdgeId, direct
 		codec, err = c.portable.Codec, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("what operator %q puts out goes to other subtasks, and cannot: %w", o.Node.UID, err)
+		return nil, fmt.Errorf("the output of operator %q cannot be sent to other subtasks: %w", o.Node.UID, err)
 	}
 	here, out := b.Place(c.to.UID), b.Runtime.EdgeOutput(e)
 	key, room := []byte{}, []byte{}
@@ -202,7 +202,7 @@ func (o *Output[T]) send(b *Builder, c consumer[T], e *holdfastv1.EdgeId, direct
 		if c.partition != nil {
 			n := c.partition(v, int(e.GetParallelism()))
 			if n < 0 || n >= int(e.GetParallelism()) {
-				return fmt.Errorf("the partitioner returned %d, and there are %d subtasks, from 0 on", n, e.GetParallelism())
+				return fmt.Errorf("the partitioner returned %d, but it must return a number from 0 to one below the number of subtasks, which is %d", n, e.GetParallelism())
 			}
 			subtask = int32(n)
 		}

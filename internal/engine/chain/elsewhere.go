@@ -45,7 +45,7 @@ func WrapElsewhere(uid, what string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("operator %q runs in another program, and %s what that may not understand: %w", uid, what, err)
+	return fmt.Errorf("operator %q runs in another program, and the type of its %s cannot be shared with that program: %w", uid, what, err)
 }
 
 // PortableCodec writes and reads values as programs of any language do (docs/protocol.md, 14.9).
@@ -63,7 +63,7 @@ func newPortableCodec[T any]() (*PortableCodec[T], error) {
 			at := len(dst)
 			dst, err := c.Encode(dst, v)
 			if err == nil && !utf8.Valid(dst[at:]) {
-				err = errors.New("a string that is no UTF-8 cannot go to another program; []byte can")
+				err = errors.New("a string that is sent to another program must be valid UTF-8; use []byte for other data")
 			}
 			return dst, err
 		}
@@ -99,8 +99,8 @@ func (a *PortableCodec[T]) settleKey(key []byte, keyType string) error {
 // PortableCodecs returns the codecs for the input and the output of an operator that another program runs.
 func PortableCodecs[IN, OUT any](g *Graph, uid string) (*PortableCodec[IN], *PortableCodec[OUT]) {
 	in, err := newPortableCodec[IN]()
-	g.Problem(WrapElsewhere(uid, "takes", err))
+	g.Problem(WrapElsewhere(uid, "input", err))
 	out, err := newPortableCodec[OUT]()
-	g.Problem(WrapElsewhere(uid, "puts out", err))
+	g.Problem(WrapElsewhere(uid, "output", err))
 	return in, out
 }

@@ -64,7 +64,7 @@ func recordFromNodes(run *slot.Run, i int, list []byte) (source.Record, error) {
 	return b.Record(0, &source.Split{Topic: at.Split.GetTopic(), Partition: at.Split.GetPartition()}), err
 }
 
-var errRecordList = errors.New("the node sent a record that is no list of headers and a value")
+var errRecordList = errors.New("the node sent a malformed record: expected a list of headers followed by a value")
 
 // unpackRecord reads the names and values of the headers, and then the value.
 func unpackRecord(list []byte) (headers []source.Header, value []byte, _ error) {
@@ -98,25 +98,25 @@ func nextElement(list []byte) (element, rest []byte, ok bool) {
 // checkOnNodes refuses what needs a source in the program's own process.
 func (g *Graph) checkOnNodes() (errs []error) {
 	refuse := func(src *Node, why string) {
-		errs = append(errs, fmt.Errorf("the source %q runs on the nodes, and %s; or leave OnNodes out", src.UID, why))
+		errs = append(errs, fmt.Errorf("the source %q runs on the nodes, so %s, or remove OnNodes", src.UID, why))
 	}
 	letters := g.RecordErrorAction().writesLetters() || slices.ContainsFunc(slices.Collect(maps.Values(g.Policies)), ErrorAction.writesLetters)
 	for _, n := range g.Nodes {
 		if slices.ContainsFunc(n.Inputs, func(in Edge) bool { return in.partitioning == holdfastv1.Partitioning_PARTITIONING_CO_PARTITIONED }) {
 			for _, src := range sourcesOf(n, map[*Node]bool{}) {
 				if src.OnNodes != nil {
-					refuse(src, fmt.Sprintf("operator %q cannot be in its chain, as KeyByCoPartitioned needs: use KeyBy", n.UID))
+					refuse(src, fmt.Sprintf("KeyByCoPartitioned cannot chain operator %q to it: use KeyBy", n.UID))
 				}
 			}
 		}
 		switch {
 		case n.OnNodes == nil:
 		case n.Watermarks.GetOwnTimestamps():
-			refuse(n, "they cannot call a timestamp assigner: use the timestamps of the records")
+			refuse(n, "it cannot have a timestamp assigner: use the timestamps of the records")
 		case n.Table:
-			refuse(n, "so it cannot be the table of a join: use another join")
+			refuse(n, "it cannot be the table of a join: use another join")
 		case letters && slices.ContainsFunc(slices.Collect(maps.Values(n.OnNodes.GetProperties())), func(v string) bool { return strings.HasPrefix(v, "${") }):
-			refuse(n, "refers to a secret of theirs, without which the program cannot read a dead letter: skip records that fail")
+			refuse(n, "the program lacks the secret that it needs to read a failed record for a dead letter: skip failed records")
 		}
 	}
 	return errs

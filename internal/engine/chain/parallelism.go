@@ -16,9 +16,9 @@ const MaxParallelism = 1 << 15
 func CheckRange(what string, n, least, most int) error {
 	switch {
 	case n < least:
-		return fmt.Errorf("%s must be at least %d, and is %d", what, least, n)
+		return fmt.Errorf("%s must be at least %d, got %d", what, least, n)
 	case n > most:
-		return fmt.Errorf("%s must be at most %d, and is %d", what, most, n)
+		return fmt.Errorf("%s must be at most %d, got %d", what, most, n)
 	}
 	return nil
 }
@@ -69,7 +69,7 @@ func (g *Graph) parallelismBehind(n *Node) int {
 // SetNumber sets a number of an operator.
 func (g *Graph) SetNumber(n *Node, what string, value int, set func(*Node)) {
 	if n == nil {
-		g.Problem(errors.New("the " + what + " is that of an operator: set it before Union, Rebalance, Broadcast and PartitionCustom, or behind the next function"))
+		g.Problem(errors.New("the " + what + " applies to one operator: set it before Union, Rebalance, Broadcast and PartitionCustom, or after the next function"))
 		return
 	}
 	g.Problem(CheckRange("the "+what+" of operator \""+n.UID+"\"", value, 1, MaxParallelism))
@@ -87,8 +87,8 @@ func (g *Graph) checkCrossing() error {
 				continue
 			}
 			if err := in.check(); err != nil {
-				errs = append(errs, fmt.Errorf("operator %q: what it puts out goes to other subtasks, those of %q, and cannot: %w; "+
-					"change the type, or say how it is written with DataStream.Returns", in.From.UID, n.UID, err))
+				errs = append(errs, fmt.Errorf("the output of operator %q cannot be sent to the subtasks of %q: %w; "+
+					"change the type, or set a serializer with DataStream.Returns", in.From.UID, n.UID, err))
 			}
 		}
 	}

@@ -62,7 +62,7 @@ func (p *Placement) compare(r source.Record) error {
 	if at == r.Partition {
 		return nil
 	}
-	return p.spread("the key %q is in partition %d of the topic %q, and %s, which placed the keys before, puts it into %d: the topic has got more partitions, or another producer has another partitioner",
+	return p.spread("the key %q is in partition %d of the topic %q, but %s, which placed the earlier keys, puts it into %d: the topic has got more partitions, or a producer uses a different partitioner",
 		r.Key, r.Partition, r.Topic, p.by.Name, at)
 }
 
@@ -112,7 +112,7 @@ func (p *Placement) settle(topic string) error {
 }
 
 func (p *Placement) spread(format string, args ...any) error {
-	return fmt.Errorf("%w: %s. Records of one key would be processed apart. Stop the job with a savepoint, and start it from that with KeyBy (keyBy) in place of co-partitioned keys; `holdfast resume --accept-gap` continues and does not look again",
+	return fmt.Errorf("%w: %s. Records with the same key would have separate state. Stop the job with a savepoint, and restore it with KeyBy (keyBy) instead of co-partitioned keys; or run `holdfast resume --accept-gap` to continue without this check",
 		slot.ErrKeySpread, fmt.Sprintf(format, args...))
 }
 

@@ -96,7 +96,7 @@ func TestPlacement_FindsKeysInSeveralPartitions(t *testing.T) {
 		}, "where FNV puts it, and the key"},
 		{"another producer later", 4, 2, func(p placed) error {
 			return errors.Join(p.some("k", 100, byFNV, 4), p.some("x", 10, byCRC32, 4))
-		}, "or another producer has another partitioner"},
+		}, "or a producer uses a different partitioner"},
 		{"more partitions", 3, 3, func(p placed) error { return errors.Join(p.some("k", 100, byFNV, 3), p.some("x", 100, byFNV, 4)) },
 			"the topic has got more partitions"},
 	} {

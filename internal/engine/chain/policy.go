@@ -67,7 +67,7 @@ func (a ErrorAction) check() error {
 	switch r := a.retry; {
 	case r == nil:
 	case a.Action != holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_UNSPECIFIED:
-		return errors.New("WithBackoff, WithTimeout and If belong to Retry, and not to Skip or DeadLetter")
+		return errors.New("WithBackoff, WithTimeout and If apply only to Retry, not to Skip or DeadLetter")
 	case min(r.initial, r.most, r.timeout) < 0:
 		return errors.New("the pauses and the timeout of Retry must not be negative")
 	}
@@ -90,7 +90,7 @@ func (g *Graph) CheckPolicies() error {
 		case i < 0:
 			errs = append(errs, fmt.Errorf("OnRecordErrorOf names the operator %q, which the job does not have", uid))
 		case g.Nodes[i].Elsewhere != nil:
-			errs = append(errs, fmt.Errorf("operator %q runs in another program, so it cannot have an action of its own for records that fail here", uid))
+			errs = append(errs, fmt.Errorf("operator %q runs in another program, so this program cannot set its action for failed records", uid))
 		case g.Nodes[i].OnNodes != nil:
 			g.Policies[g.Nodes[i+1].UID] = g.Policies[uid]
 		}

@@ -9,7 +9,7 @@ import (
 func GetSideOutput[T, OUT any](s *Stream[OUT], id string) *Stream[T] {
 	n := s.Node
 	if n == nil {
-		s.Graph.Problem(fmt.Errorf("the side output %q is that of an operator: get it before Union, Rebalance, Broadcast and PartitionCustom", id))
+		s.Graph.Problem(fmt.Errorf("the side output %q belongs to one operator: get it before Union, Rebalance, Broadcast and PartitionCustom", id))
 		n = &Node{}
 	}
 	if n.sides == nil {
@@ -18,7 +18,7 @@ func GetSideOutput[T, OUT any](s *Stream[OUT], id string) *Stream[T] {
 	side, ok := n.sides[id].(*Stream[T])
 	if !ok {
 		if n.sides[id] != nil {
-			s.Graph.Problem(fmt.Errorf("the side output %q of operator %q has two types", id, n.UID))
+			s.Graph.Problem(fmt.Errorf("the side output %q of operator %q is used with two different types; use one OutputTag for it", id, n.UID))
 		}
 		side = StreamOf[T](s.Graph, n)
 		n.sides[id] = side
@@ -103,13 +103,13 @@ func (n *Node) checkSides(op *Operator) error {
 	opened := map[string]bool{}
 	for _, s := range op.sides {
 		if opened[s.id] {
-			return fmt.Errorf("it opens the side output %q twice", s.id)
+			return fmt.Errorf("the function opens the side output %q twice", s.id)
 		}
 		opened[s.id] = true
 	}
 	for id := range n.sides {
 		if !opened[id] {
-			return fmt.Errorf("it has no side output %q: open it with SideOutput in Open", id)
+			return fmt.Errorf("the function has no side output %q: open it with SideOutput in Open", id)
 		}
 	}
 	return nil

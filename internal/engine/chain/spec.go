@@ -26,11 +26,11 @@ func (g *Graph) CheckGraph() []error {
 		}
 		seen[n.UID] = true
 		if n.apart() && slices.ContainsFunc(n.Inputs, func(in Edge) bool { return in.partitioning == holdfastv1.Partitioning_PARTITIONING_CO_PARTITIONED }) {
-			problems = append(problems, fmt.Errorf("the operator %q has the state of the source's partitions, and so it is in the chain of the source: a chain of its own needs a stream that is keyed, and not co-partitioned", n.UID))
+			problems = append(problems, fmt.Errorf("operator %q cannot start a chain, because its input is co-partitioned and must stay in the chain of the source; use KeyBy instead of KeyByCoPartitioned", n.UID))
 		}
 	}
 	if sources == 0 {
-		problems = append(problems, errors.New("it has no source"))
+		problems = append(problems, errors.New("the job has no source"))
 	}
 	return slices.Concat(problems, g.checkAssigners(), g.checkOnNodes(), []error{g.checkCrossing()})
 }
@@ -73,7 +73,7 @@ func (g *Graph) operator(jobName string, n *Node) (*holdfastv1.Operator, error) 
 	}
 	if n.Elsewhere != nil {
 		if len(n.sides) > 0 {
-			return nil, errors.New("it runs in another program, and has no side outputs")
+			return nil, errors.New("an operator that runs in another program cannot have side outputs")
 		}
 		op.Elsewhere, op.States = n.Elsewhere, n.States
 	}
@@ -95,13 +95,13 @@ func (g *Graph) sinkSpec(sk sink.Sink) (*holdfastv1.SinkSpec, error) {
 	case sink.ExactlyOnce:
 		out.DeliveryGuarantee = holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE
 		if g.Checkpoint.GetIntervalMs() == 0 {
-			return nil, errors.New("the delivery guarantee exactly-once publishes output with checkpoints, and the job has none; enable them (EnableCheckpointing, execution.checkpointing.interval), or take the guarantee none")
+			return nil, errors.New("the delivery guarantee exactly-once needs checkpoints, but the job has none; enable them (EnableCheckpointing, execution.checkpointing.interval), or use the guarantee none")
 		}
 		if s.Connector != "kafka" {
-			return nil, fmt.Errorf("the delivery guarantee exactly-once is for the connector kafka, which the hosts write to themselves, and this one is %q; take at-least-once", s.Connector)
+			return nil, fmt.Errorf("the delivery guarantee exactly-once needs the connector kafka, got %q; use at-least-once", s.Connector)
 		}
 	default:
-		return nil, fmt.Errorf("%s is not one of none, at-least-once and exactly-once", s.Guarantee)
+		return nil, fmt.Errorf("the delivery guarantee must be none, at-least-once or exactly-once, got %s", s.Guarantee)
 	}
 	return out, nil
 }

@@ -10,7 +10,7 @@ import (
 
 // Errors of the use of state.
 var (
-	errNoRecord  = errors.New("state may be used only while a record is processed, and in ProcessBatch behind Use")
+	errNoRecord  = errors.New("state may be used only while a record is processed, and in ProcessBatch only after Use")
 	errNotKeyed  = errors.New("state needs a keyed stream: use KeyBy before this operator")
 	errStateName = errors.New("a state needs a name")
 )
@@ -38,7 +38,7 @@ func (op *Operator) Declare(d *holdfastv1.StateDescriptor, rules *workingcopy.Ru
 		return 0, errors.New("state may be declared only in Open")
 	}
 	if op.HasState(d.GetName()) {
-		return 0, errors.New("the operator has two states of this name")
+		return 0, errors.New("the operator has two states with this name")
 	}
 	op.States = append(op.States, d)
 	if op.Runtime == nil {
@@ -92,7 +92,7 @@ func (op *Operator) DeclareOperatorState(d *holdfastv1.OperatorStateDescriptor, 
 	case op.Opened:
 		return nil, errors.New("state may be declared only in Open")
 	case op.HasState(d.Name):
-		return nil, errors.New("the operator has two states of this name")
+		return nil, errors.New("the operator has two states with this name")
 	}
 	op.operatorStates = append(op.operatorStates, d)
 	op.contents = append(op.contents, content)

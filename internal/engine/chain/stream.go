@@ -118,7 +118,7 @@ func (s *Stream[T]) SetMaxParallelism(n int) {
 
 func (s *Stream[T]) chaining(set func(*Node)) {
 	if s.Node == nil {
-		s.Graph.Problem(errors.New("chaining is that of an operator: set it before Union, Rebalance, Broadcast and PartitionCustom, or behind the next function"))
+		s.Graph.Problem(errors.New("chaining applies to one operator: set it before Union, Rebalance, Broadcast and PartitionCustom, or after the next function"))
 		return
 	}
 	set(s.Node)

@@ -18,7 +18,10 @@ type Timer struct {
 }
 
 // BeginOfTime is before every time, and is the first watermark. EndOfTime is the last watermark.
-const BeginOfTime, EndOfTime = math.MinInt64, math.MaxInt64
+const (
+	BeginOfTime = math.MinInt64
+	EndOfTime   = math.MaxInt64
+)
 
 // DomainName returns the name of a clock for messages.
 func DomainName(d slot.Domain) string {
@@ -46,7 +49,7 @@ type TimerService struct {
 // Errors of the use of timers.
 var (
 	ErrNoTimerKey = errors.New("timers need a keyed stream: use KeyBy before this operator")
-	errNoOnTimer  = errors.New("timers need a function of Process, CoProcess or BroadcastProcess that has OnTimer (TimerFunction)")
+	errNoOnTimer  = errors.New("timers need a function with an OnTimer method (TimerFunction), passed to Process, CoProcess or BroadcastProcess")
 )
 
 // Named is for timers of another name, without a character 0: OnTimer tells them apart by it.

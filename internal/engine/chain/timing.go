@@ -31,7 +31,7 @@ type Timing struct {
 	warmed        uint32
 }
 
-var errNoTimerService = errors.New("a function gets its TimerService in Open")
+var errNoTimerService = errors.New("a function must get its TimerService in Open before it can set timers")
 
 // keepTime gives an operator the time if its function has asked for it. call handles a timer, and is nil for a function without.
 func (b *Builder) keepTime(op *Operator, n *Node, call func(Firing) error) error {

@@ -10,6 +10,7 @@ import (
 // Count names one count of an operator, other than those of its outputs.
 type Count int
 
+// The counts of an operator.
 const (
 	countLate Count = iota
 	countLateEmitted

@@ -31,7 +31,7 @@ func (w Watermarks) check() error {
 		d    time.Duration
 	}{{"the out-of-orderness", w.OutOfOrderness}, {"the idleness", w.Idle}, {"the time until it is quiet", w.Quiet}, {"the drift", w.Drift}} {
 		if d.d < 0 || d.d != Never && d.d%time.Millisecond != 0 {
-			errs = append(errs, fmt.Errorf("%s must be whole milliseconds from 0 on, and is %s", d.what, d.d))
+			errs = append(errs, fmt.Errorf("%s must be a whole number of milliseconds and not negative, got %s", d.what, d.d))
 		}
 	}
 	return errors.Join(errs...)
@@ -52,8 +52,8 @@ func (w Watermarks) proto() *holdfastv1.WatermarkStrategy {
 func AssignWatermarks[T any](s *Stream[T], strategy Watermarks, assigner func(T, int64) int64) *Stream[T] {
 	src := s.Node.SourceBefore()
 	if src == nil || s.Parts[0].partitioning != holdfastv1.Partitioning_PARTITIONING_FORWARD || s.isSide() {
-		s.Graph.Problem(errors.New("AssignTimestampsAndWatermarks stands behind FromSource, with nothing but Map and Filter between them: " +
-			"a source knows how far its splits are read, and so what time it is"))
+		s.Graph.Problem(errors.New("AssignTimestampsAndWatermarks must follow FromSource, with nothing but Map and Filter between them, " +
+			"because watermarks are computed for each split of the source"))
 		return s
 	}
 	if err := strategy.check(); err != nil {
@@ -93,7 +93,7 @@ func (g *Graph) checkAssigners() (errs []error) {
 	heads := g.heads(func(*Node) bool { return true })
 	for _, n := range g.Nodes {
 		if n.Assigns != nil && n.OnNodes == nil && heads[n.Assigns] != n {
-			errs = append(errs, fmt.Errorf("timestamps are assigned behind operator %q: it has to be in the chain of its source %q, at the same parallelism", n.Assigns.UID, n.UID))
+			errs = append(errs, fmt.Errorf("timestamps are assigned after operator %q, so that operator must be in the chain of its source %q, at the same parallelism", n.Assigns.UID, n.UID))
 		}
 	}
 	return errs

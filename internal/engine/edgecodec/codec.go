@@ -136,7 +136,7 @@ func (w *writer) bytes(v []byte) {
 // enter is false where the value is too deep.
 func (w *writer) enter() bool {
 	if w.depth++; w.depth > maxDepth && w.err == nil {
-		w.err = fmt.Errorf("the value has more than %d pointers, lists and maps in each other; perhaps it refers to itself", maxDepth)
+		w.err = fmt.Errorf("the value has more than %d levels of nested pointers, slices and maps; perhaps it refers to itself", maxDepth)
 	}
 	return w.err == nil
 }

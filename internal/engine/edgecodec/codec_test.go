@@ -146,9 +146,9 @@ type (
 
 func TestNew_WhatWouldBeLostIsRefused(t *testing.T) {
 	_, _ = hidden{}.total, stamped{}.by
-	refused[any](t, "interface {} is of the interface type interface {}")
-	refused[struct{ Err error }](t, "Err is of the interface type error")
-	refused[chan int](t, "chan int is of type chan int, which exists in one process only")
+	refused[any](t, "interface {} has the interface type interface {}")
+	refused[struct{ Err error }](t, "Err has the interface type error")
+	refused[chan int](t, "chan int is of type chan int, which cannot leave the process")
 	refused[struct{ Done func() }](t, "Done is of type func()")
 	refused[outer](t, "outer.Rows[].total is not exported and would be lost")
 	refused[struct{ Mu sync.Mutex }](t, "is not exported")

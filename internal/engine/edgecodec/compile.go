@@ -104,9 +104,9 @@ func (c *compiler) make(t reflect.Type, path string) (coder, error) {
 	case reflect.Struct:
 		return c.structure(t, path)
 	case reflect.Interface:
-		return coder{}, fmt.Errorf("%s is of the interface type %s, and nothing says which types it may have", path, t)
+		return coder{}, fmt.Errorf("%s has the interface type %s, whose concrete types are unknown", path, t)
 	}
-	return coder{}, fmt.Errorf("%s is of type %s, which exists in one process only", path, t)
+	return coder{}, fmt.Errorf("%s is of type %s, which cannot leave the process", path, t)
 }
 
 func (c *compiler) slice(t reflect.Type, path string) (coder, error) {

@@ -59,7 +59,7 @@ func (a *Attached) check() error {
 		a.Job = e.JobName
 	}
 	if len(a.Nodes) == 0 {
-		e.Problem(errors.New("it has no function for any operator: use AttachMap, AttachFlatMap or AttachProcess"))
+		e.Problem(errors.New("no function is attached to any operator: use AttachMap, AttachFlatMap or AttachProcess"))
 	}
 	if err := errors.Join(e.Problems...); err != nil {
 		return &programError{fmt.Errorf("the program cannot attach to the job %q: %w", a.Job, err)}

@@ -114,7 +114,7 @@ func (e *Environment) readNumber(getenv func(string) string, name string, to *in
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 {
-		e.Problem(fmt.Errorf("%s must be a number from 1, and is %q", name, text))
+		e.Problem(fmt.Errorf("%s must be a number of at least 1, got %q", name, text))
 		return
 	}
 	*to = n

@@ -42,19 +42,19 @@ func readSubmission(getenv func(string) string) (submission, error) {
 	s := submission{release: getenv("HOLDFAST_RELEASE")}
 	var problems []error
 	if len(s.release) > maxRelease {
-		problems = append(problems, fmt.Errorf("HOLDFAST_RELEASE has %d bytes, at most %d are allowed", len(s.release), maxRelease))
+		problems = append(problems, fmt.Errorf("HOLDFAST_RELEASE has %d bytes, but the limit is %d", len(s.release), maxRelease))
 	}
 	if text := getenv("HOLDFAST_FRESH"); text != "" {
 		fresh, err := strconv.ParseBool(text)
 		if err != nil {
-			problems = append(problems, fmt.Errorf("HOLDFAST_FRESH must be true or false, and is %q", text))
+			problems = append(problems, fmt.Errorf("HOLDFAST_FRESH must be true or false, got %q", text))
 		}
 		s.fresh = fresh
 	}
 	if text := getenv("HOLDFAST_REPLACES_GENERATION"); text != "" {
 		n, err := strconv.ParseUint(text, 10, 32)
 		if err != nil || n == 0 {
-			problems = append(problems, fmt.Errorf("HOLDFAST_REPLACES_GENERATION must be a number from 1, and is %q", text))
+			problems = append(problems, fmt.Errorf("HOLDFAST_REPLACES_GENERATION must be a number of at least 1, got %q", text))
 		}
 		s.replaces = uint32(n)
 	}

@@ -44,7 +44,7 @@ func (e *Environment) runSlots(ctx context.Context, spec *holdfastv1.JobSpec, no
 	if h := e.onNode; h != nil {
 		cfg.Memory, cfg.Embedder = h.Memory, h.Embedder
 		if cfg.ClientName, cfg.Version = h.ClientName, h.ClientVersion; slots < 1 || slots > maxSlots {
-			return &programError{fmt.Errorf("a process in the simple mode runs 1 to %d subtasks, and this one would run %d; set HOLDFAST_TASK_SLOTS, and start several", maxSlots, slots)}
+			return &programError{fmt.Errorf("a process in the simple mode can run 1 to %d subtasks, but this one would run %d; set HOLDFAST_TASK_SLOTS and start several processes", maxSlots, slots)}
 		}
 	}
 	ctx, cancel := context.WithCancelCause(ctx)

@@ -405,7 +405,7 @@ func (c *remoteFunction) writeBatch() error {
 	return err
 }
 
-var errCallTooLarge = fmt.Errorf("a call has at most %d bytes, and lists, maps and the values of a window come whole in the simple mode", MaxCallBytes)
+var errCallTooLarge = fmt.Errorf("a call in the simple mode may have at most %d bytes, including whole lists, maps and the values of a window; keep less in each key or window", MaxCallBytes)
 
 // readState adds the state of the current key to a column.
 func readState(s *state.Raw, c *Column) error {

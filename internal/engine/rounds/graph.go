@@ -115,7 +115,7 @@ func (h *Graph) assign(n *chain.Node) {
 	switch {
 	case src == nil:
 		h.graph.Problem(fmt.Errorf("operator %q assigns timestamps: it must come after a source, with nothing but functions without state between them, "+
-			"since a source knows how far its splits are read, and so what time it is", n.UID))
+			"because watermarks are computed for each split of the source", n.UID))
 		return
 	case src.Assigns != nil && src.Assigns != src:
 		h.graph.Problem(fmt.Errorf("the timestamps of source %q are assigned twice", src.UID))

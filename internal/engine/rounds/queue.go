@@ -72,4 +72,4 @@ func rowBytes(r *Row) int {
 // roundBytes bounds what a round puts out, since that may be held in memory until it ends. Each row counts for rowOverhead beside its bytes.
 const roundBytes, rowOverhead = 512 << 20, 32
 
-var errRoundTooLarge = fmt.Errorf("a batch of records or timers puts out more than %d bytes, which is the limit of the simple mode", roundBytes)
+var errRoundTooLarge = fmt.Errorf("a batch of records or timers emits more than %d bytes, which is the limit of the simple mode", roundBytes)

@@ -63,7 +63,7 @@ func (Rows) Serialize(dst []byte, r Row) ([]byte, error) {
 	return dst, nil
 }
 
-var errRow = errors.New("the bytes are no record of the simple mode")
+var errRow = errors.New("the bytes are not a valid record of the simple mode")
 
 // Deserialize reads what Serialize has written.
 func (Rows) Deserialize(b []byte) (r Row, err error) {

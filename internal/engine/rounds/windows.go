@@ -109,7 +109,7 @@ func (t typedRows[V]) Accumulate(dst, old []byte, r Row, place int64) ([]byte, e
 // checkNumber refuses a value that is to be a number and is none.
 func checkNumber(typ string, r Row) error {
 	if len(r.Value) != window.NumberBytes && (typ == "int64" || typ == "float64") {
-		return fmt.Errorf("a value of the type %s has %d bytes, and this one has %d", typ, window.NumberBytes, len(r.Value))
+		return fmt.Errorf("a value of type %s must have %d bytes, got %d", typ, window.NumberBytes, len(r.Value))
 	}
 	return nil
 }

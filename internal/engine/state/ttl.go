@@ -17,7 +17,7 @@ type TTL struct {
 
 func (c TTL) check() error {
 	if c.Set && c.Duration < time.Millisecond {
-		return fmt.Errorf("a TTL must be at least a millisecond, and is %v", c.Duration)
+		return fmt.Errorf("a TTL must be at least a millisecond, got %v", c.Duration)
 	}
 	return nil
 }

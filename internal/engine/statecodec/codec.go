@@ -64,7 +64,7 @@ func New[T any]() (Codec[T], error) {
 		return Codec[T]{}, fmt.Errorf("values of type %s cannot be kept as state", t)
 	}
 	if h := hidden(t); h != nil {
-		return Codec[T]{}, fmt.Errorf("values of type %s cannot be kept as state: none of its fields is exported, and encoding/json writes no others", h)
+		return Codec[T]{}, fmt.Errorf("values of type %s cannot be kept as state: none of its fields is exported, and encoding/json writes only exported fields", h)
 	}
 	if err := unsupported(t); err != nil {
 		return Codec[T]{}, fmt.Errorf("values of type %s cannot be kept as state: %w", t, err)
@@ -187,7 +187,7 @@ func reflectedInt[T any]() Codec[T] {
 				return appendInt64(dst, r.Int()), nil
 			}
 			if r.Uint() > math.MaxInt64 {
-				return dst, fmt.Errorf("%d is more than state can keep of a %s, which is %d", r.Uint(), r.Type(), math.MaxInt64)
+				return dst, fmt.Errorf("%d is too large for state of type %s; the limit is %d", r.Uint(), r.Type(), math.MaxInt64)
 			}
 			return appendInt64(dst, int64(r.Uint())), nil
 		},
@@ -258,7 +258,7 @@ func jsonCodec[T any]() Codec[T] {
 func protoCodec[T any]() (Codec[T], error) {
 	t := reflect.TypeFor[T]()
 	if t.Kind() != reflect.Pointer {
-		return Codec[T]{}, fmt.Errorf("values of type %s cannot be kept as state: a proto message is kept by its pointer", t)
+		return Codec[T]{}, fmt.Errorf("values of type %s cannot be kept as state: use a pointer to the proto message", t)
 	}
 	fresh := func() proto.Message { return reflect.New(t.Elem()).Interface().(proto.Message) }
 	return Codec[T]{

@@ -131,7 +131,7 @@ func TestCodec_UnsignedNumbers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.Encode(nil, math.MaxInt64+1); err == nil || !strings.Contains(err.Error(), "9223372036854775808 is more than state can keep of a uint64") {
+	if _, err := c.Encode(nil, math.MaxInt64+1); err == nil || !strings.Contains(err.Error(), "9223372036854775808 is too large for state of type uint64") {
 		t.Errorf("too large a number: %v", err)
 	}
 }
@@ -227,7 +227,7 @@ func TestVersioned_MigratesOlderValues(t *testing.T) {
 	}
 	for stored, want := range map[string]string{
 		"\x01\x00\x00\x00":  "migrate from version 1: no page",
-		"\x03\x00\x00\x00x": "the value is of version 3 of its type, and there is no migration from that",
+		"\x03\x00\x00\x00x": "the stored value has version 3 of its type, but there is no migration from that version",
 		"\x01":              "where the version of a type should be",
 	} {
 		if _, err := c.Decode([]byte(stored)); err == nil || !strings.Contains(err.Error(), want) {
@@ -239,10 +239,10 @@ func TestVersioned_MigratesOlderValues(t *testing.T) {
 func TestVersioned_RefusesWrongMigrations(t *testing.T) {
 	same := func(s string) (string, error) { return s, nil }
 	for want, migrations := range map[string][]Migration[string]{
-		"needs a TypeVersion above that, and it is 1": {MigrateFrom(1, same)},
-		"there are two migrations from version 0":     {MigrateFrom(0, same), MigrateFrom(0, same)},
-		"values of type chan int cannot be kept":      {MigrateFrom(0, func(chan int) (string, error) { return "", nil })},
-		"made by MigrateFrom":                         {{}},
+		"needs a higher TypeVersion, got 1":       {MigrateFrom(1, same)},
+		"there are two migrations from version 0": {MigrateFrom(0, same), MigrateFrom(0, same)},
+		"values of type chan int cannot be kept":  {MigrateFrom(0, func(chan int) (string, error) { return "", nil })},
+		"created with MigrateFrom":                {{}},
 	} {
 		if _, err := Versioned(1, migrations); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %s", err, want)

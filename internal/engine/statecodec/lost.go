@@ -39,7 +39,7 @@ func Watch[T any](c Codec[T], tell func(lost string)) Codec[T] {
 // readAgain refuses what no later record could read.
 func readAgain[T any](b []byte) (back T, err error) {
 	if err = json.Unmarshal(b, &back); err != nil {
-		err = fmt.Errorf("encoding/json writes this value and cannot read it again: %w", err)
+		err = fmt.Errorf("encoding/json can encode this value but cannot decode it: %w", err)
 	}
 	return back, err
 }

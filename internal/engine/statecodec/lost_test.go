@@ -27,7 +27,7 @@ func (s square) Area() float64 { return s.Side * s.Side }
 func TestCodec_RefusesWhatNobodyCouldRead(t *testing.T) {
 	encode := func(what string, err error, fine bool) {
 		t.Helper()
-		if fine != (err == nil) || err != nil && !strings.Contains(err.Error(), "writes this value and cannot read it again") {
+		if fine != (err == nil) || err != nil && !strings.Contains(err.Error(), "can encode this value but cannot decode it") {
 			t.Errorf("%s: %v", what, err)
 		}
 	}

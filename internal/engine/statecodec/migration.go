@@ -40,11 +40,11 @@ func Versioned[T any](version uint32, migrations []Migration[T]) (Codec[T], erro
 		from := m.from.GetTypeVersion()
 		switch {
 		case m.convert == nil:
-			return c, fmt.Errorf("a migration is made by MigrateFrom")
+			return c, fmt.Errorf("a migration must be created with MigrateFrom")
 		case m.err != nil:
 			return c, fmt.Errorf("the migration from version %d: %w", from, m.err)
 		case from >= version:
-			return c, fmt.Errorf("the migration from version %d needs a TypeVersion above that, and it is %d", from, version)
+			return c, fmt.Errorf("the migration from version %d needs a higher TypeVersion, got %d", from, version)
 		case older[from].convert != nil:
 			return c, fmt.Errorf("there are two migrations from version %d", from)
 		}
@@ -62,7 +62,7 @@ func Versioned[T any](version uint32, migrations []Migration[T]) (Codec[T], erro
 		}
 		m := older[from]
 		if m.convert == nil {
-			return v, fmt.Errorf("the value is of version %d of its type, and there is no migration from that", from)
+			return v, fmt.Errorf("the stored value has version %d of its type, but there is no migration from that version; add one with MigrateFrom", from)
 		}
 		if v, err = m.convert(b); err != nil {
 			return v, fmt.Errorf("migrate from version %d: %w", from, err)

@@ -36,7 +36,7 @@ func passTo[K any, T any](s *chain.KeyedStream[K, T], uid string, to *topicSink)
 	})
 	to.check = func() error {
 		if _, err := output.Codec(); err != nil {
-			return fmt.Errorf("what operator %q puts out cannot go through a topic: %w; change the type, or say how it is written with DataStream.Returns", output.Node.UID, err)
+			return fmt.Errorf("the output of operator %q cannot go through a topic: %w; change the type, or set a serializer with DataStream.Returns", output.Node.UID, err)
 		}
 		return nil
 	}

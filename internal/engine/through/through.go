@@ -28,7 +28,7 @@ type Topic interface {
 func Add[K, T any](s *chain.KeyedStream[K, T], topic Topic) *chain.KeyedStream[K, T] {
 	env, of := s.Base.Graph, s.Base.Out().Node.UID
 	if chain.IsNilValue(topic) {
-		env.Problem(errors.New("Through needs a topic: kafka.NewTopic"))
+		env.Problem(errors.New("the topic of Through is nil; create one with kafka.NewTopic"))
 		return s
 	}
 	uid := env.FreeUID(of + "-through")
@@ -68,7 +68,7 @@ func (t *topicSink) sink() sink.Sink {
 // Spec implements sink.Sink.
 func (t *topicSink) Spec() (sink.Spec, error) {
 	if t.env.Checkpoint.GetIntervalMs() == 0 {
-		return sink.Spec{}, fmt.Errorf("%w: records pass through the topic %q with checkpoints, and the job has none; enable them (EnableCheckpointing, execution.checkpointing.interval)",
+		return sink.Spec{}, fmt.Errorf("%w: passing records through the topic %q needs checkpoints, but the job has none; enable them (EnableCheckpointing, execution.checkpointing.interval)",
 			sink.ErrPermanent, t.topic.Name())
 	}
 	if err := t.check(); err != nil {
@@ -131,7 +131,7 @@ func Check(g *chain.Graph, operators []*holdfastv1.Operator) error {
 			read := o.GetUid() != to.source && o.GetSource().GetProperties()[servers] == at &&
 				(slices.Contains(o.GetSource().GetTopics(), name) || chain.Matches(o.GetSource().GetTopicPattern(), name))
 			if written || read {
-				return fmt.Errorf("the job cannot run: Through passes records by the topic %q, which operator %q uses as well; give Through a topic of its own", name, o.GetUid())
+				return fmt.Errorf("the job cannot run: Through uses the topic %q, which operator %q uses as well; give Through a topic of its own", name, o.GetUid())
 			}
 		}
 	}

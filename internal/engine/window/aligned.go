@@ -54,11 +54,11 @@ func NewAligned(size, slide, offset time.Duration, zone *time.Location) (*Aligne
 	a := &Aligned{size: size.Milliseconds(), slide: slide.Milliseconds(), offset: offset.Milliseconds(), zone: zone}
 	switch {
 	case a.size <= 0 || a.slide <= 0:
-		return nil, errors.New("windows need a size, and a slide, of at least 1 ms")
+		return nil, errors.New("the size and the slide of windows must be at least 1 ms")
 	case size%time.Millisecond != 0 || slide%time.Millisecond != 0 || offset%time.Millisecond != 0:
-		return nil, errors.New("the size, the slide and the offset of windows are whole milliseconds")
+		return nil, errors.New("the size, the slide and the offset of windows must be whole milliseconds")
 	case a.offset <= -a.slide || a.offset >= a.slide:
-		return nil, fmt.Errorf("the offset of windows, %v, must be less than %v, after which the next one begins", offset, slide)
+		return nil, fmt.Errorf("the offset of windows, %v, must be less than their slide, %v", offset, slide)
 	case zone != nil && a.size%a.slide != 0:
 		return nil, fmt.Errorf("in a time zone the size of windows, %v, must be a multiple of their slide, %v", size, slide)
 	}

@@ -55,12 +55,12 @@ func (a Assigner) check() error {
 	switch a.kind {
 	case byCount:
 		if a.counted < 1 || a.interval < 1 {
-			return fmt.Errorf("windows by count need a size and a slide of at least 1, and have %d and %d", a.counted, a.interval)
+			return fmt.Errorf("count windows need a size and a slide of at least 1, got %d and %d", a.counted, a.interval)
 		}
 		return nil
 	case bySession:
 		if a.size < time.Millisecond || a.size%time.Millisecond != 0 {
-			return fmt.Errorf("the gap of sessions must be whole milliseconds from 1 on, and is %s", a.size)
+			return fmt.Errorf("the gap of session windows must be a whole number of milliseconds and at least 1 ms, got %s", a.size)
 		}
 		return nil
 	}

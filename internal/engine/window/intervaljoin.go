@@ -35,7 +35,7 @@ const givenUpIn = 8
 func NewIntervalJoin[K, L, R, OUT any](g *chain.Graph, uid string, lower, upper time.Duration, join Pairing[L, R, OUT]) Joiner[K, L, R, OUT] {
 	switch {
 	case lower%time.Millisecond != 0 || upper%time.Millisecond != 0:
-		g.Problem(fmt.Errorf("the join %q: the bounds of an interval are whole milliseconds, and not %s and %s", uid, lower, upper))
+		g.Problem(fmt.Errorf("the join %q: the bounds of an interval must be whole milliseconds, got %s and %s", uid, lower, upper))
 	case lower > upper:
 		g.Problem(fmt.Errorf("the join %q: the lower bound of an interval is above the upper one: %s > %s", uid, lower, upper))
 	}

@@ -32,11 +32,11 @@ func (p *Plan) check() error {
 	byTime := p.Assigner.kind != byCount
 	switch {
 	case p.Lateness < 0 || p.Lateness%time.Millisecond != 0 || p.Early < 0 || p.Early%time.Millisecond != 0:
-		return fmt.Errorf("the lateness and the time between early results must be whole milliseconds from 0 on, and are %s and %s", p.Lateness, p.Early)
+		return fmt.Errorf("the allowed lateness and the time between early results must be whole milliseconds and not negative, got %s and %s", p.Lateness, p.Early)
 	case (p.Lateness != 0 || p.Late != nil) && (!byTime || p.Assigner.processing):
-		return fmt.Errorf("nothing is late where windows go by the clock or by count: leave out the allowed lateness and the output of late records")
+		return fmt.Errorf("processing-time and count windows have no late records: remove the allowed lateness and the output for late records")
 	case p.Early != 0 && !byTime:
-		return fmt.Errorf("windows by count have no early results")
+		return fmt.Errorf("count windows cannot have early results")
 	}
 	return nil
 }

@@ -28,7 +28,10 @@ type bothListed[L, R any] struct {
 }
 
 // LeftState and RightState are the names of the states in which joins keep their values.
-const LeftState, RightState = "left-values", "right-values"
+const (
+	LeftState  = "left-values"
+	RightState = "right-values"
+)
 
 func (b *bothListed[L, R]) Open(op *chain.Operator) (typ string, err error) {
 	if b.left, err = timelineOf[L](op, LeftState); err == nil {
