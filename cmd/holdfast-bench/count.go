@@ -231,6 +231,6 @@ func (p *program) benchCounterCommand() *cobra.Command {
 	cmd.Flags().DurationVar(&f.Interval, "interval", time.Second, "time between checkpoints")
 	cmd.Flags().DurationVar(&f.WarmUp, "warm-up", 5*time.Second, "time before the measurement")
 	cmd.Flags().DurationVar(&f.Duration, "duration", 15*time.Second, "of the measurement")
-	cmd.RunE = p.Do(func(ctx context.Context, _ []string) error { return bench.Counter(ctx, f, p.Stdout()) })
+	cmd.RunE = p.Do(func(ctx context.Context, _ []string) error { return bench.Counter(ctx, f, p.Stdout) })
 	return cmd
 }

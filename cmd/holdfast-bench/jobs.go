@@ -71,6 +71,6 @@ func (p *program) benchJobsOperatorCommand() *cobra.Command {
 	cmd.Flags().IntVar(&f.Jobs, "jobs", 1, "number of jobs")
 	cmd.Flags().DurationVar(&f.Interval, "interval", time.Second, "time between checkpoints, and between records of a job")
 	cmd.Flags().DurationVar(&f.Quiet, "quiet", 0, "time in which no job begins")
-	cmd.RunE = p.Do(func(ctx context.Context, _ []string) error { return bench.JobsOperator(ctx, f, p.Stdout()) })
+	cmd.RunE = p.Do(func(ctx context.Context, _ []string) error { return bench.JobsOperator(ctx, f, p.Stdout) })
 	return cmd
 }

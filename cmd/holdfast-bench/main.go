@@ -9,18 +9,21 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/cmd/holdfast-bench/internal/operator"
-	"github.com/holdfast-io/holdfast/cmd/internal/cli"
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
 	"github.com/holdfast-io/holdfast/cmd/internal/procs"
 )
 
 func main() {
 	debug.SetTraceback("none") // as holdfast
-	p := &program{cli.NewProgram(os.Stdout, os.Stderr)}
-	os.Exit(int(p.Main(p.root(), os.Args[1:])))
+	p := &program{&core.App{Stdout: os.Stdout, Stderr: os.Stderr}}
+	root := p.root()
+	p.Frame(root)
+	root.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
+	os.Exit(int(p.Execute(root, os.Args[1:])))
 }
 
 // program has the measurements as commands.
-type program struct{ *cli.Program }
+type program struct{ *core.App }
 
 func (p *program) root() *cobra.Command {
 	root := &cobra.Command{

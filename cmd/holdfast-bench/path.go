@@ -138,6 +138,6 @@ func (p *program) benchMapCounterCommand() *cobra.Command {
 	cmd.Flags().DurationVar(&f.Duration, "duration", 2*time.Second, "of a turn")
 	cmd.Flags().IntVar(&f.Rounds, "rounds", 5, "turns of each")
 	cmd.Flags().IntVar(&f.NodePid, "node-pid", 0, "process of the node")
-	cmd.RunE = p.Do(func(ctx context.Context, _ []string) error { return bench.CounterBesideMap(ctx, f, p.Stdout()) })
+	cmd.RunE = p.Do(func(ctx context.Context, _ []string) error { return bench.CounterBesideMap(ctx, f, p.Stdout) })
 	return cmd
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/cmd/holdfast-bench/internal/bench"
 	"github.com/holdfast-io/holdfast/cmd/internal/connect"
+	"github.com/holdfast-io/holdfast/cmd/internal/contexts"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/procs"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
@@ -21,16 +22,16 @@ const longestBench = 10 * time.Minute
 
 // benched runs a measurement with its progress on stderr.
 func (p *program) benched(own bool, run func(bench.Config) error) error {
-	progress := render.StartProgress(p.Stderr(), "measuring")
-	cfg := bench.Config{Patience: p.Patience(), Note: progress.Set}
-	if p.Addresses() != "" {
+	progress := render.StartProgress(p.Stderr, "measuring")
+	cfg := bench.Config{Patience: p.Patience, Note: progress.Set}
+	if p.Addresses != "" {
 		if own {
 			progress.Stop()
 			return exit.Errorf(exit.Usage, "this measurement needs nodes of its own; leave --address out")
 		}
-		addresses, err := connect.Split(p.Addresses())
+		addresses, err := connect.Split(p.Addresses)
 		if err == nil {
-			cfg.TLS = p.TLS()
+			cfg.TLS = p.TLSFlags.Settings(contexts.Context{})
 			cfg.Client, err = cfg.TLS.Open()
 		}
 		if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/procs"
 )
@@ -20,7 +21,7 @@ const benchProgram = "holdfast-bench"
 
 func (a *app) benchCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "bench", GroupID: groupOther, Short: "Measure a cluster on this machine: figures, no verdict",
+		Use: "bench", GroupID: core.GroupOther, Short: "Measure a cluster on this machine: figures, no verdict",
 		Long: `Runs holdfast-bench, which has the measurements, with the same arguments. It is a
 program of its own, beside this one or in PATH:
 
@@ -31,7 +32,7 @@ program of its own, beside this one or in PATH:
 		DisableFlagParsing: true,
 		ValidArgsFunction:  completeBench,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			a.started = true
+			a.Started = true
 			program, err := procs.Find(benchProgram, "")
 			if err != nil && (slices.Contains(args, "--help") || slices.Contains(args, "-h")) {
 				return cmd.Help()
@@ -51,18 +52,18 @@ program of its own, beside this one or in PATH:
 func completeBench(_ *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 	program, err := procs.Find(benchProgram, "")
 	if err != nil {
-		return nil, noFiles
+		return nil, core.NoFiles
 	}
 	out, err := exec.Command(program, append(append([]string{cobra.ShellCompRequestCmd}, args...), word)...).Output()
 	if err != nil {
-		return nil, noFiles
+		return nil, core.NoFiles
 	}
 	// The last line is a colon and the directive.
 	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
 	last := len(lines) - 1
 	directive, err := strconv.Atoi(strings.TrimPrefix(lines[last], ":"))
 	if err != nil {
-		return nil, noFiles
+		return nil, core.NoFiles
 	}
 	return lines[:last], cobra.ShellCompDirective(directive)
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -281,54 +280,13 @@ func TestRun_OutcomeAndFiles(t *testing.T) {
 	}
 }
 
-func TestRun_JobThatFailedDecidesTheExitCode(t *testing.T) {
+func TestRun_IgnoresAJobThatHadEndedBefore(t *testing.T) {
 	f := startFake(t)
 	t.Setenv(childEnv, "done")
-	f.extra = []*holdfastv1.JobSummary{{JobId: "ff", Name: "mine", Status: holdfastv1.JobStatus_JOB_STATUS_RUNNING}}
-	r := &runner{before: map[string]bool{}, jobName: "mine"}
-	if got := r.choose(f.extra); got != "ff" {
-		t.Fatalf("chose %q", got)
-	}
-	f.extra[0].Status = holdfastv1.JobStatus_JOB_STATUS_CANCELED
-	// One that had ended before the run is not the run's.
-	r.before["ff"] = true
-	if got := r.choose(f.extra); got != "" {
-		t.Fatalf("chose %q", got)
-	}
+	f.extra = []*holdfastv1.JobSummary{{JobId: "ff", Name: "mine", Status: holdfastv1.JobStatus_JOB_STATUS_CANCELED}}
 	code, stdout, stderr := invoke(f, "run", "--log-dir", t.TempDir(), "--", os.Args[0])
 	if code != exit.OK {
 		t.Fatalf("%d, %s%s", code, stdout, stderr)
-	}
-}
-
-func TestRun_ChoosesTheJobThatIsItsOwn(t *testing.T) {
-	job := func(id, name string) *holdfastv1.JobSummary { return &holdfastv1.JobSummary{JobId: id, Name: name} }
-	for name, c := range map[string]struct {
-		jobName string
-		before  map[string]bool
-		list    []*holdfastv1.JobSummary
-		want    string
-	}{
-		"by name, new":               {"a", map[string]bool{}, []*holdfastv1.JobSummary{job("1", "a"), job("2", "b")}, "1"},
-		"by name, joined":            {"a", map[string]bool{"1": false}, []*holdfastv1.JobSummary{job("1", "a")}, "1"},
-		"by name, the ended one not": {"a", map[string]bool{"1": true}, []*holdfastv1.JobSummary{job("1", "a"), job("2", "a")}, "2"},
-		"without name, the new one":  {"", map[string]bool{"1": false}, []*holdfastv1.JobSummary{job("1", "a"), job("2", "b")}, "2"},
-		"without name, two new ones": {"", map[string]bool{}, []*holdfastv1.JobSummary{job("1", "a"), job("2", "b")}, ""},
-		"nothing there":              {"a", map[string]bool{}, nil, ""},
-	} {
-		r := &runner{jobName: c.jobName, before: c.before}
-		if got := r.choose(c.list); got != c.want {
-			t.Errorf("%s: %q, want %q", name, got, c.want)
-		}
-	}
-	canceled := job("1", "a")
-	canceled.Status = holdfastv1.JobStatus_JOB_STATUS_CANCELED
-	r := &runner{before: map[string]bool{"1": false, "2": false, "3": true}}
-	if got := r.chooseEnded([]*holdfastv1.JobSummary{canceled, job("2", "b")}); got != "1" {
-		t.Errorf("joined and ended: %q", got)
-	}
-	if got := r.chooseEnded([]*holdfastv1.JobSummary{job("1", "a"), job("2", "b")}); got != "" {
-		t.Errorf("joined, going on: %q", got)
 	}
 }
 
@@ -336,7 +294,7 @@ func TestRun_ProgramThatNeverSubmitsIsGivenUp(t *testing.T) {
 	f := startFake(t)
 	t.Setenv(childEnv, "fail")
 	code, stdout, stderr := invoke(f, "run", "--restart-delay", "1ms", "--log-dir", t.TempDir(), "--", os.Args[0])
-	if code != exit.Failure || !strings.Contains(stderr, "ends as soon as it starts") || strings.Count(stdout, " started as pid ") != hopeless {
+	if code != exit.Failure || !strings.Contains(stderr, "ends as soon as it starts") || strings.Count(stdout, " started as pid ") != 5 {
 		t.Fatalf("%d, %s%s", code, stdout, stderr)
 	}
 }
@@ -352,8 +310,5 @@ func TestRun_ProgramThatIsRefusedIsNotStartedAgain(t *testing.T) {
 		if code != exit.Refused || stderr != want || strings.Count(stdout, " started as pid ") != 1 || !strings.Contains(stdout, "JOB_SPEC_DIFFERS: it differs") {
 			t.Errorf("%v: %d, %s%s", flags, code, stdout, stderr)
 		}
-	}
-	if refusedCode != holdfast.ExitRefused {
-		t.Error("the Go client has another exit code for it")
 	}
 }

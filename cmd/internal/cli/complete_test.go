@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -16,8 +17,8 @@ func complete(t *testing.T, args ...string) string {
 	t.Helper()
 	var stdout, stderr strings.Builder
 	// What is asked here is what is answered, however slow this machine is.
-	a := &app{stdout: &stdout, stderr: &stderr, completeWithin: time.Minute}
-	if code := a.main(a.root(), append([]string{"__complete"}, args...)); code != exit.OK {
+	a := &app{&core.App{Stdout: &stdout, Stderr: &stderr, CompleteWithin: time.Minute}}
+	if code := a.Execute(a.root(), append([]string{"__complete"}, args...)); code != exit.OK {
 		t.Fatalf("%v: %d, %s", args, code, stderr.String())
 	}
 	i := strings.LastIndex(stdout.String(), ":")
@@ -35,7 +36,7 @@ func TestComplete_NamesFromTheCluster(t *testing.T) {
 		{Name: "over", Status: holdfastv1.JobStatus_JOB_STATUS_SUSPENDED},
 		{Name: "over", Status: holdfastv1.JobStatus_JOB_STATUS_CANCELED}, {Name: "stuck", Status: holdfastv1.JobStatus_JOB_STATUS_SUSPENDED},
 	}
-	t.Setenv(addressVariable, f.address)
+	t.Setenv(core.AddressVariable, f.address)
 	mustLine(t, "context add dev --address 127.0.0.1:7171")
 	for _, c := range []struct{ args, want string }{
 		{"describe ", "counts\tRUNNING\nover\tCANCELED\nstuck\tSUSPENDED"},
@@ -82,7 +83,7 @@ func TestComplete_SilentAndBoundedWithoutAnAnswer(t *testing.T) {
 	slow := startFake(t)
 	slow.hang.Store(true)
 	for _, address := range []string{"127.0.0.1:1", deaf.Addr().String(), slow.address, "no-port"} {
-		t.Setenv(addressVariable, address)
+		t.Setenv(core.AddressVariable, address)
 		done := make(chan string, 1)
 		go func() {
 			var stdout, stderr strings.Builder
@@ -94,7 +95,7 @@ func TestComplete_SilentAndBoundedWithoutAnAnswer(t *testing.T) {
 			if !strings.HasPrefix(got, "0:4\n") || strings.Contains(got, "holdfast: ") {
 				t.Errorf("%s: %q", address, got)
 			}
-		case <-time.After(30 * completeWithin):
+		case <-time.After(30 * core.CompleteWithin):
 			t.Fatalf("%s: completion does not end", address)
 		}
 	}

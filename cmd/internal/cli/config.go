@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
@@ -17,7 +18,7 @@ import (
 )
 
 func (a *app) configCommand() *cobra.Command {
-	cmd := a.parent("config", groupOther, "Check and show the configuration of nodes and jobs",
+	cmd := a.ParentCommand("config", core.GroupOther, "Check and show the configuration of nodes and jobs",
 		"  holdfast config check holdfast.yaml\n  holdfast config show --config holdfast.yaml")
 	cmd.AddCommand(a.configCheckCommand(), a.configShowCommand())
 	return cmd
@@ -41,11 +42,11 @@ type checkView struct {
 
 func (a *app) configCheckCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "check FILE", Short: "Check a configuration file and list every problem", Args: exactly("FILE"),
+		Use: "check FILE", Short: "Check a configuration file and list every problem", Args: core.Exactly("FILE"),
 		Long: `Reads the file as nodes and programs do, without the environment, and names the line of
 each problem. The exit code is 0 if there is none and 1 otherwise.`,
 		Example: "  holdfast config check holdfast.yaml\n  holdfast config check holdfast.yaml -o json",
-		RunE: a.do(func(_ context.Context, args []string) error {
+		RunE: a.Do(func(_ context.Context, args []string) error {
 			return a.checkConfig(args[0])
 		}),
 	}
@@ -55,7 +56,7 @@ func (a *app) checkConfig(file string) error {
 	r := config.Load(config.Sources{Reader: config.ForCheck, File: file})
 	checkDirectories(r)
 	v := checkView{File: file, Valid: r.Err() == nil, Problems: viewProblems(r.Problems), Notes: append([]string{}, r.Notes...)}
-	err := a.print(v, func(w io.Writer) error {
+	err := a.Print(v, func(w io.Writer) error {
 		for _, p := range r.Problems {
 			fmt.Fprintln(w, p.Error())
 		}
@@ -128,7 +129,7 @@ func (a *app) configShowCommand() *cobra.Command {
 	var file string
 	var given *configflags.Set
 	cmd := &cobra.Command{
-		Use: "show", Short: "Print the value of every key and where it came from", Args: exactly(),
+		Use: "show", Short: "Print the value of every key and where it came from", Args: core.Exactly(),
 		Long: `Prints what holdfastd would use if it were started here with the same flags: the
 value of every key, and whether it comes from a flag, the environment, the file
 or is the default. Keys of jobs have the values that a program gets which sets
@@ -138,7 +139,7 @@ none itself.`,
 	cmd.Flags().SortFlags = false
 	cmd.Flags().StringVar(&file, "config", "", "configuration file (default: $"+config.FileVariable+", else none)")
 	given = configflags.Register(cmd.Flags())
-	cmd.RunE = a.do(func(context.Context, []string) error {
+	cmd.RunE = a.Do(func(context.Context, []string) error {
 		if file == "" {
 			file = os.Getenv(config.FileVariable)
 		}
@@ -150,20 +151,20 @@ none itself.`,
 func (a *app) showConfig(from config.Sources) error {
 	r := config.Load(from)
 	for _, n := range r.Notes {
-		a.note("%s", n)
+		a.Note("%s", n)
 	}
 	if r.Err() != nil {
 		for _, p := range r.Problems {
-			a.note("%s", p.Error())
+			a.Note("%s", p.Error())
 		}
 		return problemsFound(r)
 	}
-	return a.print(map[string]any{"settings": viewSettings(r)}, func(w io.Writer) error {
+	return a.Print(map[string]any{"settings": viewSettings(r)}, func(w io.Writer) error {
 		t := render.Table{Header: []string{"KEY", "VALUE", "FROM"}}
 		for _, s := range r.Settings() {
 			t.Add(s.Key.Name, s.Shown(), s.Source)
 		}
-		return a.table(w, t)
+		return a.Table(w, t)
 	})
 }
 

@@ -8,18 +8,20 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
 	"github.com/holdfast-io/holdfast/cmd/internal/contexts"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
 )
 
 func (a *app) contextCommand() *cobra.Command {
-	cmd := a.parent("context", groupOther, "Give names to the clusters that you work with",
+	cmd := a.ParentCommand("context", core.GroupOther, "Give names to the clusters that you work with",
 		"  holdfast context add prod --address n1:7070,n2:7070\n  holdfast context use prod\n  holdfast context list")
 	cmd.Long = `A context is a name for a cluster: its addresses, and its files of TLS and of a token. They
 are kept in holdfast/contexts.yaml of your configuration directory.
 
-` + clusterOrder
+` + core.ClusterOrder
 	cmd.AddCommand(a.contextAddCommand(), a.contextUseCommand(), a.contextListCommand(), a.contextShowCommand(), a.contextRemoveCommand())
 	return cmd
 }
@@ -31,17 +33,9 @@ type contextView struct {
 	contexts.Context
 }
 
-func loadContexts() (*contexts.File, error) {
-	path, err := contexts.Path()
-	if err != nil {
-		return nil, err
-	}
-	return contexts.Load(path)
-}
-
 // changeContexts changes the file and prints a sentence about one of them.
 func (a *app) changeContexts(name string, change func(*contexts.File) error, sentence string) error {
-	f, err := loadContexts()
+	f, err := core.LoadContexts()
 	if err != nil {
 		return err
 	}
@@ -52,10 +46,10 @@ func (a *app) changeContexts(name string, change func(*contexts.File) error, sen
 		return err
 	}
 	v := contextView{Name: name, Current: f.Current == name, Context: f.Contexts[name]}
-	return a.print(v, func(w io.Writer) error {
+	return a.Print(v, func(w io.Writer) error {
 		_, err := fmt.Fprintf(w, sentence+"\n", name)
 		if err == nil && f.Current == "" && len(f.Contexts) > 0 {
-			a.note("no context is the current one; `holdfast context use NAME` chooses one")
+			a.Note("no context is the current one; `holdfast context use NAME` chooses one")
 		}
 		return err
 	})
@@ -65,23 +59,23 @@ func (a *app) contextAddCommand() *cobra.Command {
 	var c contexts.Context
 	var replace bool
 	cmd := &cobra.Command{
-		Use: "add NAME --address HOST:PORT,...", Short: "Add a context", Args: exactly("NAME"),
+		Use: "add NAME --address HOST:PORT,...", Short: "Add a context", Args: core.Exactly("NAME"),
 		Long:    "The first context becomes the current one. --address, --token-file and the --tls flags say what it has.",
 		Example: "  holdfast context add dev --address 127.0.0.1:7070\n  holdfast context add prod --address n1:7070,n2:7070,n3:7070 --tls-ca-file ca.crt --tls-cert-file me.crt --tls-key-file me.key",
 	}
 	cmd.Flags().BoolVar(&replace, "replace", false, "replace a context of that name")
-	cmd.RunE = a.do(func(_ context.Context, args []string) error {
-		if a.addressList == "" {
+	cmd.RunE = a.Do(func(_ context.Context, args []string) error {
+		if a.Addresses == "" {
 			return exit.Errorf(exit.Usage, "--address is needed: the client addresses of the cluster's nodes")
 		}
-		if _, err := named(a.addressList, ""); err != nil {
+		if _, err := core.NamedTarget(a.Addresses, ""); err != nil {
 			return err
 		}
-		if a.tlsFlags.token.value != "" {
+		if a.TLSFlags.Token.Value != "" {
 			return exit.Errorf(exit.Usage, "a context keeps no secret: write the token into a file, and name that with --token-file")
 		}
-		c = contexts.Context{Address: a.addressList, TLSCA: a.tlsFlags.ca, TLSCert: a.tlsFlags.cert, TLSKey: a.tlsFlags.key, TLSServerName: a.tlsFlags.serverName, TokenFile: a.tlsFlags.token.file}
-		if _, err := a.tlsFlags.settings(contexts.Context{}).Open(); err != nil {
+		c = contexts.Context{Address: a.Addresses, TLSCA: a.TLSFlags.CA, TLSCert: a.TLSFlags.Cert, TLSKey: a.TLSFlags.Key, TLSServerName: a.TLSFlags.ServerName, TokenFile: a.TLSFlags.Token.File}
+		if _, err := a.TLSFlags.Settings(contexts.Context{}).Open(); err != nil {
 			return exit.Errorf(exit.Usage, "%w", err)
 		}
 		for _, file := range []*string{&c.TLSCA, &c.TLSCert, &c.TLSKey, &c.TokenFile} {
@@ -101,9 +95,9 @@ func (a *app) contextAddCommand() *cobra.Command {
 
 func (a *app) contextUseCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "use NAME", Short: "Make a context the current one", Args: exactly("NAME"),
-		Example: "  holdfast context use prod", ValidArgsFunction: completeContexts,
-		RunE: a.do(func(_ context.Context, args []string) error {
+		Use: "use NAME", Short: "Make a context the current one", Args: core.Exactly("NAME"),
+		Example: "  holdfast context use prod", ValidArgsFunction: core.CompleteContexts,
+		RunE: a.Do(func(_ context.Context, args []string) error {
 			return a.changeContexts(args[0], func(f *contexts.File) error { return f.Use(args[0]) }, "the current context is %s")
 		}),
 	}
@@ -111,9 +105,9 @@ func (a *app) contextUseCommand() *cobra.Command {
 
 func (a *app) contextRemoveCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "remove NAME", Short: "Remove a context; the cluster is not affected", Args: exactly("NAME"),
-		Example: "  holdfast context remove dev", ValidArgsFunction: completeContexts,
-		RunE: a.do(func(_ context.Context, args []string) error {
+		Use: "remove NAME", Short: "Remove a context; the cluster is not affected", Args: core.Exactly("NAME"),
+		Example: "  holdfast context remove dev", ValidArgsFunction: core.CompleteContexts,
+		RunE: a.Do(func(_ context.Context, args []string) error {
 			return a.changeContexts(args[0], func(f *contexts.File) error { return f.Remove(args[0]) }, "removed the context %s")
 		}),
 	}
@@ -121,10 +115,10 @@ func (a *app) contextRemoveCommand() *cobra.Command {
 
 func (a *app) contextListCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "List the contexts; the current one has a star", Args: exactly(),
+		Use: "list", Short: "List the contexts; the current one has a star", Args: core.Exactly(),
 		Example: "  holdfast context list",
-		RunE: a.do(func(context.Context, []string) error {
-			f, err := loadContexts()
+		RunE: a.Do(func(context.Context, []string) error {
+			f, err := core.LoadContexts()
 			if err != nil {
 				return err
 			}
@@ -142,17 +136,17 @@ func (a *app) contextListCommand() *cobra.Command {
 				}
 				t.Add(star, name, v.Address, tls)
 			}
-			return a.print(map[string]any{"contexts": views}, func(w io.Writer) error { return a.table(w, t) })
+			return a.Print(map[string]any{"contexts": views}, func(w io.Writer) error { return a.Table(w, t) })
 		}),
 	}
 }
 
 func (a *app) contextShowCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "show", Aliases: []string{"current"}, Short: "Show which cluster commands use here, and why", Args: exactly(),
+		Use: "show", Aliases: []string{"current"}, Short: "Show which cluster commands use here, and why", Args: core.Exactly(),
 		Example: "  holdfast context show\n  HOLDFAST_CONTEXT=dev holdfast context show",
-		RunE: a.do(func(context.Context, []string) error {
-			t, err := a.target()
+		RunE: a.Do(func(context.Context, []string) error {
+			t, err := a.Target()
 			if err != nil {
 				return err
 			}
@@ -166,18 +160,18 @@ func (a *app) contextShowCommand() *cobra.Command {
 				Origin    string           `json:"origin"`
 				File      string           `json:"file"`
 				Settings  contexts.Context `json:"settings"`
-			}{t.context, t.addresses, t.origin, path, t.tls}
-			return a.print(v, func(w io.Writer) error {
+			}{t.Context, t.Addresses, t.Origin, path, t.TLS}
+			return a.Print(v, func(w io.Writer) error {
 				for _, line := range [][2]string{
-					{"context", orDash(t.context)}, {"origin", t.origin}, {"tls-ca", t.tls.TLSCA}, {"tls-cert", t.tls.TLSCert},
-					{"tls-key", t.tls.TLSKey}, {"tls-server-name", t.tls.TLSServerName}, {"token-file", t.tls.TokenFile}, {"file", path},
+					{"context", view.OrDash(t.Context)}, {"origin", t.Origin}, {"tls-ca", t.TLS.TLSCA}, {"tls-cert", t.TLS.TLSCert},
+					{"tls-key", t.TLS.TLSKey}, {"tls-server-name", t.TLS.TLSServerName}, {"token-file", t.TLS.TokenFile}, {"file", path},
 				} {
 					if line[1] == "" {
 						continue
 					}
 					fmt.Fprintf(w, "%-16s%s\n", line[0], line[1])
 				}
-				for _, address := range t.addresses {
+				for _, address := range t.Addresses {
 					fmt.Fprintf(w, "%-16s%s\n", "address", address)
 				}
 				return nil

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
 	"github.com/holdfast-io/holdfast/cmd/internal/contexts"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 )
@@ -76,14 +77,14 @@ func TestTarget_Precedence(t *testing.T) {
 		{"127.0.0.3:1", "first", "--context second", "127.0.0.2:1 (of the context second, from --context)"},
 		{"127.0.0.3:1", "first", "--context second --address 127.0.0.4:1", "127.0.0.4:1 (from --address)"},
 	} {
-		t.Setenv(addressVariable, c.address)
-		t.Setenv(contextVariable, c.context)
+		t.Setenv(core.AddressVariable, c.address)
+		t.Setenv(core.ContextVariable, c.context)
 		if code, _, stderr := line(t, "list --timeout 10ms "+c.flags); code != exit.Unavailable || !strings.Contains(stderr, "no node answers at "+c.want) {
 			t.Errorf("%+v: %d, %s", c, code, stderr)
 		}
 	}
-	t.Setenv(addressVariable, "")
-	t.Setenv(contextVariable, "gone")
+	t.Setenv(core.AddressVariable, "")
+	t.Setenv(core.ContextVariable, "gone")
 	if code, _, stderr := line(t, "list"); code != exit.NotFound || !strings.Contains(stderr, `no context "gone"; `+"`holdfast context list`") {
 		t.Errorf("%d, %s", code, stderr)
 	}
@@ -91,7 +92,7 @@ func TestTarget_Precedence(t *testing.T) {
 	if err := os.WriteFile(path, []byte("contexts: {a: {addr: x:1}}"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	t.Setenv(contextVariable, "")
+	t.Setenv(core.ContextVariable, "")
 	if code, _, stderr := line(t, "list"); code != exit.Usage || !strings.Contains(stderr, path) || !strings.Contains(stderr, "addr") {
 		t.Errorf("%d, %s", code, stderr)
 	}

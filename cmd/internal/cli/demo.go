@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
 	"github.com/holdfast-io/holdfast/cmd/internal/connect"
 	"github.com/holdfast-io/holdfast/cmd/internal/demo"
 	"github.com/holdfast-io/holdfast/cmd/internal/democheck"
@@ -18,7 +19,7 @@ import (
 func (a *app) demoCommand() *cobra.Command {
 	cfg := demo.Config{}
 	cmd := &cobra.Command{
-		Use: "demo", GroupID: groupStart, Short: "Watch a cluster lose nodes and its operator, and count right", Args: exactly(),
+		Use: "demo", GroupID: core.GroupStart, Short: "Watch a cluster lose nodes and its operator, and count right", Args: core.Exactly(),
 		Long: `Starts an embedded Kafka broker, three nodes and a job that counts words; kills
 the leader twice, the operator process and the node that hosts it, each with
 SIGKILL and under traffic; then lets a separate process read the topic again and
@@ -30,7 +31,7 @@ result as JSON. Exit code 1: a count is wrong or something did not come back.`,
 	cmd.Flags().BoolVar(&cfg.Keep, "keep", false, "leave it running afterwards, until Ctrl-C, and say how to play with it")
 	cmd.Flags().Float64Var(&cfg.RecordsPerSecond, "records-per-second", 200, "rate of the traffic")
 	cmd.Flags().StringVar(&cfg.Dir, "dir", "", "empty directory for data and logs, which stay (default: a temporary one)")
-	cmd.RunE = a.do(func(ctx context.Context, _ []string) error {
+	cmd.RunE = a.Do(func(ctx context.Context, _ []string) error {
 		if cfg.RecordsPerSecond < 1 || cfg.RecordsPerSecond > 10000 {
 			return exit.Errorf(exit.Usage, "--records-per-second is 1 to 10000, not %g", cfg.RecordsPerSecond)
 		}
@@ -40,11 +41,11 @@ result as JSON. Exit code 1: a count is wrong or something did not come back.`,
 }
 
 func (a *app) demo(ctx context.Context, cfg demo.Config) error {
-	cfg.User, cfg.Host = userName(), hostName()
-	cfg.Timeline = &demo.Timeline{Out: a.stdout, Style: a.style, JSON: a.format == render.FormatJSON}
+	cfg.User, cfg.Host = core.UserName(), core.HostName()
+	cfg.Timeline = &demo.Timeline{Out: a.Stdout, Style: a.Style, JSON: a.Format == render.FormatJSON}
 	cfg.Verdict = func(r demo.Result) {
-		if !render.IsTerminal(a.stdout) || a.format == render.FormatJSON {
-			_ = render.JSONLine(a.stdout, r) // a closed stdout: nobody is there to read it
+		if !render.IsTerminal(a.Stdout) || a.Format == render.FormatJSON {
+			_ = render.JSONLine(a.Stdout, r) // a closed stdout: nobody is there to read it
 		}
 	}
 	err := demo.Run(ctx, cfg)
@@ -56,15 +57,15 @@ func (a *app) demo(ctx context.Context, cfg demo.Config) error {
 
 // demoOperatorCommand is the program whose processes the demo starts and kills.
 func (a *app) demoOperatorCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: demo.OperatorCommand, Hidden: true, Short: "Count the words of the demo", Args: exactly()}
+	cmd := &cobra.Command{Use: demo.OperatorCommand, Hidden: true, Short: "Count the words of the demo", Args: core.Exactly()}
 	brokers := cmd.Flags().StringSlice("bootstrap-servers", nil, "Kafka brokers")
-	cmd.RunE = a.do(func(ctx context.Context, _ []string) error { return demo.Count(ctx, *brokers) })
+	cmd.RunE = a.Do(func(ctx context.Context, _ []string) error { return demo.Count(ctx, *brokers) })
 	return cmd
 }
 
 func (a *app) demoCheckCommand() *cobra.Command {
 	cfg := democheck.Config{}
-	cmd := &cobra.Command{Use: "demo-check", Hidden: true, Short: "Judge a run of the demo", Args: exactly()}
+	cmd := &cobra.Command{Use: "demo-check", Hidden: true, Short: "Judge a run of the demo", Args: core.Exactly()}
 	flags := cmd.Flags()
 	flags.StringSliceVar(&cfg.BootstrapServers, "bootstrap-servers", nil, "Kafka brokers")
 	flags.StringVar(&cfg.Topic, "topic", "", "the topic that was counted")
@@ -73,7 +74,7 @@ func (a *app) demoCheckCommand() *cobra.Command {
 	flags.StringVar(&cfg.State, "state", "", "name of the state with the counts")
 	flags.StringVar(&cfg.OutputDir, "output-dir", "", "directory of the .out files")
 	flags.IntVar(&cfg.Replicas, "replicas", 3, "replicas that must be equal")
-	cmd.RunE = a.do(func(ctx context.Context, _ []string) error {
+	cmd.RunE = a.Do(func(ctx context.Context, _ []string) error {
 		for name, value := range map[string]string{"topic": cfg.Topic, "job": cfg.Job, "uid": cfg.UID, "state": cfg.State, "output-dir": cfg.OutputDir} {
 			if value == "" {
 				return exit.Errorf(exit.Usage, "--%s is needed", name)
@@ -86,14 +87,14 @@ func (a *app) demoCheckCommand() *cobra.Command {
 
 func (a *app) demoCheck(ctx context.Context, cfg democheck.Config) error {
 	var report *democheck.Report
-	err := a.withCluster("checking", func(c *connect.Cluster) (err error) {
+	err := a.WithCluster("checking", func(c *connect.Cluster) (err error) {
 		report, err = democheck.Run(ctx, cfg, c)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	err = a.print(report, func(w io.Writer) error {
+	err = a.Print(report, func(w io.Writer) error {
 		for _, p := range report.Problems {
 			fmt.Fprintln(w, p)
 		}

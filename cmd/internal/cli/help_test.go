@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 )
 
@@ -24,7 +25,7 @@ func walk(c *cobra.Command, visit func(*cobra.Command)) {
 func isTopic(c *cobra.Command) bool { return !c.Runnable() }
 
 func TestHelp_EveryCommandIsDocumented(t *testing.T) {
-	walk((&app{}).root(), func(c *cobra.Command) {
+	walk((&app{&core.App{}}).root(), func(c *cobra.Command) {
 		if c.Short == "" || strings.HasSuffix(c.Short, ".") {
 			t.Errorf("%s: the summary is %q", c.CommandPath(), c.Short)
 		}
@@ -81,7 +82,7 @@ func TestHelp_FirstScreen(t *testing.T) {
 			t.Errorf("%d characters: %s", len(l), l)
 		}
 		if words := strings.Fields(l); len(words) > 1 && strings.HasPrefix(l, "  holdfast ") {
-			if _, _, err := (&app{}).root().Find(words[1:2]); err != nil {
+			if _, _, err := (&app{&core.App{}}).root().Find(words[1:2]); err != nil {
 				t.Errorf("%s: %v", l, err)
 			}
 		}
@@ -101,7 +102,7 @@ func TestHelp_Groups(t *testing.T) {
 }
 
 func TestHelp_TopicsFitATerminal(t *testing.T) {
-	for _, topic := range helpTopics((&app{}).root()) {
+	for _, topic := range helpTopics((&app{&core.App{}}).root()) {
 		for l := range strings.Lines(mustLine(t, "help "+topic.Name())) {
 			if len(l) > 81 {
 				t.Errorf("%s: %d characters: %s", topic.Name(), len(l)-1, l)
@@ -135,7 +136,7 @@ var notJSON = map[string]string{
 // Every command takes -o json and refuses another format before it does anything.
 func TestOutput_EveryPrintingCommandKnowsTheFormats(t *testing.T) {
 	hermetic(t)
-	walk((&app{}).root(), func(c *cobra.Command) {
+	walk((&app{&core.App{}}).root(), func(c *cobra.Command) {
 		if isTopic(c) || notJSON[c.CommandPath()] != "" || c.HasSubCommands() {
 			return
 		}

@@ -105,61 +105,6 @@ func TestCancel_SeveralOrNone(t *testing.T) {
 	}
 }
 
-func TestDescription_AttemptsCountFromOne(t *testing.T) {
-	lost := func(index uint64) exceptionView { return exceptionView{OperatorUID: "a", Attempt: index} }
-	v := descriptionView{SubtaskList: []subtaskView{{OperatorUID: "a", Attempt: 89}}, Exceptions: []exceptionView{lost(40), lost(9), lost(9)}}
-	for index, want := range map[uint64]string{0: "-", 9: "1", 40: "2", 89: "3"} {
-		if got := v.attempt("a", 0, index); got != want {
-			t.Errorf("attempt %d is shown as %s, want %s", index, got, want)
-		}
-	}
-	// More attempts than are kept: the restarts of a single subtask say how many.
-	v.Exceptions, v.Restarts = nil, 30
-	for i := range exceptionsKept {
-		v.Exceptions = append(v.Exceptions, lost(uint64(80-i)))
-	}
-	if got := v.attempt("a", 0, 89); got != "31" {
-		t.Errorf("after 30 restarts: %s", got)
-	}
-	if got := v.attempt("a", 0, 80); got != "30" {
-		t.Errorf("the one before: %s", got)
-	}
-	v.SubtaskList = append(v.SubtaskList, subtaskView{OperatorUID: "b", Attempt: 88})
-	if got := v.attempt("a", 0, 89); got != "17+" {
-		t.Errorf("of several subtasks: %s", got)
-	}
-}
-
-func TestRateMeter_FollowsTheCheckpoints(t *testing.T) {
-	at := time.Unix(0, 0)
-	m := rateMeter{now: func() time.Time { return at }}
-	look := func(after time.Duration, checkpoint uint64, offset int64) string {
-		at = at.Add(after)
-		lag := int64(3)
-		return m.look(descriptionView{
-			jobView:     jobView{Status: "RUNNING", LatestCompletedCheckpoint: checkpoint},
-			SubtaskList: []subtaskView{{Positions: []positionView{{NextOffset: offset, Lag: &lag}, {NextOffset: 5}}}},
-		})
-	}
-	for i, c := range []struct {
-		after      time.Duration
-		checkpoint uint64
-		offset     int64
-		want       string
-	}{
-		{0, 1, 100, ""},
-		{time.Second, 1, 100, ""}, // no checkpoint since
-		{time.Second, 2, 300, "100 a second, 3 not read yet"},
-		{2 * time.Second, 3, 700, "150 a second, 3 not read yet"},
-		{20 * time.Second, 4, 700, "0 a second, 3 not read yet"}, // nothing for longer than the window
-		{time.Second, 4, 200, ""},                                // restored
-	} {
-		if got := look(c.after, c.checkpoint, c.offset); got != c.want {
-			t.Errorf("look %d: %q, want %q", i, got, c.want)
-		}
-	}
-}
-
 // The files of a run are found by its job, also from another directory and while no node
 // answers.
 func TestLogs_OfProcessesThatRunStarted(t *testing.T) {
@@ -238,22 +183,6 @@ func appendTo(t *testing.T, name, text string) {
 		t.Fatal(err)
 	}
 	f.Close()
-}
-
-func TestLastLines_OfAnyFile(t *testing.T) {
-	long := strings.Repeat("x", 10_000)
-	for _, c := range []struct {
-		text string
-		n    int
-		want string
-	}{
-		{"a\nb\nc\n", 2, "b\nc\n"}, {"a\nb\nc", 1, "c"}, {"a\nb\n", 0, ""}, {"a\n", 9, "a\n"}, {"", 3, ""}, {"a\n" + long + "\nb\n", 2, long + "\nb\n"},
-	} {
-		from, err := lastLines(strings.NewReader(c.text), c.n)
-		if err != nil || c.text[from:] != c.want {
-			t.Errorf("%.20q, %d: from %d, %v", c.text, c.n, from, err)
-		}
-	}
 }
 
 // One process that cannot run as it is ends the others: none of them can.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 )
 
@@ -16,12 +17,12 @@ import (
 func TestMain_PanicIsOneLine(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	var stdout, stderr strings.Builder
-	a := &app{stdout: &stdout, stderr: &stderr}
+	a := &app{&core.App{Stdout: &stdout, Stderr: &stderr}}
 	root := a.root()
-	root.AddCommand(&cobra.Command{Use: "boom", RunE: a.do(func(context.Context, []string) error {
+	root.AddCommand(&cobra.Command{Use: "boom", RunE: a.Do(func(context.Context, []string) error {
 		panic("boom\nand more")
 	})})
-	if code := a.main(root, []string{"boom"}); code != exit.Failure {
+	if code := a.Execute(root, []string{"boom"}); code != exit.Failure {
 		t.Fatalf("exit code %d", code)
 	}
 	m := regexp.MustCompile(`^holdfast: a bug of holdfast: boom and more; please report it at (https://\S+) with the file (\S+)\n$`).FindStringSubmatch(stderr.String())
@@ -43,7 +44,7 @@ func TestMain_OddArgumentsEndInASentence(t *testing.T) {
 	if testing.Short() {
 		odd = odd[3:6]
 	}
-	walk((&app{}).root(), func(c *cobra.Command) {
+	walk((&app{&core.App{}}).root(), func(c *cobra.Command) {
 		top := strings.Fields(c.CommandPath() + " -")[1]
 		if isTopic(c) || top == "demo" || top == "run" || top == "bench" {
 			return // they run programs or a load; their arguments are tested beside them

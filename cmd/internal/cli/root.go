@@ -1,30 +1,27 @@
+// Package cli is the command tree of holdfast. Each group of commands has a package below this one. All of
+// them build on package core, and package view has the JSON and tables that several groups print.
 package cli
 
 import (
 	"context"
 	"fmt"
 	"io"
-	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/access"
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/cluster"
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/job"
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/run"
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/sink"
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/state"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
-	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	"github.com/holdfast-io/holdfast/internal/version"
 )
 
-const (
-	groupStart   = "start"
-	groupCluster = "cluster"
-	groupJobs    = "jobs"
-	groupState   = "state"
-	groupAccess  = "access"
-	groupOther   = "other"
-)
-
-// defaultPatience is long enough for an election and a slow disk.
-const defaultPatience = 15 * time.Second
+// app builds the root, and the few commands that belong to no group.
+type app struct{ *core.App }
 
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
@@ -33,97 +30,91 @@ func (a *app) root() *cobra.Command {
 		Example: "  holdfast demo\n  holdfast cluster start\n  holdfast run -- ./my-program\n  holdfast list",
 	}
 	root.RunE = func(*cobra.Command, []string) error {
-		_, err := fmt.Fprint(a.stdout, firstScreen)
+		_, err := fmt.Fprint(a.Stdout, firstScreen)
 		return err
 	}
-	a.frame(root)
+	a.Frame(root)
 	root.AddGroup(
-		&cobra.Group{ID: groupStart, Title: "First steps:"},
-		&cobra.Group{ID: groupCluster, Title: "Cluster:"},
-		&cobra.Group{ID: groupJobs, Title: "Jobs:"},
-		&cobra.Group{ID: groupState, Title: "State:"},
-		&cobra.Group{ID: groupAccess, Title: "Rights:"},
-		&cobra.Group{ID: groupOther, Title: "Other:"},
+		&cobra.Group{ID: core.GroupStart, Title: "First steps:"},
+		&cobra.Group{ID: core.GroupCluster, Title: "Cluster:"},
+		&cobra.Group{ID: core.GroupJobs, Title: "Jobs:"},
+		&cobra.Group{ID: core.GroupState, Title: "State:"},
+		&cobra.Group{ID: core.GroupAccess, Title: "Rights:"},
+		&cobra.Group{ID: core.GroupOther, Title: "Other:"},
 	)
-	root.SetHelpCommandGroupID(groupOther)
-	root.AddCommand(a.demoCommand(), a.demoCheckCommand(), a.demoOperatorCommand(), a.clusterCommand(), a.initCommand(), a.nodeCommand(), a.snapshotCommand())
-	status := a.clusterStatusCommand()
+	root.SetHelpCommandGroupID(core.GroupOther)
+	jobs, runs, sinks := job.Commands{App: a.App}, run.Commands{App: a.App}, sink.Commands{App: a.App}
+	nodes, states, rights := cluster.Commands{App: a.App}, state.Commands{App: a.App}, access.Commands{App: a.App}
+	root.AddCommand(a.demoCommand(), a.demoCheckCommand(), a.demoOperatorCommand(), nodes.Cluster(), nodes.Init(), nodes.Node(), nodes.Snapshot())
+	status := nodes.Status()
 	status.Hidden, status.Example = true, "  holdfast status"
 	root.AddCommand(status)
-	root.AddCommand(a.jobCommands()...)
-	root.AddCommand(a.stateCommand(), a.savepointCommand(), a.seekCommand(), a.diffCommand(), a.verifyCommand())
-	root.AddCommand(a.whoamiCommand(), a.rulesCommand(), a.quotaCommand(), a.tokenCommand(), a.certificateCommand())
+	root.AddCommand(runs.Run(), jobs.List(), jobs.Describe(), runs.Logs(), jobs.Stop(), jobs.Cancel(), jobs.Restore(), jobs.Resume())
+	root.AddCommand(jobs.Rescale(), jobs.Rollback(), jobs.Lock(false), jobs.Lock(true), jobs.Checkpoint(), jobs.Checkpoints(), sinks.Sink())
+	root.AddCommand(states.State(), jobs.Savepoint(), jobs.Seek(), states.Diff(), states.Verify())
+	root.AddCommand(rights.Whoami(), rights.Rules(), rights.Quota(), rights.Token(), rights.Certificate())
 	root.AddCommand(a.configCommand(), a.contextCommand(), a.benchCommand(), a.completionCommand(), a.versionCommand())
 	addHelp(root)
 	return root
 }
 
-// frame gives the root command of a program the global flags, and the way in which
-// holdfast shows help and reports what is wrong with a command line.
-func (a *app) frame(root *cobra.Command) {
-	root.SilenceErrors, root.SilenceUsage = true, true
-	root.Version = version.ThisBuild().String()
-	root.SetVersionTemplate("{{.Name}} {{.Version}}\n")
-	root.Args = func(cmd *cobra.Command, args []string) error {
-		if len(args) > 0 {
-			return unknownCommand(cmd, args[0])
-		}
-		return nil
-	}
-	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return exit.Errorf(exit.Usage, "%w; see `%s --help`", flagError(err), cmd.CommandPath())
-	})
-	cobra.AddTemplateFunc("ownFlags", ownFlags)
-	cobra.AddTemplateFunc("wrapHelp", wrapHelp)
-	root.SetUsageTemplate(usageTemplate)
-	root.SetHelpTemplate(helpTemplate)
-	flags := root.PersistentFlags()
-	flags.StringVar(&a.addressList, "address", "", "client `addresses` of nodes, comma separated; each is tried (default: see holdfast help clusters)")
-	a.contextFlag(root)
-	a.tlsFlags.register(flags)
-	flags.BoolVar(&a.noColor, "no-color", false, "no colours, as with NO_COLOR")
-	flags.StringVarP(&a.output, "output", "o", string(render.FormatTable), "format of results: table or json")
-	flags.DurationVar(&a.patience, "timeout", defaultPatience, "how long to retry while no leader or no node answers; 3 s if every address refuses connections")
-	completeFlag(root, "output", fixedWords(string(render.FormatTable), string(render.FormatJSON)))
-	completeFlag(root, "context", completeContexts)
-	completeFlag(root, "address", fixedWords())
-}
-
-// unknownCommand names the commands that the word is close to.
-func unknownCommand(cmd *cobra.Command, word string) error {
-	text := fmt.Sprintf("unknown command %q", word)
-	cmd.SuggestionsMinimumDistance = 2
-	if near := cmd.SuggestionsFor(word); len(near) > 0 {
-		text += fmt.Sprintf("; did you mean `%s %s`?", cmd.CommandPath(), strings.Join(near, "`, or `"+cmd.CommandPath()+" "))
-		return exit.Errorf(exit.Usage, "%s `%s --help` lists all", text, cmd.CommandPath())
-	}
-	return exit.Errorf(exit.Usage, "%s; see `%s --help`", text, cmd.CommandPath())
-}
-
-// parent is a command that only holds others. cobra would print its help and
-// call that success, also for a word that no command has.
-func (a *app) parent(use, group, short, example string) *cobra.Command {
-	return &cobra.Command{
-		Use: use, GroupID: group, Short: short, Example: example,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return unknownCommand(cmd, args[0])
-			}
-			return cmd.Help()
-		},
-	}
-}
-
 func (a *app) versionCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "version", GroupID: groupOther, Short: "Print the version of this program", Args: exactly(),
+		Use: "version", GroupID: core.GroupOther, Short: "Print the version of this program", Args: core.Exactly(),
 		Example: "  holdfast version -o json",
-		RunE: a.do(func(context.Context, []string) error {
+		RunE: a.Do(func(context.Context, []string) error {
 			build := version.ThisBuild()
-			return a.print(build, func(w io.Writer) error {
+			return a.Print(build, func(w io.Writer) error {
 				_, err := fmt.Fprintln(w, "holdfast", build)
 				return err
 			})
 		}),
 	}
+}
+
+// Main runs the command line and returns its exit code.
+func Main(args []string, stdout, stderr io.Writer) exit.Code {
+	a := &app{&core.App{Stdout: stdout, Stderr: stderr, Command: "holdfast"}}
+	return a.Execute(a.root(), args)
+}
+
+// Tree is holdfast with all its commands, flags and topics, for what is written from them: man pages and completion
+// scripts. It is not for running; Main is.
+func Tree() *cobra.Command {
+	root := (&app{&core.App{Stdout: io.Discard, Stderr: io.Discard}}).root()
+	root.SetOut(io.Discard)
+	return root
+}
+
+// completionCommand takes the place of cobra's own, which has no examples.
+func (a *app) completionCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "completion SHELL", GroupID: core.GroupOther, Short: "Print the completion script for bash, zsh or fish", Args: core.Exactly("SHELL"),
+		Long: `Prints a script that completes commands, flags, and the names of jobs, states,
+checkpoints, nodes and contexts. Names come from the cluster; if it does not answer
+within a second, none are completed.
+
+bash needs the package bash-completion; zsh needs compinit.`,
+		Example: `  source <(holdfast completion bash)
+  holdfast completion bash > /etc/bash_completion.d/holdfast
+  holdfast completion zsh > "${fpath[1]}/_holdfast"
+  holdfast completion fish > ~/.config/fish/completions/holdfast.fish`,
+		ValidArgs: []string{"bash", "zsh", "fish"},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			a.Started = true
+			return printCompletion(cmd.Root(), args[0], a.Stdout)
+		},
+	}
+}
+
+func printCompletion(root *cobra.Command, shell string, w io.Writer) error {
+	switch shell {
+	case "bash":
+		return root.GenBashCompletionV2(w, true)
+	case "zsh":
+		return root.GenZshCompletion(w)
+	case "fish":
+		return root.GenFishCompletion(w, true)
+	}
+	return exit.Errorf(exit.Usage, "there is a completion for bash, zsh and fish, not for %q; see `holdfast completion --help`", shell)
 }

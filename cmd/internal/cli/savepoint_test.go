@@ -119,22 +119,3 @@ func TestSavepoints_OperationsThatFail(t *testing.T) {
 		}
 	}
 }
-
-// What `holdfast run` tells the program of the savepoint.
-func TestRun_TheProgramIsToldOfTheSavepoint(t *testing.T) {
-	for _, c := range []struct {
-		flags restoreFlags
-		want  string
-	}{
-		{restoreFlags{}, ""},
-		{restoreFlags{path: "/sp/a"}, "PATH=file:///sp/a IGNORE_UNCLAIMED_STATE=false CLAIM_MODE=NO_CLAIM"},
-		{restoreFlags{path: "s3://b/a", allow: true, claimMode: "claim"}, "PATH=s3://b/a IGNORE_UNCLAIMED_STATE=true CLAIM_MODE=CLAIM"},
-		{restoreFlags{path: "/sp/a", fork: true}, "PATH=file:///sp/a IGNORE_UNCLAIMED_STATE=false CLAIM_MODE=NO_CLAIM OUTPUT_MODE=FORK"},
-		{restoreFlags{path: "/sp/a", takeOver: true}, "PATH=file:///sp/a IGNORE_UNCLAIMED_STATE=false CLAIM_MODE=NO_CLAIM OUTPUT_MODE=TAKE_OVER"},
-	} {
-		got := strings.ReplaceAll(strings.Join(c.flags.environment(), " "), "HOLDFAST_EXECUTION_STATE_RECOVERY_", "")
-		if err := c.flags.check(); err != nil || got != c.want {
-			t.Errorf("%+v: %q, %v; want %q", c.flags, got, err, c.want)
-		}
-	}
-}

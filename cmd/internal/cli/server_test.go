@@ -22,6 +22,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	holdfast "github.com/holdfast-io/holdfast/clients/go"
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -448,8 +450,8 @@ func hermetic(t *testing.T) {
 	t.Helper()
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 	t.Setenv("XDG_DATA_HOME", t.TempDir())
-	t.Setenv(addressVariable, "")
-	t.Setenv(contextVariable, "")
+	t.Setenv(core.AddressVariable, "")
+	t.Setenv(core.ContextVariable, "")
 }
 
 var progressLine = regexp.MustCompile(`(?m)^holdfast: .* \(\d+ s\)\n`)
@@ -479,12 +481,12 @@ func TestMain(m *testing.M) {
 		fakeDaemon(os.Args)
 	case "refused":
 		fmt.Fprintln(os.Stderr, "JOB_SPEC_DIFFERS: it differs")
-		os.Exit(refusedCode)
+		os.Exit(holdfast.ExitRefused)
 	case "refused-once":
 		// The first process cannot run; the other would wait for it for ever.
 		if f, err := os.OpenFile(os.Getenv("MARK"), os.O_CREATE|os.O_EXCL, 0o600); err == nil {
 			f.Close()
-			os.Exit(refusedCode)
+			os.Exit(holdfast.ExitRefused)
 		}
 		<-time.After(10 * time.Minute)
 	case "fail":

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/internal/await"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -42,7 +44,7 @@ func (g *growing) until(t *testing.T, what string, ok func(string) bool) {
 func watching(t *testing.T, args ...string) (stdout, stderr *growing, stop func() exit.Code) {
 	t.Helper()
 	stdout, stderr = &growing{}, &growing{}
-	a := &app{stdout: stdout, stderr: stderr}
+	a := &app{&core.App{Stdout: stdout, Stderr: stderr}}
 	ctx, cancel := context.WithCancel(t.Context())
 	root := a.root()
 	root.SetArgs(args)
@@ -55,7 +57,7 @@ func watching(t *testing.T, args ...string) (stdout, stderr *growing, stop func(
 			code <- exit.OK
 			return
 		}
-		code <- a.fail(err)
+		code <- a.Fail(err)
 	}()
 	return stdout, stderr, func() exit.Code {
 		cancel()
@@ -81,7 +83,7 @@ func TestWatch_OneLineOfJSONAChange(t *testing.T) {
 	}
 	for i, l := range strings.Split(strings.TrimSpace(stdout.String()), "\n") {
 		var v struct {
-			Jobs []jobView `json:"jobs"`
+			Jobs []view.Job `json:"jobs"`
 		}
 		if err := json.Unmarshal([]byte(l), &v); err != nil || len(v.Jobs) != i+1 {
 			t.Errorf("line %d: %v, %s", i, err, l)

@@ -1,0 +1,7 @@
+// Package access has the commands whoami, rules, quota, token and certificate.
+package access
+
+import "github.com/holdfast-io/holdfast/cmd/internal/cli/core"
+
+// Commands builds the commands of this package.
+type Commands struct{ *core.App }

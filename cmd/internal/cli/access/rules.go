@@ -1,0 +1,291 @@
+package access
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
+	"github.com/holdfast-io/holdfast/cmd/internal/connect"
+	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/render"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/access/rules"
+)
+
+// Rules returns `holdfast rules`.
+func (a *Commands) Rules() *cobra.Command {
+	cmd := a.ParentCommand("rules", core.GroupAccess, "Say who may do what",
+		"  holdfast rules grant --user alice --role operate --jobs 'orders-*'\n  holdfast rules list")
+	cmd.Long = `Without any rule every client may do everything. With one, only what is granted. The roles:
+
+  look        see jobs and nodes, but no state; every role includes it
+  read-state  read state, live and in checkpoints and savepoints
+  run-jobs    submit jobs and work for them; includes read-state
+  operate     savepoint, stop, cancel, rescale; with run-jobs, take a job over
+  administer  everything, also members, backups and rules
+
+In names of users, groups, jobs and secrets, * stands for any characters.`
+	cmd.AddCommand(a.rulesListCommand(), a.rulesGrantCommand(), a.rulesRevokeCommand(), a.rulesApplyCommand())
+	return cmd
+}
+
+func getRules(ctx context.Context, c *connect.Cluster) (got *holdfastv1.GetRulesResponse, err error) {
+	err = c.Do(ctx, func(ctx context.Context, conn grpc.ClientConnInterface) (err error) {
+		got, err = holdfastv1.NewAccessServiceClient(conn).GetRules(ctx, &holdfastv1.GetRulesRequest{})
+		return err
+	})
+	return got, err
+}
+
+func (a *Commands) rulesListCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "list", Short: "Show the rules", Args: core.Exactly(),
+		Example: "  holdfast rules list\n  holdfast rules list -o json > rules.json",
+		RunE: a.Do(func(ctx context.Context, _ []string) error {
+			var got *holdfastv1.GetRulesResponse
+			if err := a.WithCluster("reading the rules", func(c *connect.Cluster) (err error) {
+				got, err = getRules(ctx, c)
+				return err
+			}); err != nil {
+				return err
+			}
+			return a.Print(viewRules(got), func(w io.Writer) error { return a.printRules(w, got) })
+		}),
+	}
+}
+
+func (a *Commands) printRules(w io.Writer, got *holdfastv1.GetRulesResponse) error {
+	if rules.Empty(got.Rules) && len(got.NodeGrants) == 0 {
+		_, err := fmt.Fprintln(w, "There are no rules: every client may do everything.")
+		return err
+	}
+	err := a.Table(w, grantTable(got.GetRules().GetGrants()))
+	if secrets := got.GetRules().GetSecrets(); len(secrets) > 0 && err == nil {
+		t := render.Table{Header: []string{"SECRET", "JOBS"}}
+		for _, s := range secrets {
+			t.Add(s.Secret, s.Jobs)
+		}
+		fmt.Fprintln(w)
+		err = a.Table(w, t)
+	}
+	var who []string
+	for _, g := range got.NodeGrants {
+		who = append(who, rules.Subject(g))
+	}
+	if len(who) > 0 {
+		fmt.Fprintf(w, "\nAdministrators by this node's access.administrators: %s\n", strings.Join(who, ", "))
+	}
+	return err
+}
+
+func grantTable(grants []*holdfastv1.Grant) render.Table {
+	t := render.Table{Header: []string{"USER", "GROUP", "ROLE", "JOBS"}}
+	for _, g := range grants {
+		t.Add(view.OrDash(g.User), view.OrDash(g.Group), rules.RoleName(g.Role), g.Jobs)
+	}
+	return t
+}
+
+// maxRuleTries is how often a change is made again of rules that others change meanwhile.
+const maxRuleTries = 20
+
+// ChangeRules reads the rules, changes them and sets them, and tells what has changed.
+func (a *Commands) ChangeRules(ctx context.Context, force bool, change func(*holdfastv1.Rules) error) (changes, warnings []string, err error) {
+	err = a.WithCluster("changing the rules", func(c *connect.Cluster) error {
+		var sent *holdfastv1.Rules
+		for try := 1; ; try++ {
+			got, err := getRules(ctx, c)
+			if err != nil {
+				return err
+			}
+			if sent != nil && len(rules.Changes(sent, got.Rules)) == 0 {
+				return nil // they were set, and the answer was lost
+			}
+			if sent, err = changed(got.Rules, change); err != nil {
+				return err
+			}
+			if changes = rules.Changes(got.Rules, sent); len(changes) == 0 {
+				return nil
+			}
+			err = c.DoSlowly(ctx, func(ctx context.Context, conn grpc.ClientConnInterface) error {
+				set, err := holdfastv1.NewAccessServiceClient(conn).SetRules(ctx, &holdfastv1.SetRulesRequest{Rules: sent, Force: force})
+				warnings = set.GetWarnings()
+				return err
+			})
+			if e := (*exit.Error)(nil); !errors.As(err, &e) || e.Reason != "RULES_CHANGED" || try == maxRuleTries {
+				return err
+			}
+		}
+	})
+	return changes, warnings, err
+}
+
+func changed(r *holdfastv1.Rules, change func(*holdfastv1.Rules) error) (*holdfastv1.Rules, error) {
+	r = proto.CloneOf(r)
+	if err := change(r); err != nil {
+		return nil, err
+	}
+	r, err := rules.Normalize(r)
+	if err != nil {
+		return nil, exit.Errorf(exit.Usage, "%w", err)
+	}
+	return r, nil
+}
+
+// doRules is the body of a command that changes the rules.
+func (a *Commands) doRules(cmd *cobra.Command, plan func(args []string) (change func(*holdfastv1.Rules) error, err error)) {
+	var force bool
+	cmd.Flags().BoolVar(&force, "force", false, "also if you no longer administer afterwards, or no rule is left")
+	cmd.RunE = a.Do(func(ctx context.Context, args []string) error {
+		change, err := plan(args)
+		if err != nil {
+			return err
+		}
+		changes, warnings, err := a.ChangeRules(ctx, force, change)
+		if err != nil {
+			return err
+		}
+		for _, w := range warnings {
+			a.Note("%s", w)
+		}
+		return a.Print(map[string]any{"changes": append([]string{}, changes...), "warnings": append([]string{}, warnings...)}, func(w io.Writer) error {
+			if len(changes) == 0 {
+				changes = []string{"the rules say that already"}
+			}
+			_, err := fmt.Fprintln(w, strings.Join(changes, "\n"))
+			return err
+		})
+	})
+}
+
+// grantFlags name rules.
+type grantFlags struct {
+	user, group, secret string
+	roles, jobs         []string
+}
+
+func (f *grantFlags) register(cmd *cobra.Command, without string) {
+	flags := cmd.Flags()
+	flags.StringVar(&f.user, "user", "", "`name` of a user; that of OIDC begins with oidc:")
+	flags.StringVar(&f.group, "group", "", "`name` of a group; that of OIDC begins with oidc:")
+	flags.StringVar(&f.secret, "secret", "", "`name` of a secret, as env:VARIABLE or file:NAME")
+	flags.StringSliceVar(&f.roles, "role", nil, "`roles`, comma separated")
+	flags.StringSliceVar(&f.jobs, "jobs", nil, "`names` of jobs, comma separated (default: "+without+")")
+	core.CompleteFlag(cmd, "role", core.FixedWords(strings.Split(rules.RoleNames, ", ")...))
+}
+
+// read checks the flags, and gives the roles.
+func (f *grantFlags) read(cmd *cobra.Command) (roles []holdfastv1.Role, err error) {
+	switch named := slices.DeleteFunc([]string{f.user, f.group, f.secret}, func(s string) bool { return s == "" }); {
+	case len(named) != 1:
+		return nil, exit.Errorf(exit.Usage, "one of --user, --group and --secret is needed")
+	case f.secret != "" && len(f.roles) > 0:
+		return nil, exit.Errorf(exit.Usage, "a secret is for jobs, and has no --role")
+	case cmd.Flags().Changed("jobs") && len(f.jobs) == 0, cmd.Flags().Changed("role") && len(f.roles) == 0: // an empty variable must not mean all
+		return nil, exit.Errorf(exit.Usage, "--jobs and --role must not be empty; --jobs '*' means all jobs")
+	}
+	if ref, ok := strings.CutPrefix(f.secret, "${"); ok { // as a property has it
+		f.secret = strings.TrimSuffix(ref, "}")
+	}
+	for i, j := range f.jobs {
+		f.jobs[i] = strings.TrimSpace(j)
+	}
+	for _, name := range f.roles {
+		role, err := rules.ParseRole(name)
+		if err != nil {
+			return nil, exit.Errorf(exit.Usage, "%w", err)
+		}
+		roles = append(roles, role)
+	}
+	return roles, nil
+}
+
+func (a *Commands) rulesGrantCommand() *cobra.Command {
+	var f grantFlags
+	cmd := &cobra.Command{
+		Use: "grant", Short: "Give a role to a user or a group, or a secret to jobs", Args: core.Exactly(),
+		Long: "The first rule must be that of an administrator. `holdfast rules --help` describes the roles.",
+		Example: "  holdfast rules grant --group oidc:shop --role look\n  holdfast rules grant --user ci --role run-jobs,operate --jobs 'orders-*'\n" +
+			"  holdfast rules grant --secret file:shop/kafka --jobs 'orders-*'",
+	}
+	f.register(cmd, "all")
+	a.doRules(cmd, func([]string) (func(*holdfastv1.Rules) error, error) {
+		roles, err := f.read(cmd)
+		if err == nil && f.secret == "" && len(roles) == 0 {
+			err = exit.Errorf(exit.Usage, "--role is needed: %s", rules.RoleNames)
+		}
+		if len(f.jobs) == 0 {
+			f.jobs = []string{rules.Any}
+		}
+		return func(r *holdfastv1.Rules) error {
+			for _, jobs := range f.jobs {
+				for _, role := range roles {
+					r.Grants = append(r.Grants, &holdfastv1.Grant{User: f.user, Group: f.group, Role: role, Jobs: jobs})
+				}
+				if f.secret != "" {
+					r.Secrets = append(r.Secrets, &holdfastv1.SecretGrant{Secret: f.secret, Jobs: jobs})
+				}
+			}
+			return nil
+		}, err
+	})
+	return cmd
+}
+
+func (a *Commands) rulesRevokeCommand() *cobra.Command {
+	var f grantFlags
+	cmd := &cobra.Command{
+		Use: "revoke", Short: "Take rules back", Args: core.Exactly(),
+		Long: `Names must be as "holdfast rules list" shows them: a part of a pattern cannot be taken
+back. Without --role all roles go. Streams that are no longer allowed end within a second.`,
+		Example: "  holdfast rules revoke --user alice\n  holdfast rules revoke --group shop --role operate --jobs 'orders-*'",
+	}
+	f.register(cmd, "whichever the rules name")
+	a.doRules(cmd, func([]string) (func(*holdfastv1.Rules) error, error) {
+		roles, err := f.read(cmd)
+		jobs := func(pattern string) bool { return len(f.jobs) == 0 || slices.Contains(f.jobs, pattern) }
+		return func(r *holdfastv1.Rules) error {
+			before := len(r.Grants) + len(r.Secrets)
+			r.Grants = slices.DeleteFunc(r.Grants, func(g *holdfastv1.Grant) bool {
+				return g.User == f.user && g.Group == f.group && jobs(g.Jobs) && (len(roles) == 0 || slices.Contains(roles, g.Role))
+			})
+			r.Secrets = slices.DeleteFunc(r.Secrets, func(s *holdfastv1.SecretGrant) bool { return s.Secret == f.secret && jobs(s.Jobs) })
+			if len(r.Grants)+len(r.Secrets) == before {
+				return exit.Errorf(exit.NotFound, "there is no such rule, so nothing was revoked; `holdfast rules list` shows them")
+			}
+			return nil
+		}, err
+	})
+	return cmd
+}
+
+func (a *Commands) rulesApplyCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "apply FILE", Short: "Replace all rules by those of a file", Args: core.Exactly("FILE"),
+		Long: `The file is YAML, or what "holdfast rules list -o json" prints:
+
+  grants:
+    - {group: administrators, role: administer, jobs: "*"}
+    - {user: ci, role: run-jobs, jobs: "orders-*"}
+  secrets:
+    - {secret: "file:shop/kafka", jobs: "orders-*"}`,
+		Example: "  holdfast rules apply rules.yaml",
+	}
+	a.doRules(cmd, func(args []string) (func(*holdfastv1.Rules) error, error) {
+		wanted, err := readRules(args[0])
+		return func(r *holdfastv1.Rules) error {
+			r.Grants, r.Secrets = wanted.Grants, wanted.Secrets
+			return nil
+		}, err
+	})
+	return cmd
+}

@@ -1,0 +1,352 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
+	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/nodes"
+	"github.com/holdfast-io/holdfast/cmd/internal/procs"
+	"github.com/holdfast-io/holdfast/cmd/internal/render"
+)
+
+// servingLimit is how long nodes may take to find a leader after their start.
+const servingLimit = 60 * time.Second
+
+// Cluster returns `holdfast cluster`.
+func (a *Commands) Cluster() *cobra.Command {
+	cmd := a.ParentCommand("cluster", core.GroupCluster, "Start, stop and look at a cluster",
+		"  holdfast cluster start\n  holdfast cluster status\n  holdfast cluster stop")
+	cmd.AddCommand(a.clusterStartCommand(), a.clusterStopCommand(), a.Status(), a.clusterVerifyCommand(),
+		a.clusterAddCommand(), a.clusterRemoveCommand(), a.clusterTransferCommand())
+	return cmd
+}
+
+func tlsDirFlag(cmd *cobra.Command, dir *string) {
+	cmd.Flags().StringVar(dir, "tls-dir", "", "directory with the certificates of the nodes and of clients; later starts use it too")
+}
+
+// startFlags are those of `cluster start`.
+type startFlags struct {
+	dir, tlsDir     string
+	count, basePort int
+	roots           []string
+	// chosen says that dir was not given.
+	chosen bool
+}
+
+func (a *Commands) clusterStartCommand() *cobra.Command {
+	var f startFlags
+	cmd := &cobra.Command{
+		Use: "start", Short: "Start a cluster on this machine", Args: core.Exactly(),
+		Long: `The nodes are holdfastd processes that keep running when this command has ended.
+Nodes that run already are left alone. The cluster becomes the current one of this
+machine: commands and programs use it without any address, see ` + "`holdfast help clusters`" + `.
+
+Without --dir the current cluster is started again, or else the one in
+~/.local/share/holdfast/local. The first start chooses free ports and keeps them in
+DIR/cluster.json; with --base-port P node i has P+i-1 for clients and P+9+i for its
+peers. Each node also serves the console and the REST API, on free ports; --output json
+shows those of all nodes.
+
+Savepoints may be written below DIR/savepoints, which is where ` + "`holdfast savepoint`" + ` and
+` + "`holdfast stop`" + ` put them by default. --allowed-root allows another directory, and so does
+storage.allowed-roots in the environment or the configuration file. What was allowed
+once is allowed at later starts too.
+
+With --tls-dir all ports have TLS, with the certificates that docs/security.md shows
+how to make: ca.crt, client.crt and client.key, and n1.crt and n1.key for the node n1.
+
+holdfastd is the program that HOLDFASTD names, else the one beside this program, else
+the one in PATH.`,
+		Example: "  holdfast cluster start\n  holdfast cluster start --nodes 3 --dir ./hf --allowed-root s3://bucket/savepoints",
+	}
+	cmd.Flags().StringVar(&f.dir, "dir", "", "directory of the cluster")
+	tlsDirFlag(cmd, &f.tlsDir)
+	cmd.Flags().IntVar(&f.count, "nodes", 3, "number of nodes")
+	cmd.Flags().IntVar(&f.basePort, "base-port", 0, "first client port; 0 chooses free ports")
+	cmd.Flags().StringArrayVar(&f.roots, "allowed-root", nil, "path or URL of a `directory` below which checkpoints and savepoints may be written; may be repeated")
+	cmd.RunE = a.Do(func(ctx context.Context, _ []string) (err error) {
+		if f.dir == "" {
+			if f.dir, err = core.StartDir(); err != nil {
+				return err
+			}
+			f.chosen = true
+		}
+		if !cmd.Flags().Changed("nodes") {
+			if c, err := nodes.Open(f.dir); err == nil {
+				f.count = len(c.Nodes())
+			}
+		}
+		return a.startCluster(ctx, f)
+	})
+	return cmd
+}
+
+func (a *Commands) startCluster(ctx context.Context, f startFlags) error {
+	c, err := nodes.Create(f.dir, f.count, f.basePort, f.tlsDir)
+	if err != nil {
+		if _, there := nodes.Open(f.dir); there == nil && f.chosen && exit.CodeOf(err) == exit.Usage {
+			return exit.Errorf(exit.Usage, "%w; `holdfast cluster start --dir DIR` starts another cluster", err)
+		}
+		return err
+	}
+	started, added, err := a.launch(c, f.roots)
+	if err != nil {
+		return err
+	}
+	// Before they serve: `cluster stop` and `cluster status` are to find what was started.
+	notCurrent := a.MakeCurrent(c)
+	if err := a.waitServing(ctx, c, added); err != nil {
+		return err
+	}
+	if err := a.printStarted(c, started); err != nil {
+		return err
+	}
+	return a.tellCurrent(c, notCurrent)
+}
+
+// tellCurrent says how the cluster is used from here on.
+func (a *Commands) tellCurrent(c *nodes.Cluster, notCurrent error) error {
+	switch {
+	case notCurrent != nil:
+		a.Note("it could not be made the current cluster: %v; set HOLDFAST_ADDRESS=%s", notCurrent, strings.Join(c.Addresses(), ","))
+	case os.Getenv(core.AddressVariable) != "" && os.Getenv(core.AddressVariable) != strings.Join(c.Addresses(), ","):
+		a.Note("HOLDFAST_ADDRESS is set in this shell and is used instead of this cluster; `unset HOLDFAST_ADDRESS` ends that")
+	case os.Getenv(core.ContextVariable) != "":
+		a.Note("HOLDFAST_CONTEXT is set in this shell, and commands use it instead of this cluster; `unset HOLDFAST_CONTEXT` ends that")
+	}
+	if a.Format == render.FormatJSON || notCurrent != nil {
+		return nil
+	}
+	_, err := fmt.Fprintf(a.Stdout, "\nThe cluster is in %s.\nCommands and programs use it without any address, until `holdfast cluster stop`.\n", c.Dir())
+	for _, n := range c.Nodes() {
+		if rest, console := c.URLs(n); console != "" && err == nil {
+			_, err = fmt.Fprintf(a.Stdout, "\nConsole:  %s\nREST API: %s\n", console, rest)
+			break
+		}
+	}
+	return err
+}
+
+// launch starts the named nodes, or all, and does not wait for them. It also returns the
+// allowed roots that are new.
+func (a *Commands) launch(c *nodes.Cluster, roots []string, names ...string) (started []nodes.Node, added []string, err error) {
+	binary, err := procs.Find("holdfastd", "HOLDFASTD")
+	if err != nil {
+		return nil, nil, err
+	}
+	if added, err = core.AllowRoots(c, roots); err != nil {
+		return nil, nil, err
+	}
+	started, err = c.Start(binary, names...)
+	if err == nil && len(added) > 0 && len(names) == 0 && len(started) < len(c.Nodes()) {
+		a.Note("the nodes that were running allow the new directory only once they are started again: `holdfast cluster stop`, then `holdfast cluster start --dir %s`", c.Dir())
+	}
+	return started, added, err
+}
+
+// waitServing waits until the nodes serve. New roots with which they do not are not kept.
+func (a *Commands) waitServing(ctx context.Context, c *nodes.Cluster, added []string, names ...string) error {
+	progress := render.StartProgress(a.Stderr, "waiting until the nodes serve")
+	err := c.WaitServing(ctx, servingLimit, names...)
+	progress.Stop()
+	if err != nil && len(added) > 0 {
+		return errors.Join(err, c.Disallow(added...))
+	}
+	return err
+}
+
+type nodeView struct {
+	Name          string `json:"name"`
+	Pid           int    `json:"pid"`
+	Running       bool   `json:"running"`
+	Started       bool   `json:"started,omitempty"`
+	ClientAddress string `json:"client_address"`
+	PeerAddress   string `json:"peer_address"`
+	RESTURL       string `json:"rest_url,omitempty"`
+	ConsoleURL    string `json:"console_url,omitempty"`
+	Log           string `json:"log"`
+}
+
+type startedView struct {
+	Dir     string `json:"dir"`
+	Address string `json:"address"`
+	// Environment is what else clients need.
+	Environment []string   `json:"environment,omitempty"`
+	Nodes       []nodeView `json:"nodes"`
+}
+
+func viewNodes(c *nodes.Cluster, started []nodes.Node, names []string) []nodeView {
+	fresh := map[string]bool{}
+	for _, n := range started {
+		fresh[n.Name] = true
+	}
+	var out []nodeView
+	for _, n := range c.Nodes() {
+		if len(names) > 0 && !n.Named(names) {
+			continue
+		}
+		v := nodeView{
+			Name: n.Name, Running: n.Running(), Started: fresh[n.Name],
+			ClientAddress: n.ClientAddress, PeerAddress: n.PeerAddress, Log: n.Log(),
+		}
+		if v.Running {
+			v.Pid = n.Pid
+			v.RESTURL, v.ConsoleURL = c.URLs(n)
+		}
+		out = append(out, v)
+	}
+	return out
+}
+
+// printStarted shows the named nodes, or all.
+func (a *Commands) printStarted(c *nodes.Cluster, started []nodes.Node, names ...string) error {
+	v := startedView{Dir: c.Dir(), Address: strings.Join(c.Addresses(), ","), Environment: core.TLSEnvironment(c.ClientTLS()), Nodes: viewNodes(c, started, names)}
+	return a.Print(v, func(w io.Writer) error {
+		t := render.Table{Header: []string{"NODE", "PID", "CLIENT ADDRESS", "STATE", "LOG"}}
+		for _, n := range v.Nodes {
+			state := "already running"
+			if n.Started {
+				state = "started"
+			} else if !n.Running {
+				state = "stopped"
+			}
+			t.Add(n.Name, dash(n.Pid), n.ClientAddress, state, n.Log)
+		}
+		if err := a.Table(w, t); err != nil {
+			return err
+		}
+		if render.IsTerminal(w) {
+			return nil
+		}
+		// For scripts that take these lines.
+		_, err := fmt.Fprintf(w, "\nexport HOLDFAST_ADDRESS=%s\n", v.Address)
+		for _, variable := range v.Environment {
+			fmt.Fprintf(w, "export %s\n", variable)
+		}
+		return err
+	})
+}
+
+func dash(pid int) string {
+	if pid == 0 {
+		return "-"
+	}
+	return fmt.Sprint(pid)
+}
+
+func (a *Commands) clusterStopCommand() *cobra.Command {
+	var dir string
+	var hard bool
+	cmd := &cobra.Command{
+		Use: "stop", Short: "Stop the nodes of a local cluster; its data stays", Args: core.Exactly(),
+		Example: "  holdfast cluster stop\n  holdfast cluster stop --dir ./hf",
+	}
+	core.DirFlag(cmd, &dir)
+	cmd.Flags().BoolVar(&hard, "hard", false, "send SIGKILL at once instead of SIGTERM first")
+	cmd.RunE = a.Do(func(context.Context, []string) error {
+		c, err := a.OpenLocal(dir)
+		if err != nil {
+			return err
+		}
+		progress := render.StartProgress(a.Stderr, "waiting until the nodes have drained")
+		stopped, err := c.Stop(hard)
+		progress.Stop()
+		if err != nil {
+			return err
+		}
+		if err := a.LeaveCurrent(c); err != nil {
+			a.Note("%v", err)
+		}
+		return a.printStopped(c, stopped)
+	})
+	return cmd
+}
+
+func (a *Commands) printStopped(c *nodes.Cluster, stopped []nodes.Node) error {
+	views := []nodeView{}
+	for _, n := range stopped {
+		views = append(views, nodeView{Name: n.Name, Pid: n.Pid, ClientAddress: n.ClientAddress, PeerAddress: n.PeerAddress, Log: n.Log()})
+	}
+	return a.Print(map[string]any{"stopped": views}, func(w io.Writer) error {
+		for _, n := range views {
+			fmt.Fprintf(w, "stopped %s (pid %d)\n", n.Name, n.Pid)
+		}
+		if len(views) == 0 {
+			fmt.Fprintln(w, "no node was running")
+		}
+		again := "holdfast cluster start"
+		if dir, err := core.StartDir(); err != nil || dir != c.Dir() {
+			again += " --dir " + c.Dir()
+		}
+		_, err := fmt.Fprintf(w, "`%s` starts the cluster again, with all its data\n", again)
+		return err
+	})
+}
+
+// Node returns `holdfast node`.
+func (a *Commands) Node() *cobra.Command {
+	cmd := a.ParentCommand("node", core.GroupCluster, "List, kill, start, add and remove nodes of a local cluster",
+		"  holdfast node list\n  holdfast node kill n2\n  holdfast node start n2\n  holdfast node add")
+	list := a.Status()
+	list.Use, list.Short, list.Example = "list", "List the nodes, as `holdfast cluster status` does", "  holdfast node list"
+	cmd.AddCommand(list, a.nodeKillCommand(), a.nodeStartCommand(), a.nodeAddCommand(), a.nodeRemoveCommand())
+	return cmd
+}
+
+func (a *Commands) nodeKillCommand() *cobra.Command {
+	var dir string
+	cmd := &cobra.Command{
+		Use: "kill NODE", Short: "End a node with SIGKILL, as a power cut would", Args: core.Exactly("NODE"),
+		Example: "  holdfast node kill n2", ValidArgsFunction: completeLocalNodes(&dir),
+	}
+	core.DirFlag(cmd, &dir)
+	cmd.RunE = a.Do(func(_ context.Context, args []string) error {
+		c, err := a.OpenLocal(dir)
+		if err != nil {
+			return err
+		}
+		n, err := c.Kill(args[0])
+		if err != nil {
+			return err
+		}
+		return a.Print(map[string]any{"killed": n.Name, "pid": n.Pid}, func(w io.Writer) error {
+			_, err := fmt.Fprintf(w, "killed %s (pid %d)\n", n.Name, n.Pid)
+			return err
+		})
+	})
+	return cmd
+}
+
+func (a *Commands) nodeStartCommand() *cobra.Command {
+	var dir string
+	cmd := &cobra.Command{
+		Use: "start NODE", Short: "Start a node that is not running", Args: core.Exactly("NODE"),
+		Example: "  holdfast node start n2", ValidArgsFunction: completeLocalNodes(&dir),
+	}
+	core.DirFlag(cmd, &dir)
+	cmd.RunE = a.Do(func(ctx context.Context, args []string) error {
+		c, err := a.OpenLocal(dir)
+		if err != nil {
+			return err
+		}
+		started, added, err := a.launch(c, nil, args[0])
+		if err != nil {
+			return err
+		}
+		if err := a.waitServing(ctx, c, added, args[0]); err != nil {
+			return err
+		}
+		return a.printStarted(c, started, args[0])
+	})
+	return cmd
+}

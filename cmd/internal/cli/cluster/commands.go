@@ -1,0 +1,7 @@
+// Package cluster has the commands cluster, node, init and snapshot, which set up and administer nodes.
+package cluster
+
+import "github.com/holdfast-io/holdfast/cmd/internal/cli/core"
+
+// Commands builds the commands of this package.
+type Commands struct{ *core.App }

@@ -1,0 +1,162 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/authority"
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/access"
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
+	"github.com/holdfast-io/holdfast/cmd/internal/contexts"
+	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/nodes"
+	"github.com/holdfast-io/holdfast/cmd/internal/procs"
+	"github.com/holdfast-io/holdfast/cmd/internal/render"
+	"github.com/holdfast-io/holdfast/cmd/internal/setup"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/access/rules"
+)
+
+// Init returns `holdfast init`.
+func (a *Commands) Init() *cobra.Command {
+	var dir, admin string
+	var count int
+	var machines setup.Machines
+	cmd := &cobra.Command{
+		Use: "init", GroupID: core.GroupCluster, Short: "Make a cluster that has TLS and rights from the start", Args: core.Exactly(),
+		Long: `It writes into DIR/tls an authority for nodes and one for clients, and a certificate
+and a token of the first administrator. Nobody else may do anything until a rule allows it.
+
+Without --hosts it then starts the nodes on this machine, as "holdfast cluster start"
+does. Commands and programs here use that cluster as the administrator.
+
+With --hosts it starts nothing. It writes a directory for each machine, with the node's
+configuration and certificate, to be copied to --config-dir there, and adds a context
+with the name of DIR.
+
+Whoever can read DIR/tls can pass for any user or node: keep it away from the nodes.
+Certificates last a year; "holdfast certificate create" issues new ones.`,
+		Example: "  holdfast init\n  holdfast init --dir prod --hosts n1.example.com,n2.example.com,n3.example.com",
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&dir, "dir", access.InitDir, "`directory` to make; it must be new or empty")
+	flags.StringVar(&admin, "admin", "admin", "`name` of the first administrator")
+	flags.IntVar(&count, "nodes", 3, "number of nodes on this machine")
+	flags.StringSliceVar(&machines.Hosts, "hosts", nil, "`names` or IP addresses of the machines, comma separated")
+	flags.Uint16Var(&machines.Port, "port", 7070, "`port` for clients, with --hosts")
+	flags.Uint16Var(&machines.PeerPort, "peer-port", 7080, "`port` for other nodes, with --hosts")
+	flags.StringVar(&machines.ConfigDir, "config-dir", "/etc/holdfast", "`directory` of a node's files on its machine, with --hosts")
+	cmd.RunE = a.Do(func(ctx context.Context, _ []string) error {
+		if err := rules.CheckName(admin); err != nil {
+			return exit.Errorf(exit.Usage, "--admin: %w", err)
+		}
+		switch local := !flags.Changed("hosts"); {
+		case local && (flags.Changed("port") || flags.Changed("peer-port") || flags.Changed("config-dir")):
+			return exit.Errorf(exit.Usage, "--port, --peer-port and --config-dir are for --hosts; nodes on this machine take free ports")
+		case local:
+			return a.initLocal(ctx, dir, admin, count)
+		case flags.Changed("nodes") || len(machines.Hosts) == 0:
+			return exit.Errorf(exit.Usage, "--hosts names one machine for each node, and --nodes does not go with it")
+		}
+		for i, host := range machines.Hosts {
+			machines.Hosts[i] = strings.TrimSpace(host)
+		}
+		return a.initMachines(dir, admin, machines)
+	})
+	return cmd
+}
+
+func (a *Commands) initLocal(ctx context.Context, dir, admin string, count int) error {
+	if count < 1 || count > nodes.MaxNodes {
+		return exit.Errorf(exit.Usage, "a local cluster has 1 to %d nodes, not %d", nodes.MaxNodes, count)
+	}
+	if _, err := procs.Find("holdfastd", "HOLDFASTD"); err != nil {
+		return err
+	}
+	ca, err := setup.Begin(dir, admin)
+	if err != nil {
+		return err
+	}
+	tls := filepath.Join(dir, setup.TLSDir)
+	for i := range count {
+		if _, err := ca.IssueNode(filepath.Join(tls, setup.NodeName(i)), setup.NodeName(i), nil, authority.Validity); err != nil {
+			return err
+		}
+	}
+	if err := a.startCluster(ctx, startFlags{dir: dir, tlsDir: tls, count: count}); err != nil {
+		return err
+	}
+	// As a rule, too: so it is in backups, and holds for nodes that are started by hand.
+	if _, err := a.OpenLocal(dir); err != nil {
+		return err
+	}
+	a.Addresses, a.TLSFlags = "", core.TLSFlags{Token: core.TokenFlags{File: filepath.Join(tls, setup.TokenFile)}}
+	_, _, err = (&access.Commands{App: a.App}).ChangeRules(ctx, false, func(r *holdfastv1.Rules) error {
+		r.Grants = append(r.Grants, &holdfastv1.Grant{Group: setup.Administrators, Role: holdfastv1.Role_ROLE_ADMINISTER, Jobs: rules.Any})
+		return nil
+	})
+	if err != nil || a.Format == render.FormatJSON {
+		return err
+	}
+	_, err = fmt.Fprintf(a.Stdout, "\nYou are %q, and administer it. The token for the console is in %s.\n"+
+		"To let somebody in: `holdfast token create NAME`, then `holdfast rules grant --user NAME --role look`.\n", admin, filepath.Join(tls, setup.TokenFile))
+	return err
+}
+
+type machineView struct {
+	Name string `json:"name"`
+	Host string `json:"host"`
+	Dir  string `json:"dir"`
+}
+
+func (a *Commands) initMachines(dir, admin string, m setup.Machines) error {
+	if err := m.Check(); err != nil {
+		return err
+	}
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return err
+	}
+	name, file := filepath.Base(dir), func(name string) string { return filepath.Join(dir, setup.TLSDir, name) }
+	known, err := core.LoadContexts()
+	if err != nil {
+		return err
+	}
+	if _, there := known.Contexts[name]; there {
+		return exit.Errorf(exit.Refused, "there is a context %s already; name another --dir, or remove it with `holdfast context remove %s`", name, name)
+	}
+	if err := known.Add(name, contexts.Context{
+		Address: strings.Join(m.Addresses(), ","), TLSCA: file(authority.OfNodes + ".crt"), TLSCert: file(setup.Client + ".crt"), TLSKey: file(setup.Client + ".key"),
+	}, false); err != nil {
+		return err
+	}
+	ca, err := setup.Begin(dir, admin)
+	if err != nil {
+		return err
+	}
+	if err := m.Write(dir, ca); err != nil {
+		return err
+	}
+	if err := known.Save(); err != nil {
+		return err
+	}
+	var views []machineView
+	t := render.Table{Header: []string{"NODE", "HOST", "FILES"}}
+	for i, host := range m.Hosts {
+		views = append(views, machineView{setup.NodeName(i), host, filepath.Join(dir, setup.NodeName(i))})
+		t.Add(views[i].Name, host, views[i].Dir)
+	}
+	return a.Print(map[string]any{"dir": dir, "context": name, "nodes": views, "token_file": file(setup.TokenFile)}, func(w io.Writer) error {
+		if err := a.Table(w, t); err != nil {
+			return err
+		}
+		_, err := fmt.Fprintf(w, "\nOn each machine put its files into %s, readable by the user of the node, and start\n  holdfastd --config %s/holdfast.yaml\n"+
+			"Then, from here, as %q:\n  holdfast context use %s\n  holdfast cluster status\n", m.ConfigDir, m.ConfigDir, admin, name)
+		return err
+	})
+}

@@ -1,0 +1,268 @@
+// Package core has what all commands share: the global flags, the choice of a cluster, output formats,
+// help, completion, signals and exit codes.
+package core
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/bug"
+	"github.com/holdfast-io/holdfast/cmd/internal/connect"
+	"github.com/holdfast-io/holdfast/cmd/internal/contexts"
+	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
+	"github.com/holdfast-io/holdfast/cmd/internal/render"
+)
+
+// App is what all commands share: the streams, the global flags, the signals.
+type App struct {
+	Stdout, Stderr io.Writer
+
+	Addresses   string
+	contextName string
+	// about is the local cluster that a command has opened.
+	about    *contexts.Local
+	TLSFlags TLSFlags
+	output   string
+	noColor  bool
+	// CompleteWithin bounds completion, 0 for the default.
+	CompleteWithin time.Duration
+	Patience       time.Duration
+
+	Format render.Format
+	Style  render.Style
+	// Command is the one that runs, as in "holdfast list".
+	Command string
+	// Started is set when a command's own code begins; an error before that
+	// is about the command line.
+	Started bool
+	// OnSecondSignal is what an impatient person gets.
+	OnSecondSignal atomic.Pointer[func()]
+}
+
+// Execute runs the command that args name, prints any error, and returns the exit code.
+func (a *App) Execute(root *cobra.Command, args []string) (code exit.Code) {
+	defer func() { recovered(a.Stderr, recover(), &code) }()
+	ctx, stop := a.signals()
+	defer stop()
+	root.SetArgs(args)
+	root.SetOut(a.Stdout)
+	root.SetErr(a.Stderr)
+	err := root.ExecuteContext(ctx)
+	if err == nil {
+		return exit.OK
+	}
+	return a.Fail(err)
+}
+
+// Fail prints the sentence and chooses the code.
+func (a *App) Fail(err error) exit.Code {
+	code := exit.CodeOf(err)
+	if !a.Started {
+		code = exit.Usage
+	}
+	// Joined errors come on lines of their own; a person gets one sentence.
+	text := strings.ReplaceAll(strings.TrimSpace(err.Error()), "\n", "; ")
+	switch {
+	case code == exit.Interrupted:
+		text = "interrupted"
+	case code == exit.Usage && !strings.Contains(text, "--help") && !strings.Contains(text, "`holdfast "):
+		text += "; see `" + a.Command + " --help`"
+	}
+	if text != "" {
+		fmt.Fprintf(a.Stderr, "holdfast: %s\n", text)
+	}
+	return code
+}
+
+// sameSignal is how long the copies of one signal may come one after the other.
+const sameSignal = 300 * time.Millisecond
+
+// signals gives a context that ends with the first SIGINT or SIGTERM. The
+// second one runs onSecondSignal, or ends the program. Supervisors like timeout(1) signal the
+// process and then its group: what comes within sameSignal is the first one still.
+func (a *App) signals() (context.Context, func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	ch := make(chan os.Signal, 2)
+	done := make(chan struct{})
+	signal.Notify(ch, syscall.SIGINT, syscall.SIGTERM)
+	bug.Go(func() {
+		var first time.Time
+		for {
+			select {
+			case <-done:
+				return
+			case <-ch:
+			}
+			if first.IsZero() {
+				first = time.Now()
+				cancel()
+			} else if time.Since(first) < sameSignal {
+				continue
+			} else if hook := a.OnSecondSignal.Load(); hook != nil {
+				(*hook)()
+			} else {
+				os.Exit(int(exit.Interrupted))
+			}
+		}
+	})
+	return ctx, func() {
+		signal.Stop(ch)
+		close(done)
+		cancel()
+	}
+}
+
+// action is the body of a command.
+type action func(ctx context.Context, args []string) error
+
+// Do wraps an action: from here on an error is not one of the command line,
+// unless it says so.
+func (a *App) Do(f action) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		a.Command = cmd.CommandPath()
+		format, err := render.ParseFormat(a.output)
+		if err != nil {
+			return err
+		}
+		a.Format, a.Started = format, true
+		if !a.noColor {
+			a.Style = render.StyleFor(a.Stdout)
+		}
+		return f(cmd.Context(), args)
+	}
+}
+
+// DoJob is do for a command whose first argument is a job.
+func (a *App) DoJob(f action) func(*cobra.Command, []string) error {
+	return a.Do(func(ctx context.Context, args []string) error {
+		if len(args) == 0 {
+			return f(ctx, args) // a directory takes the place of the job
+		}
+		return a.ForJob(ctx, args[0], func(job string) error { return f(ctx, append([]string{job}, args[1:]...)) })
+	})
+}
+
+// ForJob runs f with the job that a person named, by its name, its id, or as much of the
+// id as no other job has.
+func (a *App) ForJob(ctx context.Context, job string, f func(job string) error) error {
+	err := f(job)
+	var e *exit.Error
+	if !errors.As(err, &e) || e.Reason != "JOB_NOT_FOUND" && e.Reason != "PERMISSION_DENIED" { // no rule names the beginning of an id
+		return err
+	}
+	c, _, openErr := a.Open()
+	if openErr != nil {
+		return err
+	}
+	defer c.Close()
+	switch id, better := jobs.Meant(ctx, c, job); {
+	case e.Reason == "PERMISSION_DENIED" && (id == job || !strings.HasPrefix(id, job)):
+		return err
+	case exit.CodeOf(better) == exit.NotFound:
+		return better
+	case id != "":
+		return f(id)
+	}
+	return err
+}
+
+// Print prints v as JSON or calls table, whichever was asked for.
+func (a *App) Print(v any, table func(w io.Writer) error) error {
+	if a.Format == render.FormatJSON {
+		return render.JSON(a.Stdout, v)
+	}
+	return table(a.Stdout)
+}
+
+// Table prints a table, in colours where there are any.
+func (a *App) Table(w io.Writer, t render.Table) error {
+	t.Style = a.Style
+	t.Width, _ = render.Size(a.Stdout)
+	return t.Write(w)
+}
+
+// Note tells something on stderr that is not part of the result.
+func (a *App) Note(format string, args ...any) {
+	fmt.Fprintf(a.Stderr, "holdfast: "+format+"\n", args...)
+}
+
+// WithCluster runs f with calls to the cluster that the flags name, telling
+// the progress while it takes long.
+func (a *App) WithCluster(what string, f func(*connect.Cluster) error) error {
+	return a.WithClusterProgress(what, func(c *connect.Cluster, _ *render.Progress) error { return f(c) })
+}
+
+// WithClusterProgress is withCluster for what tells how far it is.
+func (a *App) WithClusterProgress(what string, f func(*connect.Cluster, *render.Progress) error) error {
+	c, _, err := a.Open()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	progress := render.StartProgress(a.Stderr, what)
+	defer progress.Stop()
+	return f(c, progress)
+}
+
+// Exactly asks for named arguments.
+func Exactly(names ...string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		switch {
+		case len(args) == len(names):
+			return nil
+		case len(args) > len(names) && len(names) > 0:
+			return exit.Errorf(exit.Usage, "`%s` takes only %s, not %q as well; see `%s --help`", cmd.CommandPath(), strings.Join(names, " "), args[len(names)], cmd.CommandPath())
+		}
+		return usage(cmd, names)
+	}
+}
+
+// AtLeast asks for named arguments and takes more.
+func AtLeast(names ...string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if len(args) >= len(names) {
+			return nil
+		}
+		return usage(cmd, names)
+	}
+}
+
+// Between asks for the first least of named arguments and takes all of them.
+func Between(least int, names ...string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if len(args) >= least && len(args) <= len(names) {
+			return nil
+		}
+		if len(args) > len(names) {
+			return exit.Errorf(exit.Usage, "`%s` takes %s at most; see `%s --help`", cmd.CommandPath(), strings.Join(names, " "), cmd.CommandPath())
+		}
+		return usage(cmd, names[:least])
+	}
+}
+
+func usage(cmd *cobra.Command, names []string) error {
+	if len(names) == 0 {
+		return exit.Errorf(exit.Usage, "`%s` takes no arguments; see `%s --help`", cmd.CommandPath(), cmd.CommandPath())
+	}
+	return exit.Errorf(exit.Usage, "`%s` needs %s; see `%s --help`", cmd.CommandPath(), strings.Join(names, " "), cmd.CommandPath())
+}
+
+// fieldIndent is where the values of the first lines begin.
+const fieldIndent = 13
+
+// WriteField prints a name and its value, which is wrapped on a terminal.
+func (a *App) WriteField(w io.Writer, name, format string, args ...any) {
+	columns, _ := render.Size(a.Stdout)
+	fmt.Fprintf(w, "%-*s%s\n", fieldIndent, name, render.Wrap(fmt.Sprintf(format, args...), columns, fieldIndent))
+}

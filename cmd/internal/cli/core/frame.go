@@ -1,0 +1,82 @@
+package core
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/render"
+	"github.com/holdfast-io/holdfast/internal/version"
+)
+
+// defaultPatience is long enough for an election and a slow disk.
+const defaultPatience = 15 * time.Second
+
+// Frame gives the root command of a program the global flags, and the way in which
+// holdfast shows help and reports what is wrong with a command line.
+func (a *App) Frame(root *cobra.Command) {
+	root.SilenceErrors, root.SilenceUsage = true, true
+	root.Version = version.ThisBuild().String()
+	root.SetVersionTemplate("{{.Name}} {{.Version}}\n")
+	root.Args = func(cmd *cobra.Command, args []string) error {
+		if len(args) > 0 {
+			return UnknownCommand(cmd, args[0])
+		}
+		return nil
+	}
+	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		return exit.Errorf(exit.Usage, "%w; see `%s --help`", flagError(err), cmd.CommandPath())
+	})
+	cobra.AddTemplateFunc("ownFlags", ownFlags)
+	cobra.AddTemplateFunc("wrapHelp", wrapHelp)
+	root.SetUsageTemplate(usageTemplate)
+	root.SetHelpTemplate(helpTemplate)
+	flags := root.PersistentFlags()
+	flags.StringVar(&a.Addresses, "address", "", "client `addresses` of nodes, comma separated; each is tried (default: see holdfast help clusters)")
+	a.contextFlag(root)
+	a.TLSFlags.register(flags)
+	flags.BoolVar(&a.noColor, "no-color", false, "no colours, as with NO_COLOR")
+	flags.StringVarP(&a.output, "output", "o", string(render.FormatTable), "format of results: table or json")
+	flags.DurationVar(&a.Patience, "timeout", defaultPatience, "how long to retry while no leader or no node answers; 3 s if every address refuses connections")
+	CompleteFlag(root, "output", FixedWords(string(render.FormatTable), string(render.FormatJSON)))
+	CompleteFlag(root, "context", CompleteContexts)
+	CompleteFlag(root, "address", FixedWords())
+}
+
+// UnknownCommand names the commands that the word is close to.
+func UnknownCommand(cmd *cobra.Command, word string) error {
+	text := fmt.Sprintf("unknown command %q", word)
+	cmd.SuggestionsMinimumDistance = 2
+	if near := cmd.SuggestionsFor(word); len(near) > 0 {
+		text += fmt.Sprintf("; did you mean `%s %s`?", cmd.CommandPath(), strings.Join(near, "`, or `"+cmd.CommandPath()+" "))
+		return exit.Errorf(exit.Usage, "%s `%s --help` lists all", text, cmd.CommandPath())
+	}
+	return exit.Errorf(exit.Usage, "%s; see `%s --help`", text, cmd.CommandPath())
+}
+
+// ParentCommand is a command that only holds others. cobra would print its help and
+// call that success, also for a word that no command has.
+func (a *App) ParentCommand(use, group, short, example string) *cobra.Command {
+	return &cobra.Command{
+		Use: use, GroupID: group, Short: short, Example: example,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return UnknownCommand(cmd, args[0])
+			}
+			return cmd.Help()
+		},
+	}
+}
+
+// The headings under which help lists the commands.
+const (
+	GroupStart   = "start"
+	GroupCluster = "cluster"
+	GroupJobs    = "jobs"
+	GroupState   = "state"
+	GroupAccess  = "access"
+	GroupOther   = "other"
+)

@@ -1,0 +1,174 @@
+package core
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/contexts"
+	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/nodes"
+	"github.com/holdfast-io/holdfast/internal/config"
+)
+
+// DirFlag adds --dir of commands about a local cluster.
+func DirFlag(cmd *cobra.Command, dir *string) {
+	cmd.Flags().StringVar(dir, "dir", "", "directory of the local cluster (default: the current one, which `cluster start` chose)")
+}
+
+// OpenLocal opens the cluster in dir, or the current one of this machine, and makes its
+// nodes those that are called.
+func (a *App) OpenLocal(dir string) (*nodes.Cluster, error) {
+	if dir == "" {
+		l, err := contexts.LoadLocal()
+		if err != nil {
+			return nil, err
+		}
+		if l == nil {
+			return nil, exit.Errorf(exit.Usage, "this machine has no current cluster: --dir is needed, the directory of the local cluster; `holdfast cluster start` starts one")
+		}
+		dir = l.Dir
+	}
+	c, err := nodes.Open(dir)
+	if err != nil {
+		return nil, err
+	}
+	a.about = localOf(c)
+	return c, nil
+}
+
+func localOf(c *nodes.Cluster) *contexts.Local {
+	l := &contexts.Local{Dir: c.Dir(), Addresses: c.Addresses()}
+	if tls := c.ClientTLS(); tls.On() {
+		l.TLS = &contexts.LocalTLS{CA: tls.Files.CA.Name, Cert: tls.Files.Cert.Name, Key: tls.Files.Key.Name, ServerName: tls.ServerName}
+	}
+	return l
+}
+
+// StartDir is where `cluster start` without --dir works: the current cluster, else one
+// place for each person.
+func StartDir() (string, error) {
+	l, err := contexts.LoadLocal()
+	if err == nil && l != nil {
+		if _, err := nodes.Open(l.Dir); err == nil {
+			return l.Dir, nil
+		}
+	}
+	dir, err := contexts.DataDir()
+	if err != nil {
+		return "", exit.Errorf(exit.Usage, "--dir is needed: %w", err)
+	}
+	return filepath.Join(dir, "local"), nil
+}
+
+// MakeCurrent makes a cluster the one that commands and programs use where nothing names
+// another. What was chosen last counts, so a current context gives way.
+func (a *App) MakeCurrent(c *nodes.Cluster) error {
+	if err := localOf(c).Save(); err != nil {
+		return err
+	}
+	f, err := LoadContexts()
+	if err != nil || f.Current == "" {
+		return err
+	}
+	replaced := f.Current
+	f.Current = ""
+	if err := f.Save(); err != nil {
+		return err
+	}
+	if _, err := c.Replace(replaced); err != nil {
+		return err
+	}
+	a.Note("the context %s is no longer the current one; `holdfast context use %s` returns to it, and so does `holdfast cluster stop`", replaced, replaced)
+	return nil
+}
+
+// isCurrent reports whether a cluster is the current one of this machine.
+func isCurrent(c *nodes.Cluster) bool {
+	l, err := contexts.LoadLocal()
+	return err == nil && l != nil && l.Dir == c.Dir()
+}
+
+// RefreshCurrent writes the addresses of the current cluster after its nodes changed.
+func RefreshCurrent(c *nodes.Cluster) error {
+	if !isCurrent(c) {
+		return nil
+	}
+	return localOf(c).Save()
+}
+
+// LeaveCurrent forgets a cluster that was stopped, and returns to the context from before.
+func (a *App) LeaveCurrent(c *nodes.Cluster) error {
+	if isCurrent(c) {
+		if err := contexts.RemoveLocal(); err != nil {
+			return err
+		}
+	}
+	before, err := c.Replace("")
+	if err != nil || before == "" {
+		return err
+	}
+	f, err := LoadContexts()
+	if err != nil || f.Current != "" || f.Use(before) != nil {
+		return err // the person has chosen another since, or removed it
+	}
+	if err := f.Save(); err != nil {
+		return err
+	}
+	a.Note("the current context is %s again", before)
+	return nil
+}
+
+// AllowRoots lets the nodes of a cluster use what the environment and the configuration file
+// allow, and what --allowed-root names. It is kept for later starts. It returns what was
+// not allowed before.
+func AllowRoots(c *nodes.Cluster, given []string) (added []string, err error) {
+	var roots []string
+	// What is wrong with the configuration is what the nodes say when they start.
+	if r := config.Load(config.Sources{File: os.Getenv(config.FileVariable), Environ: os.Environ()}); r.Err() == nil {
+		roots = r.Config.AllowedRoots()
+	}
+	for _, g := range given {
+		url, err := rootURL(g)
+		if err != nil {
+			return nil, err
+		}
+		roots = append(roots, url)
+	}
+	if len(roots) == 0 {
+		return nil, nil
+	}
+	return c.Allow(roots...)
+}
+
+// rootURL takes a URL, or the path of a directory that is there.
+func rootURL(given string) (string, error) {
+	path, isFile := strings.CutPrefix(given, "file://")
+	if !isFile && strings.Contains(given, "://") {
+		return given, nil
+	}
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return "", err
+	}
+	if info, err := os.Stat(path); err != nil || !info.IsDir() {
+		return "", exit.Errorf(exit.Usage, "--allowed-root %s is no directory; make it first", given)
+	}
+	return "file://" + path, nil
+}
+
+// LocalCluster is the current cluster of this machine if the command is about it, by
+// whatever it was named.
+func (t Target) LocalCluster() *contexts.Local {
+	if t.Local != nil {
+		return t.Local
+	}
+	l, err := contexts.LoadLocal()
+	if err != nil || l == nil || !slices.ContainsFunc(t.Addresses, func(a string) bool { return slices.Contains(l.Addresses, a) }) {
+		return nil
+	}
+	return l
+}

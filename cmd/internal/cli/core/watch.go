@@ -1,0 +1,195 @@
+package core
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/bug"
+	"github.com/holdfast-io/holdfast/cmd/internal/connect"
+	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
+	"github.com/holdfast-io/holdfast/cmd/internal/render"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// watchEvery is the pause between two looks where nothing tells of changes.
+const watchEvery = time.Second
+
+// WatchFlag adds --watch.
+func WatchFlag(cmd *cobra.Command, on *bool) {
+	cmd.Flags().BoolVarP(on, "watch", "w", false, "show it again whenever it changes, until Ctrl-C; with -o json one line for each change")
+}
+
+// Screen is one look: what to print, as JSON and as tables.
+type Screen struct {
+	View  any
+	Table func(io.Writer) error
+	// Last ends the watch: nothing will change any more.
+	Last bool
+}
+
+// ShowOrWatch prints one look, or with --watch every one that differs from the
+// look before. changes, if not nil, tells when to look; else it is a matter of time.
+func (a *App) ShowOrWatch(ctx context.Context, watch bool, changes <-chan struct{}, look func(context.Context) (Screen, error)) error {
+	first, err := look(ctx)
+	if err != nil {
+		return err
+	}
+	if !watch {
+		return a.Print(first.View, first.Table)
+	}
+	w := &watcher{app: a, redraw: a.Format == render.FormatTable && render.IsTerminal(a.Stdout)}
+	tick := time.NewTicker(watchEvery)
+	defer tick.Stop()
+	for now := first; ; {
+		if err := w.show(now); err != nil || now.Last {
+			return err
+		}
+		for {
+			select {
+			case <-ctx.Done():
+				// A person ends a watch; that is no failure.
+				if w.redraw {
+					fmt.Fprintln(a.Stdout) // the prompt is not to follow ^C
+				}
+				return nil
+			case <-changes:
+			case <-tick.C:
+			}
+			next, err := look(ctx)
+			if err == nil {
+				now = next
+				break
+			}
+			if ctx.Err() != nil {
+				return nil
+			}
+			var e *exit.Error
+			if !errors.As(err, &e) || e.Code != exit.Unavailable {
+				return err
+			}
+			w.trouble(e)
+		}
+	}
+}
+
+// watcher prints looks that differ from the one before.
+type watcher struct {
+	app    *App
+	redraw bool
+	before []byte
+	// silent is the trouble that was told last.
+	silent string
+}
+
+func (w *watcher) show(s Screen) error {
+	var b bytes.Buffer
+	var err error
+	if w.app.Format == render.FormatJSON {
+		err = render.JSONLine(&b, s.View)
+	} else {
+		err = s.Table(&b)
+	}
+	if err != nil || bytes.Equal(b.Bytes(), w.before) && w.silent == "" {
+		return err
+	}
+	first := w.before == nil
+	w.before, w.silent = bytes.Clone(b.Bytes()), ""
+	switch {
+	case w.redraw:
+		w.draw(b.Bytes(), first)
+	case w.app.Format == render.FormatTable && !first:
+		_, err = fmt.Fprintf(w.app.Stdout, "\n%s", b.Bytes())
+	default:
+		_, err = w.app.Stdout.Write(b.Bytes())
+	}
+	return err
+}
+
+// draw puts a look in the place of the one before: from the top, each line up to
+// its end, then what is left below, so that nothing flickers. What does not fit is left
+// out at the end, so that the top stays in sight.
+func (w *watcher) draw(text []byte, first bool) {
+	clear := ""
+	if first {
+		clear = "\x1b[2J"
+	}
+	// Two rows are above the text, and one stays free for what follows Ctrl-C.
+	const around = 3
+	columns, rows := render.Size(w.app.Stdout)
+	shown, left := render.Head(string(text), columns, rows-around)
+	if left > 0 {
+		shown, left = render.Head(string(text), columns, rows-around-1)
+		shown += w.app.Style.Dim(fmt.Sprintf("%d more lines need a higher window", left)) + "\n"
+	}
+	head := w.app.Style.Dim(time.Now().Format("15:04:05") + "  Ctrl-C ends")
+	shown = strings.ReplaceAll(shown, "\n", "\x1b[K\n")
+	fmt.Fprintf(w.app.Stdout, "%s\x1b[H%s\x1b[K\n\x1b[K\n%s\x1b[J", clear, head, shown)
+}
+
+// trouble tells once that nobody answers; the watch goes on.
+func (w *watcher) trouble(e *exit.Error) {
+	if w.silent == e.Error() {
+		return
+	}
+	w.silent = e.Error()
+	w.app.Note("%s; trying again", e)
+}
+
+// jobChanges tells of changes of a job until ctx ends, by its Watch stream, which is
+// opened anew on another node when it breaks.
+func jobChanges(ctx context.Context, c *connect.Cluster, job string) <-chan struct{} {
+	changes := make(chan struct{}, 1)
+	bug.Go(func() {
+		for ctx.Err() == nil {
+			// A stream that breaks is no news: the looks say what is wrong.
+			_ = jobs.Watch(ctx, c, job, func(*holdfastv1.JobDescription) {
+				select {
+				case changes <- struct{}{}:
+				default:
+				}
+			})
+			if jobs.Pause(ctx, watchEvery) != nil {
+				return
+			}
+		}
+	})
+	return changes
+}
+
+// WatchJob is showOrWatch for what belongs to a job.
+func (a *App) WatchJob(ctx context.Context, watch bool, what, job string, look func(context.Context, *connect.Cluster) (Screen, error)) error {
+	c, _, err := a.Open()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	var changes <-chan struct{}
+	if watch {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		changes = jobChanges(ctx, c, job)
+	}
+	return a.ShowOrWatch(ctx, watch, changes, a.WithProgress(what, c, look))
+}
+
+// WithProgress tells of the first look that takes long; later ones are not waited
+// for by anybody.
+func (a *App) WithProgress(what string, c *connect.Cluster, look func(context.Context, *connect.Cluster) (Screen, error)) func(context.Context) (Screen, error) {
+	waited := false
+	return func(ctx context.Context) (Screen, error) {
+		if !waited {
+			waited = true
+			progress := render.StartProgress(a.Stderr, what)
+			defer progress.Stop()
+		}
+		return look(ctx, c)
+	}
+}

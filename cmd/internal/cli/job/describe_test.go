@@ -1,0 +1,87 @@
+package job
+
+import (
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+func TestDescribe_SaysHowFullAStateIs(t *testing.T) {
+	for bytes, want := range map[uint64]string{80: "100 B", 85: "100 B, 85 % full"} {
+		if got := (stateSizeView{Bytes: bytes, LimitBytes: 100}).limit(); got != want {
+			t.Errorf("%d of 100 bytes: %q, want %q", bytes, got, want)
+		}
+	}
+}
+
+// A plain rollback passes over a version that has failed, and so does what it is compared with.
+func TestRollback_IsComparedWithAVersionThatHasWorked(t *testing.T) {
+	replaced := holdfastv1.GenerationStatus_GENERATION_STATUS_REPLACED
+	for reason, worked := range map[holdfastv1.ErrorReason]bool{
+		holdfastv1.ErrorReason_ERROR_REASON_UNSPECIFIED: true, holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED: true, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE: false,
+	} {
+		if got := hasWorked(&holdfastv1.Generation{Status: replaced, Reason: &holdfastv1.Error{Reason: reason}}); got != worked {
+			t.Errorf("replaced for %s: %v", reason, got)
+		}
+	}
+	if hasWorked(&holdfastv1.Generation{Status: holdfastv1.GenerationStatus_GENERATION_STATUS_GIVEN_UP}) {
+		t.Error("it never had the job")
+	}
+}
+
+func TestDescription_AttemptsCountFromOne(t *testing.T) {
+	lost := func(index uint64) exceptionView { return exceptionView{OperatorUID: "a", Attempt: index} }
+	v := descriptionView{SubtaskList: []subtaskView{{OperatorUID: "a", Attempt: 89}}, Exceptions: []exceptionView{lost(40), lost(9), lost(9)}}
+	for index, want := range map[uint64]string{0: "-", 9: "1", 40: "2", 89: "3"} {
+		if got := v.attempt("a", 0, index); got != want {
+			t.Errorf("attempt %d is shown as %s, want %s", index, got, want)
+		}
+	}
+	// More attempts than are kept: the restarts of a single subtask say how many.
+	v.Exceptions, v.Restarts = nil, 30
+	for i := range exceptionsKept {
+		v.Exceptions = append(v.Exceptions, lost(uint64(80-i)))
+	}
+	if got := v.attempt("a", 0, 89); got != "31" {
+		t.Errorf("after 30 restarts: %s", got)
+	}
+	if got := v.attempt("a", 0, 80); got != "30" {
+		t.Errorf("the one before: %s", got)
+	}
+	v.SubtaskList = append(v.SubtaskList, subtaskView{OperatorUID: "b", Attempt: 88})
+	if got := v.attempt("a", 0, 89); got != "17+" {
+		t.Errorf("of several subtasks: %s", got)
+	}
+}
+
+func TestRateMeter_FollowsTheCheckpoints(t *testing.T) {
+	at := time.Unix(0, 0)
+	m := rateMeter{now: func() time.Time { return at }}
+	look := func(after time.Duration, checkpoint uint64, offset int64) string {
+		at = at.Add(after)
+		lag := int64(3)
+		return m.look(descriptionView{
+			Job:         view.Job{Status: "RUNNING", LatestCompletedCheckpoint: checkpoint},
+			SubtaskList: []subtaskView{{Positions: []view.Position{{NextOffset: offset, Lag: &lag}, {NextOffset: 5}}}},
+		})
+	}
+	for i, c := range []struct {
+		after      time.Duration
+		checkpoint uint64
+		offset     int64
+		want       string
+	}{
+		{0, 1, 100, ""},
+		{time.Second, 1, 100, ""}, // no checkpoint since
+		{time.Second, 2, 300, "100 a second, 3 not read yet"},
+		{2 * time.Second, 3, 700, "150 a second, 3 not read yet"},
+		{20 * time.Second, 4, 700, "0 a second, 3 not read yet"}, // nothing for longer than the window
+		{time.Second, 4, 200, ""},                                // restored
+	} {
+		if got := look(c.after, c.checkpoint, c.offset); got != c.want {
+			t.Errorf("look %d: %q, want %q", i, got, c.want)
+		}
+	}
+}

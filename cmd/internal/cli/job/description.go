@@ -1,0 +1,208 @@
+package job
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/jobview"
+)
+
+type stateSizeView struct {
+	Name       string `json:"name"`
+	Bytes      uint64 `json:"bytes"`
+	Entries    uint64 `json:"entries"`
+	LimitBytes uint64 `json:"limit_bytes"`
+	// Unknown: the backend does not count its state, and the numbers are 0.
+	Unknown bool `json:"unknown,omitempty"`
+}
+
+type subtaskView struct {
+	OperatorUID        string          `json:"operator_uid"`
+	Index              uint32          `json:"index"`
+	Status             string          `json:"status"`
+	Attempt            uint64          `json:"attempt"`
+	FencingToken       uint64          `json:"fencing_token"`
+	LastSeq            uint64          `json:"last_seq"`
+	NodeID             string          `json:"node_id"`
+	NodeName           string          `json:"node_name,omitempty"`
+	ProcessID          string          `json:"process_id,omitempty"`
+	InstanceID         string          `json:"instance_id"`
+	RestoredCheckpoint uint64          `json:"restored_checkpoint"`
+	Positions          []view.Position `json:"positions,omitempty"`
+	States             []stateSizeView `json:"states,omitempty"`
+	KeyGroupStart      uint32          `json:"key_group_start"`
+	KeyGroupEnd        uint32          `json:"key_group_end"`
+	// Flow is that of the last seconds; absent while it is not known.
+	Flow *subtaskFlowView `json:"flow,omitempty"`
+	// Transfer is set while the subtask restores or uploads its state.
+	Transfer *transferView `json:"transfer,omitempty"`
+}
+
+func viewSubtask(s *holdfastv1.SubtaskDescription, keyType string) subtaskView {
+	v := subtaskView{
+		OperatorUID: s.GetOperatorUid(), Index: s.GetIndex(),
+		Status:  strings.TrimPrefix(s.GetStatus().String(), "SUBTASK_STATUS_"),
+		Attempt: s.GetAttempt(), FencingToken: s.GetFencingToken(), LastSeq: s.GetLastSeq(),
+		NodeID: s.GetNodeId(), NodeName: s.GetNodeName(), ProcessID: s.GetProcessId(), InstanceID: s.GetInstanceId(), RestoredCheckpoint: s.GetRestoredCheckpoint(),
+		Positions:     view.PositionsOf(s.GetPositions()),
+		KeyGroupStart: s.GetKeyGroupStart(), KeyGroupEnd: s.GetKeyGroupEnd(), Flow: viewFlow(jobview.FlowOf(s), s, keyType),
+		Transfer: viewTransfer(s.GetTransfer()),
+	}
+	for _, size := range s.GetStates() {
+		v.States = append(v.States, stateSizeView{size.GetName(), size.GetBytes(), size.GetEntries(), size.GetLimitBytes(), size.GetUnknown()})
+	}
+	return v
+}
+
+type operatorView struct {
+	UID         string `json:"uid"`
+	Name        string `json:"name"`
+	Parallelism uint32 `json:"parallelism"`
+	// Declared is the parallelism that the program declares, where it is another one.
+	Declared  uint32   `json:"declared_parallelism,omitempty"`
+	Connector string   `json:"connector,omitempty"`
+	Topics    []string `json:"topics,omitempty"`
+	// TopicPattern, instead of Topics.
+	TopicPattern string            `json:"topic_pattern,omitempty"`
+	States       map[string]string `json:"states,omitempty"`
+	// OperatorStates are those without a key.
+	OperatorStates map[string]string `json:"operator_states,omitempty"`
+}
+
+type descriptionView struct {
+	view.Job
+	CheckpointIntervalMs uint64          `json:"checkpoint_interval_ms"`
+	CheckpointMode       string          `json:"checkpoint_mode,omitempty"`
+	Reason               *view.Error     `json:"reason,omitempty"`
+	Operators            []operatorView  `json:"operators"`
+	SubtaskList          []subtaskView   `json:"subtask_list"`
+	RestartStrategy      string          `json:"restart_strategy,omitempty"`
+	Exceptions           []exceptionView `json:"exceptions,omitempty"`
+	CheckpointCounts     view.Counts     `json:"checkpoint_counts"`
+	StandbySlots         uint32          `json:"standby_slots"`
+	// WaitsFor is what its programs have to bring.
+	WaitsFor string `json:"waits_for,omitempty"`
+	// Sinks are the exactly-once ones.
+	Sinks []view.Sink `json:"sinks,omitempty"`
+	// Flow is by operator that begins a chain. SlowestOperator is the one that others wait for.
+	Flow            []flowView `json:"flow,omitempty"`
+	SlowestOperator string     `json:"slowest_operator,omitempty"`
+	// Generations are the versions of its program, oldest first.
+	Generations []generationView `json:"generations,omitempty"`
+	Locked      bool             `json:"locked,omitempty"`
+	// Totals are by operator, since the first generation began.
+	Totals []totalsView `json:"totals,omitempty"`
+	// Owner is the user whose quota the job counts against, and Usage what is used of each quota.
+	Owner string       `json:"owner,omitempty"`
+	Usage []view.Usage `json:"usage,omitempty"`
+
+	// What only people read: whether no process works on the job, its restarts without those
+	// after a stop, and the records a second.
+	waits    bool
+	restarts uint64
+	rate     string
+	// eventTime is how far it has come at the ends of the job.
+	eventTime string
+}
+
+func viewDescription(d *holdfastv1.JobDescription) descriptionView {
+	v := descriptionView{
+		Job: view.JobOf(d.GetSummary()), Reason: view.ErrorOf(d.GetReason()),
+		CheckpointIntervalMs: d.GetSpec().GetCheckpoint().GetIntervalMs(),
+		CheckpointCounts:     view.CountsOf(d.GetCheckpointCounts()), StandbySlots: d.GetStandbySlots(), WaitsFor: d.GetWaitsFor(),
+		Owner: d.GetOwner(), Usage: view.UsageOf(d.GetUsage()),
+	}
+	if v.CheckpointIntervalMs > 0 {
+		v.CheckpointMode = strings.TrimPrefix(d.GetSpec().GetCheckpoint().GetMode().String(), "CHECKPOINT_MODE_")
+	}
+	keyTypes := map[string]string{}
+	for _, o := range d.GetSpec().GetOperators() {
+		for _, in := range o.GetInputs() {
+			keyTypes[o.GetUid()] = cmp.Or(keyTypes[o.GetUid()], in.GetKeyType())
+		}
+		ov := operatorView{
+			UID: o.GetUid(), Name: o.GetName(), Parallelism: o.GetParallelism(),
+			Connector: o.GetSource().GetConnector(), Topics: o.GetSource().GetTopics(), TopicPattern: o.GetSource().GetTopicPattern(),
+		}
+		for _, x := range d.GetParallelismOverrides() {
+			if x.GetOperatorUid() == o.GetUid() {
+				ov.Declared = x.GetDeclared()
+			}
+		}
+		for _, s := range o.GetStates() {
+			if ov.States == nil {
+				ov.States = map[string]string{}
+			}
+			ov.States[s.GetName()] = s.GetType()
+		}
+		for _, s := range o.GetOperatorStates() {
+			if ov.OperatorStates == nil {
+				ov.OperatorStates = map[string]string{}
+			}
+			ov.OperatorStates[s.GetName()] = s.GetType()
+		}
+		v.Operators = append(v.Operators, ov)
+	}
+	for _, s := range d.GetSubtasks() {
+		v.SubtaskList = append(v.SubtaskList, viewSubtask(s, keyTypes[s.GetOperatorUid()]))
+	}
+	graph := jobview.Of(d)
+	v.Flow, v.Totals = viewChains(graph, keyTypes), viewTotals(d.GetTotals())
+	v.eventTime = eventTime(graph, time.Now())
+	if c := graph.Slowest(); c != nil {
+		v.SlowestOperator = c.UID()
+	}
+	v.Exceptions, v.Sinks = viewExceptions(d.GetExceptions()), view.SinksOf(d.GetSinks())
+	v.Generations, v.Locked = viewGenerations(d.GetGenerations()), d.GetLocked()
+	v.RestartStrategy = strategyText(d.GetSpec().GetRestartStrategy())
+	return v
+}
+
+func dashNil(n *int64) any {
+	if n == nil {
+		return "-"
+	}
+	return *n
+}
+
+func stateList(states map[string]string) string {
+	if len(states) == 0 {
+		return "-"
+	}
+	var parts []string
+	for _, name := range view.SortedKeys(states) {
+		parts = append(parts, name+" ("+states[name]+")")
+	}
+	return strings.Join(parts, ", ")
+}
+
+// strategyText is a restart strategy in the words of the configuration.
+func strategyText(r *holdfastv1.RestartStrategy) string {
+	ms := view.DurationText
+	switch s := r.GetStrategy().(type) {
+	case *holdfastv1.RestartStrategy_None:
+		return "none"
+	case *holdfastv1.RestartStrategy_FixedDelay:
+		if s.FixedDelay.GetAttempts() == math.MaxUint32 {
+			return "fixed-delay: without bound, each after " + ms(s.FixedDelay.GetDelayMs())
+		}
+		return fmt.Sprintf("fixed-delay: %d attempts, each after %s", s.FixedDelay.GetAttempts(), ms(s.FixedDelay.GetDelayMs()))
+	case *holdfastv1.RestartStrategy_FailureRate:
+		f := s.FailureRate
+		return fmt.Sprintf("failure-rate: %d failures in %s, each after %s", f.GetMaxFailuresPerInterval(), ms(f.GetFailureRateIntervalMs()), ms(f.GetDelayMs()))
+	case *holdfastv1.RestartStrategy_ExponentialDelay:
+		e := s.ExponentialDelay
+		text := fmt.Sprintf("exponential-delay: from %s to %s, times %g, jitter %g, set back after %s", ms(e.GetInitialBackoffMs()), ms(e.GetMaxBackoffMs()),
+			e.GetBackoffMultiplier(), e.GetJitterFactor(), ms(e.GetResetBackoffThresholdMs()))
+		if n := e.GetAttemptsBeforeResetBackoff(); n > 0 {
+			text += fmt.Sprintf(", %d attempts until then", n)
+		}
+		return text
+	}
+	return ""
+}

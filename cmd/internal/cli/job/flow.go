@@ -1,0 +1,158 @@
+package job
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/render"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/jobview"
+	"github.com/holdfast-io/holdfast/stateserver/values"
+)
+
+// flowView is the flow through the subtasks of a chain, with the times and hot keys of the busiest one.
+type flowView struct {
+	OperatorUID string `json:"operator_uid"`
+	subtaskFlowView
+	// SlowestSubtask is the busiest one; absent if no subtask measures its times.
+	SlowestSubtask *uint32 `json:"slowest_subtask,omitempty"`
+}
+
+// subtaskFlowView is the flow through one subtask.
+type subtaskFlowView struct {
+	RecordsIn     float64      `json:"records_in_per_second"`
+	BytesIn       *float64     `json:"bytes_in_per_second,omitempty"`
+	RecordsOut    *float64     `json:"records_out_per_second,omitempty"`
+	BytesOut      *float64     `json:"bytes_out_per_second,omitempty"`
+	QueuePercent  *uint32      `json:"queue_percent,omitempty"`
+	Busy          *uint32      `json:"busy_ms_per_second,omitempty"`
+	Idle          *uint32      `json:"idle_ms_per_second,omitempty"`
+	Backpressured *uint32      `json:"backpressured_ms_per_second,omitempty"`
+	HotKeys       []hotKeyView `json:"hot_keys,omitempty"`
+	// WatermarkMs is the highest int64 at the end of time, and absent while it is unknown.
+	WatermarkMs *int64 `json:"watermark_ms,omitempty"`
+	// DataTimeMs is the time that the records alone have reached, if it is below the watermark.
+	DataTimeMs *int64 `json:"data_time_ms,omitempty"`
+	// HeldBackBy is a split as topic-partition, or another subtask as operator (index).
+	HeldBackBy  string `json:"held_back_by,omitempty"`
+	LateRecords uint64 `json:"late_records,omitempty"`
+}
+
+// viewFlow returns the view of a flow with the times and hot keys of one subtask, or nil if nothing was reported.
+func viewFlow(f jobview.Flow, subtask *holdfastv1.SubtaskDescription, keyType string) *subtaskFlowView {
+	if f.In == nil {
+		return nil
+	}
+	x := cmp.Or(subtask.GetFlow(), &holdfastv1.SubtaskFlow{})
+	return &subtaskFlowView{
+		RecordsIn: *f.In, BytesIn: f.BytesIn, RecordsOut: f.Out, BytesOut: f.BytesOut, QueuePercent: f.QueuePercent,
+		Busy: x.BusyMsPerSecond, Idle: x.IdleMsPerSecond, Backpressured: x.BackpressuredMsPerSecond, HotKeys: viewHotKeys(x.HotKeys, keyType),
+		WatermarkMs: f.Watermark, DataTimeMs: f.DataTime, HeldBackBy: cmp.Or(f.HeldBackBy, x.HeldBackBy), LateRecords: f.Late,
+	}
+}
+
+// viewChains returns the flow of each chain that has reported one.
+func viewChains(g jobview.Graph, keyTypes map[string]string) (out []flowView) {
+	for _, c := range g {
+		if f := viewFlow(c.Flow, c.Busiest, keyTypes[c.UID()]); f != nil {
+			v := flowView{OperatorUID: c.UID(), subtaskFlowView: *f}
+			if v.HeldBackBy = c.HeldBackBy; c.Busiest != nil {
+				v.SlowestSubtask = &c.Busiest.Index
+			}
+			out = append(out, v)
+		}
+	}
+	return out
+}
+
+// eventTime describes the event time at the ends of a job and what holds it back, or returns "" if it is unknown.
+func eventTime(g jobview.Graph, now time.Time) string {
+	t := g.Total().Time
+	switch {
+	case t.WaitsFor != "":
+		return "not begun, held back by " + g.Cause(t.WaitsFor)
+	case t.Watermark == nil:
+		return ""
+	case *t.Watermark == math.MaxInt64:
+		return "at its end"
+	}
+	text := fmt.Sprintf("%s, %s ago", render.Time(*t.Watermark), now.Sub(time.UnixMilli(*t.Watermark)).Round(time.Second))
+	if t.HeldBackBy != "" {
+		text += ", held back by " + g.Cause(t.HeldBackBy)
+	}
+	if data := t.DataTime; data != nil && *data > math.MinInt64/2 && *data < *t.Watermark {
+		text += "; windows that end after " + render.Time(*data) + " can still be revised"
+	}
+	return text
+}
+
+// hotKeyView is a key that many records of a subtask have. A long one is cut.
+type hotKeyView struct {
+	Key any `json:"key"`
+	// Percent is its share of the records that came by key.
+	Percent uint32 `json:"percent"`
+}
+
+// viewHotKeys decodes keys of a type. Those of which it is not known, or that are cut, are text where they can be, else bytes.
+func viewHotKeys(keys []*holdfastv1.HotKey, keyType string) (out []hotKeyView) {
+	for _, k := range keys {
+		v, err := values.Decode(keyType, k.GetKey())
+		if text := strings.ToValidUTF8(string(k.GetKey()), ""); err != nil && values.Printable(text) && len(text)+utf8.UTFMax > len(k.GetKey()) {
+			v = text
+		} else if err != nil {
+			v, _ = values.Decode(values.Bytes, k.GetKey())
+		}
+		out = append(out, hotKeyView{v, k.GetPercent()})
+	}
+	return out
+}
+
+func hotText(keys []hotKeyView) string {
+	var parts []string
+	for _, k := range keys {
+		text := values.Text(k.Key)
+		if s, ok := k.Key.(string); ok {
+			text = strconv.Quote(s)
+		}
+		parts = append(parts, fmt.Sprintf("%s %d %%", text, k.Percent))
+	}
+	return strings.Join(parts, ", ")
+}
+
+func flowTable(flow []flowView) render.Table {
+	t := render.Table{Header: []string{"OPERATOR", "RECORDS IN/S", "RECORDS OUT/S", "QUEUE", "SLOWEST SUBTASK", "BUSY", "IDLE", "BACK-PRESSURED"}, Spare: []string{"QUEUE", "IDLE"}}
+	for _, f := range flow {
+		out, queue, subtask := "-", "-", "-"
+		if f.RecordsOut != nil {
+			out = rateText(*f.RecordsOut)
+		}
+		if f.QueuePercent != nil {
+			queue = fmt.Sprintf("%d %%", *f.QueuePercent)
+		}
+		if f.SlowestSubtask != nil {
+			subtask = fmt.Sprint(*f.SlowestSubtask)
+		}
+		t.Add(f.OperatorUID, rateText(f.RecordsIn), out, queue, subtask, shareText(f.Busy), shareText(f.Idle), shareText(f.Backpressured))
+	}
+	return t
+}
+
+func rateText(n float64) string {
+	if n < 10 {
+		return fmt.Sprintf("%.1f", n)
+	}
+	return fmt.Sprintf("%.0f", n)
+}
+
+// shareText is a time in ms a second, as a share of it.
+func shareText(ms *uint32) string {
+	if ms == nil {
+		return "-"
+	}
+	return fmt.Sprintf("%d %%", jobview.Percent(*ms))
+}

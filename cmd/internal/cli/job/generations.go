@@ -1,0 +1,225 @@
+package job
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
+	"github.com/holdfast-io/holdfast/cmd/internal/connect"
+	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
+	"github.com/holdfast-io/holdfast/cmd/internal/render"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// generationView is one version of a program under the name of a job.
+type generationView struct {
+	Number  uint32 `json:"number"`
+	JobID   string `json:"job_id"`
+	Release string `json:"release,omitempty"`
+	// Status is CANDIDATE, ON_TRIAL, CURRENT, REPLACED or GIVEN_UP.
+	Status             string `json:"status"`
+	SubmittedMs        int64  `json:"submitted_ms"`
+	BeganMs            int64  `json:"began_ms,omitempty"`
+	EndedMs            int64  `json:"ended_ms,omitempty"`
+	RestoredGeneration uint32 `json:"restored_generation,omitempty"`
+	RestoredCheckpoint uint64 `json:"restored_checkpoint,omitempty"`
+	// Difference is how it differs from the generation before it.
+	Difference string `json:"difference,omitempty"`
+	// WithoutOutputMs is the time from the last record of the generation before it to its own first one.
+	WithoutOutputMs uint64      `json:"without_output_ms,omitempty"`
+	Reason          *view.Error `json:"reason,omitempty"`
+}
+
+func viewGenerations(list []*holdfastv1.Generation) (out []generationView) {
+	for _, g := range list {
+		out = append(out, generationView{
+			Number: g.GetNumber(), JobID: g.GetJobId(), Release: g.GetRelease(), Status: strings.TrimPrefix(g.GetStatus().String(), "GENERATION_STATUS_"),
+			SubmittedMs: g.GetSubmittedMs(), BeganMs: g.GetBeganMs(), EndedMs: g.GetEndedMs(),
+			RestoredGeneration: g.GetRestoredGeneration(), RestoredCheckpoint: g.GetRestoredCheckpoint(),
+			Difference: g.GetDifference(), WithoutOutputMs: g.GetWithoutOutputMs(), Reason: view.ErrorOf(g.GetReason()),
+		})
+	}
+	return out
+}
+
+// generationTable is the history of a job that has one.
+func generationTable(list []generationView) render.Table {
+	t := render.Table{Header: []string{"GENERATION", "STATUS", "RELEASE", "BEGAN", "FROM", "WITHOUT OUTPUT", "WHAT"}, Spare: []string{"RELEASE"}}
+	if len(list) < 2 {
+		return t
+	}
+	for _, g := range list {
+		began, from, without := "-", "-", "-"
+		if g.BeganMs != 0 {
+			began = render.Time(g.BeganMs)
+		}
+		if g.RestoredCheckpoint != 0 {
+			from = fmt.Sprintf("checkpoint %d", g.RestoredCheckpoint)
+		}
+		if g.WithoutOutputMs != 0 {
+			without = view.DurationText(g.WithoutOutputMs)
+		}
+		what := view.OrDash(g.Difference)
+		if g.Reason != nil && g.Reason.Reason != "SUPERSEDED" {
+			what += "; " + g.Reason.Line()
+		}
+		t.Add(g.Number, g.Status, view.OrDash(g.Release), began, from, without, what)
+	}
+	return t
+}
+
+// Rollback returns `holdfast rollback`.
+func (a *Commands) Rollback() *cobra.Command {
+	var to uint32
+	var then bool
+	cmd := &cobra.Command{
+		Use: "rollback JOB", GroupID: core.GroupJobs, Short: "Let an earlier version of the program continue", Args: core.Exactly("JOB"),
+		Long: `The newest other version that has worked continues with the state as it is, or the one that --to
+names; ` + "`holdfast describe`" + ` has their numbers. Its processes must be there: those that stand by take
+over within seconds, else start that program.
+
+With --from-take-over it continues from the state that the current version had taken over.
+That state is kept until the next version takes over. What the current version has put out
+since then appears again.`,
+		Example:           "  holdfast rollback CheckpointExample\n  holdfast rollback CheckpointExample --to 3 --from-take-over",
+		ValidArgsFunction: a.CompleteJobs(core.NotEnded, nil),
+	}
+	cmd.Flags().Uint32Var(&to, "to", 0, "`number` of the generation whose program continues (default: the newest other version that has worked)")
+	cmd.Flags().BoolVar(&then, "from-take-over", false, "continue from the state that the current version took over; output since then appears again")
+	cmd.RunE = a.DoJob(func(ctx context.Context, args []string) error {
+		request := &holdfastv1.RollbackRequest{Job: args[0], RequestId: jobs.RequestID(), Generation: to, FromTakeOver: then}
+		var answer *holdfastv1.RollbackResponse
+		err := a.WithCluster("asking for the earlier version", func(c *connect.Cluster) (err error) {
+			if err = checkRollback(ctx, c, request); err != nil {
+				return err
+			}
+			answer, err = jobs.Call(ctx, c, func(ctx context.Context, s holdfastv1.JobServiceClient) (*holdfastv1.RollbackResponse, error) {
+				return s.Rollback(ctx, request)
+			})
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		return a.Print(map[string]any{"job": args[0], "generation": answer.GetGeneration(), "job_id": answer.GetJobId()}, func(w io.Writer) error {
+			_, err := fmt.Fprintf(w, "generation %d of %s has the earlier program, and takes over as soon as its processes are there: `holdfast describe %s` shows it\n", answer.GetGeneration(), args[0], args[0])
+			return err
+		})
+	})
+	return cmd
+}
+
+// checkRollback refuses to let states begin empty that an earlier version had and the current one has given up.
+func checkRollback(ctx context.Context, c *connect.Cluster, r *holdfastv1.RollbackRequest) error {
+	if r.GetFromTakeOver() {
+		return nil
+	}
+	now, err := jobs.Describe(ctx, c, r.GetJob())
+	if err != nil {
+		return err
+	}
+	to, current, release := r.GetGeneration(), view.LastGeneration(now), ""
+	for _, g := range slices.Backward(now.GetGenerations()) {
+		switch {
+		case g.GetJobId() == current:
+			release = g.GetRelease()
+			continue
+		case to != 0 && g.GetNumber() != to, to == 0 && !hasWorked(g):
+			continue
+		}
+		was, err := jobs.Describe(ctx, c, g.GetJobId())
+		if err != nil {
+			return err
+		}
+		if to == 0 && g.GetRelease() == release && proto.Equal(was.GetSpec(), now.GetSpec()) {
+			continue // another version is meant
+		}
+		if gone := givenUp(was.GetSpec(), now.GetSpec()); len(gone) > 0 {
+			return exit.Errorf(exit.Refused, "generation %d would begin without %s, which the current version has given up; --from-take-over continues with the state that the current version had taken over",
+				g.GetNumber(), strings.Join(gone, ", "))
+		}
+		return nil
+	}
+	return nil
+}
+
+// hasWorked reports whether a generation had the job until a person or a new version ended that.
+func hasWorked(g *holdfastv1.Generation) bool {
+	reason := g.GetReason().GetReason()
+	return g.GetStatus() == holdfastv1.GenerationStatus_GENERATION_STATUS_REPLACED &&
+		(reason == holdfastv1.ErrorReason_ERROR_REASON_UNSPECIFIED || reason == holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED)
+}
+
+// givenUp lists the states of one specification that another one does not have.
+func givenUp(was, now *holdfastv1.JobSpec) (gone []string) {
+	there := map[string]bool{}
+	for _, s := range stateNames(now) {
+		there[s] = true
+	}
+	for _, s := range stateNames(was) {
+		if !there[s] {
+			gone = append(gone, s)
+		}
+	}
+	return gone
+}
+
+// stateNames are written as --allow-drop takes them.
+func stateNames(spec *holdfastv1.JobSpec) (names []string) {
+	for _, o := range spec.GetOperators() {
+		for _, s := range o.GetStates() {
+			names = append(names, o.GetUid()+"/"+s.GetName())
+		}
+		for _, s := range o.GetOperatorStates() {
+			names = append(names, o.GetUid()+"/"+s.GetName())
+		}
+	}
+	return names
+}
+
+// Lock returns `holdfast lock`, or `holdfast unlock`.
+func (a *Commands) Lock(unlock bool) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "lock JOB", GroupID: core.GroupJobs, Short: "Take only new versions that name the one they replace", Args: core.Exactly("JOB"),
+		Long: `A program that is started under the name of a running job takes it over if it is another
+version. Of a locked job only those are taken that name the generation which they replace, by
+--replaces of ` + "`holdfast run`" + ` or HOLDFAST_REPLACES_GENERATION. So nobody replaces it by mistake.`,
+		Example:           "  holdfast lock CheckpointExample\n  holdfast run --replaces 3 -- ./my-program",
+		ValidArgsFunction: a.CompleteJobs(core.NotEnded, nil),
+	}
+	if unlock {
+		cmd.Use, cmd.Short = "unlock JOB", "Take any new version of a job again"
+		cmd.Long, cmd.Example = "It ends what `holdfast lock` began.", "  holdfast unlock CheckpointExample"
+	}
+	cmd.RunE = a.DoJob(func(ctx context.Context, args []string) error {
+		request := &holdfastv1.LockRequest{Job: args[0], RequestId: jobs.RequestID(), Unlock: unlock}
+		var generation uint32
+		err := a.WithCluster("asking for the job", func(c *connect.Cluster) error {
+			answer, err := jobs.Call(ctx, c, func(ctx context.Context, s holdfastv1.JobServiceClient) (*holdfastv1.LockResponse, error) {
+				return s.Lock(ctx, request)
+			})
+			generation = answer.GetGeneration()
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		return a.Print(map[string]any{"job": args[0], "locked": !unlock, "generation": generation}, func(w io.Writer) error {
+			what := fmt.Sprintf("is locked: a new version has to name generation %[1]d, which it replaces (`holdfast run --replaces %[1]d`, or HOLDFAST_REPLACES_GENERATION=%[1]d)", generation)
+			if unlock {
+				what = "takes any new version"
+			}
+			_, err := fmt.Fprintf(w, "%s %s\n", args[0], what)
+			return err
+		})
+	})
+	return cmd
+}

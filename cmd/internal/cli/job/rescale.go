@@ -1,0 +1,142 @@
+package job
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
+	"github.com/holdfast-io/holdfast/cmd/internal/connect"
+	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+const (
+	// rescalePoll is the pause between two looks at a job that is rescaled.
+	rescalePoll = 100 * time.Millisecond
+	// rescaleWait is above the time after which a job does not wait for its cut any more, and joinWait is how long its processes may
+	// take to join it again.
+	rescaleWait, joinWait = time.Minute, 10 * time.Second
+)
+
+// Rescale returns `holdfast rescale`.
+func (a *Commands) Rescale() *cobra.Command {
+	var parallelism uint32
+	var reset bool
+	cmd := &cobra.Command{
+		Use: "rescale JOB [OPERATOR]", GroupID: core.GroupJobs, Short: "Change the parallelism of a job while it runs", Args: core.Between(1, "JOB", "OPERATOR"),
+		Long: `The job stops at a checkpoint, with what is on its way between its operators, and continues at
+the new parallelism with its state. Its processes go on; start more for more work.
+
+OPERATOR is the uid of one, which ` + "`holdfast describe`" + ` shows; those that get its records in the
+same subtask change with it. Without it all operators change but those whose parallelism the
+program sets by itself.
+
+The job keeps the parallelism until the next rescale, or until a program is started that
+declares another one than before. --reset goes back to what the program declares.`,
+		Example:           "  holdfast rescale CheckpointExample -p 4\n  holdfast rescale CheckpointExample counter -p 4\n  holdfast rescale CheckpointExample --reset",
+		ValidArgsFunction: a.CompleteJobs(core.NotEnded, nil),
+	}
+	cmd.Flags().Uint32VarP(&parallelism, "parallelism", "p", 0, "`number` of subtasks")
+	cmd.Flags().BoolVar(&reset, "reset", false, "take the parallelism that the program declares")
+	cmd.RunE = a.DoJob(func(ctx context.Context, args []string) error {
+		if (parallelism == 0) != reset {
+			return exit.Errorf(exit.Usage, "`%s` needs -p with a number from 1, or --reset; see `%s --help`", cmd.CommandPath(), cmd.CommandPath())
+		}
+		request := &holdfastv1.RescaleRequest{Job: args[0], RequestId: jobs.RequestID(), Parallelism: parallelism}
+		if len(args) > 1 {
+			request.OperatorUid = args[1]
+		}
+		return a.rescale(ctx, request)
+	})
+	return cmd
+}
+
+// rescaleView is what became of a rescale.
+type rescaleView struct {
+	Job     string                  `json:"job"`
+	JobID   string                  `json:"job_id"`
+	Changes []parallelismChangeView `json:"changes"`
+	// Running: every subtask works at the new parallelism.
+	Running bool `json:"running"`
+	reset   bool
+}
+
+type parallelismChangeView struct {
+	OperatorUID string `json:"operator_uid"`
+	From        uint32 `json:"from"`
+	To          uint32 `json:"to"`
+	// Declared is the parallelism that the program declares.
+	Declared uint32 `json:"declared"`
+}
+
+func (a *Commands) rescale(ctx context.Context, r *holdfastv1.RescaleRequest) error {
+	v := rescaleView{Job: r.Job, Changes: []parallelismChangeView{}, reset: r.Parallelism == 0}
+	err := a.WithCluster("rescaling the job", func(c *connect.Cluster) error {
+		answer, err := jobs.Call(ctx, c, func(ctx context.Context, s holdfastv1.JobServiceClient) (*holdfastv1.RescaleResponse, error) {
+			return s.Rescale(ctx, r)
+		})
+		if err != nil {
+			return err
+		}
+		v.JobID = answer.GetJobId()
+		for _, x := range answer.GetChanges() {
+			v.Changes = append(v.Changes, parallelismChangeView{x.GetOperatorUid(), x.GetFrom(), x.GetTo(), x.GetDeclared()})
+		}
+		v.Running, err = awaitRescaled(ctx, c, v.JobID)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return a.Print(v, v.write)
+}
+
+// awaitRescaled waits until a job that is rescaled works again.
+func awaitRescaled(ctx context.Context, c *connect.Cluster, id string) (bool, error) {
+	missing := time.Time{}
+	for end := time.Now().Add(rescaleWait); time.Now().Before(end); {
+		d, err := jobs.Describe(ctx, c, id)
+		switch {
+		case err != nil:
+			return false, err
+		case d.GetSummary().GetStatus() == holdfastv1.JobStatus_JOB_STATUS_RUNNING:
+			return true, nil
+		case jobs.Ended(d.GetSummary().GetStatus()):
+			return false, exit.Errorf(exit.Refused, "the job was not rescaled: %s", d.GetReason().GetMessage())
+		case d.GetWaitsFor() == "":
+			missing = time.Time{}
+		case missing.IsZero():
+			missing = time.Now()
+		case time.Since(missing) > joinWait:
+			return false, nil
+		}
+		if err := jobs.Pause(ctx, rescalePoll); err != nil {
+			return false, err
+		}
+	}
+	return false, nil
+}
+
+func (v *rescaleView) write(w io.Writer) error {
+	for _, c := range v.Changes {
+		if _, err := fmt.Fprintf(w, "%s  %d -> %d\n", c.OperatorUID, c.From, c.To); err != nil {
+			return err
+		}
+	}
+	said := "%[1]s runs at the new parallelism, until a program is started that declares another one than before\n"
+	switch {
+	case len(v.Changes) == 0:
+		said = "%[1]s has this parallelism already\n"
+	case !v.Running:
+		said = "%[1]s does not run yet: `holdfast describe %[1]s` says what it waits for\n"
+	case v.reset:
+		said = "%[1]s runs at the parallelism that its program declares\n"
+	}
+	_, err := fmt.Fprintf(w, said, v.Job)
+	return err
+}

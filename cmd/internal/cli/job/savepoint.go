@@ -1,0 +1,315 @@
+package job
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
+	"github.com/holdfast-io/holdfast/cmd/internal/connect"
+	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
+	"github.com/holdfast-io/holdfast/cmd/internal/nodes"
+	"github.com/holdfast-io/holdfast/cmd/internal/render"
+	"github.com/holdfast-io/holdfast/cmd/internal/snapshots"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Savepoint returns `holdfast savepoint`.
+func (a *Commands) Savepoint() *cobra.Command {
+	var dispose string
+	cmd := &cobra.Command{
+		Use: "savepoint JOB [DIR]", GroupID: core.GroupState, Short: "Write a savepoint of a job, or delete one",
+		Long: `Takes a checkpoint, writes its state to a new directory below DIR, and waits for it.
+Without DIR that is the job's savepoint directory (execution.checkpointing.savepoint-dir),
+or on a local cluster its own. DIR is file://, s3:// or hdfs:// with a path that every node
+reaches and allows; /path means file:///path.
+
+The savepoint is yours: Holdfast never deletes it, it may be moved, and it does not depend
+on the state backend. --dispose PATH deletes its files.`,
+		Example: "  holdfast savepoint CheckpointExample s3://bucket/savepoints\n  holdfast savepoint --dispose s3://bucket/savepoints/savepoint-0a1b2c-0123456789ab",
+		Args: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case dispose == "" && cmd.Flags().Changed("dispose"):
+				return exit.Errorf(exit.Usage, "--dispose needs the directory of a savepoint; see `%s --help`", cmd.CommandPath())
+			case dispose != "" && len(args) > 0:
+				return exit.Errorf(exit.Usage, "--dispose PATH takes no JOB; see `%s --help`", cmd.CommandPath())
+			case dispose != "":
+				return nil
+			}
+			return core.Between(1, "JOB", "DIR")(cmd, args)
+		},
+		ValidArgsFunction: a.CompleteJobs(core.NotEnded, nil),
+	}
+	cmd.Flags().StringVar(&dispose, "dispose", "", "directory of a savepoint to delete")
+	core.CompleteFlag(cmd, "dispose", core.FixedWords())
+	cmd.RunE = a.DoJob(func(ctx context.Context, args []string) error {
+		if dispose != "" {
+			return a.disposeSavepoint(ctx, dispose)
+		}
+		return a.takeSavepoint(ctx, args[0], second(args))
+	})
+	return cmd
+}
+
+// savepointDirectory is where a savepoint goes: the one that is given, that of the job
+// (""), or on a local cluster its own.
+func savepointDirectory(ctx context.Context, c *connect.Cluster, t core.Target, job, given string) (string, error) {
+	l := t.LocalCluster()
+	if given != "" || l == nil {
+		return snapshots.URL(given), nil
+	}
+	d, err := jobs.Describe(ctx, c, job)
+	if err != nil || d.GetSpec().GetCheckpoint().GetSavepointDirectory() != "" {
+		return "", err
+	}
+	local, err := nodes.Open(l.Dir)
+	if err != nil {
+		return "", nil // the node says that a directory is needed
+	}
+	return local.SavepointDir(), nil
+}
+
+// second is the second argument, or "".
+func second(args []string) string {
+	if len(args) < 2 {
+		return ""
+	}
+	return args[1]
+}
+
+// savepointView is a savepoint that was written.
+type savepointView struct {
+	Job          string `json:"job"`
+	CheckpointID uint64 `json:"checkpoint_id"`
+	Path         string `json:"path"`
+	DurationMs   int64  `json:"duration_ms"`
+	// CheckpointAgeMs is set where the savepoint has the state of an older checkpoint.
+	CheckpointAgeMs int64 `json:"checkpoint_age_ms,omitempty"`
+	// Status is the job's, of stop and cancel.
+	Status string `json:"status,omitempty"`
+	// UnpublishedUnits of output of the job's exactly-once sinks wait to be published.
+	UnpublishedUnits int `json:"unpublished_units,omitempty"`
+}
+
+func (a *Commands) takeSavepoint(ctx context.Context, job, dir string) error {
+	var begun *holdfastv1.TriggerSavepointResponse
+	done, err := a.operate(ctx, job, dir, "savepoint", func(ctx context.Context, s holdfastv1.JobServiceClient, id, dir string) (_ jobs.Begun, err error) {
+		begun, err = s.TriggerSavepoint(ctx, &holdfastv1.TriggerSavepointRequest{Job: job, RequestId: id, Directory: dir})
+		return begun, err
+	})
+	if err != nil {
+		return err
+	}
+	v := viewSavepoint(job, done, begun.GetCheckpointAgeMs())
+	a.noteAge(&v, done)
+	a.noteUnpublished(ctx, &v)
+	return a.Print(v, func(w io.Writer) error {
+		_, err := fmt.Fprintf(w, "savepoint of checkpoint %d written in %d ms: %s\n", v.CheckpointID, v.DurationMs, v.Path)
+		return err
+	})
+}
+
+// noteUnpublished tells of output that waits: a savepoint has it too, and of a job that
+// has ended the nodes go on publishing it.
+func (a *Commands) noteUnpublished(ctx context.Context, v *savepointView) {
+	why := ""
+	err := a.WithCluster("asking for the job", func(c *connect.Cluster) error {
+		d, err := jobs.Describe(ctx, c, v.Job)
+		sinks := view.SinksOf(d.GetSinks())
+		v.UnpublishedUnits = view.UnpublishedUnits(sinks)
+		if i := slices.IndexFunc(sinks, func(s view.Sink) bool { return s.Units > 0 && s.Problem != nil }); i >= 0 {
+			why = " (" + sinks[i].Problem.Line() + ")"
+		}
+		return err
+	})
+	switch {
+	case err != nil:
+		a.Note("the savepoint is written; whether output of the job is still unpublished is not known: %v", err)
+	case v.UnpublishedUnits > 0:
+		a.Note("%d units of output are not published yet%s; the nodes continue to publish them, and the savepoint contains them too: `holdfast sink list %s`", v.UnpublishedUnits, why, v.Job)
+	}
+}
+
+func viewSavepoint(job string, c *holdfastv1.Checkpoint, ageMs int64) savepointView {
+	return savepointView{
+		Job: job, CheckpointID: c.GetId(), Path: c.GetSavepointPath(), DurationMs: max(c.GetEndedMs()-c.GetTriggeredMs(), 0), CheckpointAgeMs: ageMs,
+	}
+}
+
+// noteAge tells what state it is where no process of the job could make a new checkpoint.
+func (a *Commands) noteAge(v *savepointView, c *holdfastv1.Checkpoint) {
+	switch {
+	case c.GetSubtasks() == 0:
+		a.Note("job %s has completed no checkpoint yet: its state is the savepoint that it began from", v.Job)
+	case v.CheckpointAgeMs > 0:
+		a.Note("no process of job %s runs, so this is its newest checkpoint, completed %s ago; who begins from it reads again what came since", v.Job, view.DurationText(uint64(v.CheckpointAgeMs+999)/1000*1000))
+	}
+}
+
+// beginSavepoint is jobs.Begin with the directory of the savepoint.
+type beginSavepoint func(ctx context.Context, s holdfastv1.JobServiceClient, requestID, dir string) (jobs.Begun, error)
+
+// operate waits for a savepoint and tells how far it is.
+func (a *Commands) operate(ctx context.Context, job, dir, what string, begin beginSavepoint) (done *holdfastv1.Checkpoint, err error) {
+	c, t, err := a.Open()
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	progress := render.StartProgress(a.Stderr, "waiting for the "+what)
+	defer progress.Stop()
+	if dir, err = savepointDirectory(ctx, c, t, job, dir); err != nil {
+		return nil, err
+	}
+	done, err = jobs.Operate(ctx, c, func(ctx context.Context, s holdfastv1.JobServiceClient, id string) (jobs.Begun, error) {
+		return begin(ctx, s, id, dir)
+	}, func(chk *holdfastv1.Checkpoint) { progress.Set(operationText(what, chk)) })
+	if errors.Is(err, context.Canceled) {
+		a.Note("the savepoint continues to be written; `holdfast checkpoints %s` shows it", job)
+	}
+	return done, err
+}
+
+func operationText(what string, c *holdfastv1.Checkpoint) string {
+	if c.GetStatus() == holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_PENDING {
+		return fmt.Sprintf("the %s: %d of %d subtasks have acknowledged checkpoint %d", what, len(c.GetAcks()), max(int(c.GetSubtasks()), len(c.GetAcks())), c.GetId())
+	}
+	return fmt.Sprintf("the %s: checkpoint %d is complete, its savepoint is being written", what, c.GetId())
+}
+
+func (a *Commands) disposeSavepoint(ctx context.Context, path string) error {
+	var files uint32
+	err := a.WithCluster("deleting the savepoint", func(c *connect.Cluster) error {
+		answer, err := jobs.Call(ctx, c, func(ctx context.Context, s holdfastv1.JobServiceClient) (*holdfastv1.DisposeSavepointResponse, error) {
+			return s.DisposeSavepoint(ctx, &holdfastv1.DisposeSavepointRequest{Path: snapshots.URL(path)})
+		})
+		files = answer.GetFiles()
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return a.Print(map[string]any{"path": path, "files": files}, func(w io.Writer) error {
+		_, err := fmt.Fprintf(w, "deleted %s: %d files\n", path, files)
+		return err
+	})
+}
+
+// Stop returns `holdfast stop`.
+func (a *Commands) Stop() *cobra.Command {
+	var dir string
+	var drain bool
+	cmd := &cobra.Command{
+		Use: "stop JOB", GroupID: core.GroupJobs, Short: "End a job with a savepoint", Args: core.Exactly("JOB"),
+		Long: `No record after the savepoint is processed, and the job ends as FINISHED once the
+savepoint is written. If it cannot be written the job continues.
+
+With --drain everything that waits for time to pass fires before the savepoint, which is
+then not meant to be continued from.`,
+		Example:           "  holdfast stop CheckpointExample\n  holdfast stop CheckpointExample --savepoint-path hdfs://namenode:8020/savepoints",
+		ValidArgsFunction: a.CompleteJobs(core.NotEnded, nil),
+	}
+	cmd.Flags().StringVarP(&dir, "savepoint-path", "p", "", "`directory` below which the savepoint is written (default: as of `holdfast savepoint`)")
+	cmd.Flags().BoolVar(&drain, "drain", false, "first fire what waits for time to pass (no client of this version has timers)")
+	core.CompleteFlag(cmd, "savepoint-path", core.FixedWords())
+	cmd.RunE = a.DoJob(func(ctx context.Context, args []string) error {
+		return a.stopJob(ctx, &holdfastv1.StopRequest{Job: args[0], Directory: dir, Drain: drain})
+	})
+	return cmd
+}
+
+// stopJob ends a job with a savepoint, as FINISHED or CANCELED.
+func (a *Commands) stopJob(ctx context.Context, r *holdfastv1.StopRequest) error {
+	var begun *holdfastv1.StopResponse
+	done, err := a.operate(ctx, r.GetJob(), r.GetDirectory(), "savepoint with which the job ends", func(ctx context.Context, s holdfastv1.JobServiceClient, id, dir string) (_ jobs.Begun, err error) {
+		r.RequestId, r.Directory = id, dir
+		begun, err = s.Stop(ctx, r)
+		return begun, err
+	})
+	if err != nil {
+		return err
+	}
+	v := viewSavepoint(r.GetJob(), done, begun.GetCheckpointAgeMs())
+	a.noteAge(&v, done)
+	v.Status = "FINISHED"
+	if r.GetCancel() {
+		v.Status = "CANCELED"
+	}
+	a.noteUnpublished(ctx, &v)
+	return a.Print(v, func(w io.Writer) error {
+		_, err := fmt.Fprintf(w, "%s is %s; savepoint of checkpoint %d: %s\n", v.Job, a.Style.Word(v.Status), v.CheckpointID, v.Path)
+		return err
+	})
+}
+
+// Cancel returns `holdfast cancel`.
+func (a *Commands) Cancel() *cobra.Command {
+	var withSavepoint bool
+	var f cancelFlags
+	cmd := &cobra.Command{
+		Use: "cancel JOB...", GroupID: core.GroupJobs, Short: "End jobs for good",
+		Long: `Their checkpoints are deleted, except those of a job with the retention
+RETAIN_ON_CANCELLATION. The newest state can be had for a while: ` + "`holdfast restore`" + ` brings the
+job back with it; --purge deletes it at once. A terminal is asked first, but for --yes. With
+--with-savepoint a savepoint of the one JOB is written first, below the directory that
+follows it or else the job's savepoint directory; if that fails the job continues.
+Output of exactly-once sinks that a completed checkpoint has is published all the same.`,
+		Example: "  holdfast cancel CheckpointExample\n  holdfast cancel CheckpointExample --with-savepoint s3://bucket/savepoints",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if withSavepoint {
+				return core.Between(1, "JOB", "DIR")(cmd, args)
+			}
+			if len(args) > 1 && slices.ContainsFunc(args[1:], isDirectory) {
+				return exit.Errorf(exit.Usage, "a directory is for --with-savepoint; nothing was cancelled; see `%s --help`", cmd.CommandPath())
+			}
+			return core.AtLeast("JOB")(cmd, args)
+		},
+		ValidArgsFunction: a.CompleteJobs(core.NotEnded, nil),
+	}
+	cmd.Flags().BoolVar(&withSavepoint, "with-savepoint", false, "write a savepoint first, as in: cancel JOB DIR --with-savepoint")
+	f.register(cmd)
+	cmd.RunE = a.Do(func(ctx context.Context, args []string) error {
+		if withSavepoint {
+			return a.ForJob(ctx, args[0], func(job string) error {
+				return a.stopJob(ctx, &holdfastv1.StopRequest{Job: job, Directory: second(args), Cancel: true})
+			})
+		}
+		return a.cancelJobs(ctx, args, f)
+	})
+	return cmd
+}
+
+func isDirectory(arg string) bool { return strings.HasPrefix(arg, "/") || strings.Contains(arg, "://") }
+
+// cancelJobs cancels several jobs once all of them are known to be there.
+func (a *Commands) cancelJobs(ctx context.Context, names []string, f cancelFlags) error {
+	if len(names) > 1 {
+		for _, name := range names {
+			if err := a.ForJob(ctx, name, func(job string) error { return a.mustExist(ctx, job) }); err != nil {
+				return err
+			}
+		}
+	}
+	if err := a.mayCancel(f, names); err != nil {
+		return err
+	}
+	var errs []error
+	for _, name := range names {
+		errs = append(errs, a.ForJob(ctx, name, func(job string) error { return a.cancelJob(ctx, job, f.purge) }))
+	}
+	return errors.Join(errs...)
+}
+
+func (a *Commands) mustExist(ctx context.Context, job string) error {
+	return a.WithCluster("asking for the job", func(c *connect.Cluster) error {
+		_, err := jobs.Describe(ctx, c, job)
+		return err
+	})
+}

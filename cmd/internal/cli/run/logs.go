@@ -1,0 +1,236 @@
+package run
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
+	"github.com/holdfast-io/holdfast/cmd/internal/connect"
+	"github.com/holdfast-io/holdfast/cmd/internal/contexts"
+	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
+	"github.com/holdfast-io/holdfast/cmd/internal/supervise"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// followEvery is the pause between two looks at files that grow.
+const followEvery = 200 * time.Millisecond
+
+type logsFlags struct {
+	follow, all bool
+	tail        int
+}
+
+// Logs returns `holdfast logs`.
+func (a *Commands) Logs() *cobra.Command {
+	var f logsFlags
+	cmd := &cobra.Command{
+		Use: "logs JOB", GroupID: core.GroupJobs, Short: "Print what the processes of a job have written", Args: core.Exactly("JOB"),
+		Long: `These are the files of processes that you started with ` + "`holdfast run`" + ` on this machine:
+the log (stderr) and the output (stdout) of each process that runs, or ran last. A line
+names each file. -o json lists the files instead.`,
+		Example:           "  holdfast logs CheckpointExample\n  holdfast logs CheckpointExample -f --tail 20",
+		ValidArgsFunction: a.CompleteJobs(core.AnyJob, nil),
+	}
+	cmd.Flags().BoolVarP(&f.follow, "follow", "f", false, "print what is written from now on too, also by later processes, until Ctrl-C")
+	cmd.Flags().BoolVar(&f.all, "all", false, "print the files of earlier processes too")
+	cmd.Flags().IntVar(&f.tail, "tail", -1, "print only so many `lines` at the end of each file; -1: all")
+	cmd.RunE = a.DoJob(func(ctx context.Context, args []string) error { return a.logs(ctx, args[0], f) })
+	return cmd
+}
+
+// runsDir is where runs are remembered.
+func runsDir() (string, error) {
+	dir, err := contexts.DataDir()
+	return filepath.Join(dir, "runs"), err
+}
+
+type processView struct {
+	supervise.RunProcess
+	JobID   string `json:"job_id,omitempty"`
+	Program string `json:"program"`
+}
+
+func (a *Commands) logs(ctx context.Context, job string, f logsFlags) error {
+	belongs, err := a.runsOf(ctx, job)
+	if err != nil {
+		return err
+	}
+	find := func() ([]processView, error) {
+		dir, err := runsDir()
+		if err != nil {
+			return nil, err
+		}
+		runs, err := supervise.Runs(dir)
+		return processesOf(slices.DeleteFunc(runs, func(r supervise.Run) bool { return !belongs(r) }), f.all), err
+	}
+	list, err := find()
+	if err != nil {
+		return err
+	}
+	if len(list) == 0 {
+		return exit.Errorf(exit.NotFound, "you have started no process of the job %s with `holdfast run` on this machine; a program that was started otherwise writes where it was started", job)
+	}
+	return a.Print(map[string]any{"processes": list}, func(w io.Writer) error {
+		p := &logPrinter{out: w, tail: f.tail, read: map[string]int64{}}
+		if err := p.print(list); err != nil || !f.follow {
+			return err
+		}
+		return p.follow(ctx, list, find)
+	})
+}
+
+// runsOf tells the runs of a job from others. Where no node answers a run is known by the
+// name or the id that it has noted.
+func (a *Commands) runsOf(ctx context.Context, job string) (func(supervise.Run) bool, error) {
+	var d *holdfastv1.JobDescription
+	err := a.WithCluster("asking for the job", func(c *connect.Cluster) (err error) {
+		d, err = jobs.Describe(ctx, c, job)
+		return err
+	})
+	if exit.CodeOf(err) == exit.Unavailable {
+		a.Note("%v", err)
+		return func(r supervise.Run) bool {
+			return r.JobName == job || r.JobID != "" && strings.HasPrefix(r.JobID, job)
+		}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	processes := map[string]bool{}
+	for _, s := range d.GetSubtasks() {
+		processes[s.GetProcessId()] = true
+	}
+	for _, e := range d.GetExceptions() {
+		processes[e.GetProcessId()] = true
+	}
+	summary := d.GetSummary()
+	return func(r supervise.Run) bool {
+		return r.JobID == summary.GetJobId() || r.SubmissionID == summary.GetSubmissionId() ||
+			slices.ContainsFunc(r.Processes, func(p supervise.RunProcess) bool { return processes[p.ProcessID] })
+	}, nil
+}
+
+// processesOf are all processes of some runs, or the newest in each place of the newest run.
+func processesOf(runs []supervise.Run, all bool) (out []processView) {
+	if !all {
+		runs = runs[max(0, len(runs)-1):]
+	}
+	for _, r := range runs {
+		for i, p := range r.Processes {
+			later := slices.ContainsFunc(r.Processes[i+1:], func(o supervise.RunProcess) bool { return o.Slot == p.Slot })
+			if all || !later {
+				out = append(out, processView{RunProcess: p, JobID: r.JobID, Program: r.Program})
+			}
+		}
+	}
+	return out
+}
+
+// logPrinter prints files, and later what they have gained.
+type logPrinter struct {
+	out  io.Writer
+	tail int
+	// read is how far each file was read, last the file that was printed last.
+	read map[string]int64
+	last string
+}
+
+func (p *logPrinter) print(list []processView) error {
+	for _, process := range list {
+		for _, name := range []string{process.Log, process.Out} {
+			if err := p.file(name); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// follow prints what is written until ctx ends. The files of a process that another one
+// has followed are still read: its last words may be the reason.
+func (p *logPrinter) follow(ctx context.Context, list []processView, find func() ([]processView, error)) error {
+	p.tail = -1
+	for jobs.Pause(ctx, followEvery) == nil {
+		found, err := find()
+		if err != nil {
+			return err
+		}
+		for _, f := range found {
+			if !slices.ContainsFunc(list, func(o processView) bool { return o.ProcessID == f.ProcessID }) {
+				list = append(list, f)
+			}
+		}
+		if err := p.print(list); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// file prints what is new in a file.
+func (p *logPrinter) file(name string) error {
+	f, err := os.Open(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil // the person has removed it
+	}
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	from, known := p.read[name]
+	if !known && p.tail >= 0 {
+		if from, err = lastLines(f, p.tail); err != nil {
+			return err
+		}
+	}
+	end, err := f.Seek(0, io.SeekEnd)
+	if err != nil || end <= from {
+		p.read[name] = from
+		return err
+	}
+	if p.last != name {
+		if p.last != "" {
+			fmt.Fprintln(p.out)
+		}
+		fmt.Fprintf(p.out, "==> %s <==\n", name)
+		p.last = name
+	}
+	n, err := io.Copy(p.out, io.NewSectionReader(f, from, end-from))
+	p.read[name] = from + n
+	return err
+}
+
+// lastLines is where the last n lines of a file begin.
+func lastLines(f io.Reader, n int) (int64, error) {
+	var starts []int64
+	r, at, begins := bufio.NewReader(f), int64(0), true
+	for {
+		part, err := r.ReadSlice('\n')
+		if begins && len(part) > 0 {
+			starts = append(starts, at)
+			starts = starts[max(0, len(starts)-n):]
+		}
+		at += int64(len(part))
+		begins = err == nil // a long line comes in parts
+		switch {
+		case errors.Is(err, io.EOF) && len(starts) == 0:
+			return at, nil
+		case errors.Is(err, io.EOF):
+			return starts[0], nil
+		case err != nil && !errors.Is(err, bufio.ErrBufferFull):
+			return 0, err
+		}
+	}
+}

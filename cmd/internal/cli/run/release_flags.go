@@ -1,0 +1,82 @@
+package run
+
+import (
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
+	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/supervise"
+	"github.com/holdfast-io/holdfast/internal/readiness"
+)
+
+// releaseFlags say how a new version of a program takes over its job.
+type releaseFlags struct {
+	fresh    bool
+	replaces uint32
+	drop     []string
+}
+
+func (f *releaseFlags) register(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.BoolVar(&f.fresh, "fresh", false, "begin without the state and the positions that the cluster has of the job")
+	flags.Uint32Var(&f.replaces, "replaces", 0, "`number` of the generation that this version replaces; refused if another one has the job")
+	flags.StringArrayVar(&f.drop, "allow-drop", nil, "`UID/STATE` that this version no longer has and may drop; UID/* for all of an operator; may be repeated")
+	core.CompleteFlag(cmd, "allow-drop", core.FixedWords())
+}
+
+func (f *releaseFlags) check(savepoint string) error {
+	if f.fresh && savepoint != "" {
+		return exit.Errorf(exit.Usage, "--fresh means to begin without state, and --from-savepoint names some: use one of them")
+	}
+	for _, state := range f.drop {
+		if uid, name, ok := strings.Cut(state, "/"); !ok || uid == "" || name == "" || strings.Contains(state, ",") {
+			return exit.Errorf(exit.Usage, "--allow-drop is UID/STATE or UID/*, not %q", state)
+		}
+	}
+	return nil
+}
+
+// environment is what the program is told. What is not given is left to its own environment.
+func (f *releaseFlags) environment() []string {
+	var env []string
+	if f.fresh {
+		env = append(env, "HOLDFAST_FRESH=true")
+	}
+	if f.replaces > 0 {
+		env = append(env, "HOLDFAST_REPLACES_GENERATION="+strconv.FormatUint(uint64(f.replaces), 10))
+	}
+	if len(f.drop) > 0 {
+		env = append(env, "HOLDFAST_DROP_STATES="+strings.Join(f.drop, ","))
+	}
+	return env
+}
+
+// readyFiles is the directory in which each process says that it is ready, if somebody asks
+// this one: "" if nobody does.
+func readyFiles() (dir string, err error) {
+	if os.Getenv(readiness.FileVariable) == "" && os.Getenv(readiness.AddressVariable) == "" {
+		return "", nil
+	}
+	return os.MkdirTemp("", "holdfast-ready-")
+}
+
+// openProbe answers for all processes.
+func openProbe(s *supervise.Supervisor, dir string) (closeProbe func(), err error) {
+	if dir == "" {
+		return func() {}, nil
+	}
+	probe, err := readiness.Open(os.Getenv(readiness.FileVariable), os.Getenv(readiness.AddressVariable), s.Ready)
+	if err != nil {
+		_ = os.RemoveAll(filepath.Clean(dir))
+		return nil, exit.Errorf(exit.Failure, "%w", err)
+	}
+	return func() {
+		probe.Close()
+		_ = os.RemoveAll(dir)
+	}, nil
+}

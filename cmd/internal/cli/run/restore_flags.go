@@ -1,0 +1,70 @@
+package run
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
+	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/snapshots"
+)
+
+// restoreFlags say what a job begins from. The program is told by the variables of
+// execution.state-recovery.*.
+type restoreFlags struct {
+	path, claimMode       string
+	allow, fork, takeOver bool
+}
+
+func (f *restoreFlags) register(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.StringVarP(&f.path, "from-savepoint", "s", "", "`directory` of a savepoint or retained checkpoint to start from")
+	flags.BoolVarP(&f.allow, "allow-non-restored-state", "n", false, "start even if the savepoint, or the last job of this name, has state that the program does not have")
+	flags.StringVar(&f.claimMode, "claim-mode", "", "who owns the files of the savepoint: NO_CLAIM (you) or CLAIM (the job) (default NO_CLAIM)")
+	flags.BoolVar(&f.takeOver, "take-over", false, "the job that made the savepoint has ended, here or elsewhere: publish what its exactly-once sinks had not")
+	flags.BoolVar(&f.fork, "fork", false, "the job that made the savepoint keeps running: between them they publish the output in the savepoint once")
+	core.CompleteFlag(cmd, "from-savepoint", core.FixedWords())
+	core.CompleteFlag(cmd, "claim-mode", core.FixedWords("NO_CLAIM", "CLAIM"))
+}
+
+func (f *restoreFlags) check() error {
+	switch mode := strings.ToUpper(f.claimMode); {
+	case mode != "" && mode != "NO_CLAIM" && mode != "CLAIM":
+		return exit.Errorf(exit.Usage, "--claim-mode is NO_CLAIM or CLAIM, not %q", f.claimMode)
+	case f.path == "" && (mode != "" || f.fork || f.takeOver):
+		return exit.Errorf(exit.Usage, "--claim-mode, --take-over and --fork need --from-savepoint")
+	case f.fork && f.takeOver:
+		return exit.Errorf(exit.Usage, "--take-over means that the job that made the savepoint has ended, and --fork that it keeps running: use one of them")
+	}
+	return nil
+}
+
+// environment is what the program is told; nothing without --from-savepoint, so that
+// what its own environment says counts then.
+func (f *restoreFlags) environment() []string {
+	const family = "HOLDFAST_EXECUTION_STATE_RECOVERY_"
+	switch {
+	case f.path == "" && f.allow:
+		return []string{family + "IGNORE_UNCLAIMED_STATE=true"}
+	case f.path == "":
+		return nil
+	}
+	mode := strings.ToUpper(f.claimMode)
+	if mode == "" {
+		mode = "NO_CLAIM"
+	}
+	env := []string{
+		family + "PATH=" + snapshots.URL(f.path),
+		family + "IGNORE_UNCLAIMED_STATE=" + strconv.FormatBool(f.allow),
+		family + "CLAIM_MODE=" + mode,
+	}
+	switch {
+	case f.fork:
+		env = append(env, family+"OUTPUT_MODE=FORK")
+	case f.takeOver:
+		env = append(env, family+"OUTPUT_MODE=TAKE_OVER")
+	}
+	return env
+}

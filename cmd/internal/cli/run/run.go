@@ -1,0 +1,202 @@
+package run
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
+	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/supervise"
+)
+
+// The supervisor's times; they are in the help of run.
+const (
+	runMinDelay = 200 * time.Millisecond
+	runMaxDelay = 5 * time.Second
+	runGrace    = 10 * time.Second
+)
+
+type runFlags struct {
+	parallelism, standby, giveUp int
+	job, logDir, restart         string
+	minDelay, maxDelay           time.Duration
+	restore                      restoreFlags
+	release                      releaseFlags
+}
+
+// Run returns `holdfast run`.
+func (a *Commands) Run() *cobra.Command {
+	var f runFlags
+	cmd := &cobra.Command{
+		Use: "run [flags] -- PROGRAM ARGS...", GroupID: core.GroupJobs, Short: "Run a program, and start it again when it dies", Args: core.AtLeast("PROGRAM"),
+		Long: `Reports to the cluster at once when a process has ended, starts another in its place, and
+ends with the job. A job of the same name that is running is joined, or taken over if the
+program is a new version of it: it continues from the state that is there, unless --fresh is
+given. States that it no longer has are refused, unless --allow-drop names them. A job that
+has ended is continued in the same way, if its state is still there.
+
+With --from-savepoint the job starts from that savepoint or retained checkpoint, whatever
+state backend it had. State that the program no longer has is refused unless
+--allow-non-restored-state drops it. With --claim-mode NO_CLAIM the files stay yours; with
+CLAIM they belong to the job, and are deleted once its own checkpoints have replaced them.
+
+A savepoint may contain output of exactly-once sinks that was not published yet. It is
+published once, for which the fate of the job that made the savepoint must be known: use
+--fork if that job is still running, and --take-over if it ran in another cluster and has
+ended.
+
+Each process writes stdout to LOG-DIR/holdfast-USER-JOB-N-HOST.out and stderr to the same
+name with .log; every new process takes the next N. ` + "`holdfast logs`" + ` prints them.
+
+Ctrl-C or SIGTERM ends the processes, after ten seconds with SIGKILL; the second one kills
+them at once. The job then waits for another run; ` + "`holdfast stop`" + ` ends it with a savepoint.
+
+A program that fails five times in a row before it has submitted a job is given up. One
+that ends with exit code 78 (EX_CONFIG) cannot run as it is: all processes are ended, and
+the exit code is 5. The exit code is 0 if the job FINISHED and 1 if it FAILED or was
+CANCELED.`,
+		Example: "  holdfast run -- ./my-program --topic input-topic\n  holdfast run -p 2 --standby 1 --job counts -- python3 counts.py\n" +
+			"  holdfast run -s s3://bucket/savepoints/savepoint-0a1b2c-0123456789ab -n -- ./my-program   # holdfast stop wrote it\n" +
+			"  holdfast run -s s3://bucket/savepoints/savepoint-0a1b2c-0123456789ab --take-over -- ./my-program   # its cluster is lost",
+	}
+	flags := cmd.Flags()
+	// What follows PROGRAM is the program's, also without "--".
+	flags.SetInterspersed(false)
+	f.parallelism = 1
+	flags.VarP((*parallelismValue)(&f.parallelism), "parallelism", "p", "`number` of processes that work; HOLDFAST_PARALLELISM of the program. auto: one, and as much work as there are processes of the job")
+	flags.IntVar(&f.standby, "standby", 0, "number of further processes, which take over at once")
+	flags.StringVar(&f.job, "job", "", "`name` of the job, for the program (HOLDFAST_JOB_NAME) and the files (default: the program chooses; the files have its name)")
+	flags.StringVar(&f.logDir, "log-dir", "logs", "`directory` of the output files")
+	flags.StringVar(&f.restart, "restart", "on-failure", "`when` a process that ends before its job is started again: on-failure or never")
+	flags.DurationVar(&f.minDelay, "restart-delay", runMinDelay, "pause before a restart; it doubles with each failure soon after the last")
+	flags.DurationVar(&f.maxDelay, "restart-max-delay", runMaxDelay, "longest pause")
+	flags.IntVar(&f.giveUp, "restart-attempts", 0, "end the run after a process has ended so many `times` in a row, each within 10 s of its start; 0: no limit")
+	f.restore.register(cmd)
+	f.release.register(cmd)
+	core.CompleteFlag(cmd, "restart", core.FixedWords("on-failure", "never"))
+	cmd.RunE = a.Do(func(ctx context.Context, args []string) error { return a.run(ctx, f, args) })
+	return cmd
+}
+
+// parallelismValue is a number of processes, or autoParallelism.
+type parallelismValue int
+
+const autoParallelism = math.MinInt
+
+// Set implements pflag.Value.
+func (p *parallelismValue) Set(text string) error {
+	n, err := strconv.Atoi(text)
+	if text == "auto" {
+		n, err = autoParallelism, nil
+	}
+	if err != nil {
+		return fmt.Errorf("%q is neither a number nor auto", text)
+	}
+	*p = parallelismValue(n)
+	return nil
+}
+
+// String implements pflag.Value.
+func (p *parallelismValue) String() string {
+	if *p == autoParallelism {
+		return "auto"
+	}
+	return strconv.Itoa(int(*p))
+}
+
+// Type implements pflag.Value.
+func (*parallelismValue) Type() string { return "int" }
+
+func (f *runFlags) check() error {
+	switch {
+	case f.parallelism < 1 && f.parallelism != autoParallelism:
+		return exit.Errorf(exit.Usage, "-p is 1 or more, or auto, not %d", f.parallelism)
+	case f.standby < 0:
+		return exit.Errorf(exit.Usage, "--standby is 0 or more, not %d", f.standby)
+	case f.restart != "on-failure" && f.restart != "never":
+		return exit.Errorf(exit.Usage, "--restart is on-failure or never, not %q", f.restart)
+	case f.minDelay <= 0 || f.maxDelay < f.minDelay:
+		return exit.Errorf(exit.Usage, "--restart-delay is above 0 and not above --restart-max-delay")
+	}
+	if err := f.release.check(f.restore.path); err != nil {
+		return err
+	}
+	return f.restore.check()
+}
+
+func (a *Commands) run(ctx context.Context, f runFlags, args []string) error {
+	if err := f.check(); err != nil {
+		return err
+	}
+	program, err := exec.LookPath(args[0])
+	if err != nil {
+		return exit.Errorf(exit.Usage, "%w", err)
+	}
+	c, t, err := a.Open()
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	r := &runner{app: a, cluster: c, jobName: f.job}
+	if err := r.lookBefore(ctx); err != nil {
+		return err
+	}
+	logs, err := logNames(f, args[0])
+	if err != nil {
+		return err
+	}
+	ready, err := readyFiles()
+	if err != nil {
+		return err
+	}
+	r.supervisor = supervise.New(supervise.Config{
+		Path: program, Args: args[1:], Processes: max(f.parallelism, 1) + f.standby, Addresses: t.Addresses, ReadyDir: ready,
+		Env:         slices.Concat(a.TLSFlags.ProgramTLS(t), f.restore.environment(), f.release.environment()),
+		Parallelism: max(f.parallelism, 0), JobName: f.job, Logs: logs,
+		Restart: f.restart == "on-failure", MinDelay: f.minDelay, MaxDelay: f.maxDelay, GiveUp: f.giveUp,
+		Grace: runGrace, Report: r.report, Event: r.event, Over: r.over,
+	})
+	closeProbe, err := openProbe(r.supervisor, ready)
+	if err != nil {
+		return err
+	}
+	defer closeProbe()
+	r.journal = openJournal(r.supervisor.SubmissionID(), args[0], f.job)
+	return r.run(ctx)
+}
+
+// openJournal is for `holdfast logs`, without which a run is as good: nil where there is
+// no place for it.
+func openJournal(submission, program, job string) *supervise.Journal {
+	dir, err := runsDir()
+	if err != nil {
+		return nil
+	}
+	j, err := supervise.OpenJournal(dir, submission, program, job)
+	if err != nil {
+		return nil
+	}
+	return j
+}
+
+func logNames(f runFlags, program string) (supervise.LogNames, error) {
+	dir, err := filepath.Abs(f.logDir)
+	if err != nil {
+		return supervise.LogNames{}, err
+	}
+	job := f.job
+	if job == "" {
+		base := filepath.Base(program)
+		job = strings.TrimSuffix(base, filepath.Ext(base))
+	}
+	return supervise.LogNames{Dir: dir, User: core.UserName(), Job: job, Host: core.HostName()}, nil
+}

@@ -1,0 +1,231 @@
+package sink
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
+	"github.com/holdfast-io/holdfast/cmd/internal/connect"
+	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// The ways past output that nobody takes where it is to go.
+
+type redirectFlags struct {
+	topics, properties []string
+	servers            string
+	yes                bool
+}
+
+func (a *Commands) sinkRedirectCommand() *cobra.Command {
+	var f redirectFlags
+	cmd := &cobra.Command{
+		Use: "redirect JOB SINK...", Short: "Send the output of a sink to another topic or another Kafka", Args: core.AtLeast("JOB", "SINK"),
+		Long: `Output of an exactly-once sink waits for the topic and the brokers that its job named. If they
+never come, or have moved, name others: the waiting output goes there, and so does what the
+sink puts out later. Another sink with the same operator is not changed, nor is the program.
+
+Nothing is published twice as long as the brokers stay the same, or if nothing was published
+yet ("not opened" in ` + "`holdfast sink list`" + `). With other brokers nobody can know whether the first
+waiting output has reached the old ones: --yes publishes it to the new ones in any case.
+
+SINK is an id, OPERATOR/SUBTASK, or OPERATOR for all its subtasks. After a restore a name
+means the sinks of the earlier job for as long as they have output.`,
+		Example: "  holdfast sink redirect CheckpointExample sink --topic bills-2\n" +
+			"  holdfast sink redirect CheckpointExample sink --bootstrap-servers kafka.example.com:9092 --yes",
+		ValidArgsFunction: a.CompleteJobs(core.AnyJob, a.completeSinks),
+	}
+	cmd.Flags().StringArrayVar(&f.topics, "topic", nil, "the new topic; OLD=NEW for a sink with several")
+	cmd.Flags().StringVar(&f.servers, "bootstrap-servers", "", "the new brokers, host:port, several with commas")
+	cmd.Flags().StringArrayVar(&f.properties, "property", nil, "NAME=VALUE of another property of the producer; without a value it is removed")
+	cmd.Flags().BoolVar(&f.yes, "yes", false, "publish the waiting output even if some of it may be at the old brokers")
+	cmd.RunE = a.DoJob(func(ctx context.Context, args []string) error {
+		return a.decideSinks(ctx, args[0], args[1:], f.check, func(ctx context.Context, js holdfastv1.JobServiceClient, s *view.Sink, id string) error {
+			r, err := f.request(s)
+			if err != nil {
+				return err
+			}
+			r.Job, r.SinkId, r.RequestId = args[0], s.ID, id
+			_, err = js.RedirectSink(ctx, r)
+			return err //nolint:wrapcheck // its status says what to do
+		}, func(s *view.Sink) string {
+			return fmt.Sprintf("%s: redirected, with %d units of %d records that wait", s.ID, s.Units, s.Records)
+		})
+	})
+	return cmd
+}
+
+func (f *redirectFlags) check() error {
+	if len(f.topics)+len(f.properties) == 0 && f.servers == "" {
+		return exit.Errorf(exit.Usage, "say where the output is to go: --topic, --bootstrap-servers or --property")
+	}
+	return nil
+}
+
+// request is what is to change of a sink.
+func (f *redirectFlags) request(s *view.Sink) (*holdfastv1.RedirectSinkRequest, error) {
+	r := &holdfastv1.RedirectSinkRequest{Topics: map[string]string{}, Properties: map[string]string{}, AcceptRepeated: f.yes}
+	for _, topic := range f.topics {
+		old, next, several := strings.Cut(topic, "=")
+		if !several {
+			if len(s.Topics) != 1 {
+				return nil, exit.Errorf(exit.Usage, "the sink %s has the topics %s; say which: --topic OLD=NEW", s.ID, strings.Join(s.Topics, ", "))
+			}
+			old, next = s.Topics[0], topic
+		}
+		r.Topics[old] = next
+	}
+	for _, p := range f.properties {
+		name, value, ok := strings.Cut(p, "=")
+		if !ok || name == "" {
+			return nil, exit.Errorf(exit.Usage, "--property %s: write NAME=VALUE", p)
+		}
+		r.Properties[name] = value
+	}
+	if f.servers != "" {
+		r.Properties["bootstrap.servers"] = f.servers
+	}
+	return r, nil
+}
+
+type discardFlags struct {
+	all        bool
+	checkpoint uint64
+	records    []uint
+}
+
+func (a *Commands) sinkDiscardCommand() *cobra.Command {
+	var f discardFlags
+	cmd := &cobra.Command{
+		Use: "discard JOB SINK...", Short: "Give up output that cannot be published", Args: core.AtLeast("JOB", "SINK"),
+		Long: `What is given up is never published, and cannot be had back; everything else follows in its
+order. Say what:
+
+  --record N       a record that its topic refuses, as the problem names it
+  --checkpoint N   the waiting output up to a checkpoint
+  --all            all that is waiting now
+
+Output that was on its way to the brokers may still arrive, whole. SINK is an id,
+OPERATOR/SUBTASK, or OPERATOR for all its subtasks. After a restore a name means the sinks
+of the earlier job for as long as they have output.`,
+		Example:           "  holdfast sink discard CheckpointExample sink/0 --record 17\n  holdfast sink discard CheckpointExample sink --all",
+		ValidArgsFunction: a.CompleteJobs(core.AnyJob, a.completeSinks),
+	}
+	cmd.Flags().UintSliceVar(&f.records, "record", nil, "this record, as the problem of the sink names it; several with commas")
+	cmd.Flags().Uint64Var(&f.checkpoint, "checkpoint", 0, "the waiting output up to this checkpoint; with --record, the checkpoint of the record")
+	cmd.Flags().BoolVar(&f.all, "all", false, "all output that is waiting now")
+	cmd.RunE = a.DoJob(func(ctx context.Context, args []string) error {
+		return a.decideSinks(ctx, args[0], args[1:], f.check, func(ctx context.Context, js holdfastv1.JobServiceClient, s *view.Sink, id string) error {
+			r, err := f.request(s)
+			if err != nil {
+				return err
+			}
+			r.Job, r.SinkId, r.RequestId = args[0], s.ID, id
+			_, err = js.DiscardOutput(ctx, r)
+			return err //nolint:wrapcheck // its status says what to do
+		}, f.done)
+	})
+	return cmd
+}
+
+func (f *discardFlags) check() error {
+	if given := f.all || f.checkpoint > 0 || len(f.records) > 0; !given || f.all && (f.checkpoint > 0 || len(f.records) > 0) {
+		return exit.Errorf(exit.Usage, "say what to give up: --record, --checkpoint or --all")
+	}
+	return nil
+}
+
+// request is what is given up of a sink.
+func (f *discardFlags) request(s *view.Sink) (*holdfastv1.DiscardOutputRequest, error) {
+	r := &holdfastv1.DiscardOutputRequest{Checkpoint: f.checkpoint}
+	for _, n := range f.records {
+		r.Records = append(r.Records, uint64(n))
+	}
+	switch {
+	case f.all:
+		r.Checkpoint = s.Newest
+	case f.checkpoint == 0:
+		var err error
+		if s.Problem != nil {
+			r.Checkpoint, err = strconv.ParseUint(s.Problem.Metadata["checkpoint"], 10, 64)
+		}
+		if r.Checkpoint == 0 || err != nil {
+			return nil, exit.Errorf(exit.Refused, "no record of the sink %s is refused now; name its checkpoint, too: --checkpoint", s.ID)
+		}
+	}
+	return r, nil
+}
+
+func (f *discardFlags) done(s *view.Sink) string {
+	switch {
+	case len(f.records) > 0:
+		return fmt.Sprintf("%s: %d records are given up", s.ID, len(f.records))
+	case f.all:
+		return fmt.Sprintf("%s: %d units with %d records are given up", s.ID, s.Units, s.Records)
+	}
+	return fmt.Sprintf("%s: the output up to checkpoint %d is given up", s.ID, f.checkpoint)
+}
+
+// decideSinks does the same to each sink that a person names, and tells what was done.
+func (a *Commands) decideSinks(ctx context.Context, job string, names []string, check func() error,
+	call func(context.Context, holdfastv1.JobServiceClient, *view.Sink, string) error, done func(*view.Sink) string) error {
+	if err := check(); err != nil {
+		return err
+	}
+	var chosen []view.Sink
+	err := a.WithCluster("deciding about the sinks", func(c *connect.Cluster) error {
+		d, err := jobs.Describe(ctx, c, job)
+		if err != nil {
+			return err
+		}
+		if chosen, err = firstInLine(view.SinksOf(d.GetSinks()), job, names); err != nil {
+			return err
+		}
+		for i := range chosen {
+			id := jobs.RequestID()
+			if _, err := jobs.Call(ctx, c, func(ctx context.Context, js holdfastv1.JobServiceClient) (any, error) {
+				return nil, call(ctx, js, &chosen[i], id)
+			}); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return a.Print(map[string]any{"job": job, "sinks": chosen}, func(w io.Writer) error {
+		for i := range chosen {
+			fmt.Fprintln(w, done(&chosen[i]))
+		}
+		return nil
+	})
+}
+
+// firstInLine finds the sinks that a person names by an id, or by the operator with or without the subtask. Where a name fits
+// sinks of several jobs it means those that the others wait for.
+func firstInLine(list []view.Sink, job string, names []string) (chosen []view.Sink, err error) {
+	for _, name := range names {
+		first, found := "", false
+		for _, s := range list {
+			lineage, _, _ := strings.Cut(s.ID, "/")
+			if s.ID != name && (s.Name() != name && s.OperatorUID != name || found && lineage != first) {
+				continue
+			}
+			first, found = lineage, true
+			chosen = append(chosen, s)
+		}
+		if !found {
+			return nil, exit.Errorf(exit.NotFound, "%s has no unfinished sink %s; `holdfast sink list %s` shows them", job, name, job)
+		}
+	}
+	return chosen, nil
+}

@@ -1,0 +1,7 @@
+// Package state has the commands state, diff and verify, which read the state of jobs, checkpoints and savepoints.
+package state
+
+import "github.com/holdfast-io/holdfast/cmd/internal/cli/core"
+
+// Commands builds the commands of this package.
+type Commands struct{ *core.App }

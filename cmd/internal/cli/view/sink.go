@@ -1,0 +1,86 @@
+package view
+
+import (
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/render"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Sink is a subtask of an exactly-once sink. Units, Records and Bytes are what is
+// not published.
+type Sink struct {
+	ID          string `json:"id"`
+	OperatorUID string `json:"operator_uid"`
+	Subtask     uint32 `json:"subtask"`
+	Opened      bool   `json:"opened"`
+	Published   uint64 `json:"published"`
+	Units       uint32 `json:"units"`
+	Records     uint64 `json:"records"`
+	Bytes       uint64 `json:"bytes"`
+	NodeID      string `json:"node_id,omitempty"`
+	NodeName    string `json:"node_name,omitempty"`
+	Problem     *Error `json:"problem,omitempty"`
+	// Border is set of a sink of the job that this one was restored from.
+	Border uint64 `json:"border,omitempty"`
+	// Newest is the last checkpoint of Units.
+	Newest uint64 `json:"newest,omitempty"`
+	// Topics and BootstrapServers are where the output goes.
+	Topics           []string `json:"topics,omitempty"`
+	BootstrapServers string   `json:"bootstrap_servers,omitempty"`
+}
+
+// SinkList is the output of `holdfast sink list`.
+type SinkList struct {
+	Sinks []Sink `json:"sinks"`
+}
+
+// SinksOf converts the descriptions of sinks.
+func SinksOf(list []*holdfastv1.SinkDescription) []Sink {
+	out := []Sink{}
+	for _, s := range list {
+		out = append(out, Sink{
+			ID: s.GetId(), OperatorUID: s.GetOperatorUid(), Subtask: s.GetSubtaskIndex(), Opened: s.GetOpened(), Published: s.GetPublished(),
+			Units: s.GetUnits(), Records: s.GetRecords(), Bytes: s.GetBytes(), NodeID: s.GetNodeId(), NodeName: s.GetNodeName(),
+			Problem: ErrorOf(s.GetProblem()), Border: s.GetBorder(),
+			Newest: s.GetNewest(), Topics: s.GetTopics(), BootstrapServers: s.GetBootstrapServers(),
+		})
+	}
+	return out
+}
+
+// Name returns the sink as operator/subtask.
+func (s *Sink) Name() string { return fmt.Sprintf("%s/%d", s.OperatorUID, s.Subtask) }
+
+// Asks reports whether the sink stands still until a person decides.
+func (s *Sink) Asks() bool { return s.Problem != nil && s.Problem.Reason == "SINK_MARKER_LOST" }
+
+// UnpublishedUnits counts what of sinks waits.
+func UnpublishedUnits(list []Sink) (n int) {
+	for _, s := range list {
+		n += int(s.Units)
+	}
+	return n
+}
+
+// SinkTable is the short one, of describe.
+func SinkTable(list []Sink) render.Table {
+	t := render.Table{Header: []string{"SINK", "PUBLISHED", "UNITS", "RECORDS", "SIZE", "UP TO", "NODE", "PROBLEM"}}
+	for _, s := range list {
+		t.Add(s.Row()...)
+	}
+	return t
+}
+
+// Row returns the sink's cells in a SinkTable.
+func (s *Sink) Row() []any {
+	problem := "-"
+	if s.Problem != nil {
+		problem = s.Problem.Line()
+	}
+	published := "not opened"
+	if s.Opened {
+		published = DashZero(s.Published)
+	}
+	return []any{s.Name(), published, s.Units, s.Records, render.Bytes(s.Bytes), DashZero(s.Border), NodeText(s.NodeName, s.NodeID), problem}
+}

@@ -1,0 +1,55 @@
+package view
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/render"
+	"github.com/holdfast-io/holdfast/coordinator"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Usage is how much of a quota is in use.
+type Usage struct {
+	Subject  string `json:"subject"`
+	Resource string `json:"resource"`
+	Used     uint64 `json:"used"`
+	// Limit is 0 where there is none.
+	Limit uint64 `json:"limit"`
+}
+
+// UsageOf converts the use of quotas.
+func UsageOf(usage []*holdfastv1.Usage) []Usage {
+	all := []Usage{}
+	for _, u := range usage {
+		all = append(all, Usage{u.GetSubject(), coordinator.ResourceName(u.GetResource()), u.GetUsed(), u.GetLimit()})
+	}
+	return all
+}
+
+// What names the resource in words.
+func (u Usage) What() string {
+	return strings.ReplaceAll(strings.TrimSuffix(u.Resource, "_bytes"), "_", " ")
+}
+
+// Amount formats an amount of the resource.
+func (u Usage) Amount(n uint64) string {
+	if u.Resource == "subtasks" {
+		return fmt.Sprint(n)
+	}
+	return render.Bytes(n)
+}
+
+// Percent returns the used share of the limit.
+func (u Usage) Percent() uint64 { return uint64(100 * float64(u.Used) / float64(u.Limit)) }
+
+// UsageTable has what is used of each quota.
+func UsageTable(usage []Usage) render.Table {
+	t := render.Table{Header: []string{"QUOTA OF", "RESOURCE", "USED", "LIMIT", "FULL"}}
+	for _, u := range usage {
+		if u.Limit > 0 {
+			t.Add(u.Subject, u.What(), u.Amount(u.Used), u.Amount(u.Limit), fmt.Sprintf("%d %%", u.Percent()))
+		}
+	}
+	return t
+}
