@@ -11,7 +11,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/cmd/internal/bug"
 	"github.com/holdfast-io/holdfast/cmd/internal/connect"
-	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -62,9 +61,7 @@ func (s *callers) openGroup(ctx context.Context, address string, n int) error {
 			in.Partitioning = holdfastv1.Partitioning_PARTITIONING_CO_PARTITIONED
 		}
 	}
-	submitted, err := jobs.Call(ctx, s.c.calls, func(ctx context.Context, j holdfastv1.JobServiceClient) (*holdfastv1.SubmitResponse, error) {
-		return j.Submit(ctx, &holdfastv1.SubmitRequest{Spec: job, SubmissionId: job.Name})
-	})
+	id, err := s.c.submit(ctx, job)
 	if err != nil {
 		return err
 	}
@@ -76,23 +73,15 @@ func (s *callers) openGroup(ctx context.Context, address string, n int) error {
 	group := make([]*caller, n)
 	for i := range group {
 		group[i] = &caller{lane: newLane(s.c, job.Name)}
-		group[i].conn = conn
 	}
 	s.all = append(s.all, group...)
-	return together(group, func(x *caller) error { return x.open(ctx, submitted.JobId, n) })
-}
-
-// open takes one of n subtasks, and a key of its own.
-func (x *caller) open(ctx context.Context, job string, n int) (err error) {
-	if x.stream, err = holdfastv1.NewOperatorServiceClient(x.conn).Run(ctx); err != nil {
-		return err
-	}
-	if err := x.begin(job, n); err != nil {
-		return err
-	}
-	x.key, x.put.KeyGroup = []uint32{x.assign.SubtaskIndex}, &x.assign.KeyGroupStart
-	bug.Go(func() { x.beat(ctx, callerBeat) })
-	return nil
+	return together(group, func(x *caller) error {
+		if err := x.take(ctx, conn, id, n, callerBeat); err != nil {
+			return err
+		}
+		x.key, x.put.KeyGroup, x.put.StateId = []uint32{x.assign.SubtaskIndex}, &x.assign.KeyGroupStart, x.assign.StateIds[0].Id
+		return nil
+	})
 }
 
 // together returns one error of many, which are alike.
@@ -168,7 +157,7 @@ func (x *caller) commit(begun func(), phase *atomic.Int32) error {
 		x.n++
 		x.seq++
 		p.Values = binary.LittleEndian.AppendUint64(p.Values[:0], x.n)
-		f.FencingToken, f.Seq = x.token, x.seq
+		f.FencingToken, f.Seq = x.assign.FencingToken, x.seq
 		began := time.Now()
 		if err := x.send(x.putMessage); err != nil {
 			return err

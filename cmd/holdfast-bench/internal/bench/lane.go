@@ -5,117 +5,42 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"sync"
-	"time"
 
-	"google.golang.org/grpc"
-
-	"github.com/holdfast-io/holdfast/cmd/internal/bug"
 	"github.com/holdfast-io/holdfast/cmd/internal/connect"
-	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// lane is a slot for throughput: a stream with a connection of its own, frames that
-// are used again, and no working copy. It is for one goroutine, heartbeats apart.
+// lane is a client for measuring throughput: it reuses its frames and has no working copy.
 type lane struct {
-	c      *cluster
-	job    string
-	conn   *grpc.ClientConn
-	stream holdfastv1.OperatorService_RunClient
-	cancel context.CancelFunc
-
-	sending sync.Mutex // heartbeats come from a goroutine of their own
-
-	token, seq, acked, request uint64
-	get                        *holdfastv1.KeySection
-	getMessage                 *holdfastv1.OperatorMessage
-	put                        *holdfastv1.FlushSection
-	putMessage                 *holdfastv1.OperatorMessage
-	// barrier is the newest checkpoint that the host asked for.
-	barrier uint64
-	assign  *holdfastv1.Assign
+	client
+	acked      uint64 // the newest flush that is durable
+	barrier    uint64 // the newest checkpoint that the host asked for
+	counts     []uint64
+	get        *holdfastv1.KeySection
+	getMessage *holdfastv1.OperatorMessage
+	put        *holdfastv1.FlushSection
+	putMessage *holdfastv1.OperatorMessage
 }
 
 // laneWindow is how many flushes of a batch may be in flight; the protocol allows 64.
 const laneWindow = 32
 
 func newLane(c *cluster, job string) *lane {
-	l := &lane{c: c, job: job, get: &holdfastv1.KeySection{}, put: &holdfastv1.FlushSection{}}
+	l := &lane{client: client{c: c, job: job}, get: &holdfastv1.KeySection{}, put: &holdfastv1.FlushSection{}}
 	l.getMessage = &holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_Get{Get: &holdfastv1.Get{Sections: []*holdfastv1.KeySection{l.get}}}}
 	l.putMessage = &holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_Flush{Flush: &holdfastv1.Flush{Sections: []*holdfastv1.FlushSection{l.put}}}}
 	return l
 }
 
-// openLane submits a job on a backend and takes its one subtask.
-func (c *cluster) openLane(ctx context.Context, address string, job *holdfastv1.JobSpec) (l *lane, err error) {
-	l = newLane(c, job.Name)
-	if l.conn, err = connect.Dial(address, c.cfg.Client); err != nil {
+// openLane submits a job and takes its one subtask, on a connection of its own.
+func (c *cluster) openLane(ctx context.Context, address string, job *holdfastv1.JobSpec) (*lane, error) {
+	conn, err := connect.Dial(address, c.cfg.Client)
+	if err != nil {
 		return nil, err
 	}
-	ctx, l.cancel = context.WithCancel(ctx)
-	submitted, err := jobs.Call(ctx, c.calls, func(ctx context.Context, j holdfastv1.JobServiceClient) (*holdfastv1.SubmitResponse, error) {
-		return j.Submit(ctx, &holdfastv1.SubmitRequest{Spec: job, SubmissionId: job.Name})
-	})
-	if err != nil {
-		err = fmt.Errorf("submit the job of the measurement: %w", err)
-	} else if l.stream, err = holdfastv1.NewOperatorServiceClient(l.conn).Run(ctx); err == nil {
-		err = l.begin(submitted.JobId, 1)
-	}
-	if err != nil {
-		l.close()
-		return nil, fmt.Errorf("take the subtask of the measurement: %w", err)
-	}
-	bug.Go(func() { l.beat(ctx, beatEvery) })
-	return l, nil
-}
-
-// begin takes a subtask of a job whose source has so many splits.
-func (l *lane) begin(job string, sourceSplits int) error {
-	err := l.send(hello(job, l.job))
-	for err == nil {
-		var m *holdfastv1.HostMessage
-		if m, err = l.stream.Recv(); err != nil {
-			break
-		}
-		switch x := m.GetMessage().(type) {
-		case *holdfastv1.HostMessage_DiscoverSplits:
-			err = l.send(splits(sourceSplits))
-		case *holdfastv1.HostMessage_Assign:
-			l.assign = x.Assign
-			l.token, l.get.StateId, l.put.StateId = x.Assign.FencingToken, x.Assign.StateIds[0].Id, x.Assign.StateIds[0].Id
-			return nil
-		}
-	}
-	return err
-}
-
-// close cancels the job, so that a cluster that was there before is left as it was.
-func (l *lane) close() {
-	l.c.cancelJob(l.job)
-	l.cancel()
-	_ = l.conn.Close() // nothing was written that could be lost
-}
-
-func (l *lane) send(m *holdfastv1.OperatorMessage) error {
-	l.sending.Lock()
-	defer l.sending.Unlock()
-	return l.stream.Send(m)
-}
-
-func (l *lane) beat(ctx context.Context, every time.Duration) {
-	t := time.NewTicker(every)
-	defer t.Stop()
-	for n := uint64(1); ; n++ {
-		select {
-		case <-t.C:
-			if l.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_Heartbeat{Heartbeat: &holdfastv1.Heartbeat{Sequence: n}}}) != nil {
-				return
-			}
-		case <-ctx.Done():
-			return
-		}
-	}
+	c.conns[job.Name] = conn
+	l := newLane(c, job.Name)
+	return l, l.start(ctx, conn, job)
 }
 
 // receive takes one message; values are nil unless it is a page of an answer.
@@ -139,53 +64,33 @@ func (l *lane) receive() (*holdfastv1.Values, error) {
 	return nil, nil
 }
 
-// read asks for the keys of a batch and calls each with the value of every key, 0
-// where there is none, in their order.
-func (l *lane) read(batch []uint32, each func(i int, n uint64) error) error {
+// read returns the values of the keys of a batch. They are valid until the next call.
+func (l *lane) read(batch []uint32) ([]uint64, error) {
 	l.request++
 	g := l.getMessage.GetGet()
-	g.FencingToken, g.RequestId = l.token, l.request
+	g.FencingToken, g.RequestId, l.get.StateId = l.assign.FencingToken, l.request, l.assign.StateIds[0].Id
 	l.get.KeyLengths, l.get.Keys = columns(l.get.KeyLengths, l.get.Keys, batch)
-	if err := l.send(l.getMessage); err != nil {
-		return err
+	l.counts = l.counts[:0]
+	err := l.send(l.getMessage)
+	for page := (*holdfastv1.Values)(nil); err == nil && !page.GetLast(); {
+		page, err = l.receive()
+		l.counts = appendCounts(l.counts, page)
 	}
-	for i := 0; ; {
-		page, err := l.receive()
-		if err != nil {
-			return err
-		}
-		for _, sec := range page.GetSections() {
-			at := 0
-			for j, found := range sec.Found {
-				n := uint64(0)
-				if found == 1 {
-					n = binary.LittleEndian.Uint64(sec.Values[at:])
-				}
-				at += int(sec.ValueLengths[j])
-				if err := each(i, n); err != nil {
-					return err
-				}
-				i++
-			}
-		}
-		if page.GetLast() {
-			if i != len(batch) {
-				return fmt.Errorf("a Get of %d keys was answered with %d values", len(batch), i)
-			}
-			return nil
-		}
+	if err == nil && len(l.counts) != len(batch) {
+		err = fmt.Errorf("a Get of %d keys was answered with %d values", len(batch), len(l.counts))
 	}
+	return l.counts, err
 }
 
-// count reads a batch, adds 1 to each value, and writes it. The flush is on its way
-// when count returns.
+// count reads a batch, adds 1 to each value, and writes it. It does not wait for the flush to be durable.
 func (l *lane) count(batch []uint32) error {
-	l.put.Values = l.put.Values[:0]
-	if err := l.read(batch, func(_ int, n uint64) error {
-		l.put.Values = binary.LittleEndian.AppendUint64(l.put.Values, n+1)
-		return nil
-	}); err != nil {
+	counts, err := l.read(batch)
+	if err != nil {
 		return err
+	}
+	l.put.Values = l.put.Values[:0]
+	for _, n := range counts {
+		l.put.Values = binary.LittleEndian.AppendUint64(l.put.Values, n+1)
 	}
 	return l.write(batch)
 }
@@ -210,7 +115,7 @@ func (l *lane) write(batch []uint32) error {
 	p.Ops, p.ValueLengths = p.Ops[:len(batch)], p.ValueLengths[:len(batch)]
 	l.seq++
 	f := l.putMessage.GetFlush()
-	f.FencingToken, f.Seq = l.token, l.seq
+	f.FencingToken, f.Seq, p.StateId = l.assign.FencingToken, l.seq, l.assign.StateIds[0].Id
 	if err := l.send(l.putMessage); err != nil {
 		return err
 	}
@@ -243,10 +148,14 @@ func (l *lane) run(ctx context.Context, o *load) error {
 	return l.settle(1)
 }
 
-// check reads every key and compares it with what it must have.
+// check reads every key and compares it with its expected value.
 func (l *lane) check(ctx context.Context, o *load) error {
 	return o.everyKey(ctx, func(batch []uint32) error {
-		return l.read(batch, func(i int, n uint64) error { return o.check(batch[i], n) })
+		counts, err := l.read(batch)
+		for i := 0; err == nil && i < len(counts); i++ {
+			err = o.check(batch[i], counts[i])
+		}
+		return err
 	})
 }
 

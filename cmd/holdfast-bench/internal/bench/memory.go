@@ -92,16 +92,5 @@ func (s *slot) answer(m *holdfastv1.HostMessage) error {
 	if b == nil {
 		return nil
 	}
-	return s.ready(b.CheckpointId)
-}
-
-// ready tells that the subtask is through with a checkpoint.
-func (s *slot) ready(checkpoint uint64) error {
-	if err := s.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_BarrierPassed{BarrierPassed: &holdfastv1.BarrierPassed{
-		FencingToken: s.token, CheckpointId: checkpoint}}}); err != nil {
-		return err
-	}
-	s.seq++
-	return s.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_CheckpointReady{CheckpointReady: &holdfastv1.CheckpointReady{
-		FencingToken: s.token, Seq: s.seq, CheckpointId: checkpoint, Positions: []*holdfastv1.Position{{Topic: topic, NextOffset: s.position, LeaderEpoch: -1}}}}})
+	return s.ready(b.CheckpointId, s.position)
 }

@@ -128,13 +128,7 @@ func (l *lane) answerBarrier() error {
 			return err
 		}
 	}
-	if err := l.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_BarrierPassed{BarrierPassed: &holdfastv1.BarrierPassed{
-		FencingToken: l.token, CheckpointId: l.barrier}}}); err != nil {
-		return err
-	}
-	l.seq++
-	if err := l.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_CheckpointReady{CheckpointReady: &holdfastv1.CheckpointReady{
-		FencingToken: l.token, Seq: l.seq, CheckpointId: l.barrier, Positions: []*holdfastv1.Position{{Topic: topic, LeaderEpoch: -1}}}}}); err != nil {
+	if err := l.ready(l.barrier, 0); err != nil {
 		return err
 	}
 	return l.settle(1)

@@ -7,14 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync"
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/bug"
-	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -30,30 +27,18 @@ const (
 	beatEvery = time.Second
 )
 
-// slot is a stream that speaks the protocol itself and holds the one subtask of
-// a job. It is for one goroutine, and another one that only receives acks.
+// slot is a client that receives in the background and knows what its state must hold.
 type slot struct {
-	c      *cluster
-	job    string
-	stream holdfastv1.OperatorService_RunClient
-	jobs   holdfastv1.JobServiceClient // on the same node
-	cancel context.CancelFunc
+	client
+	jobs     holdfastv1.JobServiceClient // on the same node
+	want     map[int]int64               // the expected state, by key
+	position int64                       // the next offset of the source, reported at checkpoints
 
-	token   uint64
-	state   uint32
-	seq     uint64
-	request uint64
-	// want is what the state must hold, by key.
-	want map[int]int64
-	// position is the next offset of the source, told at checkpoints.
-	position int64
-
-	sending sync.Mutex // heartbeats come from a goroutine of their own
 	acks    chan uint64
 	values  chan *holdfastv1.Values
 	control chan *holdfastv1.HostMessage
 	ended   chan struct{}
-	err     error // why, after ended
+	err     error // why the stream ended; set before ended is closed
 }
 
 // jobName makes a name that no other job has.
@@ -83,98 +68,24 @@ func (c *cluster) openSlot(ctx context.Context, address string, interval time.Du
 		return nil, err
 	}
 	s := &slot{
-		c: c, job: jobName(), jobs: holdfastv1.NewJobServiceClient(conn), want: map[int]int64{}, acks: make(chan uint64, 4096),
+		client: client{c: c, job: jobName()}, jobs: holdfastv1.NewJobServiceClient(conn), want: map[int]int64{}, acks: make(chan uint64, 4096),
 		values: make(chan *holdfastv1.Values, 64), control: make(chan *holdfastv1.HostMessage, 256), ended: make(chan struct{}),
 	}
-	submitted, err := jobs.Call(ctx, c.calls, func(ctx context.Context, j holdfastv1.JobServiceClient) (*holdfastv1.SubmitResponse, error) {
-		return j.Submit(ctx, &holdfastv1.SubmitRequest{Spec: spec(s.job, interval), SubmissionId: s.job})
-	})
-	if err != nil {
-		return nil, fmt.Errorf("submit the job of the measurement: %w", err)
-	}
-	ctx, s.cancel = context.WithCancel(ctx)
-	if s.stream, err = holdfastv1.NewOperatorServiceClient(conn).Run(ctx); err != nil {
-		s.cancel()
+	if err := s.start(ctx, conn, spec(s.job, interval)); err != nil {
 		return nil, err
 	}
-	bug.Go(func() { s.receive() })
-	if err := s.begin(submitted.JobId); err != nil {
-		s.close()
-		return nil, fmt.Errorf("take the subtask of the measurement: %w", err)
-	}
-	bug.Go(func() { s.beat(ctx) })
+	bug.Go(s.receive)
 	return s, nil
 }
 
-// hello opens the stream of the one slot of a job, in a process.
-func hello(job, process string) *holdfastv1.OperatorMessage {
-	return &holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_Hello{Hello: &holdfastv1.Hello{
-		ProtocolVersion: 1, ClientName: "holdfast-bench", JobId: job, OperatorUids: []string{sourceUID, countUID},
-		InstanceId: rand.Text(), ProcessId: process,
-	}}}
-}
-
-// splits answers the discovery of splits with n of them.
-func splits(n int) *holdfastv1.OperatorMessage {
-	found := &holdfastv1.SplitsFound{OperatorUid: sourceUID}
-	for i := range n {
-		found.Splits = append(found.Splits, &holdfastv1.Split{Topic: topic, Partition: uint32(i), StartOffset: proto.Int64(0)})
-	}
-	return &holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_SplitsFound{SplitsFound: found}}
-}
-
-func (s *slot) begin(job string) error {
-	err := s.send(hello(job, s.job))
-	for err == nil {
-		var m *holdfastv1.HostMessage
-		if m, err = next(s, s.control); err != nil {
-			return err
-		}
-		switch x := m.GetMessage().(type) {
-		case *holdfastv1.HostMessage_DiscoverSplits:
-			err = s.send(splits(1))
-		case *holdfastv1.HostMessage_Assign:
-			s.token, s.state = x.Assign.FencingToken, x.Assign.StateIds[0].Id
-			return nil
-		}
+// send sends a message. If the node has ended the stream, the error says why.
+func (s *slot) send(m *holdfastv1.OperatorMessage) error {
+	err := s.client.send(m)
+	if errors.Is(err, io.EOF) {
+		<-s.ended
+		return fmt.Errorf("the stream of the measurement broke: %w", s.err)
 	}
 	return err
-}
-
-// close leaves the job and its stream. The job is canceled, so that a cluster
-// that was there before is left as it was.
-func (s *slot) close() {
-	s.c.cancelJob(s.job)
-	s.cancel()
-	<-s.ended
-}
-
-func (s *slot) send(m *holdfastv1.OperatorMessage) error {
-	s.sending.Lock()
-	defer s.sending.Unlock()
-	if err := s.stream.Send(m); err != nil {
-		if errors.Is(err, io.EOF) {
-			<-s.ended
-			err = s.err
-		}
-		return fmt.Errorf("the stream of the measurement broke: %w", err)
-	}
-	return nil
-}
-
-func (s *slot) beat(ctx context.Context) {
-	t := time.NewTicker(beatEvery)
-	defer t.Stop()
-	for n := uint64(1); ; n++ {
-		select {
-		case <-t.C:
-			if s.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_Heartbeat{Heartbeat: &holdfastv1.Heartbeat{Sequence: n}}}) != nil {
-				return
-			}
-		case <-ctx.Done():
-			return
-		}
-	}
 }
 
 // receive sorts what comes down until the stream ends.
@@ -191,7 +102,7 @@ func (s *slot) receive() {
 			s.acks <- x.FlushAck.ThroughSeq
 		case *holdfastv1.HostMessage_Values:
 			s.values <- x.Values
-		case *holdfastv1.HostMessage_HeartbeatEcho, *holdfastv1.HostMessage_Welcome:
+		case *holdfastv1.HostMessage_HeartbeatEcho:
 		case *holdfastv1.HostMessage_Refused:
 			s.err = fmt.Errorf("a flush was refused: %s", x.Refused.GetError().GetMessage())
 			return
@@ -229,7 +140,7 @@ func keyColumn(keys []int) (lengths []uint32, packed []byte) {
 // flush sends one operation for each key and returns its seq. With PUT values
 // are what the keys become, with ADD what is added.
 func (s *slot) flush(op holdfastv1.FlushOp, keys []int, values func(i int) int64) (uint64, error) {
-	sec := &holdfastv1.FlushSection{StateId: s.state}
+	sec := &holdfastv1.FlushSection{StateId: s.assign.StateIds[0].Id}
 	sec.KeyLengths, sec.Keys = keyColumn(keys)
 	for i, k := range keys {
 		v := values(i)
@@ -243,7 +154,7 @@ func (s *slot) flush(op holdfastv1.FlushOp, keys []int, values func(i int) int64
 	}
 	s.seq++
 	return s.seq, s.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_Flush{Flush: &holdfastv1.Flush{
-		FencingToken: s.token, Seq: s.seq, Sections: []*holdfastv1.FlushSection{sec}}}})
+		FencingToken: s.assign.FencingToken, Seq: s.seq, Sections: []*holdfastv1.FlushSection{sec}}}})
 }
 
 // addOne is a flush that adds one to each key.
@@ -261,37 +172,18 @@ func (s *slot) acked(seq uint64) error {
 	}
 }
 
-// get reads the values of keys; absent is 0.
-func (s *slot) get(keys []int) ([]int64, error) {
+// get reads the values of keys. An absent key counts as 0.
+func (s *slot) get(keys []int) (counts []uint64, err error) {
 	s.request++
-	sec := &holdfastv1.KeySection{StateId: s.state}
+	sec := &holdfastv1.KeySection{StateId: s.assign.StateIds[0].Id}
 	sec.KeyLengths, sec.Keys = keyColumn(keys)
-	err := s.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_Get{Get: &holdfastv1.Get{
-		FencingToken: s.token, RequestId: s.request, Sections: []*holdfastv1.KeySection{sec}}}})
-	if err != nil {
-		return nil, err
+	err = s.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_Get{Get: &holdfastv1.Get{
+		FencingToken: s.assign.FencingToken, RequestId: s.request, Sections: []*holdfastv1.KeySection{sec}}}})
+	for page := (*holdfastv1.Values)(nil); err == nil && !page.GetLast(); {
+		page, err = next(s, s.values)
+		counts = appendCounts(counts, page)
 	}
-	out := make([]int64, 0, len(keys))
-	for {
-		page, err := next(s, s.values)
-		if err != nil {
-			return nil, err
-		}
-		for _, v := range page.Sections {
-			at := 0
-			for i, found := range v.Found {
-				n := int64(0)
-				if found == 1 {
-					n = int64(binary.LittleEndian.Uint64(v.Values[at:]))
-				}
-				out = append(out, n)
-				at += int(v.ValueLengths[i])
-			}
-		}
-		if page.Last {
-			return out, nil
-		}
-	}
+	return counts, err
 }
 
 // check compares the state with what it must hold: every acknowledged change is

@@ -74,7 +74,7 @@ func (c *cluster) readModifyWrite(ctx context.Context, n node, f StateConfig) (t
 		if len(values) != len(keys) {
 			return t, fmt.Errorf("a Get of %d keys was answered with %d values", len(keys), len(values))
 		}
-		seq, err := s.flush(holdfastv1.FlushOp_FLUSH_OP_PUT, keys, func(i int) int64 { return values[i] + 1 })
+		seq, err := s.flush(holdfastv1.FlushOp_FLUSH_OP_PUT, keys, func(i int) int64 { return int64(values[i]) + 1 })
 		if err == nil {
 			err = s.acked(seq)
 		}
