@@ -22,30 +22,31 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Node is what the runner needs of the node that it is in. Each ctx is that of a stream, or comes from it: the node acts for its caller.
+// Node is the runner's view of its node. Each ctx derives from the context of a program's stream, and the node acts with that
+// program's permissions.
 type Node interface {
-	// DialFor connects to the node itself where address is empty, else to the operator service of the node with that client address. The
-	// connection breaks when ctx ends.
+	// DialFor connects to the node itself if address is empty, and otherwise to the operator service of the node with that client
+	// address. The connection breaks when ctx ends.
 	DialFor(ctx context.Context, address string, opts ...grpc.DialOption) (*grpc.ClientConn, error)
-	// MayRun returns a status unless the caller may run the job of this name. The stream ends when that no longer holds.
+	// MayRun returns a gRPC status unless the caller may run the named job. The stream ends if the caller later loses that permission.
 	MayRun(ctx context.Context, job string) error
-	// Secrets fills the references in properties of Kafka for a job that the caller may run.
+	// Secrets resolves the references to secrets in Kafka properties, for a job that the caller may run.
 	//
 	// # Errors
 	//
-	// A status where the job may not have a secret; another error where the node lacks one.
+	// A gRPC status if the job may not use a secret, and another error if the node does not have it.
 	Secrets(ctx context.Context, job string, properties map[string]string) (map[string]string, error)
 }
 
-// Config is what the runner is told of its node.
+// Config holds the runner's settings.
 type Config struct {
-	// Node is asked for with each stream: the service is made before its node.
+	// Node returns the node. It is called for each stream, because the service is created before its node.
 	Node func() Node
-	// Memory is charged with working copies and answers. nil: there is no limit.
+	// Memory is charged for working copies and answers. If it is nil, there is no limit.
 	Memory *budget.Budget
 	// HeartbeatInterval and SessionTimeout are those of the full protocol.
 	HeartbeatInterval, SessionTimeout time.Duration
-	// Logger is the node's. What concerns a job goes to its program.
+	// Logger is the node's logger. Messages about a job go to the job's program instead.
 	Logger *slog.Logger
 }
 

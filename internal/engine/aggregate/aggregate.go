@@ -20,7 +20,7 @@ type Reducer[T any] interface {
 	Reduce(a, b T) (T, error)
 }
 
-// Number is what Sum, Min, Max and Average work on.
+// Number is the constraint for the values of the built-in aggregates.
 type Number interface {
 	~int | ~int8 | ~int16 | ~int32 | ~int64 | ~uint8 | ~uint16 | ~uint32 | ~float32 | ~float64
 }
@@ -103,13 +103,13 @@ func SumOf[IN any, N Number](value func(IN) N) Function[IN, N, N] {
 	return folding[IN, N]{"sum", value, 0, func(a, b N) N { return a + b }}
 }
 
-// MinOf is the smallest of the numbers that a function takes from values.
+// MinOf keeps the smallest of the numbers that value extracts.
 func MinOf[IN any, N Number](value func(IN) N) Function[IN, N, N] {
 	_, highest := bounds[N]()
 	return folding[IN, N]{"min", value, highest, func(a, b N) N { return min(a, b) }}
 }
 
-// MaxOf is the largest of the numbers that a function takes from values.
+// MaxOf keeps the largest of the numbers that value extracts.
 func MaxOf[IN any, N Number](value func(IN) N) Function[IN, N, N] {
 	lowest, _ := bounds[N]()
 	return folding[IN, N]{"max", value, lowest, func(a, b N) N { return max(a, b) }}
@@ -136,7 +136,7 @@ func AverageOf[M meanLike, IN any, N Number](value func(IN) N) Function[IN, M, f
 	return average[IN, N, M]{value}
 }
 
-// Kind names what a function computes, for the definition of a window. own is the name for a function of the program.
+// Kind returns the name of a built-in function for a window's definition, or own if fn is not built in.
 func Kind(fn any, own string) string {
 	if builtIn, ok := fn.(interface{ kind() string }); ok {
 		return builtIn.kind()

@@ -15,7 +15,7 @@ type Attachment struct {
 	Operators []*holdfastv1.AttachedOperator
 }
 
-// Arrived is a value from the program of the job, with its key. That is of the run in hand.
+// Arrived is a value from the job's program, with its encoded key. The key is valid until the current run ends.
 type Arrived[T any] struct {
 	Key   []byte
 	Value T
@@ -29,7 +29,7 @@ func WithoutKey[IN, OUT, F any](bind func(F, Emitter[OUT], Place) func(IN) error
 	}
 }
 
-// AttachFunction adds an operator without a graph around it: where its records come from and go to, the job says.
+// AttachFunction adds an operator to an attachment. The job's assignments say where its records come from and go to.
 func AttachFunction[IN, OUT, F any](job *Attachment, uid, kind, keyType string, fn F, bind func(F, Emitter[OUT], Place) Handler[Arrived[IN]]) {
 	env := job.Graph
 	in, to := PortableCodecs[IN, OUT](env, uid)
@@ -74,7 +74,7 @@ func AttachFunction[IN, OUT, F any](job *Attachment, uid, kind, keyType string, 
 	job.Add(n, op, &holdfastv1.Elsewhere{InputType: in.Name, OutputType: to.Name})
 }
 
-// ArrivedKeys is nil where the job gives the operator no keys.
+// ArrivedKeys returns the keying of an attached operator, or nil if its input has no keys.
 func ArrivedKeys[T any](rt *slot.Runtime) *Keying[Arrived[T]] {
 	for _, e := range rt.Inputs() {
 		if e.GetPartitioning() == holdfastv1.Partitioning_PARTITIONING_HASH {

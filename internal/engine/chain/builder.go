@@ -20,13 +20,13 @@ type Builder struct {
 	Shared map[any]any
 }
 
-// Place adds an operator to those that can be named.
+// Place registers an operator in the task, so that a failure of its code can name it.
 func (b *Builder) Place(uid string) Place {
 	b.Task.operators = append(b.Task.operators, uid)
 	return Place{b.Task, len(b.Task.operators) - 1}
 }
 
-// Context makes the RuntimeContext of an operator.
+// Context returns a new Operator for a node in this attempt.
 func (b *Builder) Context(n *Node, keyed bool) *Operator {
 	return &Operator{
 		graph: b.graph, guard: b.Task.Guard, jobName: b.jobName, UID: n.UID, Keyed: keyed, Runtime: b.Runtime, Log: b.log.With("operator", n.UID), Restored: b.Runtime.OperatorState,

@@ -2,14 +2,14 @@ package chain
 
 import "fmt"
 
-// CoHandler is what an operator with two arguments does with the values of each, and with its timers if it has any.
+// CoHandler holds the handlers of an operator with two inputs. Timer is nil if the operator has no timers.
 type CoHandler[IN1, IN2 any] struct {
 	First  func(IN1) error
 	Second func(IN2) error
 	Timer  func(Firing) error
 }
 
-// Connect adds an operator with two arguments. bind makes what handles a value of each.
+// Connect adds an operator with two inputs. For each attempt, bind makes the handlers of a copy of fn.
 func Connect[IN1, IN2, OUT, F any](first Input[IN1], second Input[IN2], uid, kind string, fn F, bind func(F, *Collector[OUT]) CoHandler[IN1, IN2]) *Stream[OUT] {
 	env, by1, by2 := first.DataStream().Graph, first.Keying(), second.Keying()
 	n := env.Add(&Node{UID: uid, Name: kind + ": " + uid})
@@ -30,7 +30,7 @@ func Connect[IN1, IN2, OUT, F any](first Input[IN1], second Input[IN2], uid, kin
 		CoHandler[IN1, IN2]
 	}
 	key := new(opened)
-	// open makes it once for an attempt, for both arguments. It is a stage, so what is behind it is direct.
+	// open makes it once for an attempt, for both arguments. It is a stage, so what is after it is direct.
 	open := func(b *Builder) (*opened, error) {
 		if o, _ := b.Shared[key].(*opened); o != nil {
 			return o, nil

@@ -3,14 +3,14 @@ package chain
 // Emitter passes a value to the operators downstream.
 type Emitter[T any] func(T) error
 
-// Collector keeps the error of what is behind it, since Collect returns none.
+// Collector passes a function's results downstream. Collect returns no error, so the collector keeps the first one for End.
 type Collector[T any] struct {
 	Emit Emitter[T]
 	Here Place
 	Err  error
 }
 
-// Begin comes before each call of the function, since one that panicked has no end.
+// Begin must precede each call of the function. It clears an error left by a call that panicked.
 func (c *Collector[T]) Begin() {
 	if c.Err != nil {
 		c.Err = nil
@@ -18,7 +18,7 @@ func (c *Collector[T]) Begin() {
 	c.Here.Enter()
 }
 
-// End is what came of a call of the function, which returned err.
+// End returns err, which the function has returned, or else the error of the downstream operators.
 func (c *Collector[T]) End(err error) error {
 	if err == nil && c.Err == nil {
 		return nil
@@ -29,7 +29,7 @@ func (c *Collector[T]) End(err error) error {
 	return err
 }
 
-// Take is end for one of several results of a call. It forgets the error, so that the next result can be emitted.
+// Take is like End, but clears the error so that the same call can emit another result.
 func (c *Collector[T]) Take(err error) error {
 	err, c.Err = c.End(err), nil
 	return err

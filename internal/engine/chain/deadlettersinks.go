@@ -23,8 +23,8 @@ type letterRoute struct {
 	owner, source string
 }
 
-// AddDeadLetters gives every operator that may begin a chain sinks for the records that fail there, if the program wants any. They are
-// operators of the job, so that checkpoints cover them.
+// AddDeadLetters adds dead-letter sinks for each operator that may start a chain, if the job writes dead letters. The sinks are
+// operators of the job, so checkpoints cover them.
 func (g *Graph) AddDeadLetters() error {
 	// A keyed operator begins a chain at any parallelism above 1, which the job may get later.
 	heads, longest := g.heads(func(*Node) bool { return true }), g.heads(func(*Node) bool { return false })
@@ -130,7 +130,7 @@ func readsSink(read source.Spec, written sink.Spec) bool {
 	return Matches(read.TopicPattern, written.Topics[0]) || slices.Contains(read.Topics, written.Topics[0])
 }
 
-// Matches tells whether a pattern of topics, if there is one, has a topic.
+// Matches reports whether pattern is not empty and matches the whole name of topic.
 func Matches(pattern, topic string) bool {
 	found, err := regexp.MatchString("^(?:"+pattern+")$", topic)
 	return pattern != "" && err == nil && found

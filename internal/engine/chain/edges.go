@@ -10,17 +10,17 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Output is what an operator puts out.
+// Output is an output of an operator, with the inputs that consume it.
 type Output[T any] struct {
 	Node      *Node
 	consumers []consumer[T]
-	// Serializer is nil where the codec is derived.
+	// Serializer is nil if the codec is derived from T.
 	Serializer Serializer[T]
 	// assigner makes timestamps from the values; nil: they keep those that they have.
 	assigner func(T, int64) int64
 }
 
-// opener makes an operator, for each attempt anew, and what is behind it. direct tells that it is behind a stage already.
+// opener makes an operator, for each attempt anew, and what is after it. direct tells that it is after a stage already.
 type opener[T any] func(b *Builder, direct bool) (func(T) error, error)
 
 // consumer is an input of an operator. Whether it is in the chain of the output is the node's decision.
@@ -39,14 +39,14 @@ type consumer[T any] struct {
 type Edge struct {
 	From         *Node
 	partitioning holdfastv1.Partitioning
-	// KeyType is that of its keys, where it has any.
+	// KeyType is the type of the keys, or empty if the input has none.
 	KeyType string
 	// Table is set if it carries the table of a join.
 	Table bool
-	// Receive makes what takes its records where they come from other subtasks; check tells whether they can.
+	// Receive builds the function that takes the edge's records from other subtasks. check reports whether their type can be sent.
 	Receive func(b *Builder) (func(value []byte) error, error)
 	check   func() error
-	// Show is a value for people.
+	// Show decodes a value for error messages.
 	Show func(value []byte) any
 }
 
@@ -54,7 +54,7 @@ func (e *Edge) keyed() bool {
 	return e.partitioning == holdfastv1.Partitioning_PARTITIONING_HASH || e.partitioning == holdfastv1.Partitioning_PARTITIONING_CO_PARTITIONED
 }
 
-// AddInput gives an operator a stream: each part of it is an input.
+// AddInput connects a stream to an operator. Each part of the stream becomes one input.
 func AddInput[T any](s Input[T], n *Node, open opener[T]) {
 	parts, by := s.DataStream().Parts, s.Keying()
 	if len(parts) > 1 {
@@ -99,8 +99,8 @@ func AddInput[T any](s Input[T], n *Node, open opener[T]) {
 	}
 }
 
-// OpenOnce makes an operator with several inputs once for an attempt. Inputs that are in its chain may come behind a stage or before
-// one; so it is called behind one.
+// OpenOnce wraps open so that an operator with several inputs is built once for each attempt. Inputs from the same chain may come
+// before or after a stage, so the operator is always called after one.
 func OpenOnce[T any](n *Node, open opener[T]) opener[T] {
 	type opened struct{ call, collect func(T) error }
 	key := new(opened)
@@ -127,7 +127,8 @@ func OpenOnce[T any](n *Node, open opener[T]) opener[T] {
 	}
 }
 
-// Connect makes what is behind an output, and passes each value to all of it.
+// Connect builds the downstream operators, and returns the function that passes a value to all of them. direct is set if the
+// output comes after a stage.
 func (o *Output[T]) Connect(b *Builder, direct bool) (func(T) error, error) {
 	var outs []func(T) error
 	var chained []*Node
@@ -217,7 +218,7 @@ func (o *Output[T]) send(b *Builder, c consumer[T], e *holdfastv1.EdgeId, direct
 	}), nil
 }
 
-// Codec is for one goroutine.
+// Codec returns a codec for the values of the output. The codec is not safe for concurrent use.
 func (o *Output[T]) Codec() (edgecodec.Codec[T], error) {
 	if s := o.Serializer; s != nil {
 		return edgecodec.Codec[T]{Encode: s.Serialize, Decode: s.Deserialize}, nil
@@ -225,7 +226,7 @@ func (o *Output[T]) Codec() (edgecodec.Codec[T], error) {
 	return edgecodec.New[T]()
 }
 
-// Receivers make what takes the values of each edge on which records come from other subtasks.
+// Receivers builds a function for each edge on which records arrive from other subtasks.
 func (n *Node) Receivers(b *Builder) (takes []func(value []byte) error, err error) {
 	for _, e := range b.Runtime.Inputs() {
 		in := n.input(e)
@@ -314,7 +315,7 @@ func decodeKey[K any](key []byte) (any, error) {
 	return c.Decode(key)
 }
 
-// CustomParallelism is that of the operators to whose subtasks the program sends rows itself, by output.
+// CustomParallelism returns, for each output with a custom partitioner, the parallelism of the operator that consumes it.
 func CustomParallelism[T any](rt *slot.Runtime, outputs []*Output[T]) map[uint32]uint32 {
 	found := map[uint32]uint32{}
 	for i, o := range outputs {

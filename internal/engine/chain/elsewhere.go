@@ -13,7 +13,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Elsewhere adds the operator, without states.
+// Elsewhere adds an operator that another program runs. The caller sets its states.
 func Elsewhere[IN, OUT any](s Input[IN], uid string, in *PortableCodec[IN], out *PortableCodec[OUT]) *Stream[OUT] {
 	env := s.DataStream().Graph
 	n := env.Add(&Node{UID: uid, Name: "Elsewhere: " + uid, Elsewhere: &holdfastv1.Elsewhere{InputType: in.Name, OutputType: out.Name}})
@@ -48,7 +48,7 @@ func WrapElsewhere(uid, what string, err error) error {
 	return fmt.Errorf("operator %q runs in another program, and the type of its %s cannot be shared with that program: %w", uid, what, err)
 }
 
-// PortableCodec writes and reads values as programs of any language do (docs/protocol.md, 14.9).
+// PortableCodec encodes values in the format that the clients of all languages share (docs/protocol.md, 14.9).
 type PortableCodec[T any] struct {
 	Name  string
 	Codec edgecodec.Codec[T]

@@ -2,7 +2,7 @@ package chain
 
 import "fmt"
 
-// Handler is what an operator does: with each value, or, where that is nil, with batches.
+// Handler holds the handlers of an operator with one input. Either Value or Batch is set.
 type Handler[IN any] struct {
 	Value func(IN) error
 	Batch func(*Batch[IN]) error
@@ -10,7 +10,7 @@ type Handler[IN any] struct {
 	Timer func(Firing) error
 }
 
-// Transform adds an operator. bind makes what handles one value.
+// Transform is like Operate for an operator that has neither batches nor timers.
 func Transform[IN, OUT, F any](s Input[IN], uid, kind string, fn F, bind func(F, Emitter[OUT], Place) func(IN) error) *Stream[OUT] {
 	return Operate(s, uid, kind, fn, func(fn F, out Emitter[OUT], here Place) Handler[IN] { return Handler[IN]{Value: bind(fn, out, here)} })
 }
@@ -48,13 +48,13 @@ func DeclareStates[F any](op *Operator, fn F) (err error) {
 	return CloseFunction(f)
 }
 
-// build makes the operator of one attempt, and everything behind it.
+// build makes the operator of one attempt, and everything after it.
 func build[IN, OUT, F any](b *Builder, direct bool, out *Output[OUT], by *Keying[IN], fn F, bind func(F, Emitter[OUT], Place) Handler[IN]) (func(IN) error, error) {
 	op, here := b.Context(out.Node, by != nil), b.Place(out.Node.UID)
 	if err := b.Open(op, fn); err != nil {
 		return nil, err
 	}
-	// A stage has what is behind it in the second step.
+	// A stage has what is after it in the second step.
 	own := by == nil && !direct && op.stateful(fn)
 	later := direct || own || by != nil
 	emit, err := out.Connect(b, later)

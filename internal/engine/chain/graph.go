@@ -47,7 +47,7 @@ func NewGraph() *Graph {
 // AutoParallelism leaves the parallelism to the cluster.
 const AutoParallelism = -1
 
-// Problem is told by Execute, where it can be told as an error.
+// Problem records a mistake in the job, which Execute reports. It ignores nil.
 func (g *Graph) Problem(err error) {
 	if err != nil {
 		g.Problems = append(g.Problems, err)
@@ -58,54 +58,53 @@ func (g *Graph) Problem(err error) {
 type Node struct {
 	UID  string
 	Name string
-	// Order is its place among the operators: each comes behind those whose output it takes.
+	// Order is the operator's index in Graph.Nodes.
 	Order  int
 	Inputs []Edge
-	// Source, and Build, which makes the operators of an attempt, are set for a
-	// source.
+	// Source and Build are set for a source. Build creates the chain of an attempt.
 	Source source.Source
 	Build  func(b *Builder) (func(*slot.Run) (int, error), error)
-	// sides are the side outputs that somebody wants, by ID.
+	// sides are the side outputs that have been requested, by ID.
 	sides map[string]any
-	// Parallelism and MaxParallel are 0 where the environment's count.
+	// Parallelism and MaxParallel are 0 if the graph's settings apply.
 	Parallelism, MaxParallel int
-	// Ends: it has the parallelism of the stream that it takes, which mostly ends there.
+	// Ends is set if the operator has the parallelism of its input, as sinks do.
 	Ends bool
-	// Leads: it has the parallelism of the operator behind it.
+	// Leads is set if the operator has the parallelism of the next operator.
 	Leads bool
-	// StartsChain: it begins a chain, whatever comes before it; endsChain: so do all operators behind it.
+	// StartsChain forces the operator to start a chain, and endsChain forces the next operators to.
 	StartsChain, endsChain bool
-	// Writes: it is a sink of any kind.
+	// Writes is set for a sink of any kind.
 	Writes bool
 	// Definition is set for a window or a join.
 	Definition *holdfastv1.OperatorDefinition
-	// takesLetters: it writes the dead letters of the chain that it is in.
+	// takesLetters is set for a sink of its chain's dead letters.
 	takesLetters bool
-	// Plan opens a copy of the function to learn its states; nil where there is
-	// no function.
+	// Plan opens a copy of the operator's function to learn its states. It is nil if there is no function.
 	Plan func(op *Operator) error
-	// Sink is set for a sink that is one.
+	// Sink is set if the operator writes to a connector.
 	Sink     sink.Sink
 	SinkSpec *holdfastv1.SinkSpec // once the job is planned
-	// Watermarks is what the program says of a source, and Assigns the operator behind which its values get their timestamps.
+	// Watermarks is the strategy that the program has set for a source. Assigns is the operator after which values get their
+	// timestamps.
 	Watermarks *holdfastv1.WatermarkStrategy
 	Assigns    *Node
 	// FollowsSink is the uid of the sink of this job that writes the topic which the source reads, or empty.
 	FollowsSink string
-	// Single: it makes one value of each, or none.
+	// Single is set if the operator emits at most one value for each input value.
 	Single bool
-	// Table: it is read to its end before it tells the time.
+	// Table is set for the source of a table, which sends no watermark until it has been read to its end.
 	Table bool
-	// Timed: its function needs the time.
+	// Timed is set if the operator's function needs event time.
 	Timed bool
 	// Elsewhere is set for an operator that another program runs, with its states.
 	Elsewhere *holdfastv1.Elsewhere
 	States    []*holdfastv1.StateDescriptor
 	// OnNodes is set for a source that nodes read.
 	OnNodes *simplev1.KafkaSource
-	// Attached: it runs here for the job of another program.
+	// Attached is set if the operator runs here for another program's job.
 	Attached bool
-	// deadLetters are where records go that fail in a chain which begins with this operator.
+	// deadLetters are the sinks for records that fail in the chain which starts with this operator.
 	deadLetters map[letterRoute]*Node
 }
 
@@ -131,7 +130,7 @@ func (g *Graph) Add(n *Node) *Node {
 	return n
 }
 
-// FreeUID is uid, or one like it that no operator has.
+// FreeUID returns uid, with a numeric suffix if an operator already has it.
 func (g *Graph) FreeUID(uid string) string {
 	free := uid
 	for i := 2; ; i++ {
@@ -146,7 +145,7 @@ func (g *Graph) FreeUID(uid string) string {
 	}
 }
 
-// AddBefore adds the uids of an operator and of all whose output comes to it.
+// AddBefore adds the uids of the operator and of all upstream operators to a set.
 func (n *Node) AddBefore(to map[string]bool) {
 	if to[n.UID] {
 		return
@@ -172,7 +171,7 @@ func sourcesOf(n *Node, seen map[*Node]bool) (out []*Node) {
 	return out
 }
 
-// LoadTable marks the sources of a table. They tell no time before they are read to their ends.
+// LoadTable marks the operator's sources as tables, which send no watermark until they have been read to their ends.
 func (n *Node) LoadTable() {
 	for _, src := range sourcesOf(n, map[*Node]bool{}) {
 		src.Table = true

@@ -12,10 +12,10 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 )
 
-// Guard lets records fail without ending the attempt, for programs that chose so.
+// Guard lets records fail without ending the attempt, if the job's error actions allow that.
 //
-// What fails is a unit: a record, a timer, the result of a window, or a pair of a join, with everything that it causes in the chain.
-// Units nest, and the innermost one is undone.
+// The thing that fails is a unit: a record, a timer, a window's result or a join's pair, with all its effects in the chain. Units
+// nest, and the innermost one is undone.
 type Guard struct {
 	task     *Task
 	policies policies
@@ -29,7 +29,7 @@ type Guard struct {
 	marks []*Mark
 	depth int
 	undo  []func()
-	// Fatal is the failure that ends the attempt. The units around the one that has failed pass it on as it is.
+	// Fatal is the failure that ends the attempt. Enclosing units pass it on unchanged.
 	Fatal error
 
 	Tally               tally
@@ -37,7 +37,7 @@ type Guard struct {
 	silent              int
 }
 
-// Mark is what a task had when a unit began.
+// Mark is the state of a task at the start of a unit.
 type Mark struct {
 	runtime slot.Mark
 	outputs []int
@@ -48,7 +48,7 @@ type Mark struct {
 // Try runs a unit once. It returns the failure of user code, or an error that ends the attempt.
 type Try func() (failed *slot.RecordError, err error)
 
-// ErrEndedAttempts is why a record fails that the cluster has found to end attempts.
+// ErrEndedAttempts is the failure of a record that the cluster has found to end one attempt after another.
 var ErrEndedAttempts = errors.New("attempt after attempt ended with this record: its process died, or it took longer than a checkpoint may")
 
 func newGuard(t *Task, p policies, job string, log *slog.Logger) *Guard {
@@ -75,8 +75,8 @@ func (g *Guard) call(i int, code func() error) (failed *slot.RecordError, err er
 	return g.task.Runtime.RecordError(i, g.task.RunningOperator(), err, ""), nil
 }
 
-// Collect is the first step of a run. It ends early where so many records fail in a row that the attempt will end: each
-// call of user code may take its time then.
+// Collect runs the first step for the records of a run, and returns how many it has taken. It stops early once so many records in
+// a row have failed that the attempt will end, because each failing call may be slow.
 func (g *Guard) Collect(run *slot.Run, take func(source.Record) error) (int, error) {
 	g.BeginRun(run.Len())
 	row := uint32(0)
@@ -105,7 +105,7 @@ func (g *Guard) Collect(run *slot.Run, take func(source.Record) error) (int, err
 	return run.Len(), nil
 }
 
-// BeginRun notes which of so many records have ended earlier attempts.
+// BeginRun marks the records of a new run that have ended earlier attempts as failed.
 func (g *Guard) BeginRun(records int) {
 	clear(g.failed)
 	g.Tally.look(time.Now())
@@ -189,7 +189,7 @@ func (g *Guard) one(n int) (err error) {
 	return g.task.Runtime.Commit()
 }
 
-// step is the second step of the record in hand.
+// step is the second step of the current record.
 func (g *Guard) step() error {
 	n := g.task.Record
 	for _, s := range g.task.stages {
@@ -200,14 +200,14 @@ func (g *Guard) step() error {
 	return nil
 }
 
-// Begin comes before an outermost unit, and slot.Runtime.Commit after it.
+// Begin starts an outermost unit, which slot.Runtime.Commit ends.
 func (g *Guard) Begin() {
 	g.depth, g.undo = 0, g.undo[:0]
 	g.task.Runtime.Begin()
 }
 
-// Unit runs one until it has succeeded, or has been undone and set aside, in which case it returns the failure. again comes before each
-// retry, and may be nil.
+// Unit runs a unit until it succeeds, or until it is undone and set aside, in which case Unit returns the failure. again, if not
+// nil, is called before each retry.
 func (g *Guard) Unit(once Try, again func()) (*slot.RecordError, error) {
 	m := g.Mark()
 	failed, err := g.Retrying(once, func() {
@@ -227,7 +227,7 @@ func (g *Guard) Unit(once Try, again func()) (*slot.RecordError, error) {
 	return failed, g.SetAside(failed)
 }
 
-// Mark notes what the task has now. The caller lowers depth when it needs the mark no more.
+// Mark records the current state of the task for UndoTo.
 func (g *Guard) Mark() *Mark {
 	if g.depth == len(g.marks) {
 		g.marks = append(g.marks, &Mark{})
@@ -242,7 +242,7 @@ func (g *Guard) Mark() *Mark {
 	return m
 }
 
-// UndoTo takes back everything since a mark.
+// UndoTo reverts all effects since a mark.
 func (g *Guard) UndoTo(m *Mark) {
 	for i := len(g.undo) - 1; i >= m.undo; i-- {
 		g.undo[i]()
@@ -258,7 +258,7 @@ func (g *Guard) UndoTo(m *Mark) {
 // retryLogEvery bounds how often retries are logged.
 const retryLogEvery = 10 * time.Second
 
-// Retrying tries until that succeeds, or fails in a way that is not retried. undo comes before each pause.
+// Retrying calls once until it succeeds or fails in a way that is not retried. It calls undo before each pause.
 func (g *Guard) Retrying(once Try, undo func()) (*slot.RecordError, error) {
 	var pause time.Duration
 	var began time.Time
@@ -299,7 +299,8 @@ func (g *Guard) end(err error) error {
 	return err
 }
 
-// SetAside counts a unit that failed and writes its dead letter, unless its policy is to fail or it is one too many.
+// SetAside counts a failed unit and writes its dead letter. It returns an error if the unit's action is to fail, or if too many
+// units have failed.
 func (g *Guard) SetAside(failed *slot.RecordError) error {
 	action, owner := g.policies.of(failed.Operator, failed.Err)
 	if errors.Is(failed.Err, ErrEndedAttempts) { // the cluster decides that by the action of the job

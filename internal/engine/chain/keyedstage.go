@@ -9,7 +9,7 @@ import (
 
 // keyedStage runs a function with keyed state. At the head of a chain it is
 // given a whole run of records first, so that their keys can be asked for at
-// once; behind another stage each value is processed as it comes.
+// once; after another stage each value is processed as it comes.
 type keyedStage[IN any] struct {
 	op     *Operator
 	task   *Task
@@ -34,7 +34,8 @@ type keyedStage[IN any] struct {
 // warmValues is for how many values the entries are brought into the processor's cache at a time.
 const warmValues = 64
 
-// WarmAhead is called for one value after the other, each with width entries. It has the processor wait for those of many at once.
+// WarmAhead loads the entries of the next values into the processor's cache together. Call it for each value i in order; each
+// value has width entries.
 func WarmAhead(entries []workingcopy.Entry, i, width int) uint32 {
 	if i%warmValues != 0 {
 		return 0
@@ -262,7 +263,7 @@ func keyedInput[IN any](b *Builder, direct bool, op *Operator, by *Keying[IN], h
 	return stage.collect
 }
 
-// Ahead finds the entry of a map that a value is going to need.
+// Ahead names the map entry that a value will need, so that it can be prefetched.
 type Ahead struct {
 	State int
 	Entry func(v any) (key string, ok bool)
@@ -296,8 +297,7 @@ func (k *keyedStage[IN]) fetchAhead() error {
 	return nil
 }
 
-// Batch is some values of a keyed stream, in their order, at least one. It is valid
-// until ProcessBatch returns.
+// Batch holds one or more values of a keyed stream, in stream order. It is valid until the handler returns.
 type Batch[T any] struct {
 	task    *Task
 	op      *Operator
@@ -307,11 +307,10 @@ type Batch[T any] struct {
 	warmed  uint32
 }
 
-// Values are the values. They must not be changed.
+// Values returns the values, which must not be modified.
 func (b *Batch[T]) Values() []T { return b.values }
 
-// Use makes the key of value i the current one: states are those of that key until the next
-// call.
+// Use makes the key of value i the current key.
 func (b *Batch[T]) Use(i int) {
 	width := len(b.op.Tables)
 	b.warmed += WarmAhead(b.entries, i, width)

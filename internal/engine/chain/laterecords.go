@@ -6,7 +6,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 )
 
-// CountLate counts the record in hand as late, and reports the first one. to is the side output that gets it; empty: it is dropped.
+// CountLate counts the current record as late, and reports the first late record to the user. to names the side output that gets
+// the record, or is empty if the record is dropped.
 func (op *Operator) CountLate(to string) {
 	count, fate := countLate, "It is left out"
 	if to != "" {

@@ -11,8 +11,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Operator is one operator in one attempt, or, with
-// rt nil, while the job is planned.
+// Operator is an operator in one attempt. While the job is planned, its Runtime is nil.
 type Operator struct {
 	graph   *Graph
 	jobName string
@@ -25,20 +24,19 @@ type Operator struct {
 	// operatorStates are declared with what gives their contents.
 	operatorStates []*holdfastv1.OperatorStateDescriptor
 	contents       []func() []byte
-	// Restored is what an operator state begins with; nil while the job is planned.
+	// Restored returns the initial content of an operator state. It is nil while the job is planned.
 	Restored func(uid, state string) []byte
 	Tables   []*workingcopy.Table
-	// Current has the entries of the key in hand, one a state; nil between
-	// records.
+	// Current holds the current key's entry in each state. It is nil between records.
 	Current []workingcopy.Entry
-	// Key is the encoded key in hand, where the function has asked for its TimerService.
+	// Key is the encoded current key, if Timed is set.
 	Key []byte
 	// Ahead are the entries of maps that records are known to need.
 	Ahead []Ahead
-	// sides are the side outputs that the function has opened, and sideError is what failed behind one.
+	// sides are the side outputs that the function has opened, and sideError is what failed after one.
 	sides     []sideOutput
 	sideError error
-	// Timed: the function has asked for its TimerService; Fires: it has OnTimer.
+	// Timed is set if the function has asked for its TimerService, and Fires if the function has OnTimer.
 	Timed, Fires bool
 	// Time is nil before the first record.
 	Time *Timing
@@ -54,10 +52,10 @@ type Operator struct {
 	guard *Guard
 }
 
-// Count adds one to a count of the operator.
+// Count increments one of the operator's counts.
 func (op *Operator) Count(of Count) { op.Task.Counts.values[op.counts+int(of)]++ }
 
-// Undo notes how to take back a change of operator state.
+// Undo registers a function that reverts a change of operator state if the current unit fails.
 func (op *Operator) Undo(change func()) {
 	if op.guard != nil {
 		op.guard.undo = append(op.guard.undo, change)
@@ -119,8 +117,8 @@ func CloseFunction(fn any) error {
 	return nil
 }
 
-// Copy is a function of its own for an attempt: attempts of several slots
-// run at the same time, and what Open puts into the fields belongs to one.
+// Copy returns a shallow copy of fn if it points to a struct, and otherwise fn itself. Attempts run concurrently, and each needs
+// its own fields.
 func Copy[F any](fn F) F {
 	v := reflect.ValueOf(fn)
 	if v.Kind() != reflect.Pointer || v.Elem().Kind() != reflect.Struct {

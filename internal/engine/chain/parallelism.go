@@ -9,7 +9,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// MaxParallelism is Flink's and the server's.
+// MaxParallelism is the highest parallelism that nodes accept, as in Flink.
 const MaxParallelism = 1 << 15
 
 // CheckRange returns an error unless n is from least to most. what names the number.
@@ -42,7 +42,7 @@ func (g *Graph) isAuto(n *Node) bool {
 	return n.Parallelism == 0 && g.Parallelism == AutoParallelism
 }
 
-// OwnParallelism lists the operators whose parallelism the program sets by itself.
+// OwnParallelism returns the uids of the operators whose parallelism the program has set explicitly.
 func (g *Graph) OwnParallelism() (uids []string) {
 	for _, n := range g.Nodes {
 		of := n
@@ -56,7 +56,7 @@ func (g *Graph) OwnParallelism() (uids []string) {
 	return uids
 }
 
-// parallelismBehind is that of the first operator behind another one that has its own.
+// parallelismBehind is that of the first operator after another one that has its own.
 func (g *Graph) parallelismBehind(n *Node) int {
 	for _, next := range g.Nodes {
 		if !next.Ends && slices.ContainsFunc(next.Inputs, func(in Edge) bool { return in.From == n }) {
@@ -66,7 +66,7 @@ func (g *Graph) parallelismBehind(n *Node) int {
 	return g.Parallelism
 }
 
-// SetNumber sets a number of an operator.
+// SetNumber checks the parallelism or the max parallelism of an operator, and calls set to store it.
 func (g *Graph) SetNumber(n *Node, what string, value int, set func(*Node)) {
 	if n == nil {
 		g.Problem(errors.New("the " + what + " applies to one operator: set it before Union, Rebalance, Broadcast and PartitionCustom, or after the next function"))

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
-// Placement looks whether all records of a key come from one partition, which KeyByCoPartitioned says of its source
-// (protocol 4.9). It is asked about keys that the working copy does not have yet: the others cost nothing.
+// Placement checks that all records of a key come from one partition, as KeyByCoPartitioned requires (protocol 4.9). It only sees
+// keys that are new to the working copy, so other records cost nothing.
 type Placement struct {
 	table *workingcopy.Table
 	// hashes place the keys of producers without a partitioner of their own, among so many partitions. None: there are
@@ -29,7 +29,7 @@ type Placement struct {
 // impossible is a chance that nobody has to reckon with.
 const impossible = 1e-6
 
-// NewPlacement is nil where there is nothing to look at.
+// NewPlacement returns nil if there is nothing to check.
 func NewPlacement(rt *slot.Runtime, tables []*workingcopy.Table) *Placement {
 	hashes := rt.KeyHashes()
 	if len(hashes) == 0 || len(tables) == 0 || rt.Partitions() < 2 {
@@ -42,7 +42,7 @@ func NewPlacement(rt *slot.Runtime, tables []*workingcopy.Table) *Placement {
 	return p
 }
 
-// Look judges a record of a key that is new in its partition.
+// Look checks a record whose key is new in its partition.
 func (p *Placement) Look(r source.Record, key []byte) error {
 	if other, found := p.table.Elsewhere(r.Partition, key); found {
 		return p.spread("records with the key %s are in the partitions %d and %d of the topic %q", shown(r.Key, key), other, r.Partition, r.Topic)

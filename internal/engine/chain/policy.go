@@ -82,7 +82,8 @@ func (a ErrorAction) writesLetters() bool {
 	return a.Action == holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_DEAD_LETTER
 }
 
-// CheckPolicies refuses actions that cannot work, and passes that of a source on the nodes to the operator that deserializes its records.
+// CheckPolicies refuses invalid error actions. It also copies the action of a source on the nodes to the operator that
+// deserializes the source's records.
 func (g *Graph) CheckPolicies() error {
 	errs := []error{g.RecordErrorAction().check()}
 	for _, uid := range slices.Sorted(maps.Keys(g.Policies)) {
@@ -99,7 +100,7 @@ func (g *Graph) CheckPolicies() error {
 	return errors.Join(errs...)
 }
 
-// RecordErrorAction is the program's, else the configured one.
+// RecordErrorAction returns the action that the program has set for the job, or else the configured action.
 func (g *Graph) RecordErrorAction() ErrorAction {
 	if g.RecordErrors != nil {
 		return *g.RecordErrors

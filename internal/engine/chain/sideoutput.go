@@ -53,7 +53,7 @@ func OpenSideOutput[T any](op *Operator, id string) (*SideCollector[T], error) {
 	return c, nil
 }
 
-// sideOutput is one that a function has opened. connect makes what is behind it.
+// sideOutput is one that a function has opened. connect makes what is after it.
 type sideOutput struct {
 	id      string
 	connect func(b *Builder, stream any, direct bool, here Place) error
@@ -65,14 +65,14 @@ type SideCollector[T any] struct {
 	emit Emitter[T]
 }
 
-// Collect implements Collector. What fails behind it is told when the function returns.
+// Collect emits a value. A downstream error is reported when the function returns.
 func (c *SideCollector[T]) Collect(v T) {
 	if c.op.sideError == nil {
 		c.op.sideError = c.emit(v)
 	}
 }
 
-// connectSides makes what is behind the side outputs of an operator.
+// connectSides makes what is after the side outputs of an operator.
 func (b *Builder) connectSides(op *Operator, n *Node, direct bool, here Place) error {
 	for _, s := range op.sides {
 		if stream := n.sides[s.id]; stream != nil {
@@ -84,7 +84,7 @@ func (b *Builder) connectSides(op *Operator, n *Node, direct bool, here Place) e
 	return nil
 }
 
-// withSides tells what failed behind a side output.
+// withSides tells what failed after a side output.
 func withSides[T any](op *Operator, call func(T) error) func(T) error {
 	if len(op.sides) == 0 || call == nil {
 		return call

@@ -37,7 +37,7 @@ type RecordOutput interface {
 	Put(r *sink.Record) error
 }
 
-// OpenSink begins a sink for this attempt.
+// OpenSink opens a sink for this attempt.
 func (b *Builder) OpenSink(uid string, sk sink.Sink, spec *holdfastv1.SinkSpec) (RecordOutput, error) {
 	out, err := b.openOutput(uid, sk, spec)
 	if err != nil || spec.GetConnector() != "kafka" {

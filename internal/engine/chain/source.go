@@ -7,8 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 )
 
-// FromSource begins a stream with what a source reads. The uid names the source
-// in the job: positions belong to it.
+// FromSource adds a source, and returns the stream of its deserialized records.
 func FromSource[T any](env *Graph, uid string, src source.Source, deserialize func(source.Record) (T, error)) *Stream[T] {
 	n := env.Add(&Node{UID: uid, Name: "Source: " + uid, Source: src})
 	if IsNilValue(src) || deserialize == nil {

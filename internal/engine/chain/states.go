@@ -15,7 +15,7 @@ var (
 	errStateName = errors.New("a state needs a name")
 )
 
-// Entry is the entry of the current key in one state.
+// Entry returns the current key's entry in a state. Its value may not have been fetched.
 func (op *Operator) Entry(index int) (workingcopy.Entry, error) {
 	if op.Runtime == nil || op.Current == nil {
 		return workingcopy.Entry{}, errNoRecord
@@ -26,8 +26,7 @@ func (op *Operator) Entry(index int) (workingcopy.Entry, error) {
 	return op.Current[index], nil
 }
 
-// Declare adds a state to the operator: to the job's specification while it is
-// planned, to the working copy in an attempt.
+// Declare adds a keyed state and returns its index. rules is nil for plain values.
 func (op *Operator) Declare(d *holdfastv1.StateDescriptor, rules *workingcopy.Rules) (int, error) {
 	switch {
 	case !op.Keyed:
@@ -55,7 +54,7 @@ func (op *Operator) Declare(d *holdfastv1.StateDescriptor, rules *workingcopy.Ru
 	return len(op.States) - 1, nil
 }
 
-// Known is the entry of the current key in one state, with its value.
+// Known returns the current key's entry in a state, and fetches its value if necessary.
 func (op *Operator) Known(index int) (workingcopy.Entry, error) {
 	e, err := op.Entry(index)
 	if err != nil || e.Known() {
@@ -65,8 +64,8 @@ func (op *Operator) Known(index int) (workingcopy.Entry, error) {
 	return e, op.Runtime.Fetch()
 }
 
-// Growing is the entry of the current key in a state that is changed without being known, with its value where that is needed
-// to tell which record makes it too large.
+// Growing returns the current key's entry in a list or map that is about to grow. It fetches the value only if that is needed to
+// find the record which makes the value too large.
 func (op *Operator) Growing(index int) (workingcopy.Entry, error) {
 	if op.Runtime != nil && (op.guard != nil || op.Runtime.LooksAtSizes()) && !op.Runtime.Divides() {
 		return op.Known(index)
@@ -74,7 +73,7 @@ func (op *Operator) Growing(index int) (workingcopy.Entry, error) {
 	return op.Entry(index)
 }
 
-// StateError names the state and what was tried.
+// StateError adds the name of a state and the failed action to an error. It returns nil for nil.
 func (op *Operator) StateError(index int, what string, err error) error {
 	if err == nil {
 		return nil
@@ -82,9 +81,7 @@ func (op *Operator) StateError(index int, what string, err error) error {
 	return fmt.Errorf("state %q: %s: %w", op.States[index].GetName(), what, err)
 }
 
-// DeclareOperatorState adds an operator state: to the job's specification while it is
-// planned, and in an attempt to what a snapshot takes. It returns what the attempt
-// begins with.
+// DeclareOperatorState adds an operator state and returns its restored content. content is called for each snapshot.
 func (op *Operator) DeclareOperatorState(d *holdfastv1.OperatorStateDescriptor, content func() []byte) ([]byte, error) {
 	switch {
 	case d.Name == "":
@@ -117,8 +114,7 @@ func (op *Operator) HasState(name string) bool {
 	return false
 }
 
-// Usable tells whether operator state may still be used: an attempt may be taken away
-// while user code runs.
+// Usable returns an error if the attempt has ended, which can happen while user code runs.
 func (op *Operator) Usable() error {
 	if op.Runtime == nil {
 		return nil
@@ -132,7 +128,7 @@ func (op *Operator) stateful(fn any) bool {
 	return hook || len(op.operatorStates) > 0
 }
 
-// Snapshot takes the operator state of a function. What it returns does not change.
+// Snapshot calls SnapshotState if fn has it, and returns the operator states. Later changes do not affect the result.
 func (op *Operator) Snapshot(checkpoint uint64, fn any) ([]*holdfastv1.OperatorState, error) {
 	if c, ok := fn.(checkpointed); ok {
 		if err := c.SnapshotState(checkpoint); err != nil {

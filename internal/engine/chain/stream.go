@@ -18,31 +18,31 @@ type Input[T any] interface {
 // Stream is a stream of values of one type.
 type Stream[T any] struct {
 	Graph *Graph
-	// Node is the operator that makes it, nil where that is not one alone, or where it is partitioned.
+	// Node is the operator that produces the stream. It is nil after a union or a repartitioning.
 	Node  *Node
 	Parts []Part[T]
 }
 
-// Part is the output of an operator, and how it goes on to the next one.
+// Part is one operator's output within a stream, with its partitioning.
 type Part[T any] struct {
 	out          *Output[T]
 	partitioning holdfastv1.Partitioning
 	partition    func(v T, subtasks int) int
 }
 
-// StreamOf is the output of an operator.
+// StreamOf returns a stream for a new output of an operator.
 func StreamOf[T any](env *Graph, n *Node) *Stream[T] {
 	return &Stream[T]{Graph: env, Node: n, Parts: []Part[T]{{out: &Output[T]{Node: n}, partitioning: holdfastv1.Partitioning_PARTITIONING_FORWARD}}}
 }
 
 // KeyedStream is a stream whose values have a key.
-type KeyedStream[K any, T any] struct {
+type KeyedStream[K, T any] struct {
 	Base     *Stream[T]
 	Selector func(T) K
 	By       *Keying[T]
 }
 
-// Keying is how an operator behind KeyBy finds the key.
+// Keying says how a keyed operator gets the encoded key of a value.
 type Keying[T any] struct {
 	Encode       func(dst []byte, v T) []byte
 	Partitioning holdfastv1.Partitioning
@@ -62,7 +62,7 @@ func (s *KeyedStream[K, T]) DataStream() *Stream[T] { return s.Base }
 func (s *KeyedStream[K, T]) Keying() *Keying[T] { return s.By }
 
 // KeyBy gives each value of a stream the key that selector returns.
-func KeyBy[K any, T any](s *Stream[T], selector func(T) K, p holdfastv1.Partitioning) *KeyedStream[K, T] {
+func KeyBy[K, T any](s *Stream[T], selector func(T) K, p holdfastv1.Partitioning) *KeyedStream[K, T] {
 	if selector == nil {
 		s.Graph.Problem(errors.New("KeyBy needs a function"))
 	}
@@ -86,7 +86,7 @@ func IsNilValue(v any) bool {
 	return false
 }
 
-// Serializer writes values that go to other subtasks, and reads them there. It is called by several goroutines.
+// Serializer encodes and decodes values that are sent to other subtasks. It has the methods of holdfast.TypeSerializer.
 type Serializer[T any] interface {
 	// Serialize appends a value to dst.
 	Serialize(dst []byte, value T) ([]byte, error)
@@ -153,7 +153,7 @@ func (s *Stream[T]) DisableChaining() {
 	s.chaining(func(o *Node) { o.StartsChain, o.endsChain = o.Source == nil, true })
 }
 
-// KeyDecoder reads what KeyEncoder has written.
+// KeyDecoder returns the inverse of statecodec.KeyEncoder.
 func KeyDecoder[K any]() func([]byte) (K, error) {
 	if t := reflect.TypeFor[K](); t.Kind() == reflect.Slice {
 		return func(b []byte) (K, error) {

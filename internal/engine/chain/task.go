@@ -12,8 +12,8 @@ import (
 type Task struct {
 	Runtime *slot.Runtime
 	head    func(*slot.Run) (int, error)
-	// Run has the records in hand, of which collected have begun; Record is the one of them that
-	// is processed.
+	// Run holds the current records. The first Collected of them have passed the first step, and Record is the index of the one being
+	// processed.
 	Run       *slot.Run
 	Collected int
 	Record    int
@@ -30,13 +30,14 @@ type Task struct {
 	// whole: a stage takes all of a run at once; together: it has several records in hand.
 	whole    bool
 	together bool
-	// Firing is the timer that fires, nil where a record is in hand.
+	// Firing is the timer that is firing, or nil while a record is processed.
 	Firing *workingcopy.Timer
-	// Revising has the timers that have emitted a revision, by task.record. Revision is the *window.Revision that is being emitted, or nil.
+	// Revising marks the timers that have emitted a revision, by Record. Revision is the *window.Revision that is being emitted, or
+	// nil.
 	Revising map[int]bool
 	Revision any
 	Counts   Counts
-	// OutputAt is the time of what is put out, where that is another one.
+	// OutputAt, if set, overrides the timestamp of emitted values.
 	OutputAt  OutputTime
 	Sinks     []*slot.Output
 	Closers   []func() error
@@ -46,7 +47,7 @@ type Task struct {
 // stage is where the first step of a record ends and the second one begins:
 // an operator with effects that has none before it.
 type stage interface {
-	// lookUp comes behind the first step of all records of a run.
+	// lookUp comes after the first step of all records of a run.
 	lookUp() error
 	// process is the second step of records from on, before to, which it may end early where
 	// slot.Runtime.MayGoOn does not hold. It returns which record is next.
@@ -68,7 +69,7 @@ func (t *Task) Collect(run *slot.Run) (n int, err error) {
 	return t.Collected, err
 }
 
-// Partition is that of the record in hand.
+// Partition returns the partition of the current record or timer.
 func (t *Task) Partition() uint32 {
 	if t.Firing != nil {
 		return t.Firing.Group
@@ -76,7 +77,7 @@ func (t *Task) Partition() uint32 {
 	return t.Run.Partition(t.Record)
 }
 
-// Timestamp is that of what is put out for the record in hand, or for the timer that fires.
+// Timestamp returns the timestamp for values that are emitted now.
 func (t *Task) Timestamp() int64 {
 	if t.OutputAt.Set {
 		return t.OutputAt.Ms
@@ -87,7 +88,7 @@ func (t *Task) Timestamp() int64 {
 	return t.Run.TimestampMillis(t.Record)
 }
 
-// origin is where the record in hand comes from. What a function puts out that has a whole run in hand comes from no single one.
+// origin is where the current record comes from. What a function emits that has a whole run in hand comes from no single one.
 func (t *Task) origin() slot.Origin {
 	if revision := t.IsRevision(); revision || t.together || t.Firing != nil {
 		return slot.Origin{Revision: revision}
@@ -95,7 +96,7 @@ func (t *Task) origin() slot.Origin {
 	return t.Run.Origin(t.Record)
 }
 
-// IsRevision reports whether the value in hand follows from a revised result of a window.
+// IsRevision reports whether the current value follows from a revised result of a window.
 func (t *Task) IsRevision() bool {
 	if t.Firing != nil {
 		return len(t.Revising) > 0 && t.Revising[t.Record]
@@ -141,16 +142,17 @@ func (t *Task) Failing() (record int, operator string) {
 	return -1, ""
 }
 
-// RunningOperator is the uid of the one whose code runs, or ran last.
+// RunningOperator returns the uid of the operator whose code is running or ran last.
 func (t *Task) RunningOperator() string { return t.operators[t.At] }
 
-// Place is an operator in its task, to be named if its code fails.
+// Place identifies an operator in its task, so that a failure can name the operator.
 type Place struct {
 	Task *Task
 	at   int
 }
 
-// Enter comes before each call of its code, and after what that calls of others.
+// Enter notes that the operator's code runs next. Call it before each call of that code, and whenever a downstream call returns to
+// it.
 func (p Place) Enter() { p.Task.At = p.at }
 
 // Process implements slot.Task.

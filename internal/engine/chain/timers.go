@@ -37,10 +37,7 @@ type OutputTime struct {
 	Set bool
 }
 
-// TimerService tells a function the time, and sets timers. Times are in ms since 1970.
-//
-// A timer is one for its key, time, name and clock, however often it is set. It is state: checkpoints have it, and it fires
-// once. One for a time that is over fires right after the record in hand; in strict time, with the next watermark.
+// TimerService gives a function the current time and sets its timers. holdfast.TimerService documents the rules.
 type TimerService struct {
 	op   *Operator
 	name string
@@ -52,11 +49,10 @@ var (
 	errNoOnTimer  = errors.New("timers need a function with an OnTimer method (TimerFunction), passed to Process, CoProcess or BroadcastProcess")
 )
 
-// Named is for timers of another name, without a character 0: OnTimer tells them apart by it.
+// Named returns a TimerService whose timers have the given name.
 func (s *TimerService) Named(name string) *TimerService { return &TimerService{s.op, name} }
 
-// CurrentWatermark is how far event time has come: math.MinInt64 at the beginning, math.MaxInt64 at its end. In OnTimer it is
-// the watermark that fires the timer.
+// CurrentWatermark returns the operator's watermark.
 func (s *TimerService) CurrentWatermark() int64 {
 	if s.op.Time == nil {
 		return math.MinInt64
@@ -64,7 +60,7 @@ func (s *TimerService) CurrentWatermark() int64 {
 	return s.op.Time.Watermark
 }
 
-// CurrentProcessingTime is the clock of the node.
+// CurrentProcessingTime returns the time of the node's clock.
 func (s *TimerService) CurrentProcessingTime() int64 {
 	if s.op.Time == nil {
 		return time.Now().UnixMilli()
@@ -72,10 +68,10 @@ func (s *TimerService) CurrentProcessingTime() int64 {
 	return s.op.Runtime.ProcessingTime()
 }
 
-// DataTime returns how far the records alone have moved time.
+// DataTime returns the watermark that records alone would give, without the clock.
 func (s *TimerService) DataTime() int64 { return s.op.Time.DataTime }
 
-// Timestamp is that of the record in hand, or of the timer that fires; 0 for a record without one.
+// Timestamp returns the timestamp of the current record or timer.
 func (s *TimerService) Timestamp() int64 {
 	if s.op.Time == nil {
 		return 0
@@ -83,12 +79,12 @@ func (s *TimerService) Timestamp() int64 {
 	return s.op.Task.Timestamp()
 }
 
-// RegisterEventTimeTimer sets a timer for the key in hand, which fires when the watermark reaches the time.
+// RegisterEventTimeTimer sets a timer for the current key, which fires when the watermark reaches the time.
 func (s *TimerService) RegisterEventTimeTimer(time int64) error {
 	return s.Set(slot.EventTime, time, true)
 }
 
-// RegisterProcessingTimeTimer sets a timer for the key in hand, which fires when the clock reaches the time.
+// RegisterProcessingTimeTimer sets a timer for the current key, which fires when the clock reaches the time.
 func (s *TimerService) RegisterProcessingTimeTimer(time int64) error {
 	return s.Set(slot.ProcessingTime, time, true)
 }
@@ -125,7 +121,7 @@ func (op *Operator) timerStates() []*holdfastv1.StateDescriptor {
 	return UserTimerStates()
 }
 
-// UserTimerStates are those of a user's function.
+// UserTimerStates returns the states that hold the timers of a user's function.
 func UserTimerStates() []*holdfastv1.StateDescriptor {
 	return []*holdfastv1.StateDescriptor{timerState(slot.EventTime), timerState(slot.ProcessingTime)}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 )
 
-// Timing is the time of an operator in an attempt, and its timers if it has any.
+// Timing holds an operator's watermark in one attempt, and its timers if it has any.
 type Timing struct {
 	slot.Timed
 	Op   *Operator
@@ -23,7 +23,7 @@ type Timing struct {
 	warm  int
 	// setAtEnd counts the timers that each key has set since time came to its end.
 	setAtEnd map[string]int
-	// What follows is used again.
+	// The following buffers are reused.
 	keys          []byte
 	ends          []int
 	groups        []uint32
@@ -51,10 +51,10 @@ func (b *Builder) keepTime(op *Operator, n *Node, call func(Firing) error) error
 	return t.UseTimers(op.UID)
 }
 
-// PutOutAt gives what is emitted from here on another time, until it is called with none.
+// PutOutAt overrides the timestamp of emitted values until it is called with a time that is not set.
 func (t *Timing) PutOutAt(at OutputTime) { t.Task.OutputAt = at }
 
-// Set sets or deletes a timer of the key in hand.
+// Set sets or deletes a timer of the current key.
 func (t *Timing) Set(domain slot.Domain, time int64, name string, set bool) error {
 	if t.Op.Current == nil {
 		return errNoRecord
@@ -81,7 +81,7 @@ func (t *Timing) Set(domain slot.Domain, time int64, name string, set bool) erro
 // one would keep the job from ending.
 const mostTimersAtEnd = 1000
 
-// maySetAtEnd counts a timer of the key in hand, and reports whether it is to be set.
+// maySetAtEnd counts a timer of the current key, and reports whether it is to be set.
 func (t *Timing) maySetAtEnd() bool {
 	if t.setAtEnd == nil {
 		t.setAtEnd = map[string]int{}
@@ -191,7 +191,7 @@ func (t *Timing) runFiring(f Firing) error {
 	return t.call(f)
 }
 
-// Name says of which timer of an operator a failure is.
+// Name marks a failure as belonging to this timer, and returns the failure.
 func (f Firing) Name(op *Operator, e *slot.RecordError) *slot.RecordError {
 	t := f.Timer
 	return op.nameUnit(e, "timer", fmt.Sprintf("the timer of %s at %d", DomainName(t.TimeDomain), t.Timestamp), []byte(f.Key), t.Timestamp,

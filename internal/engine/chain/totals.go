@@ -7,7 +7,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Count names one count of an operator, other than those of its outputs.
+// Count selects one of an operator's counters.
 type Count int
 
 // The counts of an operator.
@@ -20,13 +20,14 @@ const (
 	countsOfOperator
 )
 
-// Counts are the totals of the operators of a task. Only outputs are counted: what an operator takes is what others emit.
+// Counts holds the totals of a task's operators. Only outputs are counted; an operator's input is the sum of the outputs that it
+// consumes.
 type Counts struct {
 	// values has all counts in one slice, so that undoing a record is one copy.
 	values    []uint64
 	operators []countedOperator
 	outputs   []*countedOutput
-	// read counts the records that the chain has taken in earlier runs, and Ended those of the run in hand.
+	// read counts the records that the chain has taken in earlier runs, and Ended those of the current run.
 	read  uint64
 	Ended int
 	// senders has, for an operator of another chain whose key selector runs here, the operator whose output it takes.
@@ -72,7 +73,7 @@ func (c *Counts) blamed(uid string) countedOperator {
 	return c.operators[0]
 }
 
-// CountOutput wraps what takes the values of an output. direct is as in opener.
+// CountOutput wraps emit so that the values of an output are counted. direct is set if the output comes after a stage.
 func CountOutput[T any](t *Task, from *Node, to []*Node, direct bool, emit func(T) error) func(T) error {
 	c := &t.Counts
 	for _, n := range append([]*Node{from}, to...) {
@@ -111,7 +112,7 @@ func (c *Counts) endedEarly(o *countedOutput, failed map[int]*slot.RecordError) 
 	return uint64(n)
 }
 
-// endRun adds what the run in hand has counted.
+// endRun adds what the current run has counted.
 func (c *Counts) endRun(failed map[int]*slot.RecordError) {
 	for _, o := range c.outputs {
 		c.values[o.index] += c.endedEarly(o, failed)

@@ -9,11 +9,12 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 )
 
-// Letter is the value of the dead letter of something that is no record: it has all that is needed to do the work again.
+// Letter is the value of the dead letter for a timer, a window's result or a join's pair. It has everything needed to redo the
+// work.
 type Letter map[string]any
 
-// RunUnit runs the code for one result of a window or one pair of a join, which fails without the record or timer that caused it.
-// describe says what it was. It returns false if the unit was set aside.
+// RunUnit runs code for one result of a window or one pair of a join, so that it can fail without the record or timer that caused
+// it. describe is called after a failure. done is false if the unit was set aside.
 func (op *Operator) RunUnit(code func() error, describe func() (unit, where string, l Letter)) (done bool, _ error) {
 	t := op.Task
 	if t.Guard == nil || t.Scheduler != nil && !t.Scheduler.IsolatesUnits() {
@@ -75,7 +76,7 @@ func (op *Operator) ShownKey(key []byte) any {
 	return key
 }
 
-// InLetter returns what a dead letter has of values that the operator keeps in a state. Those of the simple mode are bytes of a declared type.
+// InLetter returns a value from one of the operator's states in the form that a dead letter shows.
 func (op *Operator) InLetter(state string, v any) any {
 	if op.Values != nil {
 		return op.Values.InLetter(state, v)
@@ -83,7 +84,7 @@ func (op *Operator) InLetter(state string, v any) any {
 	return v
 }
 
-// TypedValue decodes a value for a dead letter, as far as its type is known here.
+// TypedValue decodes a value of a declared type for a dead letter. Values of unknown types become text or base64.
 func TypedValue(typ string, b []byte) any {
 	if b == nil {
 		return nil

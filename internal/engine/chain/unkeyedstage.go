@@ -67,8 +67,8 @@ func without[T any](values []T, records []int, failed func(record int) bool) ([]
 	return values[:n], records[:n]
 }
 
-// UnkeyedInput makes what takes the values of call: call itself behind a stage, else a stage
-// of its own.
+// UnkeyedInput returns the input of an operator without keys. If direct is set, the input already comes after a stage and calls
+// the operator itself. Otherwise it becomes a new stage.
 func UnkeyedInput[T any](b *Builder, direct bool, call func(v T) error) func(T) error {
 	if s := b.Task.Scheduler; s != nil {
 		return s.UnkeyedInput(call).(func(T) error)

@@ -77,7 +77,8 @@ func (s *Stream[T]) isSide() bool {
 	return false
 }
 
-// SourceBefore is the source whose records an operator turns into one value each, or none; nil if there is no such source.
+// SourceBefore returns the source from which the operator gets its values through operators that emit at most one value each, or
+// nil if there is no such source.
 func (n *Node) SourceBefore() *Node {
 	for n != nil && n.Source == nil {
 		if !n.Single || len(n.Inputs) != 1 || n.Inputs[0].partitioning != holdfastv1.Partitioning_PARTITIONING_FORWARD {

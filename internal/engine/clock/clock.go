@@ -13,14 +13,14 @@ type Clock struct {
 	changed func()
 }
 
-// Now is what it shows.
+// Now returns the clock's time.
 func (c *Clock) Now() int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.now
 }
 
-// Advance lets time pass.
+// Advance moves the clock forward.
 func (c *Clock) Advance(ms int64) {
 	c.mu.Lock()
 	c.now += ms
@@ -31,7 +31,7 @@ func (c *Clock) Advance(ms int64) {
 	}
 }
 
-// Notify sets what is called when time has passed.
+// Notify sets a function to call whenever the clock has advanced.
 func (c *Clock) Notify(changed func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -40,10 +40,10 @@ func (c *Clock) Notify(changed func()) {
 
 type key struct{}
 
-// With gives a context a clock.
+// With returns a context that carries the clock.
 func With(ctx context.Context, c *Clock) context.Context { return context.WithValue(ctx, key{}, c) }
 
-// Of is the clock of a context, nil for that of the machine.
+// Of returns the clock of a context, or nil if the machine's clock applies.
 func Of(ctx context.Context) *Clock {
 	c, _ := ctx.Value(key{}).(*Clock)
 	return c

@@ -120,7 +120,7 @@ func (s *generations) run(ctx context.Context) error {
 	}
 }
 
-// stop waits for the slots, which finish the record in hand.
+// stop waits for the slots, which finish the current record.
 func (s *generations) stop(ctx context.Context) error {
 	for ; s.running > 0; s.running-- {
 		s.a.env.Log.Debug("stopped", "job", s.a.Job, "error", <-s.ended)

@@ -53,8 +53,8 @@ type Environment struct {
 	onNode *NodeOptions
 }
 
-// FromProcess returns the environment that the variables of this process and its configuration file describe. After applying the
-// program's options the caller calls complete.
+// FromProcess returns the environment that this process's variables and configuration file describe. The caller applies the
+// program's options and then calls Complete.
 func FromProcess() *Environment {
 	e := &Environment{Graph: chain.NewGraph(), Token: grpctls.TokenFromEnvironment(os.Getenv)}
 	for address := range strings.SplitSeq(os.Getenv("HOLDFAST_ADDRESS"), ",") {

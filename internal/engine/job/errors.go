@@ -10,10 +10,10 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// EndedError tells that the job ended otherwise than by finishing.
+// EndedError reports that the job ended without finishing.
 type EndedError struct {
 	Status holdfastv1.JobStatus
-	// Reason is why; it may be nil.
+	// Reason may be nil.
 	Reason *holdfastv1.Error
 }
 
@@ -27,13 +27,11 @@ func (e *EndedError) Error() string {
 
 func (e *EndedError) statusName() string { return strings.TrimPrefix(e.Status.String(), "JOB_STATUS_") }
 
-// ExitRefused is the exit code of a program whose job is refused for good, EX_CONFIG
-// of sysexits.h. `holdfast run` does not start such a program again.
+// ExitRefused is the exit code of a program whose job can never run (EX_CONFIG in sysexits.h).
 const ExitRefused = 78
 
-// ExitCode returns the exit code for the result of Execute: 0
-// for nil, ExitRefused where the cluster refused the job and would do so again or the
-// program can never run, else 1.
+// ExitCode returns the exit code for the result of Execute: 0 for nil, ExitRefused if the program is invalid or the cluster would
+// refuse it again, and 1 otherwise.
 func ExitCode(err error) int {
 	var refused *SubmitError
 	var program *programError
@@ -51,7 +49,7 @@ func ExitCode(err error) int {
 	return 1
 }
 
-// Forbidden tells whether a node refuses the caller, as every other would.
+// Forbidden reports whether a reason means that the caller is not authenticated or lacks a permission.
 func Forbidden(r holdfastv1.ErrorReason) bool {
 	return r == holdfastv1.ErrorReason_ERROR_REASON_UNAUTHENTICATED || r == holdfastv1.ErrorReason_ERROR_REASON_PERMISSION_DENIED
 }
@@ -62,7 +60,7 @@ type programError struct{ error }
 // Unwrap gives the problems to errors.Is and errors.As.
 func (e *programError) Unwrap() error { return e.error }
 
-// SubmitError is the refusal of a job, or of functions for one.
+// SubmitError reports that the cluster refused a job, or the functions attached to a job.
 type SubmitError struct {
 	call, job string
 	// Err is the *slot.FatalError of the refusal. The API replaces it with its own type.

@@ -9,14 +9,14 @@ import (
 // MaxCallBytes is the most that the rows and states of one call may have. A message has at most 64 MiB.
 const MaxCallBytes = 60 << 20
 
-// Step is what the plan says of any operator.
+// Step holds the settings that every operator of a plan has.
 type Step struct {
 	UID, Name                   string
 	Parallelism, MaxParallelism int
 	NewChain                    bool
 }
 
-// Function is an operator that the program does.
+// Function describes an operator whose code runs in the program.
 type Function struct {
 	States         []*holdfastv1.StateDescriptor
 	OperatorStates []*holdfastv1.OperatorStateDescriptor
@@ -26,7 +26,7 @@ type Function struct {
 	Open func(Place) (Instance, error)
 }
 
-// Place is where an instance runs.
+// Place describes the subtask and the attempt in which an instance runs.
 type Place struct {
 	JobID, JobName       string
 	Subtask, Parallelism int
@@ -37,16 +37,17 @@ type Place struct {
 	CustomParallelism map[uint32]uint32
 }
 
-// Instance is a function in one attempt. A *chain.Failure is one of the program's code. Any other error of its own ends the attempt.
+// Instance is a function in one attempt. Its methods return a *chain.Failure if the program's code has failed. Any other error
+// ends the attempt.
 type Instance interface {
-	// Process calls the function, and tells to what came of it. Errors of to are returned as they are.
+	// Process calls the function with a batch, and passes its effects to to. Errors from to are returned unchanged.
 	Process(b *Batch, to Effects) error
-	// Snapshot has the content of each operator state.
+	// Snapshot returns the content of each operator state.
 	Snapshot(checkpoint uint64) ([][]byte, error)
 	Close() error
 }
 
-// BatchKind is what the rows of a batch are.
+// BatchKind says whether the rows of a batch are records or timers.
 type BatchKind uint8
 
 // The rows of timers have their names as values.
@@ -56,14 +57,14 @@ const (
 	ProcessingTimers
 )
 
-// Batch is what a function is called with. It is used again once Process has returned.
+// Batch is the input of one call of a function. It is reused after Process has returned.
 type Batch struct {
 	Kind     BatchKind
 	Argument int
 	Rows     []Row
 	// Times has the time of each row.
 	Times []int64
-	// Keyed: Keys has each key once, KeyIndexes the key of each row, and States the value of each key by state.
+	// If Keyed is set, Keys lists each key once, KeyIndexes has the key of each row, and States has a column of values for each state.
 	Keyed      bool
 	Keys       Column
 	KeyIndexes []uint32
@@ -72,7 +73,8 @@ type Batch struct {
 	Watermark, ProcessingTime int64
 }
 
-// Effects takes what a function did with a batch. Indexes are within their bounds, and lists and maps are well formed.
+// Effects receives the changes and the output of a call. The caller has checked that indexes are in range, and that lists and maps
+// are well formed.
 type Effects interface {
 	// Set replaces the state of a key; nil clears it.
 	Set(state, key int, value []byte) error
@@ -81,11 +83,11 @@ type Effects interface {
 	// Put sets an entry of a map; a nil value removes it.
 	Put(state, key int, mapKey, value []byte) error
 	SetTimer(key int, processing bool, time int64, name []byte, set bool) error
-	// Emit puts out a row with a time, for the row of the batch that caused it.
+	// Emit emits a row with a timestamp. cause is the index of the batch's row that led to it.
 	Emit(output uint32, cause int, r Row, time int64) error
 }
 
-// Aggregate is what a window makes of its values.
+// Aggregate selects what a window computes from its values.
 type Aggregate uint8
 
 // The aggregates, in the order of simple.proto.
@@ -98,23 +100,23 @@ const (
 	Average
 )
 
-// Window is what windows keep of their values, and when they give results.
+// Window says what a window operator stores and when it emits results.
 type Window struct {
 	Aggregate Aggregate
 	// Kind says what the program computes from the values or accumulators, where Aggregate is List.
 	Kind string
-	// Type is that of the values.
+	// Type is the declared type of the values.
 	Type string
-	// Fold is nil, or makes accumulators of a type. A row has a list of values, and as Right the accumulator so far, or nil. It emits one
-	// row for each.
+	// Fold, if not nil, computes accumulators of AccumulatorType. Each of its input rows has a list of values and, as Right, the
+	// accumulator so far or nil. It emits one row for each input row.
 	Fold            *Function
 	AccumulatorType string
 	Lateness, Early time.Duration
-	// Late: there is an output of the rows that come too late.
+	// Late is set if the operator has an output for late rows.
 	Late bool
 }
 
-// JoinKind says which rows belong together.
+// JoinKind selects how a join matches rows.
 type JoinKind uint8
 
 // The kinds, in the order of simple.proto.
@@ -125,7 +127,7 @@ const (
 	TableJoinAsOf
 )
 
-// Join is one of two streams of rows.
+// Join describes a join of two streams of rows.
 type Join struct {
 	Kind                JoinKind
 	LeftOuter           bool

@@ -25,7 +25,7 @@ type remoteFold struct {
 	here     chain.Place
 	stored   window.StoredParts
 	waiting  []waitingValue
-	// What follows is used again.
+	// The following buffers are reused.
 	folds  []fold
 	byPart map[partName]int
 	batch  Batch
@@ -202,7 +202,7 @@ func (f *remoteFold) call() error {
 	return f.instance.Process(&f.batch, f)
 }
 
-// Emit implements hosted.Effects.
+// Emit implements Effects.
 func (f *remoteFold) Emit(_ uint32, _ int, r Row, _ int64) error {
 	f.made = append(f.made, r.Value)
 	return nil

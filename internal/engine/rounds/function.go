@@ -291,20 +291,20 @@ func (c *remoteFunction) changed(key int, err error) error {
 	return c.task.blame(err)
 }
 
-// Set implements hosted.Effects.
+// Set implements Effects.
 func (c *remoteFunction) Set(state, key int, value []byte) error {
 	c.keys.warm(key)
 	c.keys.use(key)
 	return c.changed(key, c.states[state].Set(value))
 }
 
-// Add implements hosted.Effects.
+// Add implements Effects.
 func (c *remoteFunction) Add(state, key int, element []byte) error {
 	c.keys.use(key)
-	return c.changed(key, c.states[state].List.Add(element))
+	return c.changed(key, c.states[state].List.AddAll(element))
 }
 
-// Put implements hosted.Effects.
+// Put implements Effects.
 func (c *remoteFunction) Put(state, key int, mapKey, value []byte) error {
 	if c.keys.use(key); value == nil {
 		return c.changed(key, c.states[state].Map.Remove(mapKey))
@@ -312,7 +312,7 @@ func (c *remoteFunction) Put(state, key int, mapKey, value []byte) error {
 	return c.changed(key, c.states[state].Map.Put(mapKey, value))
 }
 
-// SetTimer implements hosted.Effects.
+// SetTimer implements Effects.
 func (c *remoteFunction) SetTimer(key int, processing bool, time int64, name []byte, set bool) error {
 	c.enter(c.firsts[key])
 	c.keys.use(key)
@@ -323,7 +323,7 @@ func (c *remoteFunction) SetTimer(key int, processing bool, time int64, name []b
 	return c.changed(key, c.op.Time.Set(domain, time, string(name), set))
 }
 
-// Emit implements hosted.Effects.
+// Emit implements Effects.
 func (c *remoteFunction) Emit(output uint32, cause int, r Row, time int64) error {
 	if c.fn.AssignsTimestamps {
 		c.task.Run.SetTimestamp(c.causes[cause], time)

@@ -20,37 +20,37 @@ type Graph struct {
 	takes map[*chain.Node]func(b *chain.Builder) (func(i int) error, error)
 }
 
-// New makes the chains of a graph run in rounds, and returns what adds operators to it.
+// New makes the chains of g run in rounds, and returns a Graph that adds operators to g.
 func New(g *chain.Graph) *Graph {
-	h := &Graph{graph: g, takes: map[*chain.Node]func(*chain.Builder) (func(int) error, error){}}
-	g.NewScheduler = h.newTask
-	return h
+	rows := &Graph{graph: g, takes: map[*chain.Node]func(*chain.Builder) (func(int) error, error){}}
+	g.NewScheduler = rows.newTask
+	return rows
 }
 
 // Reader makes, for each attempt, the function that turns the i-th record of a run into a row.
 type Reader = func() func(run *slot.Run, i int) Row
 
 // settle gives the operator of a stream what the plan says of it.
-func (h *Graph) settle(step Step, s *chain.Stream[Row]) *chain.Stream[Row] {
-	h.settleNode(step, s.Node)
+func (g *Graph) settle(step Step, s *chain.Stream[Row]) *chain.Stream[Row] {
+	g.settleNode(step, s.Node)
 	return s.Returns(Rows{})
 }
 
-func (h *Graph) settleNode(step Step, n *chain.Node) {
+func (g *Graph) settleNode(step Step, n *chain.Node) {
 	n.Name, n.StartsChain = cmp.Or(step.Name, n.Name), step.NewChain && n.Source == nil
 	if step.Parallelism != 0 {
-		h.graph.SetNumber(n, "parallelism", step.Parallelism, func(n *chain.Node) { n.Parallelism, n.Ends = step.Parallelism, false })
+		g.graph.SetNumber(n, "parallelism", step.Parallelism, func(n *chain.Node) { n.Parallelism, n.Ends = step.Parallelism, false })
 	}
 	if step.MaxParallelism != 0 {
-		h.graph.SetNumber(n, "max parallelism", step.MaxParallelism, func(n *chain.Node) { n.MaxParallel = step.MaxParallelism })
+		g.graph.SetNumber(n, "max parallelism", step.MaxParallelism, func(n *chain.Node) { n.MaxParallel = step.MaxParallelism })
 	}
 }
 
 // Source adds a source.
-func (h *Graph) Source(step Step, src source.Source, reader Reader) *chain.Stream[Row] {
-	n := h.graph.Add(&chain.Node{UID: step.UID, Name: "Source: " + step.UID, Source: src})
-	s := chain.StreamOf[Row](h.graph, n)
-	h.takes[n] = func(b *chain.Builder) (func(int) error, error) {
+func (g *Graph) Source(step Step, src source.Source, reader Reader) *chain.Stream[Row] {
+	n := g.graph.Add(&chain.Node{UID: step.UID, Name: "Source: " + step.UID, Source: src})
+	s := chain.StreamOf[Row](g.graph, n)
+	g.takes[n] = func(b *chain.Builder) (func(int) error, error) {
 		here, read := b.Place(n.UID), reader()
 		if n.Table {
 			b.Runtime.LoadsTable()
@@ -61,11 +61,11 @@ func (h *Graph) Source(step Step, src source.Source, reader Reader) *chain.Strea
 			return out(read(b.Task.Run, i))
 		}, err
 	}
-	return h.settle(step, s)
+	return g.settle(step, s)
 }
 
-// KeyBy keys a stream by the keys of its rows, which are of a type.
-func (h *Graph) KeyBy(s *chain.Stream[Row], keyType string, p holdfastv1.Partitioning) *chain.KeyedStream[string, Row] {
+// KeyBy keys a stream by the keys that its rows already have.
+func (g *Graph) KeyBy(s *chain.Stream[Row], keyType string, p holdfastv1.Partitioning) *chain.KeyedStream[string, Row] {
 	return &chain.KeyedStream[string, Row]{Base: s, Selector: func(r Row) string { return string(r.Key) }, By: rowKeys(keyType, p)}
 }
 
@@ -73,13 +73,14 @@ func rowKeys(keyType string, p holdfastv1.Partitioning) *chain.Keying[Row] {
 	return &chain.Keying[Row]{Partitioning: p, KeyType: keyType, Encode: func(dst []byte, r Row) []byte { return append(dst, r.Key...) }}
 }
 
-// Function adds a function with one or two arguments, and returns its outputs of these numbers, which rise; others are nil.
-func (h *Graph) Function(step Step, fn *Function, arguments []chain.Input[Row], wanted []uint32) (streams []*chain.Stream[Row]) {
-	n := h.graph.Add(&chain.Node{UID: step.UID, Name: "Function: " + step.UID, Ends: fn.Sink, Writes: fn.Sink})
+// Function adds a function with one or two arguments. wanted lists the numbers of the outputs that are used, in ascending order.
+// The result is indexed by these numbers, with nil for unused outputs.
+func (g *Graph) Function(step Step, fn *Function, arguments []chain.Input[Row], wanted []uint32) (streams []*chain.Stream[Row]) {
+	n := g.graph.Add(&chain.Node{UID: step.UID, Name: "Function: " + step.UID, Ends: fn.Sink, Writes: fn.Sink})
 	if fn.Sink {
 		n.Name = "Sink: " + step.UID
 	}
-	h.settleNode(step, n)
+	g.settleNode(step, n)
 	n.Single = len(fn.OperatorStates) == 0 && !fn.Snapshots
 	n.Plan = func(op *chain.Operator) error {
 		_, _, err := declare(op, fn)
@@ -87,7 +88,7 @@ func (h *Graph) Function(step Step, fn *Function, arguments []chain.Input[Row], 
 	}
 	var outputs []*chain.Output[Row]
 	for _, number := range wanted {
-		s := chain.StreamOf[Row](h.graph, n).Returns(Rows{})
+		s := chain.StreamOf[Row](g.graph, n).Returns(Rows{})
 		streams = append(append(streams, make([]*chain.Stream[Row], int(number)-len(streams))...), s)
 		outputs = append(append(outputs, make([]*chain.Output[Row], int(number)-len(outputs))...), s.Out())
 	}
@@ -104,21 +105,21 @@ func (h *Graph) Function(step Step, fn *Function, arguments []chain.Input[Row], 
 		})
 	}
 	if fn.AssignsTimestamps {
-		h.assign(n)
+		g.assign(n)
 	}
 	return streams
 }
 
 // assign lets the source before a function tell the time by the timestamps of its output.
-func (h *Graph) assign(n *chain.Node) {
+func (g *Graph) assign(n *chain.Node) {
 	src := n.SourceBefore()
 	switch {
 	case src == nil:
-		h.graph.Problem(fmt.Errorf("operator %q assigns timestamps: it must come after a source, with nothing but functions without state between them, "+
+		g.graph.Problem(fmt.Errorf("operator %q assigns timestamps: it must come after a source, with nothing but functions without state between them, "+
 			"because watermarks are computed for each split of the source", n.UID))
 		return
 	case src.Assigns != nil && src.Assigns != src:
-		h.graph.Problem(fmt.Errorf("the timestamps of source %q are assigned twice", src.UID))
+		g.graph.Problem(fmt.Errorf("the timestamps of source %q are assigned twice", src.UID))
 	case src.Watermarks == nil:
 		src.Watermarks = chain.DefaultWatermarks()
 	}
@@ -126,9 +127,9 @@ func (h *Graph) assign(n *chain.Node) {
 }
 
 // Sink adds a sink.
-func (h *Graph) Sink(step Step, in *chain.Stream[Row], to sink.Sink, serialize func(Row, *sink.Record) error) {
+func (g *Graph) Sink(step Step, in *chain.Stream[Row], to sink.Sink, serialize func(Row, *sink.Record) error) {
 	chain.SinkTo(in, step.UID, to, serialize)
-	h.settleNode(step, h.graph.Nodes[len(h.graph.Nodes)-1])
+	g.settleNode(step, g.graph.Nodes[len(g.graph.Nodes)-1])
 }
 
 // portableRows has the values of rows as those of a type.
@@ -140,16 +141,16 @@ func portableRows(typ string) *chain.PortableCodec[Row] {
 }
 
 // Elsewhere adds an operator that another program runs.
-func (h *Graph) Elsewhere(step Step, in chain.Input[Row], types *holdfastv1.Elsewhere, states []*holdfastv1.StateDescriptor, timers bool) *chain.Stream[Row] {
+func (g *Graph) Elsewhere(step Step, in chain.Input[Row], types *holdfastv1.Elsewhere, states []*holdfastv1.StateDescriptor, timers bool) *chain.Stream[Row] {
 	out := chain.Elsewhere(in, step.UID, portableRows(types.GetInputType()), portableRows(types.GetOutputType()))
 	if out.Node.States, out.Node.Timed = states, timers; timers {
 		out.Node.States = slices.Concat(states, chain.UserTimerStates())
 	}
-	return h.settle(step, out)
+	return g.settle(step, out)
 }
 
 // Attach gives a function to an operator of another program's job.
-func (h *Graph) Attach(to *chain.Attachment, uid string, fn *Function, types *holdfastv1.Elsewhere, keyType string) {
+func (g *Graph) Attach(to *chain.Attachment, uid string, fn *Function, types *holdfastv1.Elsewhere, keyType string) {
 	n := &chain.Node{UID: uid, Name: "Function: " + uid, Attached: true}
 	open := chain.OpenOnce(n, func(b *chain.Builder, _ bool) (func(Row) error, error) {
 		out := chain.AttachedOutput[Row](b, n, portableRows(types.GetOutputType()))
@@ -164,17 +165,17 @@ func (h *Graph) Attach(to *chain.Attachment, uid string, fn *Function, types *ho
 		take, err := open(b, true)
 		return func(value []byte) error { return take(Row{Key: b.Task.Run.Key(b.Task.Record), Value: value}) }, err
 	}}}
-	op := h.graph.Planning(to.Job, uid, true)
+	op := g.graph.Planning(to.Job, uid, true)
 	if _, _, err := declare(op, fn); err != nil {
-		h.graph.Problem(fmt.Errorf("operator %q: %w", uid, err))
+		g.graph.Problem(fmt.Errorf("operator %q: %w", uid, err))
 	}
 	to.Add(n, op, types)
 }
 
 // ForwardingSource adds a source for a job that its program has submitted itself. Its rows go out unchanged on all edges that the job has.
-func (h *Graph) ForwardingSource(uid string, src source.Source, reader Reader) {
-	n := h.graph.Add(&chain.Node{UID: uid, Name: "Source: " + uid, Source: src})
-	h.takes[n] = func(b *chain.Builder) (func(int) error, error) {
+func (g *Graph) ForwardingSource(uid string, src source.Source, reader Reader) {
+	n := g.graph.Add(&chain.Node{UID: uid, Name: "Source: " + uid, Source: src})
+	g.takes[n] = func(b *chain.Builder) (func(int) error, error) {
 		return chain.CountOutput(b.Task, n, nil, true, passOn(b, b.Place(uid), reader())), nil
 	}
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // Join adds a join.
-func (h *Graph) Join(step Step, left, right *chain.KeyedStream[string, Row], j Join, assigner window.Assigner) *chain.Stream[Row] {
+func (g *Graph) Join(step Step, left, right *chain.KeyedStream[string, Row], j Join, assigner window.Assigner) *chain.Stream[Row] {
 	pair := window.Pairing[Row, Row, Row]{LeftOuter: j.LeftOuter, Join: func(l Row, r *Row) (Row, error) {
 		more := &More{Has: HasRight}
 		if r != nil {
@@ -20,11 +20,11 @@ func (h *Graph) Join(step Step, left, right *chain.KeyedStream[string, Row], j J
 	case WindowJoin:
 		fn.rowJoiner = window.NewWindowJoin(left, right, step.UID, assigner, pair)
 	case IntervalJoin:
-		fn.rowJoiner = window.NewIntervalJoin[string](h.graph, step.UID, j.Lower, j.Upper, pair)
+		fn.rowJoiner = window.NewIntervalJoin[string](g.graph, step.UID, j.Lower, j.Upper, pair)
 	default:
 		fn.table, fn.rowJoiner = true, window.NewTableJoin[string](j.Kind == TableJoinAsOf, tableValue, pair)
 	}
-	return h.settle(step, window.AddJoin(left, right, step.UID, false, rowJoiner(fn)))
+	return g.settle(step, window.AddJoin(left, right, step.UID, false, rowJoiner(fn)))
 }
 
 // tableValue returns the value of a table's row, or nil if the row deletes its key.

@@ -30,7 +30,7 @@ func (l *keyList) reset() {
 	l.keys, l.ends, l.groups, l.causes = l.keys[:0], l.ends[:0], l.groups[:0], l.causes[:0]
 }
 
-// add adds the key of the value in hand, which was appended to keys.
+// add adds the key of the current value, which was appended to keys.
 func (l *keyList) add() error {
 	l.ends, l.causes = append(l.ends, len(l.keys)), append(l.causes, l.task.Record)
 	if l.op.Runtime.CoPartitioned() {

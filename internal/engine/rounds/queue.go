@@ -31,7 +31,7 @@ func newQueue(op *chain.Operator, work func(q *queue) error) *queue {
 	return q
 }
 
-// add adds the value in hand.
+// add adds the current value.
 func (q *queue) add(v Row) error {
 	t, bytes := q.task, rowBytes(&v)
 	if len(q.values) == queueRows || q.bytes+bytes > queueBytes {
@@ -69,7 +69,7 @@ func rowBytes(r *Row) int {
 	return n
 }
 
-// roundBytes bounds what a round puts out, since that may be held in memory until it ends. Each row counts for rowOverhead beside its bytes.
+// roundBytes bounds what a round emits, since that may be held in memory until it ends. Each row counts for rowOverhead beside its bytes.
 const roundBytes, rowOverhead = 512 << 20, 32
 
 var errRoundTooLarge = fmt.Errorf("a batch of records or timers emits more than %d bytes, which is the limit of the simple mode", roundBytes)

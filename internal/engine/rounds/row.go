@@ -6,15 +6,15 @@ import (
 	"fmt"
 )
 
-// Row is a record whose bytes mean something to the program alone. Nil is null. Its bytes are valid while the task has the records in
-// hand from which it comes.
+// Row is a record whose bytes only the program interprets. A nil slice is null. The bytes are valid until the task has finished
+// the records that the row came from.
 type Row struct {
 	Key, Value []byte
-	// More is nil for most.
+	// More is nil for most rows.
 	More *More `json:"-"`
 }
 
-// Has says which fields of More count.
+// Has says which fields of More are set.
 type Has uint8
 
 // The fields of More.
@@ -30,7 +30,7 @@ const (
 	HasRevision
 )
 
-// More is what only some rows have.
+// More holds the fields that only some rows have.
 type More struct {
 	Has       Has
 	Partition int32
@@ -42,11 +42,10 @@ type More struct {
 // Has tells whether the row has a field.
 func (r *Row) Has(field Has) bool { return r.More != nil && r.More.Has&field != 0 }
 
-// String shows the value to people.
+// String returns the start of the value, quoted.
 func (r Row) String() string { return fmt.Sprintf("%.100q", r.Value) }
 
-// Rows writes rows for other subtasks, and reads them there. It is a holdfast.TypeSerializer, but for one thing: a row that was read has
-// the bytes that it was read from.
+// Rows is the chain.Serializer for rows. Unlike other serializers, it returns rows that point into the bytes they were read from.
 type Rows struct{}
 
 // Serialize appends a row.
@@ -119,7 +118,7 @@ func (d *cells) number() int64 {
 	return v
 }
 
-// Column is a byte string, or null, for each of some rows.
+// Column holds a byte string or null for each row of a batch.
 type Column struct {
 	Data []byte
 	// Lengths has -1 for null.

@@ -10,12 +10,12 @@ import (
 )
 
 // newTask builds the chain that starts at an operator.
-func (h *Graph) newTask(b *chain.Builder, head *chain.Node) (_ slot.Task, err error) {
+func (g *Graph) newTask(b *chain.Builder, head *chain.Node) (_ slot.Task, err error) {
 	t := &task{Task: b.Task, span: queueRows, windows: map[*chain.Node]*chain.Timing{}, folds: map[*chain.Operator]*remoteFold{}}
 	b.Task.Scheduler = t
 	b.Runtime.TakesLongRuns()
 	if len(b.Runtime.Inputs()) == 0 {
-		t.take, err = h.takes[head](b)
+		t.take, err = g.takes[head](b)
 	} else {
 		var takes []func([]byte) error
 		takes, err = head.Receivers(b)

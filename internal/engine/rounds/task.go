@@ -188,7 +188,7 @@ func (t *task) tryUnit(order, record int, code func() error) (*slot.RecordError,
 	return failed, err
 }
 
-// drainAfter works off the queues of the operators that come after one, and keeps the value in hand.
+// drainAfter works off the queues of the operators that come after one, and keeps the current value.
 func (t *task) drainAfter(order int) error {
 	for _, q := range t.queues {
 		if q.order > order {
@@ -254,7 +254,7 @@ func (t *task) commit() error {
 	return nil
 }
 
-// enter makes what a record or timer of the round has caused the value in hand.
+// enter makes what a record or timer of the round has caused the current value.
 func (t *task) enter(index int, time int64) {
 	t.Record, t.OutputAt = index, chain.OutputTime{Ms: time, Set: true}
 	if t.timers != nil {
@@ -262,7 +262,7 @@ func (t *task) enter(index int, time int64) {
 	}
 }
 
-// blame notes that the operator whose code ran last has failed with the value in hand, unless it only passes on what has ended the round.
+// blame notes that the operator whose code ran last has failed with the current value, unless it only passes on what has ended the round.
 func (t *task) blame(err error) error {
 	if err != nil && t.failed == nil && t.broken == nil {
 		t.failed = &rowFailure{t.Record, t.RunningOperator(), err}

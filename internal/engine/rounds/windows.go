@@ -15,8 +15,8 @@ import (
 // lateRows is the side output of the windows of a plan.
 const lateRows = "1"
 
-// Window adds windows. Where they have a late output it also returns that.
-func (h *Graph) Window(step Step, in *chain.KeyedStream[string, Row], assigner window.Assigner, how Window) (results, tooLate *chain.Stream[Row]) {
+// Window adds a window operator. tooLate is nil unless how.Late is set.
+func (g *Graph) Window(step Step, in *chain.KeyedStream[string, Row], assigner window.Assigner, how Window) (results, tooLate *chain.Stream[Row]) {
 	w := &window.Stream[string, Row]{Keyed: in, Plan: window.Plan{Assigner: assigner, Lateness: how.Lateness, Early: how.Early}}
 	if how.Late {
 		w.Plan.Late = new(lateRows)
@@ -39,7 +39,7 @@ func (h *Graph) Window(step Step, in *chain.KeyedStream[string, Row], assigner w
 	if how.Late {
 		tooLate = chain.GetSideOutput[Row](results, lateRows).Returns(Rows{})
 	}
-	return h.settle(step, results), tooLate
+	return g.settle(step, results), tooLate
 }
 
 func aggregateNumbers[N int64 | float64](w *window.Stream[string, Row], uid string, kind Aggregate, typ string, number func(Row) N) *chain.Stream[Row] {

@@ -9,7 +9,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Accumulator is one value for each key, which may be changed without being known.
+// Accumulator holds one value for each key. If OnNode reports true, values can be added without fetching it.
 type Accumulator[T any] struct {
 	op      *chain.Operator
 	index   int
@@ -54,7 +54,7 @@ func (a *Accumulator[T]) Get() (v T, found bool, err error) {
 	return v, found, a.op.StateError(a.index, "get", err)
 }
 
-// Apply adds with the node's own operation.
+// Apply adds v with the node's operation, without fetching the stored value.
 func (a *Accumulator[T]) Apply(v T) error {
 	e, err := a.op.Entry(a.index)
 	if err != nil {
@@ -66,7 +66,7 @@ func (a *Accumulator[T]) Apply(v T) error {
 	return a.op.StateError(a.index, "add", err)
 }
 
-// Own is a value that shares no memory with one that a function may give to several keys.
+// Own returns a deep copy of v, because a function may return the same initial accumulator for several keys.
 func (a *Accumulator[T]) Own(v T) (T, error) {
 	if !a.codec.Mutable || IsNil(v) {
 		return v, nil
@@ -114,5 +114,5 @@ func NewAccumulator[T any](op *chain.Operator, s Spec[T], kind holdfastv1.StateK
 	return a, a.declare(op, declaration{name: s.Name, kind: kind, version: s.Version, ttl: s.TTL, op: nodeOp}, s.Migrations)
 }
 
-// OnNode reports whether the node adds values itself, so that the caller uses apply.
+// OnNode reports whether the node adds values itself, in which case the caller uses Apply.
 func (a *Accumulator[T]) OnNode() bool { return a.nodeOp != 0 }

@@ -13,7 +13,7 @@ import (
 )
 
 // Broadcast is a map in the memory of the subtask. Checkpoints write it as a whole.
-type Broadcast[K any, V any] struct {
+type Broadcast[K, V any] struct {
 	op        *chain.Operator
 	name      string
 	encodeKey func(dst []byte, key K) []byte
@@ -24,7 +24,7 @@ type Broadcast[K any, V any] struct {
 }
 
 // NewBroadcast declares a map that every subtask has a copy of.
-func NewBroadcast[K any, V any](op *chain.Operator, d Spec[V]) (*Broadcast[K, V], error) {
+func NewBroadcast[K, V any](op *chain.Operator, d Spec[V]) (*Broadcast[K, V], error) {
 	keys, err := statecodec.New[K]()
 	if err != nil {
 		return nil, fmt.Errorf("operator state %q: keys: %w", d.Name, err)
@@ -50,7 +50,7 @@ func NewBroadcast[K any, V any](op *chain.Operator, d Spec[V]) (*Broadcast[K, V]
 	return s, nil
 }
 
-// Get is the value of a key; found is false where it has none.
+// Get returns the value for key, and whether there is one.
 func (s *Broadcast[K, V]) Get(key K) (value V, found bool, err error) {
 	b, found, err := s.look(key)
 	if err != nil || !found {
@@ -124,7 +124,7 @@ func (s *Broadcast[K, V]) keep(key string) {
 	})
 }
 
-// Entries are the keys and values as they are now, in the order of the encoded keys.
+// Entries iterates over the map as it is now, in the order of the encoded keys.
 func (s *Broadcast[K, V]) Entries() (iter.Seq2[K, V], error) {
 	if err := s.op.Usable(); err != nil {
 		return nil, err

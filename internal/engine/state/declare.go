@@ -75,7 +75,7 @@ func (d *declaration) valueType() statevalue.Type {
 	return statevalue.Other
 }
 
-// CodecOf is the codec of the values of a state. What they lose on the way goes to the log.
+// CodecOf returns the codec for the values of a state. The codec logs a warning if encoding loses a part of a value.
 func CodecOf[T any](op *chain.Operator, name string, version uint32, migrations []statecodec.Migration[T]) (statecodec.Codec[T], error) {
 	if op.Values != nil {
 		if rows, ok := op.Values.Codec(name).(statecodec.Codec[T]); ok {
@@ -96,7 +96,7 @@ func declare(op *chain.Operator, d declaration) (int, error) {
 	return op.Declare(d.descriptor(), d.rules())
 }
 
-// Describe returns the descriptor and the codec of a keyed state without declaring it. KeyType is that of the keys of a map.
+// Describe returns the descriptor and the codec of a keyed state without declaring it. For a map, keyType is the type of its keys.
 func Describe[T any](s Spec[T], kind holdfastv1.StateKind, keyType string) (*holdfastv1.StateDescriptor, statecodec.Codec[T], error) {
 	c, err := statecodec.Versioned(s.Version, s.Migrations)
 	d := declaration{name: s.Name, kind: kind, typ: c.Name, keyType: keyType, version: s.Version, migrates: c.Migrates, ttl: s.TTL}

@@ -112,7 +112,7 @@ func (s *Map[K, V]) dividedEntries(e workingcopy.Entry) iter.Seq2[K, V] {
 				value, err = s.values.Decode(en.Value)
 			}
 			if err != nil {
-				// The iteration has no place for an error: the attempt ends with it behind this record.
+				// The iteration has no place for an error: the attempt ends with it after this record.
 				s.op.Runtime.Fail(s.Wrap("entries", err))
 				return
 			}

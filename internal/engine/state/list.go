@@ -38,8 +38,7 @@ func NewList[T any](op *chain.Operator, d Spec[T]) (*List[T], error) {
 	return s, nil
 }
 
-// Get is the list of the current key, empty where it has none. The slice is the
-// caller's.
+// Get returns a copy of the current key's list.
 func (s *List[T]) Get() ([]T, error) {
 	e, err := s.op.Known(s.index)
 	if err != nil {
@@ -62,9 +61,6 @@ func (s *List[T]) Get() ([]T, error) {
 	return out, nil
 }
 
-// Add puts an element at the end of the list.
-func (s *List[T]) Add(v T) error { return s.AddAll(v) }
-
 // AddAll puts elements at the end of the list.
 func (s *List[T]) AddAll(values ...T) error {
 	e, err := s.op.Growing(s.index)
@@ -84,7 +80,7 @@ func (s *List[T]) AddAll(values ...T) error {
 	return s.wrap("add", err)
 }
 
-// Update replaces the whole list. No values are Clear.
+// Update replaces the whole list. An empty slice clears it.
 func (s *List[T]) Update(values []T) error {
 	if len(values) == 0 {
 		return s.Clear()

@@ -12,7 +12,7 @@ import (
 )
 
 // Map gives access to the map of the current key. Putting and removing do not fetch the map.
-type Map[K any, V any] struct {
+type Map[K, V any] struct {
 	op        *chain.Operator
 	index     int
 	encodeKey func(dst []byte, key K) []byte
@@ -24,7 +24,7 @@ type Map[K any, V any] struct {
 }
 
 // NewMap declares a state with a map for each key.
-func NewMap[K any, V any](op *chain.Operator, d Spec[V]) (*Map[K, V], error) {
+func NewMap[K, V any](op *chain.Operator, d Spec[V]) (*Map[K, V], error) {
 	keys, err := statecodec.New[K]()
 	if err != nil {
 		return nil, fmt.Errorf("state %q: keys: %w", d.Name, err)
@@ -44,7 +44,7 @@ func NewMap[K any, V any](op *chain.Operator, d Spec[V]) (*Map[K, V], error) {
 	return s, nil
 }
 
-// Get is the value of a key of the map; found is false where it has none.
+// Get returns the value for key, and whether there is one.
 func (s *Map[K, V]) Get(key K) (value V, found bool, err error) {
 	b, found, err := s.look(key)
 	if err != nil || !found {
@@ -138,14 +138,13 @@ func (s *Map[K, V]) IsEmpty() (bool, error) {
 }
 
 // mapEntry is an entry for iterations: the map may be changed meanwhile.
-type mapEntry[K any, V any] struct {
+type mapEntry[K, V any] struct {
 	key   K
 	value V
 }
 
-// Entries are the keys and values of the map as they are now, in the order of the
-// encoded keys. A large map is read in pages, as the iteration comes to them: it must end
-// with the record in hand.
+// Entries iterates over the map as it is now, in the order of the encoded keys. A large map is fetched page by page, so the
+// iteration must finish within the current record.
 func (s *Map[K, V]) Entries() (iter.Seq2[K, V], error) {
 	e, err := s.op.Known(s.index)
 	if err != nil {
@@ -201,7 +200,7 @@ func (s *Map[K, V]) Whole() (workingcopy.Entry, error) {
 	return e, err
 }
 
-// Decode decodes a value that was read from the entry which whole returned.
+// Decode decodes a value from the entry that Whole has returned.
 func (s *Map[K, V]) Decode(b []byte) (V, error) {
 	v, err := s.values.Decode(b)
 	return v, s.Wrap("read", err)

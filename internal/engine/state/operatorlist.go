@@ -38,7 +38,7 @@ func NewOperatorList[T any](op *chain.Operator, d Spec[T], mode holdfastv1.Opera
 	return s, nil
 }
 
-// Get is the list. The slice is the caller's.
+// Get returns a copy of the list.
 func (s *OperatorList[T]) Get() ([]T, error) {
 	if err := s.op.Usable(); err != nil {
 		return nil, err
@@ -67,7 +67,7 @@ func (s *OperatorList[T]) AddAll(values ...T) error {
 	return s.wrap("add", err)
 }
 
-// Update replaces the whole list. No values are Clear.
+// Update replaces the whole list. An empty slice clears it.
 func (s *OperatorList[T]) Update(values []T) error {
 	list, err := s.encode(nil, values)
 	if err == nil {

@@ -11,8 +11,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Raw is a keyed state of a program in the simple mode: its values are bytes, whatever type it declares. One of value, list and
-// entries is set.
+// Raw is a keyed state of a program in the simple mode. Its values are bytes, whatever type it declares. Exactly one of Value,
+// List and Map is set.
 type Raw struct {
 	op    *chain.Operator
 	index int

@@ -44,7 +44,7 @@ func NewValue[T any](op *chain.Operator, d Spec[T], def T) (*Value[T], error) {
 	return s, nil
 }
 
-// Value is the value of the current key, or the default.
+// Value returns the value of the current key, or the default.
 func (s *Value[T]) Value() (T, error) {
 	e, err := s.op.Entry(s.index)
 	if err != nil {

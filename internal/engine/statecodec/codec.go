@@ -15,15 +15,14 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Codec turns values of T into the bytes of docs/protocol.md 5.9 and back.
-// Decode gets bytes that it must not keep; a value of a mutable type is decoded
-// anew each time, so that a caller who changes it does not change the state.
+// Codec encodes values of type T as docs/protocol.md 5.9 specifies. Decode must not keep its input. It returns a new value each
+// time, so a caller that modifies the value does not change the state.
 type Codec[T any] struct {
 	// Name is the type in the state's descriptor.
 	Name string
 	// Migrates are the older versions of the type that Decode converts.
 	Migrates []*holdfastv1.MigratedType
-	// Mutable: a T may share memory with another one.
+	// Mutable is set if values of T can share memory.
 	Mutable bool
 	Encode  func(dst []byte, v T) ([]byte, error)
 	Decode  func(b []byte) (T, error)
@@ -31,7 +30,7 @@ type Codec[T any] struct {
 
 var errSize = errors.New("the stored bytes do not have the size of the type")
 
-// New finds the codec of T. What is no scalar and no proto message is JSON.
+// New returns the codec for T. Types other than scalars and proto messages are encoded as JSON.
 func New[T any]() (Codec[T], error) {
 	var zero T
 	switch any(zero).(type) {

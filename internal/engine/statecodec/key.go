@@ -6,8 +6,7 @@ import (
 	"reflect"
 )
 
-// KeyEncoder is the encoding of docs/protocol.md 5.9, without an allocation for
-// the types that most programs use.
+// KeyEncoder returns the encoder for keys (docs/protocol.md 5.9). It does not allocate for the common key types.
 func KeyEncoder[K any]() func(dst []byte, key K) []byte {
 	var f any
 	switch any(*new(K)).(type) {
@@ -50,7 +49,7 @@ func appendReflected[K any](dst []byte, key K) []byte {
 	return append(dst, r.Bytes()...)
 }
 
-// KeyType is the type of keys as a specification has it.
+// KeyType returns the name of the key type in a job's specification.
 func KeyType[K any]() string {
 	if c, err := New[K](); err == nil && c.Name != "json" {
 		return c.Name

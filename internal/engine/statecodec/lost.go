@@ -10,8 +10,8 @@ import (
 // watched is how many values of a state are read again at once, to see what is lost of them.
 const watched = 100
 
-// Watch returns a codec that tells once if encoding/json loses a part of a value, such as a field that is not exported: the
-// program would find it empty. It looks at the first values alone.
+// Watch returns a codec that calls tell once if encoding/json loses a part of a value, such as an unexported field. It checks only
+// the first values.
 func Watch[T any](c Codec[T], tell func(lost string)) Codec[T] {
 	if c.Name != "json" || len(c.Migrates) > 0 {
 		return c

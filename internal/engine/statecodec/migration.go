@@ -7,14 +7,14 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Migration makes values of T of those of an older version of a state's type.
+// Migration converts values of an older version of a state's type to T.
 type Migration[T any] struct {
 	from    *holdfastv1.MigratedType
 	convert func(b []byte) (T, error)
 	err     error // the older type cannot be kept as state
 }
 
-// MigrateFrom converts what was written as version of the type, which was Old then.
+// MigrateFrom returns a migration for values that were stored as the given version, when the type was Old.
 func MigrateFrom[Old, T any](version uint32, convert func(old Old) (T, error)) Migration[T] {
 	c, err := New[Old]()
 	m := Migration[T]{from: &holdfastv1.MigratedType{TypeVersion: version, Type: c.Name}, err: err}
@@ -28,8 +28,8 @@ func MigrateFrom[Old, T any](version uint32, convert func(old Old) (T, error)) M
 	return m
 }
 
-// Versioned is New for a state of a version of its type that converts older ones. With migrations the version stands
-// before each value (docs/protocol.md, 5.12).
+// Versioned is like New for a type with a version. If there are migrations, each stored value starts with its version
+// (docs/protocol.md, 5.12).
 func Versioned[T any](version uint32, migrations []Migration[T]) (Codec[T], error) {
 	plain, err := New[T]()
 	if err != nil || len(migrations) == 0 {

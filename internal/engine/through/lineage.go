@@ -41,7 +41,7 @@ func setAfter(b []byte, checkpoint uint64) { binary.BigEndian.PutUint64(b[1+jobS
 var errForeign = errors.New("something else has written it to the topic: give Through a topic of its own")
 
 // lineage knows the jobs whose records belong to this one. A job that begins from a snapshot of another one reads on in the topic
-// of that one, up to the cut of the snapshot: what the other one put out after it, it puts out itself.
+// of that one, up to the cut of the snapshot: what the other one put out after it, it emits itself.
 type lineage struct {
 	job string
 	// before are the cuts of jobs before this one.
@@ -92,7 +92,7 @@ func (l *lineage) SnapshotState(checkpoint uint64) error {
 	return l.state.Put(l.own, int64(checkpoint))
 }
 
-// take is what a record has behind its origin, nil where null was put out; ok is false if it is not of this job.
+// take is what a record has after its origin, nil where null was put out; ok is false if it is not of this job.
 func (l *lineage) take(b []byte) (value []byte, ok bool, err error) {
 	if len(b) < originSize || b[0] != nullValue && b[0] != someValue {
 		return nil, false, errForeign

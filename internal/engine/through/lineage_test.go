@@ -30,7 +30,7 @@ func (l *lineage) reads(t *testing.T, job string, after uint64) bool {
 	return ok
 }
 
-// A job reads what the jobs before it put out up to the snapshots from which it went on, and all that it puts out itself.
+// A job reads what the jobs before it put out up to the snapshots from which it went on, and all that it emits itself.
 func TestLineage(t *testing.T) {
 	cut := func(l *lineage, n uint64) []byte {
 		if err := l.SnapshotState(n); err != nil {

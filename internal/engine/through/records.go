@@ -15,7 +15,7 @@ import (
 )
 
 // passTo adds the sink that writes a keyed stream to a topic.
-func passTo[K any, T any](s *chain.KeyedStream[K, T], uid string, to *topicSink) {
+func passTo[K, T any](s *chain.KeyedStream[K, T], uid string, to *topicSink) {
 	env := s.Base.Graph
 	n := env.Add(&chain.Node{UID: uid, Name: "Sink: " + to.topic.Name(), Sink: to, Ends: true, Writes: true})
 	output := s.Base.Out()

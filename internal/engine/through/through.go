@@ -14,11 +14,10 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Topic is a topic between two parts of a job; kafka.NewTopic makes one.
+// Topic is a topic between two parts of a job. It has the methods of holdfast.ThroughTopic.
 type Topic interface {
 	Name() string
-	// Source reads what is written to Sink, from the first record on, with so many subtasks. It ends behind it once ended says that
-	// nothing more comes.
+	// Source reads the topic from its first record. Once ended returns true, the source stops at the end of the topic.
 	Source(parallelism func() int, ended func() bool) source.Source
 	// Sink writes all records of a key to one partition.
 	Sink(sink.DeliveryGuarantee) sink.Sink
@@ -82,7 +81,8 @@ func (t *topicSink) Open(ctx context.Context, options sink.OpenOptions) (sink.Wr
 	return t.sink().Open(ctx, options)
 }
 
-// NoteEnds finds out which parts of the job have ended, so that those behind their topics can, too. soon: one is about to end.
+// NoteEnds finds the parts of the job that have ended, so that the sources which read their topics can end too. soon reports that
+// a part is about to end.
 func NoteEnds(g *chain.Graph, job *holdfastv1.JobDescription) (soon bool) {
 	for _, n := range g.Nodes {
 		to, ok := n.Sink.(*topicSink)
@@ -106,7 +106,8 @@ func NoteEnds(g *chain.Graph, job *holdfastv1.JobDescription) (soon bool) {
 	return soon
 }
 
-// Reset forgets what an earlier generation of the job has ended, and tells whether it has topics between its parts.
+// Reset forgets which parts had ended in an earlier generation of the job. It reports whether the job has any topic between its
+// parts.
 func Reset(g *chain.Graph) (has bool) {
 	for _, n := range g.Nodes {
 		if to, ok := n.Sink.(*topicSink); ok {
@@ -117,7 +118,7 @@ func Reset(g *chain.Graph) (has bool) {
 	return has
 }
 
-// Check refuses topics between two parts of the job that something else of it reads or writes.
+// Check returns an error if another operator of the job reads or writes a topic between two parts.
 func Check(g *chain.Graph, operators []*holdfastv1.Operator) error {
 	const servers = "bootstrap.servers"
 	for _, n := range g.Nodes {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Window is the time from Start on, before End.
+// Window is the time from Start (inclusive) to End (exclusive).
 type Window struct {
 	Start int64 `json:"start"`
 	End   int64 `json:"end"`
@@ -18,18 +18,18 @@ func (w Window) String() string {
 	return fmt.Sprintf("[%s, %s)", time.UnixMilli(w.Start).UTC().Format(time.RFC3339Nano), time.UnixMilli(w.End).UTC().Format(time.RFC3339Nano))
 }
 
-// MaxTime is the last ms of the window, with which it is complete.
+// MaxTime returns the last millisecond of the window.
 func (w Window) MaxTime() int64 { return w.End - 1 }
 
 // Fires tells whether a watermark says that the window is complete.
 func (w Window) Fires(watermark int64) bool { return watermark >= w.MaxTime() }
 
-// GivenUp tells whether a record for the window is late.
+// GivenUp reports whether the watermark has passed the window's allowed lateness, so that records for the window are late.
 func (w Window) GivenUp(watermark, lateness int64) bool {
 	return watermark >= Later(w.MaxTime(), lateness)
 }
 
-// Later is a time plus a duration, or the end of time.
+// Later returns at + duration, or the end of time if the sum overflows.
 func Later(at, duration int64) int64 {
 	if at > math.MaxInt64-duration {
 		return math.MaxInt64
@@ -37,8 +37,8 @@ func Later(at, duration int64) int64 {
 	return at + duration
 }
 
-// Aligned are windows that begin at the same times for every key: tumbling ones, and sliding ones. Time is cut into slices,
-// each of which belongs as a whole to the windows over it. It is for one goroutine.
+// Aligned computes tumbling and sliding windows, which start at the same times for all keys. It cuts time into slices, so that
+// each window consists of whole slices. It is not safe for concurrent use.
 type Aligned struct {
 	size, slide, offset int64
 	// step is the length of a slice, but for those in which a clock is set.
@@ -48,8 +48,8 @@ type Aligned struct {
 	slice, window Window
 }
 
-// NewAligned makes windows of size that begin each slide, offset after those that began 1970. In a zone they begin where its clock
-// shows these times; nil: UTC.
+// NewAligned returns windows of the given size that start every slide, counted from 1970 plus offset. If zone is not nil, they
+// follow its local time instead of UTC.
 func NewAligned(size, slide, offset time.Duration, zone *time.Location) (*Aligned, error) {
 	a := &Aligned{size: size.Milliseconds(), slide: slide.Milliseconds(), offset: offset.Milliseconds(), zone: zone}
 	switch {
@@ -73,7 +73,7 @@ func gcd(a, b int64) int64 {
 	return a
 }
 
-// Slice is the slice that has a time.
+// Slice returns the slice that contains t.
 func (a *Aligned) Slice(t int64) Window {
 	if t < a.slice.Start || t >= a.slice.End {
 		if a.zone == nil {
@@ -95,7 +95,7 @@ func floor(t, step, offset int64) int64 {
 	return t - rest
 }
 
-// FirstAfter is the window that ends first after t.
+// FirstAfter returns the first window that ends after t.
 func (a *Aligned) FirstAfter(t int64) Window {
 	switch {
 	case a.zone == nil && a.window.Start < a.window.End && a.window.End > t && a.window.End-a.slide <= t:
@@ -113,7 +113,7 @@ func (a *Aligned) FirstAfter(t int64) Window {
 	return a.window
 }
 
-// Each calls f with the windows that have a time, in order, until it returns false.
+// Each calls f for the windows that contain t, in order, until f returns false.
 func (a *Aligned) Each(t int64, f func(Window) bool) {
 	for w := a.FirstAfter(t); w.Start <= t; w = a.FirstAfter(w.End) {
 		if !f(w) {
@@ -122,7 +122,7 @@ func (a *Aligned) Each(t int64, f func(Window) bool) {
 	}
 }
 
-// LastOf is the window that ends last of those that have the slice of a time. There is none where windows leave something out.
+// LastOf returns the last window that contains t. ok is false if t falls into a gap between windows.
 func (a *Aligned) LastOf(t int64) (last Window, ok bool) {
 	if a.zone != nil {
 		last = a.Slice(t)

@@ -8,7 +8,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Assigner says which windows there are.
+// Assigner defines the windows of an operator.
 type Assigner struct {
 	kind              windowKind
 	processing        bool

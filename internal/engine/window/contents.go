@@ -9,17 +9,17 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 )
 
-// Contents is what is kept of the values in a window, and what it makes of them in the end.
+// Contents decides what a window stores for its values of type T, and computes the window's result of type V.
 type Contents[T, V any] interface {
 	// Open is called once in each attempt, before the first value. typ names the type of accumulators.
 	Open(op *chain.Operator) (typ string, err error)
-	// Accumulate appends to dst the accumulator with one more value. old is nil where it is the first one, and may have the memory of dst.
+	// Accumulate appends the accumulator old, with v added, to dst. old is nil for the first value, and may share memory with dst.
 	Accumulate(dst, old []byte, v T, place int64) ([]byte, error)
-	// Merge appends to dst one accumulator of several.
+	// Merge appends the combined accumulator of several parts to dst.
 	Merge(dst []byte, parts []Part) ([]byte, error)
-	// Result is that of the values in parts, whose places are from one to another.
+	// Result returns the result for parts, which hold the values at the positions from (inclusive) to (exclusive).
 	Result(parts []Part, from, to int64) (V, error)
-	// Drop forgets values.
+	// Drop deletes the values at those positions.
 	Drop(from, to int64) error
 }
 

@@ -12,7 +12,7 @@ import (
 
 // intervalJoin joins values whose times are not too far apart. Each is kept until data time says that no partner can come any more. A left
 // value without a partner is emitted as soon as the watermark says so.
-type intervalJoin[K any, L, R, OUT any] struct {
+type intervalJoin[K, L, R, OUT any] struct {
 	join         Pairing[L, R, OUT]
 	lower, upper int64
 	op           *chain.Operator
@@ -76,7 +76,7 @@ func (j *intervalJoin[K, L, R, OUT]) expireAt(at, passed int64) error {
 	return j.time.RegisterEventTimeTimer(at)
 }
 
-// admit counts the value in hand if it is late. keep reports whether a partner may still come for it.
+// admit counts the current value if it is late. keep reports whether a partner may still come for it.
 func (j *intervalJoin[K, L, R, OUT]) admit(at, span int64) (inTime, keep bool) {
 	inTime, keep = max(at, at+span) > j.time.DataTime(), at+span > j.time.DataTime()
 	if j.strict {
@@ -200,7 +200,7 @@ func (j *intervalJoin[K, L, R, OUT]) emitUnmatched(timer chain.Timer, out *chain
 
 // expire drops the values of one side that have expired, and sets the timers of the next ones. Most have theirs already, but not if they were
 // kept for data time or the bounds have changed. passed is as in expireAt.
-func expire[K any, L, R, OUT, V any](j *intervalJoin[K, L, R, OUT], side *timeline[V], span, expired, passed int64) error {
+func expire[K, L, R, OUT, V any](j *intervalJoin[K, L, R, OUT], side *timeline[V], span, expired, passed int64) error {
 	from := int64(chain.BeginOfTime)
 	if expired > chain.BeginOfTime+max(span, 0) {
 		if err := side.drop(chain.BeginOfTime, expired-span); err != nil {

@@ -10,7 +10,7 @@ import (
 // Pairing makes one value of two that a join has matched.
 type Pairing[L, R, OUT any] struct {
 	Join func(left L, right *R) (OUT, error)
-	// LeftOuter: a left value without a right one counts, too.
+	// LeftOuter is set if Join is also called for a left value without a match.
 	LeftOuter bool
 }
 
@@ -46,8 +46,8 @@ var joinNames = map[holdfastv1.OperatorKind]string{
 	holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN: "TableJoin", holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF: "TableJoinAsOf",
 }
 
-// AddJoin adds the operator of a join.
-func AddJoin[K any, L, R, OUT any](left *chain.KeyedStream[K, L], right *chain.KeyedStream[K, R], uid string, missing bool, fn Joiner[K, L, R, OUT]) *chain.Stream[OUT] {
+// AddJoin adds the operator of a join. missing is set if the program has passed no function.
+func AddJoin[K, L, R, OUT any](left *chain.KeyedStream[K, L], right *chain.KeyedStream[K, R], uid string, missing bool, fn Joiner[K, L, R, OUT]) *chain.Stream[OUT] {
 	d := fn.Definition()
 	if missing {
 		left.Base.Graph.Problem(fmt.Errorf("the join %q needs a function", uid))
@@ -69,7 +69,7 @@ func AddJoin[K any, L, R, OUT any](left *chain.KeyedStream[K, L], right *chain.K
 	return out
 }
 
-// Joiner is the function behind a join.
+// Joiner is the function of a join's operator.
 type Joiner[K, L, R, OUT any] interface {
 	Open(op *chain.Operator) error
 	OnTimer(timer chain.Timer, key K, out *chain.Collector[OUT]) error
@@ -79,7 +79,7 @@ type Joiner[K, L, R, OUT any] interface {
 }
 
 // NewWindowJoin returns the function of a join that matches the values of a key in the same window.
-func NewWindowJoin[K any, L, R, OUT any](left *chain.KeyedStream[K, L], right *chain.KeyedStream[K, R], uid string, windows Assigner, join Pairing[L, R, OUT]) Joiner[K, L, R, OUT] {
+func NewWindowJoin[K, L, R, OUT any](left *chain.KeyedStream[K, L], right *chain.KeyedStream[K, R], uid string, windows Assigner, join Pairing[L, R, OUT]) Joiner[K, L, R, OUT] {
 	plan := Plan{Assigner: windows}
 	if err := plan.check(); err != nil {
 		left.Base.Graph.Problem(fmt.Errorf("the windows of operator %q: %w", uid, err))

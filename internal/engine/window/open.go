@@ -9,7 +9,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// openWindows are the windows of the key in hand that are open: its state, its timers, and the results of the call in hand.
+// openWindows are the windows of the current key that are open: its state, its timers, and the results of the current call.
 type openWindows[T, V any] struct {
 	StoredParts
 	contents Contents[T, V]
@@ -70,7 +70,7 @@ func openWindowsOf[T, V any](op *chain.Operator, plan *Plan, kept Contents[T, V]
 	return o, err
 }
 
-// at is the time that counts for the value in hand, and reached the newest ms that is over.
+// at is the time that counts for the current value, and reached the newest ms that is over.
 func (o *openWindows[T, V]) at() int64 {
 	if o.processing {
 		return o.time.CurrentProcessingTime()

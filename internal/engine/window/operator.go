@@ -8,12 +8,12 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 )
 
-// operator is the function behind all windows: T are the values, V what a window makes of them, and OUT what is put out.
-type operator[K any, T, V, OUT any] struct {
+// operator is the function after all windows: T are the values, V what a window makes of them, and OUT what is put out.
+type operator[K, T, V, OUT any] struct {
 	plan     Plan
 	selector func(T) K
-	// begin makes what belongs to one attempt: what is kept of the values, and what puts out a result. function is the program's, if it
-	// is called with results, and may be a RichFunction.
+	// begin makes what belongs to one attempt: what is kept of the values, and what emits a result. function is the program's, if it
+	// is called with results, and may have Open and Close.
 	begin func() (c Contents[T, V], finish Finisher[K, V, OUT], function any)
 
 	finish   Finisher[K, V, OUT]
@@ -25,8 +25,8 @@ type operator[K any, T, V, OUT any] struct {
 	late     *chain.SideCollector[T]
 }
 
-// Finisher puts out what a window has made of its values.
-type Finisher[K any, V, OUT any] func(key K, w Window, value V, out *chain.Collector[OUT]) error
+// Finisher emits the result of a window.
+type Finisher[K, V, OUT any] func(key K, w Window, value V, out *chain.Collector[OUT]) error
 
 // windowsOf is what slices, sessions and counted windows differ in. Results go to openWindows.
 type windowsOf[T any] interface {

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 )
 
-// Part is what is kept of some of the values of a key: of a slice of time, a session, or a block of values that are counted.
+// Part is the stored accumulator for some values of a key: a slice of time, a session, or a block of counted values.
 type Part struct {
 	// Start and end are its time, or the numbers of its values; of a slice, which has an end by itself, end is 0.
 	Start, end int64
@@ -39,7 +39,7 @@ var errWindowState = errors.New("the stored windows are damaged, or were made by
 
 func (f PartFormat) head() int { return f.fields * NumberBytes }
 
-// Next takes the first part apart. Its accumulator stays where it is.
+// Next decodes the first part in b. The part's accumulator points into b.
 func (f PartFormat) Next(b []byte) (p Part, rest []byte, err error) {
 	size := NumberBytes
 	head := f.head()
@@ -91,19 +91,19 @@ func (f PartFormat) find(b []byte, start int64) int {
 	return -1
 }
 
-// StoredParts are the parts of the key in hand, in a state of the operator.
+// StoredParts reads and writes the current key's parts in a state of the operator.
 type StoredParts struct {
 	Op     *chain.Operator
 	Index  int
 	Format PartFormat
 	// replaced are the sessions of the key whose results a revision is to replace. load sets them, and save keeps them.
 	replaced []Window
-	// What follows is used again.
+	// The following buffers are reused.
 	parts         []Part
 	held, scratch []byte
 }
 
-// Load gives the parts of the key, which stay valid until the next load.
+// Load returns the parts of the current key. They are valid until the next Load.
 func (o *StoredParts) Load() ([]Part, error) {
 	e, err := o.Op.Entry(o.Index)
 	if err != nil {
@@ -125,7 +125,7 @@ func (o *StoredParts) Load() ([]Part, error) {
 	return o.parts, nil
 }
 
-// Save keeps the parts of the key.
+// Save stores the parts of the current key.
 func (o *StoredParts) Save(parts []Part) error {
 	e, err := o.Op.Entry(o.Index)
 	if err != nil {

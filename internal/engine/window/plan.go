@@ -9,14 +9,14 @@ import (
 )
 
 // Stream is a stream whose values are in windows.
-type Stream[K any, T any] struct {
+type Stream[K, T any] struct {
 	Keyed *chain.KeyedStream[K, T]
 	Plan  Plan
-	// All: there is one key for everything.
+	// All is set if all values have the same key, so that the operator has one subtask.
 	All bool
 }
 
-// Plan is what the program says of its windows.
+// Plan holds the program's settings for its windows.
 type Plan struct {
 	Assigner Assigner
 	Lateness time.Duration
@@ -41,8 +41,9 @@ func (p *Plan) check() error {
 	return nil
 }
 
-// Add adds the operator. aggregate is the kind of what it computes, and begin is windowing.begin.
-func Add[K any, T, V, OUT any](w *Stream[K, T], uid, aggregate string, missing bool, begin func() (Contents[T, V], Finisher[K, V, OUT], any)) *chain.Stream[OUT] {
+// Add adds a window operator. aggregate names what the operator computes, and missing is set if the program has passed no
+// function. begin is called for each attempt. It returns the contents, the finisher, and a function to open and close or nil.
+func Add[K, T, V, OUT any](w *Stream[K, T], uid, aggregate string, missing bool, begin func() (Contents[T, V], Finisher[K, V, OUT], any)) *chain.Stream[OUT] {
 	env := w.Keyed.Base.Graph
 	if err := w.Plan.check(); err != nil {
 		env.Problem(fmt.Errorf("the windows of operator %q: %w", uid, err))

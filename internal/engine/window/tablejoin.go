@@ -67,7 +67,7 @@ func (j *tableJoin[K, L, ROW, R, OUT]) TakeRight(r ROW, _ *chain.Collector[OUT])
 	return j.row.Remove(true)
 }
 
-// newestRow returns that of the key in hand, nil if it has none.
+// newestRow returns that of the current key, nil if it has none.
 func (j *tableJoin[K, L, ROW, R, OUT]) newestRow() (*R, error) {
 	row, found, err := j.row.Get(true)
 	if err != nil || !found {

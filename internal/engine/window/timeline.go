@@ -45,7 +45,7 @@ func (l *timeline[V]) add(at int64, n uint64, v V) error {
 
 func (l *timeline[V]) remove(at int64, n uint64) error { return l.values.Remove(l.key(at, n)) }
 
-// append puts a value behind the others of its time, and returns its number.
+// append puts a value after the others of its time, and returns its number.
 func (l *timeline[V]) append(at int64, v V) (n uint64, err error) { return l.appendFrom(at, 0, v) }
 
 // revisedValues is the lowest number of values that follow from a revision.

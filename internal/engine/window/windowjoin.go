@@ -65,7 +65,7 @@ func (b *bothListed[L, R]) Drop(from, to int64) error {
 }
 
 // windowJoin is the windows of two streams.
-type windowJoin[K any, L, R, OUT any] struct {
+type windowJoin[K, L, R, OUT any] struct {
 	windows *operator[K, sided[L, R], bothSides[L, R], OUT]
 	join    Pairing[L, R, OUT]
 }
