@@ -100,7 +100,7 @@ func (n *node) readTables() {
 func (n *node) watermark(at, data int64) {
 	n.test.t.Helper()
 	if !n.timed() {
-		n.test.t.Fatal("nothing in the program has to do with event time: no timers, no windows, and no watermark strategy")
+		n.test.t.Fatal("the program does not use event time: it has no timers, no windows and no watermark strategy")
 	}
 	n.reached, n.data, n.passing, n.loading = max(n.reached, at), max(n.data, data), true, false
 	n.stream.Send(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Watermark{

@@ -184,7 +184,7 @@ func NewInput[T any](test *Test) *Input[T] {
 func (test *Test) building(what string) {
 	test.t.Helper()
 	if test.node != nil {
-		test.t.Fatalf("%s comes before the first value, watermark or look at state", what)
+		test.t.Fatalf("%s must be called before the test sends a value or a watermark, or reads state", what)
 	}
 }
 

@@ -130,9 +130,9 @@ func (b *batchSizes) refused(r *kgo.Record, err error) error {
 	b.mu.Unlock()
 	switch guessed := limit == 0 && bound < b.usual; {
 	case limit > 0 && size > limit:
-		return fmt.Errorf("a record for partition %d has %d bytes, and the topic's max.message.bytes is %d: %w", r.Partition, size-batchRoom, limit, err)
+		return fmt.Errorf("a record for partition %d has %d bytes, but the topic's max.message.bytes is %d: %w", r.Partition, size-batchRoom, limit, err)
 	case size > bound && !guessed:
-		return fmt.Errorf("a record for partition %d has %d bytes, and message.max.bytes of the sink is %d: %w", r.Partition, size-batchRoom, bound, err)
+		return fmt.Errorf("a record for partition %d has %d bytes, but message.max.bytes of the sink is %d: %w", r.Partition, size-batchRoom, bound, err)
 	case size <= bound && 2*int64(size) > int64(bound): // it was alone
 		return fmt.Errorf("a record for partition %d has %d bytes, which is more than the topic takes; raise its max.message.bytes: %w", r.Partition, size-batchRoom, err)
 	}

@@ -49,7 +49,7 @@ func TestBatchSizes_AreThoseOfTheTopic(t *testing.T) {
 		}
 	}
 	r.write(sink.Record{Value: make([]byte, 5000)})
-	if err := r.failure(); !errors.Is(err, kerr.MessageTooLarge) || !strings.Contains(err.Error(), "a record for partition 0 has 5000 bytes, and the topic's max.message.bytes is 1000") {
+	if err := r.failure(); !errors.Is(err, kerr.MessageTooLarge) || !strings.Contains(err.Error(), "a record for partition 0 has 5000 bytes, but the topic's max.message.bytes is 1000") {
 		t.Errorf("the failure is %v", err)
 	}
 }

@@ -190,13 +190,13 @@ func TestSpec_Discovery(t *testing.T) {
 		t.Errorf("spec %v, %v", spec, err)
 	}
 	for want, s := range map[string]*Source{
-		`partition.discovery.interval.ms is "often"`:     NewSource("t", p("often")),
-		`the topic pattern "(" is no regular expression`: NewTopicPatternSource("(", p("5")),
-		"a topic and bootstrap.servers are needed":       NewTopicsSource(nil, p("5")),
-		"enable.partition.eof must be true":              NewSource("t", Properties{"bootstrap.servers": "b:1", "enable.partition.eof": "false"}),
-		"group.instance.id has no effect":                NewSource("t", Properties{"bootstrap.servers": "b:1", "group.instance.id": "x"}),
-		"go.events.channel.enable is of the Go binding":  NewSource("t", Properties{"bootstrap.servers": "b:1", "go.events.channel.enable": "true"}),
-		`commit.offsets.on.checkpoint is "no"`:           NewSource("t", Properties{"bootstrap.servers": "b:1", commitProperty: "no"}),
+		`partition.discovery.interval.ms is "often"`:               NewSource("t", p("often")),
+		`the topic pattern "(" is no regular expression`:           NewTopicPatternSource("(", p("5")),
+		"a topic and bootstrap.servers are needed":                 NewTopicsSource(nil, p("5")),
+		"enable.partition.eof must be true":                        NewSource("t", Properties{"bootstrap.servers": "b:1", "enable.partition.eof": "false"}),
+		"group.instance.id has no effect":                          NewSource("t", Properties{"bootstrap.servers": "b:1", "group.instance.id": "x"}),
+		"go.events.channel.enable is a property of the Go binding": NewSource("t", Properties{"bootstrap.servers": "b:1", "go.events.channel.enable": "true"}),
+		`commit.offsets.on.checkpoint is "no"`:                     NewSource("t", Properties{"bootstrap.servers": "b:1", commitProperty: "no"}),
 	} {
 		if _, err := s.Spec(); !errors.Is(err, source.ErrPermanent) || !strings.Contains(err.Error(), want) {
 			t.Errorf("Spec returned %v, want %s", err, want)

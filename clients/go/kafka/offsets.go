@@ -77,9 +77,9 @@ func Offsets(offsets map[TopicPartition]int64) OffsetsInitializer {
 func (o OffsetsInitializer) check(as string, hasGroup bool) error {
 	switch {
 	case o.mode == modeCommitted && !hasGroup:
-		return fmt.Errorf("%w: %s are a group's committed offsets, and group.id is not set", source.ErrPermanent, as)
+		return fmt.Errorf("%w: %s are a group's committed offsets, but group.id is not set", source.ErrPermanent, as)
 	case o.mode == modeCommitted && o.reset != ResetEarliest && o.reset != ResetLatest && o.reset != ResetNone:
-		return fmt.Errorf("%w: %s: the reset strategy is %q and must be earliest, latest or none", source.ErrPermanent, as, o.reset)
+		return fmt.Errorf("%w: %s: the reset strategy must be earliest, latest or none, got %q", source.ErrPermanent, as, o.reset)
 	case o.mode == modeTimestamp && o.timestamp < 0:
 		return fmt.Errorf("%w: %s: the timestamp %d is before 1970", source.ErrPermanent, as, o.timestamp)
 	case o.mode == modeSpecific && len(o.offsets) == 0:
@@ -87,7 +87,7 @@ func (o OffsetsInitializer) check(as string, hasGroup bool) error {
 	}
 	for tp, offset := range o.offsets {
 		if offset < 0 {
-			return fmt.Errorf("%w: %s: the offset %d of %s[%d] is no offset", source.ErrPermanent, as, offset, tp.Topic, tp.Partition)
+			return fmt.Errorf("%w: %s: the offset %d of %s[%d] is not a valid offset", source.ErrPermanent, as, offset, tp.Topic, tp.Partition)
 		}
 	}
 	return nil

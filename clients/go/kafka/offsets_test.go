@@ -166,7 +166,7 @@ func TestSource_StopOffsets(t *testing.T) {
 		})
 	}
 	_, err := b.source(nil).WithBounded(CommittedOffsets(ResetNone)).DiscoverSplits(t.Context(), source.DiscoverOptions{Logger: quiet})
-	if !errors.Is(err, source.ErrPermanent) || !strings.Contains(err.Error(), "input-topic[1] is to be read up to the group's committed offset, and has none") {
+	if !errors.Is(err, source.ErrPermanent) || !strings.Contains(err.Error(), "input-topic[1] is to be read up to the group's committed offset, but the group has committed none") {
 		t.Fatalf("discover returned %v", err)
 	}
 }
@@ -175,10 +175,10 @@ func TestSpec_OffsetsThatCanNeverWork(t *testing.T) {
 	p := Properties{"bootstrap.servers": "b:1"}
 	for want, s := range map[string]*Source{
 		"group.id is not set":                           NewSource("t", p).WithStartingOffsets(CommittedOffsets(ResetEarliest)),
-		`the reset strategy is "sometimes"`:             NewSource("t", Properties{"bootstrap.servers": "b:1", "group.id": "g"}).WithStartingOffsets(CommittedOffsets("sometimes")),
+		`latest or none, got "sometimes"`:               NewSource("t", Properties{"bootstrap.servers": "b:1", "group.id": "g"}).WithStartingOffsets(CommittedOffsets("sometimes")),
 		"the timestamp -1 is before 1970":               NewSource("t", p).WithStartingOffsets(Timestamp(-1)),
 		"no partition has an offset":                    NewSource("t", p).WithBounded(Offsets(nil)),
-		"the offset -2 of t[1] is no offset":            NewSource("t", p).WithStartingOffsets(Offsets(map[TopicPartition]int64{{"t", 1}: -2})),
+		"the offset -2 of t[1] is not a valid offset":   NewSource("t", p).WithStartingOffsets(Offsets(map[TopicPartition]int64{{"t", 1}: -2})),
 		"bounded by the earliest offsets reads nothing": NewSource("t", p).WithBounded(Earliest()),
 		"the offsets to stop at are a group's":          NewSource("t", p).WithBounded(CommittedOffsets(ResetNone)),
 	} {

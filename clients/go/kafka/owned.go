@@ -34,9 +34,9 @@ func (s *Source) checkProperties() error {
 		case isOwned && o.value == "":
 			return fmt.Errorf("%w: %s has no effect, because %s; leave it out", source.ErrPermanent, name, o.why)
 		case strings.HasPrefix(name, "go."):
-			return fmt.Errorf("%w: %s is of the Go binding, which this source sets itself; leave it out", source.ErrPermanent, name)
+			return fmt.Errorf("%w: %s is a property of the Go binding, which this source sets itself; leave it out", source.ErrPermanent, name)
 		case name == commitProperty && v != "true" && v != "false":
-			return fmt.Errorf("%w: %s is %q and must be true or false", source.ErrPermanent, name, v)
+			return fmt.Errorf("%w: %s is %q, but must be true or false", source.ErrPermanent, name, v)
 		}
 	}
 	return nil

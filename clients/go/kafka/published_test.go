@@ -74,7 +74,7 @@ func TestPublished_BadInput(t *testing.T) {
 		"no servers":       {once(Properties{"bootstrap.servers": ""}), "a topic and bootstrap.servers are needed"},
 		"empty topic":      {once(nil).WithTopics(""), "a topic and bootstrap.servers are needed"},
 		"topic twice":      {once(nil).WithTopics("other", "out"), `the topic "out" is declared twice; name it once`},
-		"transactional.id": {once(Properties{"transactional.id": "x"}), "transactional.id is not for programs; the guarantee exactly-once has transactions of its own, and needs none to be named"},
+		"transactional.id": {once(Properties{"transactional.id": "x"}), "transactional.id must not be set; the guarantee exactly-once manages its own transactions"},
 	} {
 		if _, err := c.sink.Spec(); !errors.Is(err, sink.ErrPermanent) || !strings.HasSuffix(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %s", name, err, c.want)

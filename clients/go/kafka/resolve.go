@@ -184,7 +184,7 @@ func (c *client) stop(ctx context.Context, splits []source.Split) error {
 		switch {
 		case ok:
 		case o.mode == modeCommitted:
-			return fmt.Errorf("%w: %s[%d] is to be read up to the group's committed offset, and has none", source.ErrPermanent, sp.Topic, sp.Partition)
+			return fmt.Errorf("%w: %s[%d] is to be read up to the group's committed offset, but the group has committed none", source.ErrPermanent, sp.Topic, sp.Partition)
 		default:
 			offset = ends[partitionOf(*sp)].offset
 		}

@@ -64,17 +64,17 @@ func (s *Sink) Spec() (sink.Spec, error) {
 		return sink.Spec{}, fmt.Errorf("%w: a topic and bootstrap.servers are needed", sink.ErrPermanent)
 	}
 	if s.properties["transactional.id"] != "" {
-		return sink.Spec{}, fmt.Errorf("%w: transactional.id is not for programs; the guarantee exactly-once has transactions of its own, and needs none to be named", sink.ErrPermanent)
+		return sink.Spec{}, fmt.Errorf("%w: transactional.id must not be set; the guarantee exactly-once manages its own transactions", sink.ErrPermanent)
 	}
 	if s.guarantee == sink.ExactlyOnce {
 		return s.publishedSpec()
 	}
 	if s.properties["delivery.report.only.error"] == "true" {
-		return sink.Spec{}, fmt.Errorf("%w: delivery.report.only.error is true, and without reports nobody knows what is written; leave it out", sink.ErrPermanent)
+		return sink.Spec{}, fmt.Errorf("%w: delivery.report.only.error is true, but the sink needs all delivery reports to know what has been written; leave it out", sink.ErrPermanent)
 	}
 	for _, name := range acksProperties {
 		if v := s.properties[name]; v == "0" && s.guarantee != sink.None {
-			return sink.Spec{}, fmt.Errorf("%w: %s is 0, and the guarantee %s needs the broker's answer; leave it out, or set it to all", sink.ErrPermanent, name, s.guarantee)
+			return sink.Spec{}, fmt.Errorf("%w: %s is 0, but the guarantee %s needs the broker's acknowledgement; leave it out, or set it to all", sink.ErrPermanent, name, s.guarantee)
 		}
 	}
 	if err := s.checkProducer(); err != nil {
@@ -86,7 +86,7 @@ func (s *Sink) Spec() (sink.Spec, error) {
 // Open implements sink.Sink.
 func (s *Sink) Open(_ context.Context, options sink.OpenOptions) (sink.Writer, error) {
 	if s.guarantee == sink.ExactlyOnce {
-		return nil, fmt.Errorf("%w: the host writes what has the guarantee exactly-once", sink.ErrPermanent)
+		return nil, fmt.Errorf("%w: an exactly-once sink has no writer in the program, because the nodes write its records", sink.ErrPermanent)
 	}
 	if weak := s.weakAcks(); len(weak) > 0 {
 		s.weak.Do(func() {

@@ -427,9 +427,9 @@ func TestSink_BadInput(t *testing.T) {
 	}{
 		"no topic":         {NewSink("", ok), "a topic and bootstrap.servers are needed"},
 		"no servers":       {NewSink("t", nil), "a topic and bootstrap.servers are needed"},
-		"transactional.id": {NewSink("t", with("transactional.id", "x")), "transactional.id is not for programs; the guarantee exactly-once has transactions of its own, and needs none to be named"},
-		"acks 0":           {NewSink("t", with("acks", "0")).WithDeliveryGuarantee(sink.AtLeastOnce), "acks is 0, and the guarantee at-least-once needs the broker's answer; leave it out, or set it to all"},
-		"no reports":       {NewSink("t", with("delivery.report.only.error", "true")), "delivery.report.only.error is true, and without reports nobody knows what is written; leave it out"},
+		"transactional.id": {NewSink("t", with("transactional.id", "x")), "transactional.id must not be set; the guarantee exactly-once manages its own transactions"},
+		"acks 0":           {NewSink("t", with("acks", "0")).WithDeliveryGuarantee(sink.AtLeastOnce), "acks is 0, but the guarantee at-least-once needs the broker's acknowledgement; leave it out, or set it to all"},
+		"no reports":       {NewSink("t", with("delivery.report.only.error", "true")), "delivery.report.only.error is true, but the sink needs all delivery reports to know what has been written; leave it out"},
 		"misspelt":         {NewSink("t", with("compresion.type", "lz4")), "compresion.type"},
 		"own tokens":       {NewSink("t", ok).WithDeliveryGuarantee(sink.ExactlyOnce).WithOAuthBearerToken(noToken), "the nodes write, which cannot call the program for a token"},
 		"no such engine":   {NewSink("t", with("engine", "fast")), `engine is "fast" and must be columnar or librdkafka`},

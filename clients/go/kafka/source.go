@@ -119,7 +119,7 @@ func (s *Source) discovery() (time.Duration, error) {
 	if ok {
 		ms, err := strconv.ParseInt(v, 10, 64)
 		if err != nil {
-			return 0, fmt.Errorf("%w: %s is %q and must be a number of ms; 0 or less is never", source.ErrPermanent, discoveryProperty, v)
+			return 0, fmt.Errorf("%w: %s is %q, but must be a number of milliseconds; 0 or less turns discovery off", source.ErrPermanent, discoveryProperty, v)
 		}
 		every = time.Duration(min(max(ms, 0), int64(time.Duration(1<<62)/time.Millisecond))) * time.Millisecond
 	}
@@ -314,7 +314,7 @@ func (s *Source) FindOffsets(ctx context.Context, to source.Destination) ([]sour
 		}
 		splits = where(splits, func(sp source.Split) bool { _, ok := named[partitionOf(sp)]; return ok })
 		if len(splits) < len(named) {
-			return nil, fmt.Errorf("%w: the source reads %s, and not every partition that is to move is one of that", source.ErrPermanent, s.name())
+			return nil, fmt.Errorf("%w: the source reads %s, but some of the partitions to move do not belong to it", source.ErrPermanent, s.name())
 		}
 		o = Offsets(named)
 	}

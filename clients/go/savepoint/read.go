@@ -217,7 +217,7 @@ func checkKeys[K holdfast.Key](s *Savepoint, operator string) error {
 	for _, o := range s.description.GetOperators() {
 		for _, in := range o.GetOperator().GetInputs() {
 			if was, now := in.GetKeyType(), statecodec.KeyType[K](); o.GetOperator().GetUid() == operator && was != "" && was != now {
-				return fmt.Errorf("operator %q has keys of the type %s, and they are read as %s", operator, was, now)
+				return fmt.Errorf("operator %q has keys of the type %s, but they are read as %s", operator, was, now)
 			}
 		}
 	}

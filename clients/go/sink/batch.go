@@ -68,7 +68,7 @@ func appendBytes(b, v []byte, null bool) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(v))+1), v...)
 }
 
-var errBatch = errors.New("the bytes are no batch of records")
+var errBatch = errors.New("the bytes are not a valid batch of records")
 
 // Next decodes the first record into r and returns the rest of the batch. The bytes in r point into the batch, and r.Headers is
 // reused.
