@@ -56,7 +56,7 @@ func (c *client) start(ctx context.Context, conn *grpc.ClientConn, job *holdfast
 // take opens the stream, waits for a subtask of the job, and starts the heartbeats.
 func (c *client) take(ctx context.Context, conn *grpc.ClientConn, jobID string, splits int, beat time.Duration) (err error) {
 	ctx, c.cancel = context.WithCancel(ctx)
-	defer time.AfterFunc(c.c.patience(), c.cancel).Stop()
+	defer time.AfterFunc(c.c.patience(), bug.Guarded(c.cancel)).Stop()
 	if c.stream, err = holdfastv1.NewOperatorServiceClient(conn).Run(ctx); err == nil {
 		err = c.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_Hello{Hello: &holdfastv1.Hello{
 			ProtocolVersion: 1, ClientName: "holdfast-bench", JobId: jobID, OperatorUids: []string{sourceUID, countUID},
