@@ -15,17 +15,17 @@ func (p *program) benchCommitsCommand() *cobra.Command {
 	f := bench.CommitsConfig{Callers: []int{64, 1024}}
 	cmd := &cobra.Command{
 		Use: "commits", Short: "Small commits through the log, from many callers at a time", Args: cobra.NoArgs,
-		Long: `Each caller writes a key of 16 bytes with a value of 8, waits until a majority of
-three nodes has it on disk, and goes on: an entry of the log each. A caller is a
-subtask of the memory backend with a stream to the leader. With --etcd three members
-of etcd take turns, with as many callers of its Put; etcd and holdfast-bench-etcd are
-found beside this program or in PATH, or named by HOLDFAST_ETCD and
+		Long: `Each caller repeatedly writes a 16-byte key with an 8-byte value, and waits until a majority
+of three nodes has it on disk. Each write is one entry of the log. A caller is a subtask of
+the memory backend with a stream to the leader. With --etcd, an etcd cluster of three members
+is measured in alternate rounds, with as many callers of its Put. etcd and holdfast-bench-etcd
+must be in the directory of this program or in PATH, or named by HOLDFAST_ETCD and
 HOLDFAST_BENCH_ETCD. In the end every key is read and compared.`,
 		Example: "  holdfast bench commits --callers 64\n  holdfast bench commits --etcd",
 	}
-	cmd.Flags().IntSliceVar(&f.Callers, "callers", f.Callers, "at a time, one measurement each")
-	cmd.Flags().IntVar(&f.Rounds, "rounds", 5, "turns of each; one more goes before them")
-	cmd.Flags().DurationVar(&f.Duration, "duration", 3*time.Second, "of a turn")
+	cmd.Flags().IntSliceVar(&f.Callers, "callers", f.Callers, "numbers that run concurrently; each number is measured separately")
+	cmd.Flags().IntVar(&f.Rounds, "rounds", 5, "measured rounds, after one warm-up round")
+	cmd.Flags().DurationVar(&f.Duration, "duration", 3*time.Second, "length of each round")
 	etcd := cmd.Flags().Bool("etcd", false, "etcd, too")
 	cmd.RunE = p.Do(func(ctx context.Context, _ []string) (err error) {
 		errs := []error{within("rounds", f.Rounds, 1, 1000), within("duration", f.Duration, 100*time.Millisecond, longestBench)}

@@ -26,17 +26,17 @@ func (p *program) benchCountCommand() *cobra.Command {
 	f := &countFlags{}
 	cmd := &cobra.Command{
 		Use: "count", Short: "Count records by key, with checkpoints", Args: cobra.NoArgs,
-		Long: `With --bootstrap-servers a topic of small records is written there and counted by key, by
-turns: by a job with checkpoints, on each of the backends; by one whose function takes many
-values at a time; by a loop that reads in the same way and counts in a map of Go, without
-nodes and checkpoints; and by the job without checkpoints. The peers chained and exchange put each
-record out with its count, at parallelism 1 and at 2, where records move between subtasks; minutes and
-hours count in windows of event time, of a minute, and of an hour that begin every minute; simple is the job in the simple mode;
---other adds a system of your own to compare them with, and --client the same job in another language. With several times as --interval the job takes turns with
-each, and is compared with itself at the longest. Each turn is a process of its own. The first
-half of its records is a warm-up; of the other half the processor time is that of the operator and the nodes, the broker's
-apart. Then every count is compared with what was written. Profiles are of the same time,
-and of the first peer.
+		Long: `With --bootstrap-servers, the command writes a topic of small records and has several variants
+(peers) count them by key in turn: a job with checkpoints, on each backend; a job with a batch
+function; a plain loop over a Go map, without nodes or checkpoints; and the job without
+checkpoints. The peers chained and exchange emit each record with its count, at parallelism 1
+and 2. The peer minutes counts in event-time windows of a minute, and hours in windows of an
+hour that slide by a minute. The peer simple is the job in the simple mode. --other adds a
+system of your own, and --client the same job in another language. With several values of
+--interval, the job runs with each and is compared with its run at the longest. Each turn is a
+separate process. The first half of the records is a warm-up. For the second half, the CPU
+time of the operator and the nodes is measured, without the broker's. Then every count is
+compared with what was written. Profiles cover the same period, for the first peer.
 
 Without --bootstrap-servers the records are generated in the operator, and the state is on
 the memory backend; --warm-up and --duration are for this form, and the flags from
@@ -53,18 +53,18 @@ the memory backend; --warm-up and --duration are for this form, and the flags fr
 	flags.StringSliceVar(&f.keys, "keys", []string{"100000"}, "number of keys, and with Kafka several, or zipf:NUMBER; each has a topic")
 	flags.DurationSliceVar(&f.topic.Intervals, "interval", []time.Duration{time.Second}, "time between checkpoints, and with Kafka several; 1h is as good as none")
 	flags.DurationVar(&f.generated.WarmUp, "warm-up", 5*time.Second, "time before the measurement")
-	flags.DurationVar(&f.generated.Duration, "duration", 15*time.Second, "of the measurement; 10 min at most")
+	flags.DurationVar(&f.generated.Duration, "duration", 15*time.Second, "length of the measurement, at most 10 min")
 	t := &f.topic
 	flags.StringSliceVar(&t.Servers, "bootstrap-servers", nil, "Kafka brokers, without TLS")
-	flags.IntVar(&t.Records, "records", 10_000_000, "of a topic; the first half is the warm-up")
+	flags.IntVar(&t.Records, "records", 10_000_000, "records in each topic; the first half is the warm-up")
 	flags.IntVar(&t.Rounds, "rounds", 3, "turns of each peer")
 	flags.IntVar(&t.Partitions, "partitions", 4, "of each topic")
 	flags.StringVar(&t.Codec, "codec", "none", "compression of the topic: "+strings.Join(bench.IntakeCodecs(), ", "))
 	flags.BoolVar(&t.KeepTopics, "keep-topics", false, "leave the topics there, and count those of an earlier measurement again")
-	flags.StringSliceVar(&t.Peers, "peers", bench.TopicPeers(), "that take turns; there are "+strings.Join(bench.OptionalPeers(), ", ")+", too")
+	flags.StringSliceVar(&t.Peers, "peers", bench.TopicPeers(), "the variants to compare, from "+strings.Join(bench.OptionalPeers(), ", ")+", too")
 	flags.StringToStringVar(&t.Others, "other", nil, "NAME=COMMAND of another system that takes turns; it gets the operator's flags and says what the loop says, or with a name that ends in -minutes or -hours what that peer says")
 	flags.StringToStringVar(&t.Clients, "client", nil, "NAME=COMMAND of the test operator of a client, which takes turns; then only the peers that --peers names do, too")
-	flags.StringSliceVar(&t.Backends, "backends", []string{"filesystem"}, "of the job: filesystem, rocksdb, memory")
+	flags.StringSliceVar(&t.Backends, "backends", []string{"filesystem"}, "state backends to measure: filesystem, rocksdb, memory")
 	flags.IntVar(&f.copyMB, "working-copy-mb", 0, "MiB of state that the operator keeps; 0 is the client's default")
 	flags.StringVar(&t.Profiles.CPU, "cpu-profile", "", "file for a CPU profile of the operator; the second round adds .2 to its name, and so on")
 	flags.StringVar(&t.Profiles.Memory, "memory-profile", "", "file for the allocations of the operator; those of its warm-up are in FILE.before")
@@ -92,7 +92,7 @@ func (p *program) countGenerated(ctx context.Context, f *countFlags) error {
 		return err
 	}
 	if len(keys) != 1 || keys[0].Zipf || len(f.topic.Intervals) != 1 {
-		return exit.Errorf(exit.Usage, "--keys is one number and --interval one time, unless --bootstrap-servers says where Kafka is")
+		return exit.Errorf(exit.Usage, "without --bootstrap-servers, --keys and --interval take only one value each")
 	}
 	g.Keys, g.Interval = int64(keys[0].Keys), f.topic.Intervals[0]
 	if err := firstError(within("keys", g.Keys, 1, 1_000_000), within("interval", g.Interval, 10*time.Millisecond, time.Minute),
@@ -169,7 +169,7 @@ func checkPeers(t bench.TopicConfig) error {
 func among(flag string, values, known []string) error {
 	for _, v := range values {
 		if !slices.Contains(known, v) {
-			return exit.Errorf(exit.Usage, "--%s has %q, which is none of %s", flag, v, strings.Join(known, ", "))
+			return exit.Errorf(exit.Usage, "--%s got %q, but takes only %s", flag, v, strings.Join(known, ", "))
 		}
 	}
 	if len(values) == 0 {

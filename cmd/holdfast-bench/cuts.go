@@ -26,7 +26,7 @@ writes anew. In the end every key is compared, and so it is after each restore.`
 	cmd.Flags().IntVar(&f.Dirty, "dirty", 100_000, "keys that change between two checkpoints")
 	cmd.Flags().IntVar(&fs, "filesystem", fs, "checkpoints of that backend; 0 leaves it out")
 	cmd.Flags().IntVar(&rocks, "rocksdb", rocks, "checkpoints of that backend; 0 leaves it out")
-	cmd.Flags().IntVar(&f.Restores, "restores", 5, "of the last checkpoint, each into a new state")
+	cmd.Flags().IntVar(&f.Restores, "restores", 5, "how often the last checkpoint is restored into a new state")
 	cmd.RunE = p.Do(func(ctx context.Context, _ []string) error {
 		if err := firstError(within("keys", f.Keys, 2048, 100_000_000), within("dirty", f.Dirty, 1024, f.Keys/2), within("filesystem", fs, 0, 10_000),
 			within("rocksdb", rocks, 0, 10_000), within("restores", f.Restores, 1, 100)); err != nil {

@@ -26,16 +26,16 @@ is a process that does nothing else, and all must have read the same. Topics are
 	}
 	cmd.Flags().StringSliceVar(&f.Servers, "bootstrap-servers", nil, "Kafka brokers, without TLS (needed)")
 	cmd.Flags().IntVar(&f.Records, "records", 5_000_000, "of a topic")
-	cmd.Flags().IntVar(&f.Rounds, "rounds", 5, "turns of each reader; one more goes before them")
+	cmd.Flags().IntVar(&f.Rounds, "rounds", 5, "measured rounds of each reader, after one warm-up round")
 	cmd.Flags().IntVar(&f.Partitions, "partitions", 4, "of each topic")
 	cmd.Flags().StringSliceVar(&f.Codecs, "codecs", []string{"none", "lz4", "zstd"}, "compressions, each with a topic: "+strings.Join(bench.IntakeCodecs(), ", "))
 	cmd.RunE = p.Do(func(ctx context.Context, _ []string) error {
 		if len(f.Servers) == 0 {
-			return exit.Errorf(exit.Usage, "--bootstrap-servers is needed: where Kafka is, as in --bootstrap-servers localhost:9092")
+			return exit.Errorf(exit.Usage, "--bootstrap-servers is needed: give the addresses of Kafka, as in --bootstrap-servers localhost:9092")
 		}
 		for _, c := range f.Codecs {
 			if !slices.Contains(bench.IntakeCodecs(), c) {
-				return exit.Errorf(exit.Usage, "--codecs has %q, which is none of %s", c, strings.Join(bench.IntakeCodecs(), ", "))
+				return exit.Errorf(exit.Usage, "--codecs got %q, but takes only %s", c, strings.Join(bench.IntakeCodecs(), ", "))
 			}
 		}
 		err := firstError(within("records", f.Records, 1000, 1_000_000_000), within("rounds", f.Rounds, 1, 1000), within("partitions", f.Partitions, 1, 1000))

@@ -24,7 +24,7 @@ jobs has new nodes. Once they were measured some more jobs begin, one after the 
 end the counts of every job are compared with its positions.`,
 		Example: "  holdfast bench jobs --jobs 10,100,500",
 	}
-	cmd.Flags().IntSliceVar(&f.Jobs, "jobs", f.Jobs, "at a time, one measurement each")
+	cmd.Flags().IntSliceVar(&f.Jobs, "jobs", f.Jobs, "numbers that run concurrently; each number is measured separately")
 	cmd.Flags().DurationVar(&f.Interval, "interval", time.Second, "time between checkpoints, and between records of a job")
 	cmd.Flags().DurationVar(&f.WarmUp, "warm-up", 35*time.Second, "time before each measurement: programs ask more often about their jobs in their first half minute")
 	cmd.Flags().DurationVar(&f.Duration, "duration", 10*time.Second, "of a measurement")

@@ -27,13 +27,13 @@ type program struct{ *core.App }
 
 func (p *program) root() *cobra.Command {
 	root := &cobra.Command{
-		Use: "holdfast-bench", Short: "Measure a cluster on this machine: figures, no verdict",
+		Use: "holdfast-bench", Short: "Run benchmarks against a cluster on this machine",
 		Long: `Each measurement starts nodes of its own in a temporary directory (three, or one
 where it measures state on a host; cuts needs none), waits for the disk as nodes do,
 and leaves nothing behind. With --address it measures a
-running cluster instead, where that makes sense. What the nodes counted is compared
-with what was sent before a figure is printed; the size of the machine stands beside
-it, and claims are for that machine only.`,
+running cluster instead, where that makes sense. Before it prints any figure, it checks the
+nodes' counts against the input. The output names the size of the machine, because the figures
+hold only for that machine.`,
 		Example:           "  holdfast bench flush\n  holdfast bench failover --kills 10 -o json",
 		Annotations:       map[string]string{cobra.CommandDisplayNameAnnotation: "holdfast bench"},
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},

@@ -42,8 +42,8 @@ HOLDFAST_REDIS_SERVER. In the end every key is read and compared.`,
 	cmd.Flags().IntVar(&f.Keys, "keys", 1_000_000, "number of keys, shared among the slots")
 	cmd.Flags().IntVar(&f.Slots, "slots", min(runtime.NumCPU(), 2), "streams, and as many trees of Pebble")
 	cmd.Flags().Int64Var(&cacheMB, "cache-mb", cacheMB, "MiB that rocksdb takes for its caches, and Pebble as well")
-	cmd.Flags().IntVar(&f.Rounds, "rounds", 5, "of each backend; one more goes before them")
-	cmd.Flags().IntVar(&f.Batches, "batches", 150, "of each slot in a round; of filesystem eight times as many")
+	cmd.Flags().IntVar(&f.Rounds, "rounds", 5, "measured rounds of each backend, after one warm-up round")
+	cmd.Flags().IntVar(&f.Batches, "batches", 150, "batches of each slot in a round; filesystem gets eight times as many")
 	cmd.Flags().StringSliceVar(&f.Backends, "backends", f.Backends, "that take turns")
 	cmd.Flags().IntVar(&f.Batch, "batch", 1024, "keys of a batch, 1 to 1024")
 	cmd.Flags().BoolVar(&f.Peer, "pebble", true, "Pebble inside this process, too")
@@ -95,8 +95,8 @@ from the node and compared with what the generator gives.`,
 	}
 	cmd.Flags().Int64SliceVar(&f.Keys, "keys", []int64{100_000, 1_000_000}, "numbers of keys, one measurement each")
 	cmd.Flags().DurationVar(&f.Interval, "interval", time.Second, "time between checkpoints")
-	cmd.Flags().DurationVar(&f.WarmUp, "warm-up", 5*time.Second, "first turn of each, which does not count")
-	cmd.Flags().DurationVar(&f.Duration, "duration", 2*time.Second, "of a turn; 10 min at most")
+	cmd.Flags().DurationVar(&f.WarmUp, "warm-up", 5*time.Second, "length of the warm-up round, which is not measured")
+	cmd.Flags().DurationVar(&f.Duration, "duration", 2*time.Second, "length of each round, at most 10 min")
 	cmd.Flags().IntVar(&f.Rounds, "rounds", 5, "turns of each")
 	cmd.RunE = p.Do(func(ctx context.Context, _ []string) error {
 		errs := []error{within("interval", f.Interval, 10*time.Millisecond, time.Minute), within("warm-up", f.WarmUp, time.Second, longestBench),
@@ -135,7 +135,7 @@ func (p *program) benchMapCounterCommand() *cobra.Command {
 	cmd.Flags().Int64Var(&f.Keys, "keys", 100_000, "number of keys")
 	cmd.Flags().DurationVar(&f.Interval, "interval", time.Second, "time between checkpoints")
 	cmd.Flags().DurationVar(&f.WarmUp, "warm-up", 5*time.Second, "first turn of each")
-	cmd.Flags().DurationVar(&f.Duration, "duration", 2*time.Second, "of a turn")
+	cmd.Flags().DurationVar(&f.Duration, "duration", 2*time.Second, "length of each round")
 	cmd.Flags().IntVar(&f.Rounds, "rounds", 5, "turns of each")
 	cmd.Flags().IntVar(&f.NodePid, "node-pid", 0, "process of the node")
 	cmd.RunE = p.Do(func(ctx context.Context, _ []string) error { return bench.CounterBesideMap(ctx, f, p.Stdout) })

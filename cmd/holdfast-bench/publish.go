@@ -21,21 +21,22 @@ the guarantee exactly-once, whose output the nodes publish, and none, whose outp
 producer in the operator writes; each turn is a new job. Its time is from the first
 record in the operator to the last one that a reader with isolation.level=read_committed
 sees. Then the same job is fed at an even rate, with at-least-once, too, and the time from
-the timestamp of each record to such a reader is told. In each turn every record is there once, or the
-measurement fails. Topics are made at --bootstrap-servers, and removed again.`,
+the timestamp of each record to such a reader is reported. In each turn every record must
+appear exactly once, or the measurement fails. Topics are made at --bootstrap-servers, and
+removed again.`,
 		Example: "  holdfast bench publish --bootstrap-servers localhost:9092",
 	}
 	cmd.Flags().StringSliceVar(&f.Servers, "bootstrap-servers", nil, "Kafka brokers, without TLS (needed)")
 	cmd.Flags().DurationVar(&f.Interval, "interval", time.Second, "time between checkpoints")
-	cmd.Flags().IntVar(&f.Records, "records", 1_000_000, "of a turn")
-	cmd.Flags().IntVar(&f.Rounds, "rounds", 5, "turns of each; one more goes before them")
+	cmd.Flags().IntVar(&f.Records, "records", 1_000_000, "length of each round")
+	cmd.Flags().IntVar(&f.Rounds, "rounds", 5, "measured rounds, after one warm-up round")
 	cmd.Flags().IntVar(&f.Partitions, "partitions", 4, "of each topic")
 	cmd.Flags().IntVar(&f.Rate, "rate", 1000, "records a second, where times are measured")
 	cmd.Flags().DurationVar(&f.Duration, "duration", 20*time.Second, "how long times are measured; 0: not at all, 10 min at most")
 	cmd.Flags().IntVar(&f.Exchanges, "exchanges", 0, "how often records move between two subtasks, in one more measurement of times; 0: none")
 	cmd.RunE = p.Do(func(ctx context.Context, _ []string) error {
 		if len(f.Servers) == 0 {
-			return exit.Errorf(exit.Usage, "--bootstrap-servers is needed: where Kafka is, as in --bootstrap-servers localhost:9092")
+			return exit.Errorf(exit.Usage, "--bootstrap-servers is needed: give the addresses of Kafka, as in --bootstrap-servers localhost:9092")
 		}
 		err := firstError(within("interval", f.Interval, 10*time.Millisecond, time.Minute), within("records", f.Records, 1, 1_000_000_000),
 			within("rounds", f.Rounds, 1, 1000), within("partitions", f.Partitions, 1, 1000),

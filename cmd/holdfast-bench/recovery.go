@@ -25,14 +25,14 @@ before. In the end every count is compared with what was written.`,
 		Example: "  holdfast bench recovery --bootstrap-servers localhost:9092 --kills 10",
 	}
 	cmd.Flags().StringSliceVar(&f.Servers, "bootstrap-servers", nil, "Kafka brokers, without TLS (needed)")
-	cmd.Flags().IntVar(&f.Keys, "keys", 1_000_000, "in the state before the first kill")
+	cmd.Flags().IntVar(&f.Keys, "keys", 1_000_000, "keys in the state before the first kill")
 	cmd.Flags().IntVar(&f.Rate, "rate", 10_000, "records a second")
-	cmd.Flags().IntVar(&f.Kills, "kills", 5, "of the operator, and as many of leaders")
-	cmd.Flags().IntVar(&f.Parallelism, "parallelism", 1, "above 1: so many subtasks read and as many count, and all of them begin again together")
+	cmd.Flags().IntVar(&f.Kills, "kills", 5, "how often to kill the operator, and how often to kill the leader")
+	cmd.Flags().IntVar(&f.Parallelism, "parallelism", 1, "subtasks that read, and subtasks that count; above 1, all of them restart together")
 	cmd.Flags().DurationVar(&f.Interval, "interval", time.Second, "time between checkpoints")
 	cmd.RunE = p.Do(func(ctx context.Context, _ []string) error {
 		if len(f.Servers) == 0 {
-			return exit.Errorf(exit.Usage, "--bootstrap-servers is needed: where Kafka is, as in --bootstrap-servers localhost:9092")
+			return exit.Errorf(exit.Usage, "--bootstrap-servers is needed: give the addresses of Kafka, as in --bootstrap-servers localhost:9092")
 		}
 		err := firstError(within("keys", f.Keys, 1, 10_000_000), within("rate", f.Rate, 100, 1_000_000), within("kills", f.Kills, 1, 1000),
 			within("parallelism", f.Parallelism, 1, 4), within("interval", f.Interval, 10*time.Millisecond, time.Minute))

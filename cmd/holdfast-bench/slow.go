@@ -24,13 +24,13 @@ HOLDFAST_BENCH_OPERATOR names a program to run in place of this one's operator.`
 		Example: "  holdfast bench slow --bootstrap-servers localhost:9092 --functions stateful",
 	}
 	cmd.Flags().StringSliceVar(&f.Servers, "bootstrap-servers", nil, "Kafka brokers, without TLS (needed)")
-	cmd.Flags().StringSliceVar(&f.Functions, "functions", bench.SlowFunctions(), "to measure, one after the other")
+	cmd.Flags().StringSliceVar(&f.Functions, "functions", bench.SlowFunctions(), "functions to measure, one after the other")
 	cmd.Flags().DurationVar(&f.Takes, "takes", 100*time.Millisecond, "time that the function takes for a record")
 	cmd.Flags().IntVar(&f.Waiting, "waiting", 10_000, "records before the function")
 	cmd.Flags().DurationVar(&f.Give, "give", 30*time.Second, "longest time of a checkpoint, and of a savepoint")
 	cmd.RunE = p.Do(func(ctx context.Context, _ []string) error {
 		if len(f.Servers) == 0 {
-			return exit.Errorf(exit.Usage, "--bootstrap-servers is needed: where Kafka is, as in --bootstrap-servers localhost:9092")
+			return exit.Errorf(exit.Usage, "--bootstrap-servers is needed: give the addresses of Kafka, as in --bootstrap-servers localhost:9092")
 		}
 		err := firstError(among("functions", f.Functions, bench.SlowFunctions()), within("takes", f.Takes, time.Millisecond, time.Minute),
 			within("waiting", f.Waiting, 100, 10_000_000), within("give", f.Give, time.Second, longestBench))

@@ -19,9 +19,9 @@ func (p *program) benchTimersCommand() *cobra.Command {
 the time is from the last record until the last timer has fired. That each fired once is checked.`,
 		Example: "  holdfast bench timers --timers 1000000 --backends rocksdb",
 	}
-	cmd.Flags().IntVar(&f.Timers, "timers", 1_000_000, "that are due at the same time")
+	cmd.Flags().IntVar(&f.Timers, "timers", 1_000_000, "number of timers that are due at the same time")
 	cmd.Flags().IntVar(&f.Rounds, "rounds", 3, "turns of each backend")
-	cmd.Flags().StringSliceVar(&f.Backends, "backends", []string{"filesystem"}, "of the job: filesystem, rocksdb, memory")
+	cmd.Flags().StringSliceVar(&f.Backends, "backends", []string{"filesystem"}, "state backends to measure: filesystem, rocksdb, memory")
 	cmd.Flags().DurationVar(&f.Interval, "interval", time.Second, "time between checkpoints")
 	cmd.Flags().StringVar(&f.Profiles.CPU, "cpu-profile", "", "file for a CPU profile of the operator while they fire, of the first backend")
 	cmd.Flags().StringVar(&f.Profiles.Node, "node-cpu-profile", "", "file for a CPU profile of the node that took most, of the first 3 s")

@@ -54,7 +54,7 @@ func (p *program) benched(own bool, run func(bench.Config) error) error {
 // within refuses values outside of bounds.
 func within[T int | int64 | time.Duration](flag string, v, least, most T) error {
 	if v < least || v > most {
-		return exit.Errorf(exit.Usage, "--%s is %v to %v, not %v", flag, least, most, v)
+		return exit.Errorf(exit.Usage, "--%s must be from %v to %v, got %v", flag, least, most, v)
 	}
 	return nil
 }
@@ -95,7 +95,7 @@ func (p *program) benchStateCommand() *cobra.Command {
 	}
 	cmd.Flags().IntVar(&f.Keys, "keys", 100_000, "number of keys")
 	cmd.Flags().IntVar(&f.Batch, "batch", 1000, "keys of a batch, 1 to 5000")
-	cmd.Flags().DurationVar(&f.Duration, "duration", 10*time.Second, "half of it on the leader, half on another node; 10 min at most")
+	cmd.Flags().DurationVar(&f.Duration, "duration", 10*time.Second, "length of the measurement, at most 10 min: half on the leader, half on another node")
 	cmd.RunE = p.Do(func(ctx context.Context, _ []string) error {
 		if err := firstError(within("keys", f.Keys, f.Batch, 1_000_000), within("batch", f.Batch, 1, 5000), within("duration", f.Duration, time.Second, longestBench)); err != nil {
 			return err
@@ -132,14 +132,14 @@ half.`,
 	cmd.Flags().IntVar(&f.Count, "count", 300, "flushes one at a time, on each of two nodes")
 	cmd.Flags().IntVar(&f.Changes, "changes", 256, "changes of such a flush, 1 to 5000")
 	cmd.Flags().IntVar(&f.Rate, "rate", 100_000, "updates a second of the stream, by thousands; 0 leaves it out")
-	cmd.Flags().DurationVar(&f.Duration, "duration", 10*time.Second, "of the stream; 10 min at most")
+	cmd.Flags().DurationVar(&f.Duration, "duration", 10*time.Second, "length of the steady stream, at most 10 min")
 	cmd.RunE = p.Do(func(ctx context.Context, _ []string) error {
 		if err := firstError(within("count", f.Count, 1, 100_000), within("changes", f.Changes, 1, 5000), within("rate", f.Rate, 0, 10_000_000),
 			within("duration", f.Duration, time.Second, longestBench)); err != nil {
 			return err
 		}
 		if f.Rate%1000 != 0 {
-			return exit.Errorf(exit.Usage, "--rate is a multiple of 1000, the changes of one flush")
+			return exit.Errorf(exit.Usage, "--rate must be a multiple of 1000, the number of changes in one flush")
 		}
 		return p.benched(false, func(cfg bench.Config) error {
 			r, err := bench.Flush(ctx, cfg, f)
@@ -166,7 +166,7 @@ func (p *program) benchFailoverCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "failover", Short: "Kill leaders and measure the time to the next commit", Args: cobra.NoArgs,
 		Long: `Kills leader after leader with SIGKILL while another node has a stream of flushes,
-and tells how long it took until a flush that was sent after the kill was durable.`,
+and reports how long it took until a flush that was sent after the kill was durable.`,
 		Example: "  holdfast bench failover --kills 30",
 	}
 	cmd.Flags().IntVar(&f.Kills, "kills", 10, "leaders to kill, 1 to 1000")
@@ -220,16 +220,16 @@ func (p *program) benchCheckpointsCommand() *cobra.Command {
 	var f bench.CheckpointsConfig
 	cmd := &cobra.Command{
 		Use: "checkpoints", Short: "What many checkpoints in a row leave behind", Args: cobra.NoArgs,
-		Long: `Takes checkpoints, of each job one as soon as the one before is complete, and tells
-the sizes of the log, of the snapshots, of the coordinator's records, of the keyed
-state with the versions that checkpoints keep, of the data directory and of the
-processes: the largest of the three nodes. Each is compared with its bound, and in a
-run of minutes the fourth quarter with the third; one that rises is an error.
-Without --fsync the nodes do not wait for the disk, so that 100,000 take minutes.`,
+		Long: `Takes checkpoints, of each job one as soon as the one before is complete, and reports the
+sizes of the log, of the snapshots, of the coordinator's records, of the keyed state with the
+versions that checkpoints keep, of the data directory and of the processes: the largest of the
+three nodes. Each is compared with its bound, and in a run of minutes the fourth quarter with
+the third; one that rises is an error. Without --fsync the nodes do not wait for the disk, so
+that 100,000 take minutes.`,
 		Example: "  holdfast bench checkpoints --checkpoints 100000",
 	}
-	cmd.Flags().IntVar(&f.Checkpoints, "checkpoints", 2000, "how many, 1 to 10,000,000")
-	cmd.Flags().IntVar(&f.Jobs, "jobs", 1, "jobs that share them, 1 to 64")
+	cmd.Flags().IntVar(&f.Checkpoints, "checkpoints", 2000, "number of checkpoints, 1 to 10,000,000")
+	cmd.Flags().IntVar(&f.Jobs, "jobs", 1, "number of jobs that share the checkpoints, 1 to 64")
 	cmd.Flags().IntVar(&f.Rows, "rows", 20, "rows of the curve")
 	cmd.Flags().BoolVar(&f.Fsync, "fsync", false, "wait for the disk, as nodes do")
 	cmd.RunE = p.Do(func(ctx context.Context, _ []string) error {

@@ -22,7 +22,7 @@ type agentWatch struct {
 	back map[string]time.Time
 }
 
-// SilentAgents returns those of which nothing was heard for the agent timeout. It is asked again and again, each time
+// SilentAgents returns the agents that have been silent for the agent timeout. The leader calls it repeatedly, each time
 // with all agents that are members.
 func (d *Driver) SilentAgents(now time.Time, members []string) (silent []string) {
 	heard := make(map[string]time.Time, len(members))
@@ -43,7 +43,7 @@ func (d *Driver) SilentAgents(now time.Time, members []string) (silent []string)
 	return silent
 }
 
-// Silence is since when nothing was heard of an agent.
+// Silence returns how long an agent has been silent.
 func (d *Driver) Silence(now time.Time, id string) time.Duration {
 	at := d.agents.heard[id]
 	if r := d.reports[id]; r.at.After(at) {
@@ -55,9 +55,8 @@ func (d *Driver) Silence(now time.Time, id string) time.Duration {
 	return now.Sub(at)
 }
 
-// RaiseVersion returns the command that raises the cluster version: when every voter has registered that it supports
-// the new one. Agents of older builds that are there hold it up for the agent timeout; then the cluster leaves them
-// behind, and they end.
+// RaiseVersion returns the command that raises the cluster version once every voter supports the new one. Running agents of
+// an older build delay it by the agent timeout at most; after the raise they exit.
 func (d *Driver) RaiseVersion(now time.Time, m *coordinator.Machine, voters, agents []string) *internalv1.Command {
 	c := m.ClusterVersionDue(voters)
 	if c == nil {
@@ -104,8 +103,8 @@ type beside struct {
 	at, left time.Time
 }
 
-// Returns returns the streams of a node whose agent is back. A client that does not reach it stays. Streams whose attempts
-// would end with them return at a checkpoint: see returnToAgents.
+// Returns lists the streams of a node that should move back to their agent, which is available again. A client that cannot reach the agent
+// stays. Streams whose attempts would end with the move return at a checkpoint instead: see returnToAgents.
 func (d *Driver) Returns(now time.Time, m *coordinator.Machine, node string) (out []*internalv1.StreamMove) {
 	n := m.NodeRecord(node)
 	if n == nil {
@@ -146,7 +145,7 @@ func (d *Driver) Returns(now time.Time, m *coordinator.Machine, node string) (ou
 	return out
 }
 
-// Agents are the streams of a node that belong to agents, as far as it does not say so itself.
+// Agents returns the streams of a node that belong to an agent, unless the node already reports that itself.
 func (d *Driver) Agents(node string) (out []*internalv1.StreamAgent) {
 	for _, s := range d.reports[node].streams {
 		if was := d.agents.beside[s.InstanceId]; !was.left.IsZero() && was.name != s.Agent {

@@ -104,8 +104,8 @@ func (d *Driver) stuck(now time.Time, j *internalv1.Job, timeout time.Duration) 
 // leader: where checkpoints follow each other closely the savepoint would never begin.
 const yieldTime = time.Second
 
-// Yield is told that a checkpoint could not begin because this one was pending. The
-// next periodic one of the job gives way to it.
+// Yield records that a requested checkpoint could not start because the given one was pending. The job's next periodic
+// checkpoint then waits for the requested one.
 func (d *Driver) Yield(jobID string, pending uint64) {
 	if t := d.jobs[jobID]; t != nil {
 		t.yieldAfter, t.yieldSince = pending, time.Time{}
@@ -210,7 +210,8 @@ func (d *Driver) drain(now time.Time, m *coordinator.Machine, j *internalv1.Job,
 // drainRetry is the least time between two such checkpoints of a job.
 const drainRetry = time.Second
 
-// ReportedFor is how long an attempt that says which records it takes waits for a checkpoint: until then it is slow.
+// ReportedFor is how long an attempt that reports each record waits for a checkpoint. Reporting is slow, and a checkpoint
+// ends it.
 const ReportedFor = 30 * time.Second
 
 // anyReports tells whether an attempt of the job says which records it takes.

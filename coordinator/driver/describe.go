@@ -29,7 +29,7 @@ func (d *Driver) unmatched(now time.Time, m *coordinator.Machine, j *internalv1.
 	return missing
 }
 
-// Missing says what a job waits for that its programs have to bring, "" for nothing: streams, or code of an operator.
+// Missing describes the streams or operator code that a job is waiting for, or returns "" if it waits for nothing.
 func (d *Driver) Missing(now time.Time, m *coordinator.Machine, jobID string) string {
 	j := m.JobRecord(jobID)
 	if j == nil || !coordinator.Assignable(j.Status) || j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING {
@@ -148,8 +148,8 @@ func keepFlows(before report, streams []*internalv1.OperatorStream) {
 	}
 }
 
-// DescribeFlow adds to a description of the machine's what hosts say of the flow through its subtasks and of their restores and uploads, and brings its totals up to date.
-// A description without subtasks gets only its totals.
+// DescribeFlow adds to a job's description what hosts report about its subtasks' throughput, restores and uploads, and
+// updates its totals. A description without subtasks gets only the totals.
 func (d *Driver) DescribeFlow(now time.Time, m *coordinator.Machine, to *holdfastv1.JobDescription) {
 	j := m.JobRecord(to.GetSummary().GetJobId())
 	if j == nil || coordinator.Ended(j.Status) {

@@ -110,8 +110,7 @@ type jobTimers struct {
 	progress map[uint64]progress
 }
 
-// New begins a leadership: everything that is recorded gets one session
-// timeout to show up.
+// New returns the driver for a new leadership. Every recorded subtask gets one session timeout to be reported.
 func New(cfg Config, now time.Time) *Driver {
 	// Before an agent is removed, the state that it alone has must count as lost.
 	cfg.AgentTimeout = max(cfg.AgentTimeout, cfg.SessionTimeout)
@@ -121,7 +120,7 @@ func New(cfg Config, now time.Time) *Driver {
 	}
 }
 
-// Observe takes what a host says of its streams.
+// Observe records a host's report of its streams.
 func (d *Driver) Observe(now time.Time, r *internalv1.ReportStreamsRequest) {
 	bySession := make(map[string]*internalv1.OperatorStream, len(r.Streams))
 	byJob := make(map[string][]*internalv1.OperatorStream, len(r.Streams))

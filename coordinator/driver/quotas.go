@@ -14,8 +14,8 @@ import (
 // quotaEvery is how often the bytes of jobs are compared with their quotas.
 const quotaEvery = time.Second
 
-// Suspension returns the command that suspends a job because it exceeds a limit, nil if it does not run. The command names an attempt, so
-// one that comes late cannot suspend a job that was resumed meanwhile.
+// Suspension returns the command that suspends a job for exceeding a limit, or nil if the job is not running. The command
+// names an attempt, so a late command cannot suspend a job that has been resumed.
 func Suspension(m *coordinator.Machine, jobID string, why *holdfastv1.Error, timeMs int64) (c *internalv1.Command) {
 	if !m.Runs(jobID) {
 		return nil

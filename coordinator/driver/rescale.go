@@ -70,7 +70,7 @@ func slotsOf(streams []standby, had, need int) int {
 	}
 }
 
-// ShortOf tells how many slots the processes of a job lack for other overrides, and how many it needs.
+// ShortOf returns how many slots a job's processes lack for the given overrides, and how many slots the job needs.
 func (d *Driver) ShortOf(now time.Time, m *coordinator.Machine, jobID string, overrides []*holdfastv1.ParallelismOverride) (missing, subtasks int) {
 	old := m.JobRecord(jobID)
 	if old == nil {

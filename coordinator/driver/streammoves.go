@@ -39,9 +39,9 @@ type spread struct {
 	since time.Time
 }
 
-// Moves returns streams of a node that should be on other nodes, so that each has about as many that run a subtask, and
-// about as many standbys. It waits until the same nodes have been there for the session timeout: in a rolling restart
-// streams would move again and again.
+// Moves returns the streams of a node that should move, so that all nodes have about equally many working streams and
+// standbys. It waits until the set of nodes has been stable for the session timeout, or streams would move repeatedly during
+// a rolling restart.
 func (d *Driver) Moves(now time.Time, m *coordinator.Machine, node string) (out []*internalv1.StreamMove) {
 	out = d.plannedMoves(now, m, node)
 	hosts := d.settledHosts(now, m)

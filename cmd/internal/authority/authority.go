@@ -24,7 +24,7 @@ const (
 	OfClients = "client-ca"
 )
 
-// Validity is how long certificates last unless something else is asked for.
+// Validity is the default lifetime of a certificate.
 const Validity = 365 * 24 * time.Hour
 
 const (
@@ -58,12 +58,12 @@ func Open(dir, name string) (*Authority, error) {
 		return nil, fmt.Errorf("the authority %s cannot be read: %w", filepath.Join(dir, name+".crt"), err)
 	}
 	if !pair.Leaf.IsCA || time.Now().After(pair.Leaf.NotAfter) {
-		return nil, fmt.Errorf("%s is no authority, or has expired", filepath.Join(dir, name+".crt"))
+		return nil, fmt.Errorf("%s is not a CA certificate, or has expired", filepath.Join(dir, name+".crt"))
 	}
 	return &Authority{cert: pair.Leaf, key: pair.PrivateKey}, nil
 }
 
-// IssueNode writes FILE.crt and FILE.key for both ports of a node, which clients reach at hosts, and tells when they expire.
+// IssueNode writes FILE.crt and FILE.key for both ports of a node, which clients reach at hosts, and returns when they expire.
 func (a *Authority) IssueNode(file, name string, hosts []string, validity time.Duration) (time.Time, error) {
 	c := &x509.Certificate{
 		Subject: pkix.Name{CommonName: name}, DNSNames: []string{name + ".node.holdfast"},
@@ -79,7 +79,7 @@ func (a *Authority) IssueNode(file, name string, hosts []string, validity time.D
 	return a.issue(file, c, validity)
 }
 
-// IssueClient writes FILE.crt and FILE.key for a user, and tells when they expire.
+// IssueClient writes FILE.crt and FILE.key for a user, and returns when they expire.
 func (a *Authority) IssueClient(file, user string, groups []string, validity time.Duration) (time.Time, error) {
 	return a.issue(file, &x509.Certificate{
 		Subject:  pkix.Name{CommonName: user, Organization: groups},
@@ -105,7 +105,7 @@ func (a *Authority) issue(file string, c *x509.Certificate, validity time.Durati
 	certDER, certErr := x509.CreateCertificate(rand.Reader, c, parent, key.Public(), signer)
 	keyDER, keyErr := x509.MarshalPKCS8PrivateKey(key)
 	if err := errors.Join(certErr, keyErr); err != nil {
-		return expires, fmt.Errorf("the certificate of %q cannot be made: %w", c.Subject.CommonName, err)
+		return expires, fmt.Errorf("the certificate of %q cannot be created: %w", c.Subject.CommonName, err)
 	}
 	if err := Replace(file+".key", pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}), 0o600); err != nil {
 		return expires, err

@@ -12,11 +12,11 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 )
 
-// Address is where a person reports what should not happen.
+// Address is the URL at which users report bugs.
 const Address = "https://github.com/holdfast-io/holdfast/issues"
 
-// Tell writes the line about a value that was recovered. It must be called from the
-// deferred function, where the stack is still that of the panic.
+// Tell prints the one-line report of a recovered panic. Call it from the deferred function, while the stack is still the
+// panic's.
 func Tell(w io.Writer, value any) {
 	line := fmt.Sprintf("holdfast: a bug of holdfast: %s; please report it at %s", strings.Join(strings.Fields(fmt.Sprint(value)), " "), Address)
 	if name := keepStack(value); name != "" {
@@ -37,12 +37,11 @@ func keepStack(value any) string {
 	return f.Name()
 }
 
-// Go starts a goroutine of the command line. A panic in a goroutine ends the process
-// in any case, and nobody else can recover it; here it ends with a line and the exit
-// code of a failure.
+// Go starts a goroutine whose panic ends the process with a one-line report and the exit code of a failure, instead of a
+// stack trace.
 func Go(f func()) { go Guarded(f)() }
 
-// Guarded is f for goroutines that something else starts: a WaitGroup, an AfterFunc.
+// Guarded wraps f with the panic handling of Go. Use it where a WaitGroup or an AfterFunc starts the goroutine.
 func Guarded(f func()) func() {
 	return func() {
 		defer func() {

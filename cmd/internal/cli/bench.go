@@ -21,11 +21,11 @@ const benchProgram = "holdfast-bench"
 
 func (a *app) benchCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "bench", GroupID: core.GroupOther, Short: "Measure a cluster on this machine: figures, no verdict",
-		Long: `Runs holdfast-bench, which has the measurements, with the same arguments. It is a
-program of its own, beside this one or in PATH:
+		Use: "bench", GroupID: core.GroupOther, Short: "Run benchmarks against a cluster on this machine",
+		Long: `Runs the separate program holdfast-bench with the same arguments. It must be in the directory of
+this program or in PATH. To build it, run this in a clone of Holdfast:
 
-  go install github.com/holdfast-io/holdfast/cmd/holdfast-bench@latest
+  make build-bench
 
 ` + "`holdfast bench --help`" + ` lists the measurements.`,
 		Example:            "  holdfast bench flush\n  holdfast bench failover --kills 10 -o json",
@@ -39,7 +39,7 @@ program of its own, beside this one or in PATH:
 			}
 			if err != nil {
 				return exit.Errorf(exit.Failure, "the measurements are in %s, which is neither beside this program nor in PATH; "+
-					"`go install github.com/holdfast-io/holdfast/cmd/%[1]s@latest` builds it, and so does `make build` in a checkout", benchProgram)
+					"`make build-bench` in a clone of Holdfast builds it", benchProgram)
 			}
 			// In place of this process, so that it has the terminal, the signals and the exit code.
 			err = syscall.Exec(program, append([]string{benchProgram}, args...), os.Environ())

@@ -14,7 +14,7 @@ func TestBench_SaysWhatToBuild(t *testing.T) {
 		var stdout, stderr strings.Builder
 		code := Main(strings.Fields(args), &stdout, &stderr)
 		if code != exit.Failure || stdout.Len() > 0 || strings.Count(stderr.String(), "\n") != 1 ||
-			!strings.Contains(stderr.String(), "`go install github.com/holdfast-io/holdfast/cmd/holdfast-bench@latest`") {
+			!strings.Contains(stderr.String(), "`make build-bench`") {
 			t.Errorf("%s: %d, %q, %q", args, code, stdout.String(), stderr.String())
 		}
 	}

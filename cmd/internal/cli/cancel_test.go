@@ -61,7 +61,7 @@ func TestCancel_Asks(t *testing.T) {
 func TestRestore_SubmitsWhatItWas(t *testing.T) {
 	hermetic(t)
 	f := startFake(t)
-	if code, _, stderr := invoke(f, "restore", "counts"); code != exit.Refused || !strings.Contains(stderr, "has not ended, and has its state: start its program") {
+	if code, _, stderr := invoke(f, "restore", "counts"); code != exit.Refused || !strings.Contains(stderr, "has not ended and needs no restore") {
 		t.Errorf("of a job that runs: %d, %q", code, stderr)
 	}
 	f.described = append(f.described, &holdfastv1.JobDescription{

@@ -132,8 +132,8 @@ func (a *app) configShowCommand() *cobra.Command {
 		Use: "show", Short: "Print the value of every key and where it came from", Args: core.Exactly(),
 		Long: `Prints what holdfastd would use if it were started here with the same flags: the
 value of every key, and whether it comes from a flag, the environment, the file
-or is the default. Keys of jobs have the values that a program gets which sets
-none itself.`,
+or is the default. For the keys of jobs, it prints the values that apply to a program that
+does not set them.`,
 		Example: "  holdfast config show\n  holdfast config show --config holdfast.yaml --name n1 -o json",
 	}
 	cmd.Flags().SortFlags = false

@@ -18,8 +18,8 @@ import (
 func (a *app) contextCommand() *cobra.Command {
 	cmd := a.ParentCommand("context", core.GroupOther, "Give names to the clusters that you work with",
 		"  holdfast context add prod --address n1:7070,n2:7070\n  holdfast context use prod\n  holdfast context list")
-	cmd.Long = `A context is a name for a cluster: its addresses, and its files of TLS and of a token. They
-are kept in holdfast/contexts.yaml of your configuration directory.
+	cmd.Long = `A context names a cluster, with its addresses, its TLS files and a token file. Contexts are
+stored in holdfast/contexts.yaml in your configuration directory.
 
 ` + core.ClusterOrder
 	cmd.AddCommand(a.contextAddCommand(), a.contextUseCommand(), a.contextListCommand(), a.contextShowCommand(), a.contextRemoveCommand())
@@ -49,7 +49,7 @@ func (a *app) changeContexts(name string, change func(*contexts.File) error, sen
 	return a.Print(v, func(w io.Writer) error {
 		_, err := fmt.Fprintf(w, sentence+"\n", name)
 		if err == nil && f.Current == "" && len(f.Contexts) > 0 {
-			a.Note("no context is the current one; `holdfast context use NAME` chooses one")
+			a.Note("there is no current context; `holdfast context use NAME` chooses one")
 		}
 		return err
 	})
@@ -60,19 +60,19 @@ func (a *app) contextAddCommand() *cobra.Command {
 	var replace bool
 	cmd := &cobra.Command{
 		Use: "add NAME --address HOST:PORT,...", Short: "Add a context", Args: core.Exactly("NAME"),
-		Long:    "The first context becomes the current one. --address, --token-file and the --tls flags say what it has.",
+		Long:    "The first context becomes the current one. --address, --token-file and the --tls flags give its settings.",
 		Example: "  holdfast context add dev --address 127.0.0.1:7070\n  holdfast context add prod --address n1:7070,n2:7070,n3:7070 --tls-ca-file ca.crt --tls-cert-file me.crt --tls-key-file me.key",
 	}
 	cmd.Flags().BoolVar(&replace, "replace", false, "replace a context of that name")
 	cmd.RunE = a.Do(func(_ context.Context, args []string) error {
 		if a.Addresses == "" {
-			return exit.Errorf(exit.Usage, "--address is needed: the client addresses of the cluster's nodes")
+			return exit.Errorf(exit.Usage, "--address is needed: give the client addresses of the cluster's nodes")
 		}
 		if _, err := core.NamedTarget(a.Addresses, ""); err != nil {
 			return err
 		}
 		if a.TLSFlags.Token.Value != "" {
-			return exit.Errorf(exit.Usage, "a context keeps no secret: write the token into a file, and name that with --token-file")
+			return exit.Errorf(exit.Usage, "a context cannot store a token: write the token into a file, and name the file with --token-file")
 		}
 		c = contexts.Context{Address: a.Addresses, TLSCA: a.TLSFlags.CA, TLSCert: a.TLSFlags.Cert, TLSKey: a.TLSFlags.Key, TLSServerName: a.TLSFlags.ServerName, TokenFile: a.TLSFlags.Token.File}
 		if _, err := a.TLSFlags.Settings(contexts.Context{}).Open(); err != nil {

@@ -51,7 +51,7 @@ func TestContext_AddUseListShowRemove(t *testing.T) {
 		t.Fatalf("%s", got)
 	}
 	code, _, stderr := line(t, "context remove prod")
-	if code != exit.OK || !strings.Contains(stderr, "no context is the current one") {
+	if code != exit.OK || !strings.Contains(stderr, "there is no current context") {
 		t.Fatalf("%d, %s", code, stderr)
 	}
 	for text, want := range map[string]exit.Code{

@@ -19,21 +19,21 @@ import (
 func (a *app) demoCommand() *cobra.Command {
 	cfg := demo.Config{}
 	cmd := &cobra.Command{
-		Use: "demo", GroupID: core.GroupStart, Short: "Watch a cluster lose nodes and its operator, and count right", Args: core.Exactly(),
+		Use: "demo", GroupID: core.GroupStart, Short: "Watch a job count correctly while its processes are killed", Args: core.Exactly(),
 		Long: `Starts an embedded Kafka broker, three nodes and a job that counts words; kills
 the leader twice, the operator process and the node that hosts it, each with
 SIGKILL and under traffic; then lets a separate process read the topic again and
 compare it with the state and with what was printed. Takes less than 90 seconds
-and leaves nothing behind. Where the output is no terminal its last line is the
-result as JSON. Exit code 1: a count is wrong or something did not come back.`,
+and leaves nothing behind. If the output is not a terminal, its last line is the result as
+JSON. The exit code is 1 if a count is wrong or a process did not recover.`,
 		Example: "  holdfast demo\n  holdfast demo --keep --records-per-second 50",
 	}
-	cmd.Flags().BoolVar(&cfg.Keep, "keep", false, "leave it running afterwards, until Ctrl-C, and say how to play with it")
+	cmd.Flags().BoolVar(&cfg.Keep, "keep", false, "keep the demo running until Ctrl-C, and print commands to try")
 	cmd.Flags().Float64Var(&cfg.RecordsPerSecond, "records-per-second", 200, "rate of the traffic")
 	cmd.Flags().StringVar(&cfg.Dir, "dir", "", "empty directory for data and logs, which stay (default: a temporary one)")
 	cmd.RunE = a.Do(func(ctx context.Context, _ []string) error {
 		if cfg.RecordsPerSecond < 1 || cfg.RecordsPerSecond > 10000 {
-			return exit.Errorf(exit.Usage, "--records-per-second is 1 to 10000, not %g", cfg.RecordsPerSecond)
+			return exit.Errorf(exit.Usage, "--records-per-second must be from 1 to 10000, got %g", cfg.RecordsPerSecond)
 		}
 		return a.demo(ctx, cfg)
 	})
@@ -65,7 +65,7 @@ func (a *app) demoOperatorCommand() *cobra.Command {
 
 func (a *app) demoCheckCommand() *cobra.Command {
 	cfg := democheck.Config{}
-	cmd := &cobra.Command{Use: "demo-check", Hidden: true, Short: "Judge a run of the demo", Args: core.Exactly()}
+	cmd := &cobra.Command{Use: "demo-check", Hidden: true, Short: "Check the results of a run of the demo", Args: core.Exactly()}
 	flags := cmd.Flags()
 	flags.StringSliceVar(&cfg.BootstrapServers, "bootstrap-servers", nil, "Kafka brokers")
 	flags.StringVar(&cfg.Topic, "topic", "", "the topic that was counted")
@@ -102,7 +102,7 @@ func (a *app) demoCheck(ctx context.Context, cfg democheck.Config) error {
 		return err
 	})
 	if err == nil && !report.OK {
-		return exit.Errorf(exit.Failure, "the run was not right")
+		return exit.Errorf(exit.Failure, "the results of the run are wrong")
 	}
 	return err
 }

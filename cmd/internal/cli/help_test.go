@@ -150,11 +150,11 @@ func TestOutput_EveryPrintingCommandKnowsTheFormats(t *testing.T) {
 			var out, errs strings.Builder
 			code = Main(append([]string{"-o", "yaml"}, args[:n]...), &out, &errs)
 			stdout, stderr = out.String(), errs.String()
-			if strings.Contains(stderr, "--output is table or json") {
+			if strings.Contains(stderr, "--output must be table or json") {
 				break
 			}
 		}
-		if code != exit.Usage || !strings.Contains(stderr, "--output is table or json") || stdout != "" {
+		if code != exit.Usage || !strings.Contains(stderr, "--output must be table or json") || stdout != "" {
 			t.Errorf("%s -o yaml: %d, %q, %q", c.CommandPath(), code, stdout, stderr)
 		}
 	})

@@ -63,7 +63,7 @@ func TestClusterStart_IsTheCurrentOneWithoutAnyAddress(t *testing.T) {
 	if l, err := contexts.LoadLocal(); l != nil || err != nil {
 		t.Errorf("after stop: %v, %v", l, err)
 	}
-	if code, _, stderr := line(t, "cluster stop"); code != exit.Usage || !strings.Contains(stderr, "--dir is needed") {
+	if code, _, stderr := line(t, "cluster stop"); code != exit.Usage || !strings.Contains(stderr, "with --dir") {
 		t.Errorf("%d, %s", code, stderr)
 	}
 }
@@ -113,7 +113,7 @@ func TestClusterStart_AllowedRoots(t *testing.T) {
 	dir := t.TempDir()
 	localCommands(t, dir)
 	t.Setenv("HOLDFAST_STORAGE_ALLOWED_ROOTS", "s3://bucket/from-environment")
-	if code, _, stderr := line(t, "cluster start --nodes 1 --allowed-root ./not-there --dir "+dir); code != exit.Usage || !strings.Contains(stderr, "is no directory; make it first") {
+	if code, _, stderr := line(t, "cluster start --nodes 1 --allowed-root ./not-there --dir "+dir); code != exit.Usage || !strings.Contains(stderr, "is not a directory; create it first") {
 		t.Errorf("%d, %s", code, stderr)
 	}
 	mustLine(t, "cluster start --nodes 1 --allowed-root "+t.TempDir()+" --allowed-root hdfs://namenode:8020/sp --dir "+dir)

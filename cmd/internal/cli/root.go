@@ -39,7 +39,7 @@ func (a *app) root() *cobra.Command {
 		&cobra.Group{ID: core.GroupCluster, Title: "Cluster:"},
 		&cobra.Group{ID: core.GroupJobs, Title: "Jobs:"},
 		&cobra.Group{ID: core.GroupState, Title: "State:"},
-		&cobra.Group{ID: core.GroupAccess, Title: "Rights:"},
+		&cobra.Group{ID: core.GroupAccess, Title: "Access:"},
 		&cobra.Group{ID: core.GroupOther, Title: "Other:"},
 	)
 	root.SetHelpCommandGroupID(core.GroupOther)
@@ -78,8 +78,7 @@ func Main(args []string, stdout, stderr io.Writer) exit.Code {
 	return a.Execute(a.root(), args)
 }
 
-// Tree is holdfast with all its commands, flags and topics, for what is written from them: man pages and completion
-// scripts. It is not for running; Main is.
+// Tree returns all commands, flags and topics, for generating man pages and completion scripts. Use Main to run a command.
 func Tree() *cobra.Command {
 	root := (&app{&core.App{Stdout: io.Discard, Stderr: io.Discard}}).root()
 	root.SetOut(io.Discard)
@@ -116,5 +115,5 @@ func printCompletion(root *cobra.Command, shell string, w io.Writer) error {
 	case "fish":
 		return root.GenFishCompletion(w, true)
 	}
-	return exit.Errorf(exit.Usage, "there is a completion for bash, zsh and fish, not for %q; see `holdfast completion --help`", shell)
+	return exit.Errorf(exit.Usage, "SHELL must be bash, zsh or fish, got %q; see `holdfast completion --help`", shell)
 }

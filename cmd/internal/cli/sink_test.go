@@ -69,8 +69,8 @@ func TestSinks_WaysPast(t *testing.T) {
 		{"sink discard sinks out/0 --record 17,18", exit.OK, "old/out/0: 2 records are given up\n", "", "old/out/0 6 [17 18]"},
 		{"sink discard sinks new/out/0 --record 17", exit.Refused, "", "name its checkpoint, too", ""},
 		{"sink discard sinks new/out/0 --record 17 --checkpoint 3", exit.OK, "", "", "new/out/0 3 [17]"},
-		{"sink discard sinks out", exit.Usage, "", "say what to give up", ""},
-		{"sink discard sinks out --all --record 1", exit.Usage, "", "say what to give up", ""},
+		{"sink discard sinks out", exit.Usage, "", "say what to discard", ""},
+		{"sink discard sinks out --all --record 1", exit.Usage, "", "say what to discard", ""},
 	} {
 		f := startFake(t)
 		code, stdout, stderr := invoke(f, strings.Fields(c.args)...)
@@ -109,8 +109,8 @@ func TestSinks_Commands(t *testing.T) {
 		{"sink resolve sinks out/7 --published", exit.NotFound, "", "has no unfinished sink out/7"},
 		{"sink resolve sinks old/out/0 --published", exit.Refused, "", "JOB_STATE: the sink asks nobody"},
 		{"sink resolve counts --all --published", exit.Refused, "", "no sink of counts needs a decision"},
-		{"sink resolve sinks out/1", exit.Usage, "", "--published or --not-published is needed"},
-		{"sink resolve sinks out/1 --published --not-published", exit.Usage, "", "--published or --not-published is needed"},
+		{"sink resolve sinks out/1", exit.Usage, "", "give --published or --not-published"},
+		{"sink resolve sinks out/1 --published --not-published", exit.Usage, "", "give --published or --not-published"},
 		{"sink resolve sinks --published", exit.Usage, "", "needs JOB SINK"},
 		{"sink resolve sinks out/1 --all --published", exit.Usage, "", "takes only JOB"},
 	} {

@@ -46,7 +46,7 @@ stderr: what went wrong, and what to do.`
 	}
 }
 
-const environmentHelp = `A flag counts before a variable.
+const environmentHelp = `A flag takes precedence over a variable.
 
   HOLDFAST_ADDRESS   client addresses of nodes, comma separated; as --address
   HOLDFAST_CONTEXT   name of a context; as --context

@@ -22,7 +22,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// DefaultAddress is where a node listens that was started without flags.
+// DefaultAddress is the client address of a node that was started without flags.
 const DefaultAddress = "127.0.0.1:7070"
 
 const (
@@ -67,7 +67,7 @@ func Split(list string) ([]string, error) {
 			return nil, exit.Errorf(exit.Usage, "the address %q has no port; host:port is needed", a)
 		}
 		if n, err := strconv.ParseUint(a[strings.LastIndex(a, ":")+1:], 10, 16); err != nil || n == 0 {
-			return nil, exit.Errorf(exit.Usage, "the address %q has no port from 1 to 65535; host:port is needed", a)
+			return nil, exit.Errorf(exit.Usage, "the address %q must be host:port with a port from 1 to 65535", a)
 		}
 		out = append(out, a)
 	}
@@ -83,9 +83,8 @@ func socketPath(address string) (path string, ok bool) {
 	return strings.TrimPrefix(path, "//"), ok
 }
 
-// Open makes a Cluster; nothing is connected yet. patience is how long a call
-// is tried again while there is no leader or no node, and [RefusedGrace] where every
-// address refuses connections. A nil client has no TLS.
+// Open returns a Cluster without connecting yet. A call is retried for patience while no leader or no node answers, but only
+// for [RefusedGrace] if every address refuses connections. A nil client means no TLS.
 func Open(addresses []string, patience time.Duration, client *grpctls.Client) (*Cluster, error) {
 	c := &Cluster{addresses: addresses, patience: patience, client: client}
 	for _, a := range addresses {
@@ -124,13 +123,13 @@ func (c *Cluster) Close() {
 	}
 }
 
-// Addresses are those given to Open.
+// Addresses returns the addresses that were given to Open.
 func (c *Cluster) Addresses() []string { return c.addresses }
 
-// Client secures connections to nodes whose addresses were learned meanwhile.
+// Client returns the TLS client, for connections to nodes whose addresses are discovered later.
 func (c *Cluster) Client() *grpctls.Client { return c.client }
 
-// Patience is how long a call is tried again.
+// Patience returns how long a call is retried.
 func (c *Cluster) Patience() time.Duration { return c.patience }
 
 // Call is one call on one node.
@@ -144,13 +143,12 @@ func (c *Cluster) Do(ctx context.Context, call Call) error {
 	return c.do(ctx, min(max(share, minTry), maxTry), call)
 }
 
-// DoSlowly is Do for a call that may take long on a node that is well.
+// DoSlowly is like Do, for a call that may be slow even on a healthy node.
 func (c *Cluster) DoSlowly(ctx context.Context, call Call) error {
 	return c.do(ctx, slowTry, call)
 }
 
-// DoWithin is Do for a call that may take as long as it takes: a node has the
-// whole of limit for its answer.
+// DoWithin is like Do, but gives each node the whole of limit to answer.
 func (c *Cluster) DoWithin(ctx context.Context, limit time.Duration, call Call) error {
 	return c.do(ctx, limit, call)
 }
@@ -181,9 +179,8 @@ func (c *Cluster) do(ctx context.Context, limit time.Duration, call Call) error 
 	}
 }
 
-// Stream runs call, which reads a stream, on one node after the other. call tells
-// whether it has read something; while no node gives anything for the patience, the
-// last error is returned. It ends without error when call does.
+// Stream runs call, which reads a stream and reports whether it received anything, on one node after another. Stream returns
+// nil when call does, and the last error if no node sends anything within the patience.
 func (c *Cluster) Stream(ctx context.Context, call func(context.Context, grpc.ClientConnInterface) (read bool, err error)) error {
 	give := time.Now().Add(c.patience)
 	var nobody refusals
@@ -288,8 +285,7 @@ func View(ctx context.Context, conn grpc.ClientConnInterface) (*holdfastv1.Clust
 	return holdfastv1.NewClusterServiceClient(conn).Describe(ctx, &holdfastv1.ClusterServiceDescribeRequest{})
 }
 
-// Views asks every address for the view of its node, all at once. It is nil where
-// none came.
+// Views asks all addresses concurrently for their nodes' views. The view of a node that did not answer is nil.
 func (c *Cluster) Views(ctx context.Context) []*holdfastv1.ClusterServiceDescribeResponse {
 	views := make([]*holdfastv1.ClusterServiceDescribeResponse, len(c.conns))
 	var wg sync.WaitGroup
@@ -304,8 +300,7 @@ func (c *Cluster) Views(ctx context.Context) []*holdfastv1.ClusterServiceDescrib
 	return views
 }
 
-// Serving asks one node's health service. nil means that it serves, which a
-// node says only while it knows a leader.
+// Serving asks a node's health service, and returns nil if the node serves. A node serves only while it knows a leader.
 func Serving(ctx context.Context, conn grpc.ClientConnInterface) error {
 	ctx, cancel := context.WithTimeout(ctx, viewLimit)
 	defer cancel()

@@ -9,9 +9,8 @@ import (
 	"time"
 )
 
-// RefusedGrace is how long every address may refuse connections before a call is
-// given up, whatever the patience: a node that restarts is back by then, and where
-// no node runs it is of no use to wait.
+// RefusedGrace is how long a call is retried while every address refuses connections, whatever the patience. A restarting
+// node is back by then, and waiting longer is useless if no node runs.
 const RefusedGrace = 3 * time.Second
 
 // door is an address, and whether its machine refused the last connection: there is

@@ -30,7 +30,7 @@ type Context struct {
 	TokenFile     string `yaml:"token-file,omitempty" json:"token_file,omitempty"`
 }
 
-// File is what is kept.
+// File is the content of the contexts file.
 type File struct {
 	// Current is the context that applies by itself, "" for none.
 	Current  string             `yaml:"current,omitempty"`
@@ -41,8 +41,8 @@ type File struct {
 
 var nameRE = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]{0,63}$`)
 
-// Path is where the file is: holdfast/contexts.yaml in the person's configuration
-// directory ($XDG_CONFIG_HOME, else ~/.config on Linux).
+// Path returns the path of holdfast/contexts.yaml in the user's configuration directory ($XDG_CONFIG_HOME, else ~/.config on
+// Linux).
 func Path() (string, error) {
 	dir, err := os.UserConfigDir()
 	if err != nil {
@@ -51,7 +51,7 @@ func Path() (string, error) {
 	return filepath.Join(dir, "holdfast", "contexts.yaml"), nil
 }
 
-// Load reads the file; one that is not there has no contexts.
+// Load reads the contexts file. A missing file has no contexts.
 func Load(path string) (*File, error) {
 	f := &File{Contexts: map[string]Context{}, path: path}
 	b, err := os.ReadFile(path)
@@ -75,7 +75,7 @@ func Load(path string) (*File, error) {
 		}
 	}
 	if _, ok := f.Contexts[f.Current]; f.Current != "" && !ok {
-		return nil, f.broken(fmt.Sprintf("current is %q, which is none of the contexts", f.Current))
+		return nil, f.broken(fmt.Sprintf("the current context is %q, but no context has that name", f.Current))
 	}
 	return f, nil
 }
@@ -87,11 +87,11 @@ func (f *File) broken(why string) error {
 func check(name string, c Context) error {
 	switch {
 	case !nameRE.MatchString(name):
-		return fmt.Errorf("the context name %q is not 1 to 64 of the characters A-Z a-z 0-9 . _ -, beginning with none of . -", name)
+		return fmt.Errorf("a context name must have 1 to 64 characters from A-Z a-z 0-9 . _ - and must not start with . or -, got %q", name)
 	case c.Address == "":
 		return fmt.Errorf("the context %s has no address", name)
 	case (c.TLSCert == "") != (c.TLSKey == ""):
-		return fmt.Errorf("the context %s has one of tls-cert and tls-key; both or none are needed", name)
+		return fmt.Errorf("the context %s has only one of tls-cert and tls-key; set both or neither", name)
 	}
 	return nil
 }
@@ -108,14 +108,13 @@ func (f *File) Get(name string) (Context, error) {
 	return c, nil
 }
 
-// Add adds a context, or replaces it where that is meant. The first one becomes
-// the current one.
+// Add adds a context, or replaces an existing one if asked to. The first context becomes the current one.
 func (f *File) Add(name string, c Context, replace bool) error {
 	if err := check(name, c); err != nil {
 		return exit.Errorf(exit.Usage, "%w", err)
 	}
 	if _, there := f.Contexts[name]; there && !replace {
-		return exit.Errorf(exit.Refused, "there is a context %s already; --replace changes it", name)
+		return exit.Errorf(exit.Refused, "a context named %s already exists; --replace overwrites it", name)
 	}
 	f.Contexts[name] = c
 	if len(f.Contexts) == 1 {
@@ -133,7 +132,7 @@ func (f *File) Use(name string) error {
 	return nil
 }
 
-// Remove forgets a context. Without its current one the file has none.
+// Remove deletes a context. If it was the current one, no context is current afterwards.
 func (f *File) Remove(name string) error {
 	if _, err := f.Get(name); err != nil {
 		return err
@@ -145,7 +144,7 @@ func (f *File) Remove(name string) error {
 	return nil
 }
 
-// Save writes the file, for its owner alone, as a whole or not at all.
+// Save writes the file atomically, readable only by its owner.
 func (f *File) Save() error {
 	b, err := yaml.Marshal(f)
 	if err != nil {

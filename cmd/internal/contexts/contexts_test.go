@@ -53,7 +53,7 @@ func TestFile_Refusals(t *testing.T) {
 		"again":    {f.Add("a", Context{Address: "y:1"}, false), exit.Refused, "--replace"},
 		"name":     {f.Add("-a", Context{Address: "y:1"}, false), exit.Usage, "characters"},
 		"address":  {f.Add("b", Context{}, false), exit.Usage, "has no address"},
-		"half TLS": {f.Add("b", Context{Address: "y:1", TLSCert: "c"}, false), exit.Usage, "both or none"},
+		"half TLS": {f.Add("b", Context{Address: "y:1", TLSCert: "c"}, false), exit.Usage, "both or neither"},
 		"use":      {f.Use("b"), exit.NotFound, "no context \"b\""},
 		"remove":   {f.Remove("b"), exit.NotFound, "no context \"b\""},
 	} {
@@ -70,11 +70,11 @@ func TestLoad_IsStrict(t *testing.T) {
 	for text, want := range map[string]string{
 		"contexts: {a: {address: x:1, port: 2}}":           "port",
 		"contxts: {}":                                      "contxts",
-		"current: b\ncontexts: {a: {address: x:1}}":        "which is none of the contexts",
+		"current: b\ncontexts: {a: {address: x:1}}":        "but no context has that name",
 		"contexts: {a: {}}":                                "has no address",
 		"contexts: {a: {address: x:1}, a: {address: y:1}}": "already defined",
 		"{":                                "is not valid",
-		"contexts: {../a: {address: x:1}}": "the context name",
+		"contexts: {../a: {address: x:1}}": "a context name must",
 	} {
 		path := filepath.Join(t.TempDir(), "contexts.yaml")
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {

@@ -12,14 +12,13 @@ import (
 	"github.com/holdfast-io/holdfast/internal/localcluster"
 )
 
-// Local is the current cluster of this machine: the one that commands and programs use
-// where nothing names another.
+// Local is the current local cluster, which commands and programs use unless they are given another.
 type Local localcluster.Cluster
 
 // LocalTLS names the files with which clients speak to a local cluster.
 type LocalTLS = localcluster.TLS
 
-// Context is the local cluster as a context.
+// Context returns the local cluster as a context.
 func (l *Local) Context() Context {
 	if l.TLS == nil {
 		return Context{}
@@ -27,7 +26,7 @@ func (l *Local) Context() Context {
 	return Context{TLSCA: l.CA, TLSCert: l.Cert, TLSKey: l.Key, TLSServerName: l.ServerName}
 }
 
-// LoadLocal reads the current cluster of this machine; nil says that there is none.
+// LoadLocal returns the current local cluster, or nil if there is none.
 func LoadLocal() (*Local, error) {
 	path, err := localcluster.Path()
 	if err != nil {
@@ -69,13 +68,13 @@ func RemoveLocal() error {
 		return err
 	}
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return exit.Errorf(exit.Failure, "the current local cluster cannot be forgotten: %w", err)
+		return exit.Errorf(exit.Failure, "the record of the current local cluster cannot be removed: %w", err)
 	}
 	return nil
 }
 
-// DataDir is where commands keep what is no configuration: holdfast in $XDG_DATA_HOME,
-// else in ~/.local/share, or in ~/Library/Application Support on macOS.
+// DataDir returns the directory for the commands' data: holdfast in $XDG_DATA_HOME, else in ~/.local/share, or in
+// ~/Library/Application Support on macOS.
 func DataDir() (string, error) {
 	if dir := os.Getenv("XDG_DATA_HOME"); filepath.IsAbs(dir) {
 		return filepath.Join(dir, "holdfast"), nil

@@ -39,7 +39,7 @@ const (
 	operatorGrace = 5 * time.Second
 )
 
-// Config is what the command line says.
+// Config holds the flags of `holdfast demo`.
 type Config struct {
 	// RecordsPerSecond is the rate of the traffic, above 0.
 	RecordsPerSecond float64
@@ -75,8 +75,7 @@ type demo struct {
 	result    Result
 }
 
-// Run runs the demo and tells the verdict. Everything that was started has
-// ended when Run returns.
+// Run runs the demo and prints its verdict. All processes that it started have ended when it returns.
 func Run(ctx context.Context, cfg Config) error {
 	d := &demo{cfg: cfg, Timeline: cfg.Timeline, result: Result{Demo: "failed", Kills: []Kill{}}}
 	began := time.Now()

@@ -139,7 +139,7 @@ func (d *demo) until(ctx context.Context, what string, ready func(context.Contex
 				d.superDone <- err // for those who ask later
 				return fmt.Errorf("the operators: %w", err)
 			case <-ctx.Done():
-				return fmt.Errorf("waited %s in vain for %s", stepLimit, what)
+				return fmt.Errorf("timed out after %s waiting for %s", stepLimit, what)
 			case <-time.After(poll):
 			}
 		}

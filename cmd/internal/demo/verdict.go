@@ -35,7 +35,7 @@ type Result struct {
 	Error         string `json:"error,omitempty"`
 }
 
-// Kill is one SIGKILL and what it cost.
+// Kill records one SIGKILL and how long the recovery took.
 type Kill struct {
 	// Killed is leader, operator or host.
 	Killed string `json:"killed"`

@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// Input is what was found, by word.
+// Input holds the counts of each word in the topic, in the state and in the printed output.
 type Input struct {
 	// Topic is how often a word stands in the topic.
 	Topic map[string]int64
@@ -53,7 +53,7 @@ type Report struct {
 // maxProblems keeps the report readable when everything is wrong.
 const maxProblems = 20
 
-// Check compares the three. It judges all of Report but the replicas.
+// Check compares the topic, the state and the printed output. It fills in all of Report except the replicas.
 func Check(in Input) *Report {
 	r := &Report{Words: len(in.Topic)}
 	for _, word := range words(in) {

@@ -19,7 +19,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Config says where to look.
+// Config names the cluster, topic and files to check.
 type Config struct {
 	// BootstrapServers are Kafka brokers; Topic is read from its beginning.
 	BootstrapServers []string
@@ -32,7 +32,7 @@ type Config struct {
 	Replicas int
 }
 
-// Run reads everything and judges it.
+// Run reads the topic, the state and the output, and checks them.
 func Run(ctx context.Context, cfg Config, cluster *connect.Cluster) (*Report, error) {
 	var in Input
 	var err error

@@ -37,7 +37,7 @@ func Meanings() []Meaning {
 		{Usage, "the command line or a value in it is not valid"},
 		{NotFound, "no such job, state, key, operation or node"},
 		{Unavailable, "no leader, or no node answers"},
-		{Refused, "refused: the job or the cluster is not in a state for it"},
+		{Refused, "refused: the state of the job or cluster does not allow it"},
 		{Interrupted, "interrupted by SIGINT or SIGTERM"},
 	}
 }
@@ -51,7 +51,7 @@ type Error struct {
 	Cause   error
 }
 
-// Error is the sentence that follows "holdfast: ".
+// Error returns the sentence that follows "holdfast: ".
 func (e *Error) Error() string {
 	if e.Reason == "" {
 		return e.Message
@@ -68,7 +68,7 @@ func Errorf(code Code, format string, args ...any) *Error {
 	return &Error{Code: code, Message: err.Error(), Cause: errors.Unwrap(err)}
 }
 
-// CodeOf tells the exit code of an error; nil is OK. An error without a code
+// CodeOf returns the exit code of an error; nil is OK. An error without a code
 // is a Failure.
 func CodeOf(err error) Code {
 	if err == nil {

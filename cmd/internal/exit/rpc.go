@@ -13,9 +13,8 @@ import (
 // domain is the ErrorInfo domain of Holdfast's own reasons.
 const domain = "holdfast"
 
-// FromRPC turns the error of a call into one sentence and a code. The reason
-// of the ErrorInfo detail decides; a status without one comes from gRPC itself
-// (nobody listened, no answer in time) and is judged by its code.
+// FromRPC turns the error of a call into one sentence and an exit code, chosen by the reason in its ErrorInfo. A status
+// without ErrorInfo comes from gRPC itself, such as a refused connection or a timeout, and is mapped by its code.
 func FromRPC(err error) error {
 	if err == nil {
 		return nil
@@ -43,12 +42,12 @@ func FromRPC(err error) error {
 	}
 }
 
-// Unreached is the error of calls that nobody answered.
+// Unreached returns the error for a call that no node answered.
 func Unreached(reason, message string) error {
 	return &Error{Code: Unavailable, Reason: reason, Message: withHint(reason, message)}
 }
 
-// Reason is the ErrorReason name in an RPC error, or "".
+// Reason returns the ErrorReason name in an RPC error, or "".
 func Reason(err error) string {
 	st, ok := status.FromError(err)
 	if !ok {

@@ -13,9 +13,8 @@ import (
 // leastBeginning is how many digits of an id stand for a job.
 const leastBeginning = 4
 
-// Meant looks for the job that a person meant whose word is no name and no id of a job:
-// the one whose id begins with it. Without one it is "", or the error has a name that is
-// near.
+// Meant returns the id of the job whose id starts with the given word. If there is none, it returns "", and the error may
+// suggest a similar name.
 func Meant(ctx context.Context, c *connect.Cluster, word string) (id string, err error) {
 	list, err := List(ctx, c)
 	if err != nil {
@@ -86,8 +85,8 @@ func distance(a, b string) int {
 	return row[len(b)]
 }
 
-// Restarts counts the attempts of a job that followed one that failed or was lost. Those
-// that followed one that a person had stopped are no restarts, as far back as it is known.
+// Restarts counts the attempts that followed a failed or lost attempt. An attempt that followed a stop by the user does not
+// count, as far as the job's history shows.
 func Restarts(d *holdfastv1.JobDescription) uint64 {
 	n := d.GetSummary().GetRestarts()
 	for _, e := range d.GetExceptions() {

@@ -70,7 +70,7 @@ func Watch(ctx context.Context, c *connect.Cluster, job string, f func(*holdfast
 	})
 }
 
-// ReportExit tells that an operator process is gone.
+// ReportExit notifies the cluster that an operator process has exited.
 func ReportExit(ctx context.Context, c *connect.Cluster, processID string) error {
 	_, err := Call(ctx, c, func(ctx context.Context, s holdfastv1.JobServiceClient) (*holdfastv1.ReportProcessExitResponse, error) {
 		return s.ReportProcessExit(ctx, &holdfastv1.ReportProcessExitRequest{ProcessId: processID})
@@ -78,7 +78,7 @@ func ReportExit(ctx context.Context, c *connect.Cluster, processID string) error
 	return err
 }
 
-// Ended reports whether a job's status is its last one.
+// Ended reports whether a job's status is final.
 func Ended(s holdfastv1.JobStatus) bool {
 	switch s {
 	case holdfastv1.JobStatus_JOB_STATUS_FINISHED, holdfastv1.JobStatus_JOB_STATUS_CANCELED, holdfastv1.JobStatus_JOB_STATUS_FAILED:
@@ -87,7 +87,7 @@ func Ended(s holdfastv1.JobStatus) bool {
 	return false
 }
 
-// RequestID names one act of a person, so that trying again does not act twice.
+// RequestID returns a new id for a user's request, so that a retry does not apply the request twice.
 func RequestID() string { return rand.Text() }
 
 func aborted(id uint64, reason *holdfastv1.Error) error {
@@ -100,7 +100,7 @@ func aborted(id uint64, reason *holdfastv1.Error) error {
 	}
 }
 
-// ReasonName is a reason's name without its prefix.
+// ReasonName returns a reason's name without its prefix.
 func ReasonName(r holdfastv1.ErrorReason) string {
 	return strings.TrimPrefix(r.String(), "ERROR_REASON_")
 }

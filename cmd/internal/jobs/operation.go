@@ -11,13 +11,13 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Begun is the answer of a call that begins an operation.
+// Begun is the response to a call that starts an operation.
 type Begun interface {
 	GetOperationId() string
 	GetCheckpointId() uint64
 }
 
-// Begin makes such a call under a request id.
+// Begin starts an operation under a request id.
 type Begin func(ctx context.Context, s holdfastv1.JobServiceClient, requestID string) (Begun, error)
 
 // TakeCheckpoint triggers a checkpoint and waits until it is decided. One that
@@ -28,9 +28,9 @@ func TakeCheckpoint(ctx context.Context, c *connect.Cluster, job string) (*holdf
 	}, nil)
 }
 
-// Operate begins an operation and waits for its outcome; one that failed is an
-// *exit.Error with the reason. look, if it is not nil, sees how far it is. A savepoint that ends because a process of
-// the job went away is begun again: then the newest completed checkpoint has what it needs.
+// Operate starts an operation and waits for its outcome. A failure is an *exit.Error with the reason. If look is not nil, it
+// receives the progress. A savepoint that fails because a process of the job went away is started again, and then uses the
+// newest completed checkpoint.
 func Operate(ctx context.Context, c *connect.Cluster, begin Begin, look func(*holdfastv1.Checkpoint)) (*holdfastv1.Checkpoint, error) {
 	for tries := 1; ; tries++ {
 		begun, err := start(ctx, c, begin)

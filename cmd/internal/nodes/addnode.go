@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/procs"
 )
 
-// Grow adds a node to the file, under a name that no node of the directory ever
-// had. It joins the others; nothing is started.
+// Grow adds a node to the cluster's file, under a name that has never been used there. It does not start the node, which
+// will join the others.
 func (c *Cluster) Grow() (Node, error) {
 	var fresh Node
 	err := c.locked(func() error {

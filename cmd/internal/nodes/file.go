@@ -43,11 +43,11 @@ type Node struct {
 	dir string
 }
 
-// DataDir is the node's --data-dir, absolute. It is also the argument by which
+// DataDir returns the node's --data-dir, absolute. It is also the argument by which
 // the node's process is known.
 func (n Node) DataDir() string { return filepath.Join(n.dir, n.Name) }
 
-// Log is the file with the node's stderr.
+// Log returns the file with the node's stderr.
 func (n Node) Log() string { return filepath.Join(n.dir, "logs", n.Name+".log") }
 
 func (c *Cluster) load() error {
@@ -63,7 +63,7 @@ func (c *Cluster) load() error {
 		return fmt.Errorf("%s is damaged: %w", filepath.Join(c.dir, fileName), err)
 	}
 	if f.Version < 1 || f.Version > fileVersion {
-		return fmt.Errorf("%s has version %d; this program knows 1 to %d", filepath.Join(c.dir, fileName), f.Version, fileVersion)
+		return fmt.Errorf("%s has format version %d, but this program reads versions 1 to %d; use a newer holdfast", filepath.Join(c.dir, fileName), f.Version, fileVersion)
 	}
 	if err := f.check(); err != nil {
 		return fmt.Errorf("%s is damaged: %w", filepath.Join(c.dir, fileName), err)
@@ -82,11 +82,11 @@ func (f file) check() error {
 	for _, n := range f.Nodes {
 		switch {
 		case n.Name == "" || n.Name != filepath.Base(n.Name) || n.Name == "." || n.Name == "..":
-			return fmt.Errorf("%q is no name of a node", n.Name)
+			return fmt.Errorf("%q is not a valid node name", n.Name)
 		case seen[n.Name]:
 			return fmt.Errorf("two nodes have the name %q", n.Name)
 		case n.Pid < 0:
-			return fmt.Errorf("node %q has the process id %d", n.Name, n.Pid)
+			return fmt.Errorf("node %q has the invalid process id %d", n.Name, n.Pid)
 		}
 		seen[n.Name] = true
 	}

@@ -58,7 +58,7 @@ func Open(dir string) (*Cluster, error) {
 // tlsDir all ports have TLS.
 func Create(dir string, n, basePort int, tlsDir string) (*Cluster, error) {
 	if n < 1 || n > MaxNodes {
-		return nil, exit.Errorf(exit.Usage, "a local cluster has 1 to %d nodes, not %d", MaxNodes, n)
+		return nil, exit.Errorf(exit.Usage, "a local cluster must have 1 to %d nodes, got %d", MaxNodes, n)
 	}
 	if err := os.MkdirAll(filepath.Join(dir, "logs"), 0o755); err != nil {
 		return nil, err
@@ -141,17 +141,17 @@ func (c *Cluster) sameShape(n int) error {
 	return nil
 }
 
-// Dir is the cluster's directory, absolute.
+// Dir returns the cluster's directory, absolute.
 func (c *Cluster) Dir() string { return c.dir }
 
-// Nodes are the nodes as the file has them.
+// Nodes returns the nodes that the cluster's file lists.
 func (c *Cluster) Nodes() []Node {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return append([]Node(nil), c.nodes...)
 }
 
-// Addresses are the client addresses of all nodes.
+// Addresses returns the client addresses of all nodes.
 func (c *Cluster) Addresses() []string {
 	var out []string
 	for _, n := range c.Nodes() {
@@ -160,10 +160,10 @@ func (c *Cluster) Addresses() []string {
 	return out
 }
 
-// Running reports whether the process that was started last is there.
+// Running reports whether the node's most recent process is still running.
 func (n Node) Running() bool { return procs.Is(n.Pid, n.DataDir()) }
 
-// Kill ends one node with SIGKILL and tells its pid.
+// Kill ends one node with SIGKILL and returns its pid.
 func (c *Cluster) Kill(name string) (Node, error) {
 	var killed Node
 	err := c.locked(func() error {
@@ -187,8 +187,8 @@ func (c *Cluster) Kill(name string) (Node, error) {
 	return killed, procs.WaitGone(killed.Pid, killed.DataDir(), stopGrace)
 }
 
-// Stop ends every node: with SIGTERM and, after a while or if hard, SIGKILL.
-// It tells those that ran.
+// Stop sends SIGTERM to every node and SIGKILL after a while, or SIGKILL at once if hard is set. It returns the nodes that
+// were running.
 func (c *Cluster) Stop(hard bool) ([]Node, error) {
 	var stopped []Node
 	err := c.locked(func() error {

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// SavepointDir is the cluster's own directory for savepoints, as a URL; "" where its
+// SavepointDir returns the cluster's own directory for savepoints, as a URL; "" where its
 // path cannot be written as one.
 func (c *Cluster) SavepointDir() string {
 	url := "file://" + c.savepoints()
@@ -25,7 +25,7 @@ func (c *Cluster) savepoints() string { return filepath.Join(c.dir, "savepoints"
 // checkRoot refuses what a node would refuse, or would read as two roots.
 func checkRoot(url string) error {
 	if strings.Contains(url, ",") {
-		return exit.Errorf(exit.Usage, "the directory %q has a comma, which separates allowed roots", url)
+		return exit.Errorf(exit.Usage, "the directory %q cannot be an allowed root, because commas separate roots; rename it", url)
 	}
 	if _, err := storage.ParseLocation(url); err != nil {
 		return exit.Errorf(exit.Usage, "%w", err)
@@ -53,8 +53,7 @@ func (c *Cluster) Allow(urls ...string) (added []string, err error) {
 	return added, err
 }
 
-// Disallow takes back what Allow has added: a root that the nodes refuse would keep them
-// from ever starting again.
+// Disallow removes roots that Allow added. A root that the nodes refuse would otherwise keep them from ever starting again.
 func (c *Cluster) Disallow(urls ...string) error {
 	return c.locked(func() error {
 		c.roots = slices.DeleteFunc(c.roots, func(u string) bool { return slices.Contains(urls, u) })
@@ -77,8 +76,7 @@ func (c *Cluster) rootArgs() ([]string, error) {
 	return []string{"--storage-allowed-roots", strings.Join(roots, ",")}, nil
 }
 
-// Replace notes which context was the current one before this cluster was; "" forgets
-// it. The note from before is returned.
+// Replace records which context was current before this cluster, and returns the previous record. "" clears the record.
 func (c *Cluster) Replace(context string) (before string, err error) {
 	err = c.locked(func() error {
 		before, c.replaced = c.replaced, context

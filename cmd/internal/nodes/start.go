@@ -16,8 +16,8 @@ import (
 // servingPoll is the pause between two looks at a node's health.
 const servingPoll = 20 * time.Millisecond
 
-// Start starts the named nodes (none named: all) that do not run, with the
-// server program at binary, and tells which it started. It does not wait.
+// Start starts those of the named nodes that are not running, or all if none is named, using the server program at binary.
+// It returns the nodes that it started, without waiting for them.
 func (c *Cluster) Start(binary string, names ...string) ([]Node, error) {
 	var started []Node
 	err := c.locked(func() error {
@@ -89,7 +89,7 @@ func (c *Cluster) WaitServing(ctx context.Context, limit time.Duration, names ..
 	return nil
 }
 
-// Named reports whether the node is meant by one of the names: n1 or 1.
+// Named reports whether one of the names, such as n1 or 1, refers to the node.
 func (n Node) Named(names []string) bool {
 	for _, name := range names {
 		if n.Name == name || n.Name == "n"+name {

@@ -65,7 +65,7 @@ func mustHave(dir string, want []string) error {
 	if missing == nil {
 		return nil
 	}
-	return exit.Errorf(exit.Usage, "--tls-dir %s has no %s; needed are %s", dir, strings.Join(missing, ", "), strings.Join(want, ", "))
+	return exit.Errorf(exit.Usage, "--tls-dir %s has no %s; it must contain %s", dir, strings.Join(missing, ", "), strings.Join(want, ", "))
 }
 
 // tlsArgs are a node's flags of TLS: the certificate of a node serves both ports.
@@ -83,7 +83,7 @@ func (c *Cluster) tlsArgs(node string) []string {
 		"--access-audit-file", filepath.Join(c.dir, "logs", node+".audit"))
 }
 
-// ClientTLS is how clients speak to the cluster: the zero value without TLS.
+// ClientTLS returns the TLS settings for the cluster's clients, or the zero value if it has no TLS.
 func (c *Cluster) ClientTLS() grpctls.Settings {
 	if c.tlsDir == "" {
 		return grpctls.Settings{}

@@ -45,7 +45,8 @@ func freeAgain(address string) string {
 	return address
 }
 
-// URLs are where a node has its REST API and its console; empty if it does not run, or has none.
+// URLs returns the addresses of a node's REST API and console. They are empty if the node is not running or does not serve
+// them.
 func (c *Cluster) URLs(n Node) (rest, console string) {
 	f := n.daemonFile()
 	if f.PID != n.Pid || !n.Running() {

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 )
 
-// Find looks for a program: in the environment variable env (which must then
-// be right), beside this executable, in PATH.
+// Find returns the path of a program. It uses the environment variable env if that is set, and otherwise looks in this
+// executable's directory and then in PATH.
 func Find(name, env string) (string, error) {
 	if path := os.Getenv(env); path != "" {
 		if _, err := exec.LookPath(path); err != nil {
@@ -26,7 +26,7 @@ func Find(name, env string) (string, error) {
 	if err != nil {
 		remedy := env + " can name it"
 		if name == "holdfastd" {
-			remedy = "`go install github.com/holdfast-io/holdfast/cmd/holdfastd@latest` installs it, and " + remedy
+			remedy = "`make build` in a clone of Holdfast builds it, and " + remedy
 		}
 		return "", fmt.Errorf("%s is neither beside this program nor in PATH; %s", name, remedy)
 	}

@@ -34,8 +34,8 @@ func Signal(pid int, arg string, sig syscall.Signal) error {
 // of its end.
 const pollEvery = 10 * time.Millisecond
 
-// WaitGone waits until Is(pid, arg) is false and every thread has ended, or
-// reports that this was not so after limit.
+// WaitGone waits until Is(pid, arg) is false and every thread has ended. It returns an error if that takes longer than
+// limit.
 func WaitGone(pid int, arg string, limit time.Duration) error {
 	deadline := time.Now().Add(limit)
 	for Is(pid, arg) || exiting(pid) {
@@ -47,8 +47,8 @@ func WaitGone(pid int, arg string, limit time.Duration) error {
 	return nil
 }
 
-// End asks pid with SIGTERM if hard is not set, waits for grace, then ends it
-// with SIGKILL. A pid that is not ours any more is done already.
+// End sends SIGTERM unless hard is set, waits for grace, and then sends SIGKILL. A pid that no longer belongs to our process
+// counts as ended.
 func End(pid int, arg string, hard bool, grace time.Duration) error {
 	if !hard {
 		if done, err := ended(Signal(pid, arg, syscall.SIGTERM)); done {

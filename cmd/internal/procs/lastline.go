@@ -7,8 +7,7 @@ import (
 	"strings"
 )
 
-// LastLine is the last line of a log that is not empty, for a message: what a
-// process said before it ended.
+// LastLine returns the last non-empty line of a log, which often says why a process ended.
 func LastLine(path string) string {
 	const tail = 4096
 	f, err := os.Open(path)

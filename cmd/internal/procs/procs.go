@@ -37,7 +37,7 @@ type Process struct {
 	exit Exit
 }
 
-// Exit tells how a process ended.
+// Exit describes how a process ended.
 type Exit struct {
 	// Code is its exit code, -1 if a signal ended it.
 	Code int
@@ -45,7 +45,7 @@ type Exit struct {
 	Signal syscall.Signal
 }
 
-// OK reports an end by itself with code 0.
+// OK reports whether the process exited by itself with code 0.
 func (e Exit) OK() bool { return e.Code == 0 && e.Signal == 0 }
 
 // String is "exit code 1" or "SIGKILL".
@@ -114,13 +114,13 @@ func exitOf(state *os.ProcessState) Exit {
 	return Exit{Code: state.ExitCode()}
 }
 
-// Pid is the process id.
+// Pid returns the process id.
 func (p *Process) Pid() int { return p.pid }
 
 // Done is closed when the process has ended and was reaped.
 func (p *Process) Done() <-chan struct{} { return p.done }
 
-// Exit tells how it ended; only after Done.
+// Exit returns how the process ended. It is valid only after Done is closed.
 func (p *Process) Exit() Exit { return p.exit }
 
 // Alive reports whether it has not ended yet.
@@ -141,8 +141,7 @@ func (p *Process) Signal(sig syscall.Signal) error {
 	return ignoreGone(syscall.Kill(p.pid, sig))
 }
 
-// SignalGroup sends a signal to the process and what it started in its
-// session's first group, as a shell's children.
+// SignalGroup sends a signal to the process's group, which includes children such as those of a shell.
 func (p *Process) SignalGroup(sig syscall.Signal) error {
 	if !p.Alive() {
 		return nil

@@ -12,8 +12,8 @@ import (
 // quiet is how long something may take without a word.
 const quiet = 2 * time.Second
 
-// Progress tells on w what is being waited for once that takes longer than two
-// seconds: one line that counts on a terminal, else a line every five seconds.
+// Progress shows what a command is waiting for once the wait exceeds two seconds: as one updating line on a terminal, and
+// otherwise as a new line every five seconds.
 type Progress struct {
 	w    io.Writer
 	tty  bool
@@ -25,7 +25,7 @@ type Progress struct {
 	done  chan struct{}
 }
 
-// StartProgress begins to count. Stop must be called.
+// StartProgress starts timing a wait. The caller must call Stop.
 func StartProgress(w io.Writer, what string) *Progress {
 	p := &Progress{w: w, tty: IsTerminal(w), what: what, stop: make(chan struct{}), done: make(chan struct{})}
 	began := time.Now()
@@ -40,7 +40,7 @@ func (p *Progress) Set(what string) {
 	p.what = what
 }
 
-// Stop ends the telling and clears the line. It may be called once.
+// Stop stops the display and clears its line. Call it only once.
 func (p *Progress) Stop() {
 	close(p.stop)
 	<-p.done

@@ -29,7 +29,7 @@ func ParseFormat(s string) (Format, error) {
 	case FormatTable, FormatJSON:
 		return f, nil
 	}
-	return "", fmt.Errorf("--output is table or json, not %q", s)
+	return "", fmt.Errorf("--output must be table or json, got %q", s)
 }
 
 // Table is rows under a header. A row may have fewer cells than the header.

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Size is the size of a terminal in characters; 0, 0 where w is none or does not know.
+// Size returns the size of a terminal in characters; 0, 0 where w is none or does not know.
 func Size(w io.Writer) (columns, rows int) {
 	f, ok := w.(*os.File)
 	if !ok {
@@ -62,8 +62,8 @@ func unbroken(text string) (out []string) {
 	return out
 }
 
-// Head keeps the lines of a text that fit a terminal, from the top, and how many rows of
-// it are left out. A line that is longer than the terminal takes several rows.
+// Head returns the first lines of a text that fit on a terminal, and the number of rows left out. A line that is wider than
+// the terminal takes several rows.
 func Head(text string, columns, rows int) (head string, left int) {
 	if columns <= 0 || rows <= 0 {
 		return text, 0

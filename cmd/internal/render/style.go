@@ -22,19 +22,19 @@ func (s Style) wrap(code, text string) string {
 	return "\x1b[" + code + "m" + text + "\x1b[0m"
 }
 
-// Bold is for what a line is about.
+// Bold highlights the subject of a line.
 func (s Style) Bold(text string) string { return s.wrap("1", text) }
 
-// Dim is for what may be skipped.
+// Dim fades text of little importance.
 func (s Style) Dim(text string) string { return s.wrap("2", text) }
 
-// Red is for what was killed or failed.
+// Red marks something that was killed or has failed.
 func (s Style) Red(text string) string { return s.wrap("31", text) }
 
-// Green is for what works.
+// Green marks something that works.
 func (s Style) Green(text string) string { return s.wrap("32", text) }
 
-// Yellow is for what a person should look at.
+// Yellow marks something that needs attention.
 func (s Style) Yellow(text string) string { return s.wrap("33", text) }
 
 // words are the conditions that tables and sentences name.
@@ -46,7 +46,7 @@ var words = map[string]func(Style, string) string{
 	"unreachable": Style.Red, "no leader": Style.Red,
 }
 
-// Word colours a text that is a known condition, and no other.
+// Word colours a known status word, and returns any other text unchanged.
 func (s Style) Word(text string) string {
 	if paint := words[text]; paint != nil {
 		return paint(s, text)

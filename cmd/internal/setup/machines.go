@@ -18,7 +18,7 @@ import (
 // maxMachines is how many first members a cluster may have.
 const maxMachines = 15
 
-// Machines is a cluster of one node on each of some machines.
+// Machines describes a cluster with one node on each of several machines.
 type Machines struct {
 	// Hosts are their names or IP addresses, for clients and for each other.
 	Hosts          []string
@@ -27,12 +27,12 @@ type Machines struct {
 	ConfigDir string
 }
 
-// NodeName is the name of the i-th node, from 0.
+// NodeName returns the name of the i-th node, from 0.
 func NodeName(i int) string { return "n" + strconv.Itoa(i+1) }
 
 var hostName = regexp.MustCompile(`^[A-Za-z0-9_]([A-Za-z0-9._-]{0,251}[A-Za-z0-9])?$`)
 
-// CheckHost says why no certificate can be for a host.
+// CheckHost returns an error if no certificate can be issued for a host.
 func CheckHost(host string) error {
 	if ip := net.ParseIP(host); ip.IsUnspecified() || ip == nil && !hostName.MatchString(host) {
 		return exit.Errorf(exit.Usage, "%q is neither the name nor the IP address of a machine; give it without a port", host)
@@ -40,15 +40,15 @@ func CheckHost(host string) error {
 	return nil
 }
 
-// Check says what is wrong, before anything is written.
+// Check validates the description before anything is written.
 func (m Machines) Check() error {
 	switch {
 	case len(m.Hosts) > maxMachines:
-		return exit.Errorf(exit.Usage, "a cluster begins with at most %d nodes, not %d; three or five are usual", maxMachines, len(m.Hosts))
+		return exit.Errorf(exit.Usage, "a new cluster can have at most %d nodes, got %d; three or five are usual", maxMachines, len(m.Hosts))
 	case m.Port == 0 || m.PeerPort == 0 || m.Port == m.PeerPort:
 		return exit.Errorf(exit.Usage, "--port and --peer-port must be two ports from 1 to 65535")
 	case !path.IsAbs(m.ConfigDir):
-		return exit.Errorf(exit.Usage, "--config-dir must be an absolute path, and is %q", m.ConfigDir)
+		return exit.Errorf(exit.Usage, "--config-dir must be an absolute path, got %q", m.ConfigDir)
 	}
 	for i, host := range m.Hosts {
 		if err := CheckHost(host); err != nil {
@@ -63,7 +63,7 @@ func (m Machines) Check() error {
 
 func address(host string, port uint16) string { return net.JoinHostPort(host, strconv.Itoa(int(port))) }
 
-// Addresses are those for clients.
+// Addresses returns the client addresses of the nodes.
 func (m Machines) Addresses() (all []string) {
 	for _, host := range m.Hosts {
 		all = append(all, address(host, m.Port))
@@ -71,7 +71,7 @@ func (m Machines) Addresses() (all []string) {
 	return all
 }
 
-// Write adds a directory for each machine to what Begin has made in dir. None has the key of an authority.
+// Write adds a directory for each machine to the directory that Begin created. None of them contains the key of a CA.
 func (m Machines) Write(dir string, nodes *authority.Authority) error {
 	for i, host := range m.Hosts {
 		own := filepath.Join(dir, NodeName(i))

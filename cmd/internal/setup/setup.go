@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/access/tokens"
 )
 
-// Administrators is the group of the first user, which the nodes' configuration makes administer.
+// Administrators is the group of the first user. The nodes' configuration gives it the role administer.
 const Administrators = "administrators"
 
 // What lies in the directory of a cluster.
@@ -89,7 +89,7 @@ func ReadTokens(file string) ([]tokens.Entry, error) {
 	return all, nil
 }
 
-// ChangeTokens rewrites a file of tokens. Others who do so wait, so that no revoked token comes back.
+// ChangeTokens rewrites a token file under a lock, so that a concurrent change cannot bring a revoked token back.
 func ChangeTokens(file string, change func([]tokens.Entry) ([]tokens.Entry, error)) error {
 	dir, err := os.Open(filepath.Dir(file))
 	if err != nil {

@@ -26,7 +26,7 @@ const (
 	verifyLimit = 12 * time.Hour
 )
 
-// URL is a directory as nodes want it: a path of this machine is one of a mount.
+// URL turns an absolute path into the file URL that nodes expect, and returns anything else unchanged.
 func URL(path string) string {
 	if strings.HasPrefix(path, "/") {
 		return "file://" + path
@@ -34,7 +34,7 @@ func URL(path string) string {
 	return path
 }
 
-// Describe tells what is in a snapshot.
+// Describe returns a summary of a snapshot's contents.
 func Describe(ctx context.Context, c *connect.Cluster, path string) (*holdfastv1.SnapshotDescription, error) {
 	var answer *holdfastv1.DescribeSnapshotResponse
 	err := c.DoSlowly(ctx, func(ctx context.Context, conn grpc.ClientConnInterface) (err error) {
@@ -82,15 +82,13 @@ func Open(ctx context.Context, c *connect.Cluster, request *holdfastv1.ReadSnaps
 	return r, err
 }
 
-// Descriptor is how the values are to be read.
+// Descriptor returns the descriptor that says how to decode the values.
 func (r *Reader) Descriptor() *holdfastv1.StateDescriptor { return r.descriptor }
 
-// OperatorState is set where it is an operator state; then Descriptor is that of an
-// element.
+// OperatorState returns the operator state being read, if it is one. Descriptor then describes one element.
 func (r *Reader) OperatorState() *holdfastv1.OperatorStateDescriptor { return r.operator }
 
-// Next returns the next entry; nil after the last one, or on an error, which Err has
-// then.
+// Next returns the next entry, or nil after the last one. After an error it returns nil, and Err returns the error.
 func (r *Reader) Next() *holdfastv1.StateEntry {
 	for len(r.batch) == 0 && r.err == nil {
 		m, err := r.stream.Recv()
@@ -104,7 +102,7 @@ func (r *Reader) Next() *holdfastv1.StateEntry {
 	return e
 }
 
-// Err is what ended the entries early.
+// Err returns the error that ended the reading early, if any.
 func (r *Reader) Err() error {
 	if r.err == nil || errors.Is(r.err, io.EOF) {
 		return nil
@@ -115,14 +113,13 @@ func (r *Reader) Err() error {
 // Close ends the reading.
 func (r *Reader) Close() { r.cancel() }
 
-// Verification is what came of reading every file.
+// Verification is the result of reading every file of a snapshot.
 type Verification struct {
 	Problems []*holdfastv1.SnapshotProblem
 	Verified *holdfastv1.SnapshotVerified
 }
 
-// Verify reads every file of a snapshot. found is told how many problems there are so
-// far.
+// Verify reads every file of a snapshot, and calls found with the number of problems so far.
 func Verify(ctx context.Context, c *connect.Cluster, path string, found func(int)) (*Verification, error) {
 	var v *Verification
 	err := c.DoWithin(ctx, verifyLimit, func(ctx context.Context, conn grpc.ClientConnInterface) error {

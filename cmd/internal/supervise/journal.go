@@ -19,8 +19,7 @@ const (
 	processesKept = 100
 )
 
-// Run is what is remembered of a `holdfast run`, so that the files of its processes are
-// found by the job.
+// Run is the record of one `holdfast run`, by which the files of a job's processes are found later.
 type Run struct {
 	SubmissionID string       `json:"submission_id"`
 	StartedMs    int64        `json:"started_ms"`
@@ -40,15 +39,14 @@ type RunProcess struct {
 	Log       string `json:"log"`
 }
 
-// Journal writes down what a run does, in a file of its own below a directory.
+// Journal records the processes of a run in a file of its own.
 type Journal struct {
 	path string
 	mu   sync.Mutex
 	run  Run
 }
 
-// OpenJournal begins the journal of a run and forgets the oldest runs. Nothing is written
-// before a process is there.
+// OpenJournal starts the journal of a run and deletes the oldest runs. It writes nothing until a process has started.
 func OpenJournal(dir, submissionID, program, jobName string) (*Journal, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
@@ -98,7 +96,7 @@ func (j *Journal) write() error {
 	return os.Rename(j.path+".new", j.path)
 }
 
-// Runs are those that are remembered below a directory, oldest first.
+// Runs returns the runs that are recorded in a directory, oldest first.
 func Runs(dir string) ([]Run, error) {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {

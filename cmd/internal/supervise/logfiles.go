@@ -31,7 +31,7 @@ func (l LogNames) prefix() string { return "holdfast-" + clean(l.User) + "-" + c
 
 func (l LogNames) suffix() string { return "-" + clean(l.Host) }
 
-// Path is the name of file n; ext is ".out" or ".log".
+// Path returns the name of file n; ext is ".out" or ".log".
 func (l LogNames) Path(n int, ext string) string {
 	return filepath.Join(l.Dir, l.prefix()+strconv.Itoa(n)+l.suffix()+ext)
 }

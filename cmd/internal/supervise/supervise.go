@@ -130,7 +130,7 @@ func randomID() string {
 	return hex.EncodeToString(b[:])
 }
 
-// Processes are those that run now, in the order of their slots.
+// Processes returns the running processes, in the order of their slots.
 func (s *Supervisor) Processes() []Process {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -143,10 +143,8 @@ func (s *Supervisor) Processes() []Process {
 	return out
 }
 
-// Run keeps the processes running until none is needed any more (see
-// Config.Over), one cannot be started, or ctx ends; then it ends the others. The error of a
-// program that could not be started or gave up is returned; the end of ctx is
-// none.
+// Run keeps the processes running until none is needed (see Config.Over), one cannot be started, or ctx ends. It then stops
+// the remaining ones. It returns an error if the program could not be started or kept failing, but not when ctx ends.
 func (s *Supervisor) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -189,7 +187,7 @@ func (s *Supervisor) keep(ctx context.Context, slot int) error {
 			return fmt.Errorf("a process ended with %s and is not restarted", exit)
 		}
 		if s.cfg.GiveUp > 0 && ends >= s.cfg.GiveUp {
-			return fmt.Errorf("%w: %d times in a row, at last with %s", ErrGaveUp, ends, exit)
+			return fmt.Errorf("%w: %d times in a row, most recently with %s", ErrGaveUp, ends, exit)
 		}
 		s.event(Event{Kind: Waiting, Process: Process{Slot: slot}, Delay: delay})
 		select {
@@ -318,7 +316,7 @@ func (s *Supervisor) stop() {
 	wg.Wait()
 }
 
-// KillNow ends every process with SIGKILL, for an impatient person.
+// KillNow kills every process with SIGKILL at once.
 func (s *Supervisor) KillNow() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -337,5 +335,5 @@ func (s *Supervisor) Kill(pid int) error {
 			return h.Signal(syscall.SIGKILL)
 		}
 	}
-	return fmt.Errorf("pid %d is no operator process of this run", pid)
+	return fmt.Errorf("pid %d is not an operator process of this run", pid)
 }

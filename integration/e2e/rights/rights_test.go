@@ -88,8 +88,8 @@ func TestRules_OnTheCommandLine(t *testing.T) {
 	admin.says("rules apply saved.json", 0, `revoked secret "file:kafka"`)
 
 	admin.must("certificate create carol --group team3")
-	admin.says("certificate create carol", refused, "--replace renews it")
-	admin.says("certificate create x --out hf/tls/ca --replace", refused, "is that of an authority")
+	admin.says("certificate create carol", refused, "--replace overwrites it")
+	admin.says("certificate create x --out hf/tls/ca --replace", refused, "belongs to a certificate authority")
 	admin.says("whoami --tls-cert-file carol.crt --tls-key-file carol.key", 0, "team3  look")
 	admin.write("dave", admin.must("token create dave --group team1 --valid-for 1s"))
 	admin.must("context add dave --address " + cluster.Address + " --tls-ca-file hf/tls/ca.crt --token-file dave")
@@ -114,7 +114,7 @@ func TestRules_OnTheCommandLine(t *testing.T) {
 		"rules apply typo.yaml":                            "field grant not found",
 		"whoami --token-file empty":                        "has no token",
 		"token create a --valid-for soon":                  "such as 12h or 90d",
-		"context add a --address localhost:1 --token abcd": "keeps no secret",
+		"context add a --address localhost:1 --token abcd": "cannot store a token",
 		"init --dir x --hosts a.invalid:1":                 "without a port",
 		"init --dir x --hosts a.invalid,a.invalid":         "named twice",
 	} {

@@ -29,8 +29,8 @@ import (
 
 // Token returns `holdfast token`.
 func (a *Commands) Token() *cobra.Command {
-	cmd := a.ParentCommand("token", core.GroupAccess, "Make and revoke tokens", "  holdfast token create alice --group shop\n  holdfast token revoke alice")
-	cmd.Long = `These commands change a file, the one that nodes have as access.tokens.file. Nodes notice
+	cmd := a.ParentCommand("token", core.GroupAccess, "Create and revoke tokens", "  holdfast token create alice --group shop\n  holdfast token revoke alice")
+	cmd.Long = `These commands change the file that the nodes' access.tokens.file names. Nodes notice a change
 within a second. Every node needs the same file, so copy it to the other machines.`
 	var file string
 	for _, sub := range []*cobra.Command{a.tokenCreateCommand(&file), a.tokenListCommand(&file), a.tokenRevokeCommand(&file)} {
@@ -48,7 +48,7 @@ func (a *Commands) doTokens(given *string, f func(file string, args []string) er
 		}
 		dir, err := initialized("")
 		if err != nil {
-			return exit.Errorf(exit.Usage, "--file is needed, the nodes' access.tokens.file: %w", err)
+			return exit.Errorf(exit.Usage, "give --file, the path of the nodes' access.tokens.file: %w", err)
 		}
 		return f(filepath.Join(dir, setup.TokensFile), args)
 	})
@@ -58,7 +58,7 @@ func (a *Commands) doTokens(given *string, f func(file string, args []string) er
 func validity(text string) (time.Duration, error) {
 	d, err := flinkunits.ParseDuration(text)
 	if err != nil || d < time.Second {
-		return 0, exit.Errorf(exit.Usage, "--valid-for is %q; it is a time of a second or more, such as 12h or 90d", text)
+		return 0, exit.Errorf(exit.Usage, "--valid-for must be a duration of at least a second, such as 12h or 90d, got %q", text)
 	}
 	return d, nil
 }
@@ -80,8 +80,8 @@ func (a *Commands) tokenCreateCommand(file *string) *cobra.Command {
 	var groups []string
 	var validFor string
 	cmd := &cobra.Command{
-		Use: "create USER", Short: "Make a token and print it", Args: core.Exactly("USER"),
-		Long:    "The file gets only its hash, so it cannot be shown again. A user may have several.",
+		Use: "create USER", Short: "Create a token and print it", Args: core.Exactly("USER"),
+		Long:    "Only the token's hash is stored, so the token cannot be shown again. A user may have several tokens.",
 		Example: "  holdfast token create alice --group shop --valid-for 90d\n  holdfast token create ci --file /etc/holdfast/tokens.yaml > ci.token",
 	}
 	cmd.Flags().StringArrayVar(&groups, "group", nil, "`name` of a group of the user; may be repeated")
@@ -113,11 +113,11 @@ func (a *Commands) tokenCreateCommand(file *string) *cobra.Command {
 
 func (a *Commands) tokenListCommand(file *string) *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "List whose tokens the file has", Args: core.Exactly(), Example: "  holdfast token list",
+		Use: "list", Short: "List the tokens in the file, with their users", Args: core.Exactly(), Example: "  holdfast token list",
 		RunE: a.doTokens(file, func(file string, _ []string) error {
 			all, err := setup.ReadTokens(file)
 			if errors.Is(err, fs.ErrNotExist) {
-				return exit.Errorf(exit.NotFound, "no file %s; `holdfast token create` makes it", file)
+				return exit.Errorf(exit.NotFound, "the token file %s does not exist; `holdfast token create` creates it", file)
 			}
 			if err != nil {
 				return err
@@ -146,7 +146,7 @@ func (a *Commands) printTokens(all []tokens.Entry, title string) error {
 func (a *Commands) tokenRevokeCommand(file *string) *cobra.Command {
 	return &cobra.Command{
 		Use: "revoke USER|ID", Short: "Remove all tokens of a user, or one by its id", Args: core.Exactly("USER|ID"),
-		Long: "Streams that were opened with such a token end.", Example: "  holdfast token revoke alice",
+		Long: "Streams that were opened with a removed token are closed.", Example: "  holdfast token revoke alice",
 		RunE: a.doTokens(file, func(file string, args []string) error {
 			var revoked []tokens.Entry
 			err := setup.ChangeTokens(file, func(all []tokens.Entry) ([]tokens.Entry, error) {
@@ -173,13 +173,13 @@ type certificateFlags struct {
 
 // Certificate returns `holdfast certificate`.
 func (a *Commands) Certificate() *cobra.Command {
-	cmd := a.ParentCommand("certificate", core.GroupAccess, "Issue certificates by the authorities of holdfast init", "  holdfast certificate create alice --group shop")
+	cmd := a.ParentCommand("certificate", core.GroupAccess, "Issue certificates signed by the CAs of holdfast init", "  holdfast certificate create alice --group shop")
 	var f certificateFlags
 	create := &cobra.Command{
 		Use: "create NAME", Short: "Issue the certificate of a user or of a node", Args: core.Exactly("NAME"),
-		Long: `It writes NAME.crt and NAME.key. A certificate cannot be revoked: remove the rules of
-its user, and prefer a short --valid-for where it has groups. Nodes and programs take up a
-replaced certificate without a restart.`,
+		Long: `Writes NAME.crt and NAME.key. A certificate cannot be revoked, so remove the rules of its user
+instead, and prefer a short --valid-for for certificates with groups. Nodes and programs load
+a replaced certificate without a restart.`,
 		Example: "  holdfast certificate create alice --group shop --valid-for 90d\n  holdfast certificate create n4 --node --host n4.example.com --dir prod",
 		RunE:    a.Do(func(_ context.Context, args []string) error { return a.createCertificate(args[0], f) }),
 	}
@@ -188,9 +188,9 @@ replaced certificate without a restart.`,
 	flags.StringVar(&f.out, "out", "", "`path` of the files without .crt and .key (default: NAME)")
 	flags.StringVar(&f.validFor, "valid-for", flinkunits.FormatDuration(authority.Validity), "`time` until it expires")
 	flags.StringArrayVar(&f.groups, "group", nil, "`name` of a group of the user; may be repeated")
-	flags.BoolVar(&f.node, "node", false, "NAME is that of a node")
+	flags.BoolVar(&f.node, "node", false, "issue the certificate for a node instead of a user")
 	flags.StringArrayVar(&f.hosts, "host", nil, "`name` or IP address by which clients reach the node; may be repeated")
-	flags.BoolVar(&f.replace, "replace", false, "replace files that are there")
+	flags.BoolVar(&f.replace, "replace", false, "overwrite existing files")
 	cmd.AddCommand(create)
 	return cmd
 }
@@ -200,11 +200,11 @@ var nodeName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_-]{0,62}$`)
 func (f certificateFlags) check(name string) error {
 	switch {
 	case f.node && len(f.groups) > 0 || !f.node && len(f.hosts) > 0:
-		return exit.Errorf(exit.Usage, "--group is for users, and --host for --node")
+		return exit.Errorf(exit.Usage, "--group applies only to users, and --host only together with --node")
 	case f.node && !nodeName.MatchString(name):
-		return exit.Errorf(exit.Usage, "the name %q of a node is not 1 to 63 of the characters A-Z a-z 0-9 _ -", name)
+		return exit.Errorf(exit.Usage, "a node's name must have 1 to 63 characters from A-Z a-z 0-9 _ -, got %q", name)
 	case f.out == "" && name != filepath.Base(name):
-		return exit.Errorf(exit.Usage, "%q is no name for a file; --out says where the files go", name)
+		return exit.Errorf(exit.Usage, "%q cannot be used as a file name; give a path with --out", name)
 	}
 	for _, n := range append([]string{name}, f.groups...) {
 		if err := rules.CheckName(n); err != nil {
@@ -264,11 +264,11 @@ func mayWriteCertificate(out, dir string, replace bool) error {
 		}
 		for _, name := range []string{authority.OfNodes, authority.OfClients} {
 			if ca, err := os.Stat(filepath.Join(dir, name+ending)); err == nil && os.SameFile(old, ca) {
-				return exit.Errorf(exit.Refused, "%s%s is that of an authority; name another --out", out, ending)
+				return exit.Errorf(exit.Refused, "%s%s belongs to a certificate authority; choose another path with --out", out, ending)
 			}
 		}
 		if !replace {
-			return exit.Errorf(exit.Refused, "there is a file %s%s already; --replace renews it", out, ending)
+			return exit.Errorf(exit.Refused, "the file %s%s already exists; --replace overwrites it", out, ending)
 		}
 	}
 	return nil
@@ -291,5 +291,5 @@ func initialized(dir string) (string, error) {
 			return filepath.Join(dir, setup.TLSDir), nil
 		}
 	}
-	return "", exit.Errorf(exit.NotFound, "`holdfast init` has made nothing in %s", strings.Join(tried, " or "))
+	return "", exit.Errorf(exit.NotFound, "found no certificates of `holdfast init` in %s", strings.Join(tried, " or "))
 }

@@ -34,15 +34,15 @@ func (a *Commands) Quota() *cobra.Command {
 	cmd.Long = `A quota is for job:NAME, for all jobs of user:NAME, or for the cluster. The subjects
 'job:*' and 'user:*' set the default for each job and each user.
 
-A job that would have too many subtasks is refused. One that has too many bytes is
-suspended, and loses nothing: raise the quota, then run "holdfast resume JOB".`
+A job that would have too many subtasks is refused. A job that uses too many bytes is
+suspended without losing anything: raise the quota, then run "holdfast resume JOB".`
 	cmd.AddCommand(a.quotaListCommand(), a.quotaSetCommand(), a.quotaRemoveCommand())
 	return cmd
 }
 
 func (a *Commands) quotaListCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "Show the quotas, and what is used of them", Args: core.Exactly(),
+		Use: "list", Short: "Show the quotas and how much of each is used", Args: core.Exactly(),
 		Example: "  holdfast quota list",
 		RunE:    a.Do(func(ctx context.Context, _ []string) error { return a.changeQuota(ctx, nil) }),
 	}
@@ -93,7 +93,7 @@ func parseLimit(flag, text string) (*uint64, error) {
 	case err != nil:
 		return nil, exit.Errorf(exit.Usage, "--%s: %v", flag, err)
 	case size == 0:
-		return nil, exit.Errorf(exit.Usage, "--%s: a limit must be above 0; \"none\" lifts it", flag)
+		return nil, exit.Errorf(exit.Usage, "--%s must be above 0, or \"none\" to remove the limit", flag)
 	}
 	return new(uint64(size)), nil
 }

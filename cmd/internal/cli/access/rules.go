@@ -23,9 +23,9 @@ import (
 
 // Rules returns `holdfast rules`.
 func (a *Commands) Rules() *cobra.Command {
-	cmd := a.ParentCommand("rules", core.GroupAccess, "Say who may do what",
+	cmd := a.ParentCommand("rules", core.GroupAccess, "Manage the rules for who may do what",
 		"  holdfast rules grant --user alice --role operate --jobs 'orders-*'\n  holdfast rules list")
-	cmd.Long = `Without any rule every client may do everything. With one, only what is granted. The roles:
+	cmd.Long = `While there are no rules, every client may do everything. Once there is a rule, clients may do only what a rule grants them. The roles are:
 
   look        see jobs and nodes, but no state; every role includes it
   read-state  read state, live and in checkpoints and savepoints
@@ -98,7 +98,7 @@ func grantTable(grants []*holdfastv1.Grant) render.Table {
 // maxRuleTries is how often a change is made again of rules that others change meanwhile.
 const maxRuleTries = 20
 
-// ChangeRules reads the rules, changes them and sets them, and tells what has changed.
+// ChangeRules reads the access rules, applies a change, stores the result, and returns the differences.
 func (a *Commands) ChangeRules(ctx context.Context, force bool, change func(*holdfastv1.Rules) error) (changes, warnings []string, err error) {
 	err = a.WithCluster("changing the rules", func(c *connect.Cluster) error {
 		var sent *holdfastv1.Rules
@@ -144,7 +144,7 @@ func changed(r *holdfastv1.Rules, change func(*holdfastv1.Rules) error) (*holdfa
 // doRules is the body of a command that changes the rules.
 func (a *Commands) doRules(cmd *cobra.Command, plan func(args []string) (change func(*holdfastv1.Rules) error, err error)) {
 	var force bool
-	cmd.Flags().BoolVar(&force, "force", false, "also if you no longer administer afterwards, or no rule is left")
+	cmd.Flags().BoolVar(&force, "force", false, "proceed even if you lose the role administer, or no rule is left")
 	cmd.RunE = a.Do(func(ctx context.Context, args []string) error {
 		change, err := plan(args)
 		if err != nil {
@@ -175,8 +175,8 @@ type grantFlags struct {
 
 func (f *grantFlags) register(cmd *cobra.Command, without string) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.user, "user", "", "`name` of a user; that of OIDC begins with oidc:")
-	flags.StringVar(&f.group, "group", "", "`name` of a group; that of OIDC begins with oidc:")
+	flags.StringVar(&f.user, "user", "", "`name` of a user; names from OIDC start with oidc:")
+	flags.StringVar(&f.group, "group", "", "`name` of a group; names from OIDC start with oidc:")
 	flags.StringVar(&f.secret, "secret", "", "`name` of a secret, as env:VARIABLE or file:NAME")
 	flags.StringSliceVar(&f.roles, "role", nil, "`roles`, comma separated")
 	flags.StringSliceVar(&f.jobs, "jobs", nil, "`names` of jobs, comma separated (default: "+without+")")
@@ -189,7 +189,7 @@ func (f *grantFlags) read(cmd *cobra.Command) (roles []holdfastv1.Role, err erro
 	case len(named) != 1:
 		return nil, exit.Errorf(exit.Usage, "one of --user, --group and --secret is needed")
 	case f.secret != "" && len(f.roles) > 0:
-		return nil, exit.Errorf(exit.Usage, "a secret is for jobs, and has no --role")
+		return nil, exit.Errorf(exit.Usage, "--secret cannot be combined with --role, because secrets are granted to jobs")
 	case cmd.Flags().Changed("jobs") && len(f.jobs) == 0, cmd.Flags().Changed("role") && len(f.roles) == 0: // an empty variable must not mean all
 		return nil, exit.Errorf(exit.Usage, "--jobs and --role must not be empty; --jobs '*' means all jobs")
 	}
@@ -213,7 +213,7 @@ func (a *Commands) rulesGrantCommand() *cobra.Command {
 	var f grantFlags
 	cmd := &cobra.Command{
 		Use: "grant", Short: "Give a role to a user or a group, or a secret to jobs", Args: core.Exactly(),
-		Long: "The first rule must be that of an administrator. `holdfast rules --help` describes the roles.",
+		Long: "The first rule must grant the role administer. `holdfast rules --help` describes the roles.",
 		Example: "  holdfast rules grant --group oidc:shop --role look\n  holdfast rules grant --user ci --role run-jobs,operate --jobs 'orders-*'\n" +
 			"  holdfast rules grant --secret file:shop/kafka --jobs 'orders-*'",
 	}
@@ -245,8 +245,9 @@ func (a *Commands) rulesRevokeCommand() *cobra.Command {
 	var f grantFlags
 	cmd := &cobra.Command{
 		Use: "revoke", Short: "Take rules back", Args: core.Exactly(),
-		Long: `Names must be as "holdfast rules list" shows them: a part of a pattern cannot be taken
-back. Without --role all roles go. Streams that are no longer allowed end within a second.`,
+		Long: `Give names exactly as "holdfast rules list" shows them: a part of a pattern cannot be revoked.
+Without --role, all roles are revoked. Streams that are no longer allowed are closed within a
+second.`,
 		Example: "  holdfast rules revoke --user alice\n  holdfast rules revoke --group shop --role operate --jobs 'orders-*'",
 	}
 	f.register(cmd, "whichever the rules name")
@@ -270,7 +271,7 @@ back. Without --role all roles go. Streams that are no longer allowed end within
 
 func (a *Commands) rulesApplyCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "apply FILE", Short: "Replace all rules by those of a file", Args: core.Exactly("FILE"),
+		Use: "apply FILE", Short: "Replace all rules with the rules in a file", Args: core.Exactly("FILE"),
 		Long: `The file is YAML, or what "holdfast rules list -o json" prints:
 
   grants:

@@ -27,7 +27,7 @@ type identityView struct {
 // Whoami returns `holdfast whoami`.
 func (a *Commands) Whoami() *cobra.Command {
 	return &cobra.Command{
-		Use: "whoami", GroupID: core.GroupAccess, Short: "Show as whom the cluster knows you, and what you may do", Args: core.Exactly(),
+		Use: "whoami", GroupID: core.GroupAccess, Short: "Show your identity in the cluster and what you may do", Args: core.Exactly(),
 		Example: "  holdfast whoami\n  holdfast whoami --token-file ci.token",
 		RunE: a.Do(func(ctx context.Context, _ []string) error {
 			var me *holdfastv1.WhoAmIResponse
@@ -61,7 +61,7 @@ func (a *Commands) printIdentity(w io.Writer, me *holdfastv1.WhoAmIResponse) (er
 	case me.Unrestricted:
 		_, err = fmt.Fprintln(w, "There are no rules: every client may do everything.")
 	case len(me.Grants) == 0:
-		_, err = fmt.Fprintln(w, "No rule gives you a role; an administrator can, with `holdfast rules grant`.")
+		_, err = fmt.Fprintln(w, "No rule gives you a role; an administrator can grant one with `holdfast rules grant`.")
 	default:
 		err = a.Table(w, grantTable(me.Grants))
 	}

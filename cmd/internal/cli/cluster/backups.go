@@ -41,8 +41,8 @@ type backupSavepointView struct {
 func (a *Commands) snapshotListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List the backups that the cluster writes on a schedule", Args: core.Exactly(),
-		Long: `Nodes write them if they have backup.directory. The exit code is 1 while the schedule is
-not met. With --output json the savepoints of each backup are shown, too.`,
+		Long: `Nodes write backups if backup.directory is set. The exit code is 1 while a backup is overdue.
+With --output json the savepoints of each backup are shown, too.`,
 		Example: "  holdfast snapshot list",
 		RunE: a.Do(func(ctx context.Context, _ []string) error {
 			var list *holdfastv1.ListBackupsResponse

@@ -23,7 +23,7 @@ const servingLimit = 60 * time.Second
 
 // Cluster returns `holdfast cluster`.
 func (a *Commands) Cluster() *cobra.Command {
-	cmd := a.ParentCommand("cluster", core.GroupCluster, "Start, stop and look at a cluster",
+	cmd := a.ParentCommand("cluster", core.GroupCluster, "Start, stop and inspect a cluster",
 		"  holdfast cluster start\n  holdfast cluster status\n  holdfast cluster stop")
 	cmd.AddCommand(a.clusterStartCommand(), a.clusterStopCommand(), a.Status(), a.clusterVerifyCommand(),
 		a.clusterAddCommand(), a.clusterRemoveCommand(), a.clusterTransferCommand())
@@ -48,25 +48,26 @@ func (a *Commands) clusterStartCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "start", Short: "Start a cluster on this machine", Args: core.Exactly(),
 		Long: `The nodes are holdfastd processes that keep running when this command has ended.
-Nodes that run already are left alone. The cluster becomes the current one of this
+Nodes that are already running are left alone. The cluster becomes the current one of this
 machine: commands and programs use it without any address, see ` + "`holdfast help clusters`" + `.
 
-Without --dir the current cluster is started again, or else the one in
-~/.local/share/holdfast/local. The first start chooses free ports and keeps them in
-DIR/cluster.json; with --base-port P node i has P+i-1 for clients and P+9+i for its
-peers. Each node also serves the console and the REST API, on free ports; --output json
-shows those of all nodes.
+Without --dir, the command starts the current cluster again, or else the cluster in
+~/.local/share/holdfast/local. The first start chooses free ports and saves them in
+DIR/cluster.json. With --base-port P, node i listens on port P+i-1 for clients and on P+9+i
+for other nodes. Each node also serves the console and the REST API on free ports; --output
+json shows these ports for all nodes.
 
 Savepoints may be written below DIR/savepoints, which is where ` + "`holdfast savepoint`" + ` and
 ` + "`holdfast stop`" + ` put them by default. --allowed-root allows another directory, and so does
-storage.allowed-roots in the environment or the configuration file. What was allowed
-once is allowed at later starts too.
+storage.allowed-roots in the environment or the configuration file. A directory stays allowed
+at later starts.
 
-With --tls-dir all ports have TLS, with the certificates that docs/security.md shows
-how to make: ca.crt, client.crt and client.key, and n1.crt and n1.key for the node n1.
+With --tls-dir, all ports use TLS. The directory must contain ca.crt, client.crt and
+client.key, and a certificate and key for each node, such as n1.crt and n1.key.
+docs/security.md shows how to create them.
 
-holdfastd is the program that HOLDFASTD names, else the one beside this program, else
-the one in PATH.`,
+The command looks for holdfastd at the path in HOLDFASTD, then in the directory of this
+program, then in PATH.`,
 		Example: "  holdfast cluster start\n  holdfast cluster start --nodes 3 --dir ./hf --allowed-root s3://bucket/savepoints",
 	}
 	cmd.Flags().StringVar(&f.dir, "dir", "", "directory of the cluster")
@@ -118,11 +119,11 @@ func (a *Commands) startCluster(ctx context.Context, f startFlags) error {
 func (a *Commands) tellCurrent(c *nodes.Cluster, notCurrent error) error {
 	switch {
 	case notCurrent != nil:
-		a.Note("it could not be made the current cluster: %v; set HOLDFAST_ADDRESS=%s", notCurrent, strings.Join(c.Addresses(), ","))
+		a.Note("the cluster could not be saved as the current one: %v; set HOLDFAST_ADDRESS=%s", notCurrent, strings.Join(c.Addresses(), ","))
 	case os.Getenv(core.AddressVariable) != "" && os.Getenv(core.AddressVariable) != strings.Join(c.Addresses(), ","):
-		a.Note("HOLDFAST_ADDRESS is set in this shell and is used instead of this cluster; `unset HOLDFAST_ADDRESS` ends that")
+		a.Note("HOLDFAST_ADDRESS is set in this shell and is used instead of this cluster; run `unset HOLDFAST_ADDRESS` to use this cluster")
 	case os.Getenv(core.ContextVariable) != "":
-		a.Note("HOLDFAST_CONTEXT is set in this shell, and commands use it instead of this cluster; `unset HOLDFAST_CONTEXT` ends that")
+		a.Note("HOLDFAST_CONTEXT is set in this shell, and commands use it instead of this cluster; run `unset HOLDFAST_CONTEXT` to use this cluster")
 	}
 	if a.Format == render.FormatJSON || notCurrent != nil {
 		return nil
@@ -149,7 +150,7 @@ func (a *Commands) launch(c *nodes.Cluster, roots []string, names ...string) (st
 	}
 	started, err = c.Start(binary, names...)
 	if err == nil && len(added) > 0 && len(names) == 0 && len(started) < len(c.Nodes()) {
-		a.Note("the nodes that were running allow the new directory only once they are started again: `holdfast cluster stop`, then `holdfast cluster start --dir %s`", c.Dir())
+		a.Note("nodes that were already running must be restarted to allow the new directory: `holdfast cluster stop`, then `holdfast cluster start --dir %s`", c.Dir())
 	}
 	return started, added, err
 }
@@ -306,7 +307,7 @@ func (a *Commands) Node() *cobra.Command {
 func (a *Commands) nodeKillCommand() *cobra.Command {
 	var dir string
 	cmd := &cobra.Command{
-		Use: "kill NODE", Short: "End a node with SIGKILL, as a power cut would", Args: core.Exactly("NODE"),
+		Use: "kill NODE", Short: "Kill a node with SIGKILL, to simulate a crash", Args: core.Exactly("NODE"),
 		Example: "  holdfast node kill n2", ValidArgsFunction: completeLocalNodes(&dir),
 	}
 	core.DirFlag(cmd, &dir)

@@ -107,7 +107,7 @@ func quorum(v statusView, newest *holdfastv1.ClusterServiceDescribeResponse) []f
 		out = append(out, finding{levelError, "NO_QUORUM", "", fmt.Sprintf("%d of %d voters answer, %d are needed: nothing can be written or read", there, voters, majority),
 			"start the nodes that are down; if the disks of a majority are lost: holdfast snapshot restore"})
 	case v.Leader == "":
-		out = append(out, finding{levelError, "NO_LEADER", "", "a majority answers and no node leads", "wait for an election; if it lasts, the nodes cannot reach each other at their peer addresses"})
+		out = append(out, finding{levelError, "NO_LEADER", "", "a majority answers and no node leads", "wait for an election; if no leader appears, the nodes cannot reach each other at their peer addresses"})
 	case there == majority && voters > 2:
 		out = append(out, finding{levelWarning, "NO_SPARE", "", fmt.Sprintf("%d of %d voters answer: the loss of one more stops the cluster", there, voters), "start or replace the nodes that are down"})
 	}
@@ -129,15 +129,15 @@ func judgeNode(m memberView, a, newest *holdfastv1.ClusterServiceDescribeRespons
 		return &finding{levelWarning, "STOPPED", m.Name, m.Name + " is not running", "holdfast node start " + m.Name + " --dir " + m.dir}
 	case a == nil && m.ClientAddress == "":
 		return &finding{levelWarning, "UNREACHABLE", m.Name, "the client address of " + m.Name + " is not known yet to the node that was asked",
-			"wait until that one has caught up, or name more nodes with --address"}
+			"wait until that node has caught up, or name more nodes with --address"}
 	case a == nil:
 		return &finding{levelWarning, "UNREACHABLE", m.Name, m.Name + " does not answer at " + m.ClientAddress,
 			"start it; if its disk is lost: holdfast cluster remove " + m.Name + ", then add a new node"}
 	case m.elsewhere:
 		return &finding{levelWarning, "WRONG_ADDRESS", m.Name, fmt.Sprintf("%s answers at %s, but clients are sent to %s, where it does not answer", m.Name, m.asked, m.ClientAddress),
-			"set its advertise to an address that clients reach"}
+			"set the node's advertise key to an address that clients reach"}
 	case m.cutOff != "" && newest.LeaderId == a.LeaderId:
-		return &finding{levelWarning, "CUT_OFF", m.Name, m.Name + " does not reach the leader: " + m.cutOff, "check the way from it to the peer address of " + nameOf(newest, newest.LeaderId)}
+		return &finding{levelWarning, "CUT_OFF", m.Name, m.Name + " does not reach the leader: " + m.cutOff, "check the network from this node to the peer address of " + nameOf(newest, newest.LeaderId)}
 	case a.LeaderId == "" && newest.LeaderId != "":
 		return &finding{levelWarning, "LEADERLESS", m.Name, m.Name + " knows no leader, but others do", "the leader cannot reach it at " + a.PeerAddress + ": check the network between them"}
 	case head > a.AppliedIndex+farBehind:

@@ -28,19 +28,20 @@ func (a *Commands) Init() *cobra.Command {
 	var count int
 	var machines setup.Machines
 	cmd := &cobra.Command{
-		Use: "init", GroupID: core.GroupCluster, Short: "Make a cluster that has TLS and rights from the start", Args: core.Exactly(),
-		Long: `It writes into DIR/tls an authority for nodes and one for clients, and a certificate
-and a token of the first administrator. Nobody else may do anything until a rule allows it.
+		Use: "init", GroupID: core.GroupCluster, Short: "Create a cluster with TLS and access rules from the start", Args: core.Exactly(),
+		Long: `Writes two certificate authorities into DIR/tls, one for nodes and one for clients, together
+with a certificate and a token for the first administrator. Other users may do nothing until a
+rule allows it.
 
-Without --hosts it then starts the nodes on this machine, as "holdfast cluster start"
-does. Commands and programs here use that cluster as the administrator.
+Without --hosts, the command then starts the nodes on this machine, as "holdfast cluster
+start" does. Commands and programs on this machine use that cluster as the administrator.
 
-With --hosts it starts nothing. It writes a directory for each machine, with the node's
-configuration and certificate, to be copied to --config-dir there, and adds a context
-with the name of DIR.
+With --hosts, the command starts nothing. It writes a directory for each machine with the
+node's configuration and certificate; copy that directory to --config-dir on the machine. It
+also adds a context named after DIR.
 
-Whoever can read DIR/tls can pass for any user or node: keep it away from the nodes.
-Certificates last a year; "holdfast certificate create" issues new ones.`,
+Anyone who can read DIR/tls can impersonate any user or node, so keep that directory off the
+nodes. Certificates are valid for a year; "holdfast certificate create" issues new ones.`,
 		Example: "  holdfast init\n  holdfast init --dir prod --hosts n1.example.com,n2.example.com,n3.example.com",
 	}
 	flags := cmd.Flags()
@@ -57,11 +58,11 @@ Certificates last a year; "holdfast certificate create" issues new ones.`,
 		}
 		switch local := !flags.Changed("hosts"); {
 		case local && (flags.Changed("port") || flags.Changed("peer-port") || flags.Changed("config-dir")):
-			return exit.Errorf(exit.Usage, "--port, --peer-port and --config-dir are for --hosts; nodes on this machine take free ports")
+			return exit.Errorf(exit.Usage, "--port, --peer-port and --config-dir require --hosts; nodes on this machine choose free ports")
 		case local:
 			return a.initLocal(ctx, dir, admin, count)
 		case flags.Changed("nodes") || len(machines.Hosts) == 0:
-			return exit.Errorf(exit.Usage, "--hosts names one machine for each node, and --nodes does not go with it")
+			return exit.Errorf(exit.Usage, "--nodes cannot be combined with --hosts, which names one machine for each node")
 		}
 		for i, host := range machines.Hosts {
 			machines.Hosts[i] = strings.TrimSpace(host)
@@ -73,7 +74,7 @@ Certificates last a year; "holdfast certificate create" issues new ones.`,
 
 func (a *Commands) initLocal(ctx context.Context, dir, admin string, count int) error {
 	if count < 1 || count > nodes.MaxNodes {
-		return exit.Errorf(exit.Usage, "a local cluster has 1 to %d nodes, not %d", nodes.MaxNodes, count)
+		return exit.Errorf(exit.Usage, "a local cluster must have 1 to %d nodes, got %d", nodes.MaxNodes, count)
 	}
 	if _, err := procs.Find("holdfastd", "HOLDFASTD"); err != nil {
 		return err
@@ -128,7 +129,7 @@ func (a *Commands) initMachines(dir, admin string, m setup.Machines) error {
 		return err
 	}
 	if _, there := known.Contexts[name]; there {
-		return exit.Errorf(exit.Refused, "there is a context %s already; name another --dir, or remove it with `holdfast context remove %s`", name, name)
+		return exit.Errorf(exit.Refused, "a context named %s already exists; choose another --dir, or remove it with `holdfast context remove %s`", name, name)
 	}
 	if err := known.Add(name, contexts.Context{
 		Address: strings.Join(m.Addresses(), ","), TLSCA: file(authority.OfNodes + ".crt"), TLSCert: file(setup.Client + ".crt"), TLSKey: file(setup.Client + ".key"),

@@ -51,11 +51,11 @@ func (a *Commands) clusterAddCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "add ADDRESS", Short: "Add a node that was started with --join to the cluster", Args: core.Exactly("ADDRESS"),
 		Long: `ADDRESS is the --peer-listen address of the new node, as the members reach it. The node
-must be running, started with --join on a new data directory. It first receives the state,
-and gets a vote when it has caught up. It is safe to repeat the command.`,
+must be running, started with --join on a new data directory. The node first receives the
+state, and becomes a voter when it has caught up. It is safe to repeat the command.`,
 		Example: "  holdfastd --join --name n4 --data-dir /var/lib/holdfast --listen HOST4:7070 --advertise HOST4:7070 --peer-listen HOST4:7080 --insecure-listen\n  holdfast cluster add HOST4:7080",
 	}
-	cmd.Flags().StringVar(&id, "node-id", "", "id that the node must have; another one is refused")
+	cmd.Flags().StringVar(&id, "node-id", "", "expected id of the node; a node with another id is refused")
 	cmd.RunE = a.Do(func(ctx context.Context, args []string) error {
 		m, err := a.addNode(ctx, args[0], id)
 		if err != nil {
@@ -79,13 +79,13 @@ func (a *Commands) clusterRemoveCommand() *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{
 		Use: "remove NODE", Short: "Remove a member from the cluster for good", Args: core.Exactly("NODE"),
-		Long: `NODE is a member's name, id or peer address. Its operators continue at other nodes. A
-leader hands over first. A node that is down can be removed too, which is how a lost node
-makes room for its replacement.
+		Long: `NODE is a member's name, id or peer address. Its subtasks continue on other nodes. A leader
+hands over its leadership first. A node that is down can be removed too; do that before you
+replace a lost node.
 
 A removal is refused if the cluster could not lose another node afterwards: add a node
-first, or use --force. One that would leave no majority is always refused. A removed node
-can come back only as a new member, with an empty data directory.`,
+first, or use --force. A removal that would leave no majority is always refused. A removed
+node can come back only as a new member, with an empty data directory.`,
 		Example: "  holdfast cluster remove n3", ValidArgsFunction: a.completeMembers,
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "remove it even if the cluster could not lose another node afterwards")

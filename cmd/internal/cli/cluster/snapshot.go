@@ -37,9 +37,9 @@ func (a *Commands) snapshotSaveCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "save FILE", Short: "Write the whole replicated state to a file", Args: core.Exactly("FILE"),
 		Long: `The file contains the jobs, the keyed state of the memory backend and the checkpoints, as
-of one index of the log, with checksums over every byte. Files of checkpoints and what is
-in Kafka are not in it. Any node can write it, once it has caught up with the leader. An
-old file is replaced only when the new one is complete and checked.`,
+of one index of the log, with checksums over every byte. It contains neither the files of
+checkpoints nor any data in Kafka. Any node can write the file once it has caught up with the
+leader. An existing file is replaced only when the new one is complete and verified.`,
 		Example: "  holdfast snapshot save backup.snap\n  holdfast snapshot save backup.snap --stale --address HOST1:7070   # no leader: what this node has",
 	}
 	cmd.Flags().BoolVar(&stale, "stale", false, "do not wait for the leader; the file may lack the newest entries")
@@ -229,17 +229,17 @@ func (a *Commands) snapshotRestoreCommand() *cobra.Command {
 	var dataDir, dir, tlsDir string
 	var count int
 	cmd := &cobra.Command{
-		Use: "restore FILE", Short: "Make the data directory of a new cluster from a snapshot", Args: core.Exactly("FILE"),
-		Long: `The directory must be new or empty. holdfastd then starts on it as on any new one, alone
-or with --initial-cluster. For a cluster of several nodes do this on each of them, with
-the same file. With --dir a local cluster of --nodes nodes is made, for
+		Use: "restore FILE", Short: "Create the data directory of a new cluster from a snapshot", Args: core.Exactly("FILE"),
+		Long: `The directory must be new or empty. Then start holdfastd on it as on any new data directory,
+alone or with --initial-cluster. For a cluster of several nodes, run this command on each node
+with the same file. With --dir, the command creates a local cluster of --nodes nodes for
 "holdfast cluster start".
 
-It is a NEW cluster with its own id: no node of the old one can speak to it, and every
-attempt of the old one has ended. Jobs with checkpoints resume from the newest completed
-one in the file, as long as its files are there. Others resume from their state in the
-file if they use the memory backend, and read from where their source properties say. The
-rest are SUSPENDED with STATE_LOST.
+The result is a NEW cluster with its own id: nodes of the old cluster cannot connect to it,
+and all attempts of the old cluster have ended. A job with checkpoints resumes from the newest
+completed checkpoint in the file, provided that the checkpoint's files still exist. A job
+without checkpoints on the memory backend resumes from its state in the file, and starts
+reading where its source properties say. All other jobs are SUSPENDED with STATE_LOST.
 
 Make sure that no node of the old cluster runs any more: operators that still reach one
 would continue there. Kafka may contain more output of exactly-once sinks than the file
@@ -252,7 +252,7 @@ knows of: docs/operations.md describes what to do before the new cluster starts.
 	tlsDirFlag(cmd, &tlsDir)
 	cmd.RunE = a.Do(func(_ context.Context, args []string) error {
 		if (dataDir == "") == (dir == "") {
-			return exit.Errorf(exit.Usage, "--data-dir or --dir is needed: where to make the new cluster")
+			return exit.Errorf(exit.Usage, "give --data-dir or --dir to say where the new cluster is created")
 		}
 		if dir == "" {
 			return a.restoreInto(args[0], []string{dataDir}, "start holdfastd with --data-dir "+dataDir+"; with --initial-cluster once every member has such a directory")

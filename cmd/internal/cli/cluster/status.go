@@ -28,11 +28,11 @@ func (a *Commands) Status() *cobra.Command {
 	var watch, check bool
 	cmd := &cobra.Command{
 		Use: "status", Short: "Show the nodes, the leader, what is wrong and what to do", Args: core.Exactly(),
-		Long: `Of a local cluster, the processes are shown and what each of them sees; of another
-one, what the nodes at --address and the members they know of see.
+		Long: `For a local cluster, shows the processes and how each of them sees the cluster. For any other
+cluster, shows how the nodes at --address, and the members that they know, see it.
 
-With --check the exit code tells how the cluster is: 0 all is well, 1 it works and
-something is wrong, 4 it does not work.`,
+With --check, the exit code reports the cluster's health: 0 if all is well, 1 if the cluster
+works but has a problem, and 4 if it does not work.`,
 		Example: "  holdfast cluster status\n  holdfast cluster status --address 127.0.0.1:7070 --check",
 	}
 	core.DirFlag(cmd, &dir)

@@ -24,7 +24,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
 )
 
-// App is what all commands share: the streams, the global flags, the signals.
+// App holds what all commands share: the output streams, the global flags and the signal handling.
 type App struct {
 	Stdout, Stderr io.Writer
 
@@ -65,7 +65,7 @@ func (a *App) Execute(root *cobra.Command, args []string) (code exit.Code) {
 	return a.Fail(err)
 }
 
-// Fail prints the sentence and chooses the code.
+// Fail prints an error as one line and returns its exit code.
 func (a *App) Fail(err error) exit.Code {
 	code := exit.CodeOf(err)
 	if !a.Started {
@@ -126,8 +126,7 @@ func (a *App) signals() (context.Context, func()) {
 // action is the body of a command.
 type action func(ctx context.Context, args []string) error
 
-// Do wraps an action: from here on an error is not one of the command line,
-// unless it says so.
+// Do turns an action into a command's RunE. Errors of the action are not usage errors unless they carry that code.
 func (a *App) Do(f action) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		a.Command = cmd.CommandPath()
@@ -143,7 +142,7 @@ func (a *App) Do(f action) func(*cobra.Command, []string) error {
 	}
 }
 
-// DoJob is do for a command whose first argument is a job.
+// DoJob is like Do, for a command whose first argument is a job.
 func (a *App) DoJob(f action) func(*cobra.Command, []string) error {
 	return a.Do(func(ctx context.Context, args []string) error {
 		if len(args) == 0 {
@@ -153,8 +152,7 @@ func (a *App) DoJob(f action) func(*cobra.Command, []string) error {
 	})
 }
 
-// ForJob runs f with the job that a person named, by its name, its id, or as much of the
-// id as no other job has.
+// ForJob runs f with the job that the user gave by name, by id, or by a unique prefix of its id.
 func (a *App) ForJob(ctx context.Context, job string, f func(job string) error) error {
 	err := f(job)
 	var e *exit.Error
@@ -185,25 +183,24 @@ func (a *App) Print(v any, table func(w io.Writer) error) error {
 	return table(a.Stdout)
 }
 
-// Table prints a table, in colours where there are any.
+// Table prints a table, in colour if colours are enabled.
 func (a *App) Table(w io.Writer, t render.Table) error {
 	t.Style = a.Style
 	t.Width, _ = render.Size(a.Stdout)
 	return t.Write(w)
 }
 
-// Note tells something on stderr that is not part of the result.
+// Note prints a remark to stderr, apart from the result.
 func (a *App) Note(format string, args ...any) {
 	fmt.Fprintf(a.Stderr, "holdfast: "+format+"\n", args...)
 }
 
-// WithCluster runs f with calls to the cluster that the flags name, telling
-// the progress while it takes long.
+// WithCluster runs f with a connection to the chosen cluster, and shows progress if f takes long.
 func (a *App) WithCluster(what string, f func(*connect.Cluster) error) error {
 	return a.WithClusterProgress(what, func(c *connect.Cluster, _ *render.Progress) error { return f(c) })
 }
 
-// WithClusterProgress is withCluster for what tells how far it is.
+// WithClusterProgress is like WithCluster, for an f that updates the progress text.
 func (a *App) WithClusterProgress(what string, f func(*connect.Cluster, *render.Progress) error) error {
 	c, _, err := a.Open()
 	if err != nil {
@@ -215,7 +212,7 @@ func (a *App) WithClusterProgress(what string, f func(*connect.Cluster, *render.
 	return f(c, progress)
 }
 
-// Exactly asks for named arguments.
+// Exactly requires the named arguments and allows no others.
 func Exactly(names ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		switch {
@@ -228,7 +225,7 @@ func Exactly(names ...string) cobra.PositionalArgs {
 	}
 }
 
-// AtLeast asks for named arguments and takes more.
+// AtLeast requires the named arguments and allows more.
 func AtLeast(names ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) >= len(names) {
@@ -238,7 +235,7 @@ func AtLeast(names ...string) cobra.PositionalArgs {
 	}
 }
 
-// Between asks for the first least of named arguments and takes all of them.
+// Between requires the first least of the named arguments; the others are optional.
 func Between(least int, names ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) >= least && len(args) <= len(names) {

@@ -15,18 +15,16 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// CompleteWithin bounds what completion asks a cluster for: a person has pressed
-// a key and waits.
+// CompleteWithin limits how long completion waits for a cluster, since the user is waiting at the prompt.
 const CompleteWithin = time.Second
 
-// Completion is what cobra calls with what is on the line.
+// Completion is the function that cobra calls to complete a word.
 type Completion = func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective)
 
 // NoFiles keeps the shell from completing file names.
 const NoFiles = cobra.ShellCompDirectiveNoFileComp
 
-// AskCluster calls the cluster for a completion. It is silent when nobody answers, and it
-// does not answer late.
+// AskCluster gets completions from the cluster. It returns none, silently, if no node answers in time.
 func (a *App) AskCluster(f func(ctx context.Context, c *connect.Cluster) ([]string, error)) ([]string, cobra.ShellCompDirective) {
 	within := CompleteWithin
 	if a.CompleteWithin > 0 {
@@ -114,7 +112,7 @@ func CompleteContexts(_ *cobra.Command, args []string, word string) (out []strin
 	return out, NoFiles
 }
 
-// CompleteFlag gives a flag the words that it takes.
+// CompleteFlag registers the completion of a flag's value.
 func CompleteFlag(cmd *cobra.Command, flag string, f Completion) {
 	if err := cmd.RegisterFlagCompletionFunc(flag, f); err != nil {
 		panic(fmt.Sprintf("completion of --%s of %s: %v", flag, cmd.Name(), err))

@@ -20,7 +20,7 @@ func (f *DirectoryFlags) RegisterPaths(cmd *cobra.Command) {
 	CompleteFlag(cmd, "savepoint", FixedWords())
 }
 
-// Path is the directory of a checkpoint or savepoint, or "" where a job is read.
+// Path returns the directory of the checkpoint or savepoint, or "" if the command reads a job.
 func (f *DirectoryFlags) Path() string {
 	switch {
 	case f.Savepoint != "":
@@ -39,8 +39,7 @@ func (f *DirectoryFlags) Kind() string {
 	return "checkpoint"
 }
 
-// Args asks for JOB and then names, or for the names alone where a directory takes
-// the place of the job.
+// Args requires JOB followed by the named arguments, or only the named arguments if a directory is given.
 func (f *DirectoryFlags) Args(rest ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		names := rest
@@ -53,7 +52,7 @@ func (f *DirectoryFlags) Args(rest ...string) cobra.PositionalArgs {
 		case len(names) > 0 && names[len(names)-1] == "KEY":
 			return AtLeast(names...)(cmd, args)
 		case len(names) == 0 && len(args) > 0:
-			return exit.Errorf(exit.Usage, "a directory takes the place of JOB; see `%s --help`", cmd.CommandPath())
+			return exit.Errorf(exit.Usage, "JOB cannot be given together with a directory; see `%s --help`", cmd.CommandPath())
 		}
 		return Exactly(names...)(cmd, args)
 	}

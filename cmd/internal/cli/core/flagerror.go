@@ -21,5 +21,5 @@ func flagError(err error) error {
 	if wanted == "" {
 		return err
 	}
-	return fmt.Errorf("--%s is %s, not %q", bad.GetFlag().Name, wanted, bad.GetValue())
+	return fmt.Errorf("--%s must be %s, got %q", bad.GetFlag().Name, wanted, bad.GetValue())
 }

@@ -15,8 +15,7 @@ import (
 // defaultPatience is long enough for an election and a slow disk.
 const defaultPatience = 15 * time.Second
 
-// Frame gives the root command of a program the global flags, and the way in which
-// holdfast shows help and reports what is wrong with a command line.
+// Frame adds the global flags, the help templates and the handling of usage errors to a program's root command.
 func (a *App) Frame(root *cobra.Command) {
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.Version = version.ThisBuild().String()
@@ -46,7 +45,7 @@ func (a *App) Frame(root *cobra.Command) {
 	CompleteFlag(root, "address", FixedWords())
 }
 
-// UnknownCommand names the commands that the word is close to.
+// UnknownCommand returns the error for an unknown command, with suggestions of similar ones.
 func UnknownCommand(cmd *cobra.Command, word string) error {
 	text := fmt.Sprintf("unknown command %q", word)
 	cmd.SuggestionsMinimumDistance = 2
@@ -57,8 +56,7 @@ func UnknownCommand(cmd *cobra.Command, word string) error {
 	return exit.Errorf(exit.Usage, "%s; see `%s --help`", text, cmd.CommandPath())
 }
 
-// ParentCommand is a command that only holds others. cobra would print its help and
-// call that success, also for a word that no command has.
+// ParentCommand returns a command that only groups others. Unlike cobra's default, it fails on an unknown subcommand.
 func (a *App) ParentCommand(use, group, short, example string) *cobra.Command {
 	return &cobra.Command{
 		Use: use, GroupID: group, Short: short, Example: example,

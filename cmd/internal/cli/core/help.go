@@ -68,7 +68,7 @@ func ownFlags(cmd *cobra.Command) string {
 	return strings.TrimRight(own.FlagUsagesWrapped(HelpWidth(cmd.OutOrStdout())), "\n")
 }
 
-// HelpWidth is where help is wrapped.
+// HelpWidth returns the column at which help is wrapped.
 func HelpWidth(w io.Writer) int {
 	const usual, readable = 80, 100
 	if columns, _ := render.Size(w); columns > 0 {

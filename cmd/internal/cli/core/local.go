@@ -14,13 +14,12 @@ import (
 	"github.com/holdfast-io/holdfast/internal/config"
 )
 
-// DirFlag adds --dir of commands about a local cluster.
+// DirFlag adds --dir to a command that acts on a local cluster.
 func DirFlag(cmd *cobra.Command, dir *string) {
 	cmd.Flags().StringVar(dir, "dir", "", "directory of the local cluster (default: the current one, which `cluster start` chose)")
 }
 
-// OpenLocal opens the cluster in dir, or the current one of this machine, and makes its
-// nodes those that are called.
+// OpenLocal opens the local cluster in dir, or else the current one, and directs later calls to its nodes.
 func (a *App) OpenLocal(dir string) (*nodes.Cluster, error) {
 	if dir == "" {
 		l, err := contexts.LoadLocal()
@@ -28,7 +27,7 @@ func (a *App) OpenLocal(dir string) (*nodes.Cluster, error) {
 			return nil, err
 		}
 		if l == nil {
-			return nil, exit.Errorf(exit.Usage, "this machine has no current cluster: --dir is needed, the directory of the local cluster; `holdfast cluster start` starts one")
+			return nil, exit.Errorf(exit.Usage, "this machine has no current cluster; give the directory of a local cluster with --dir, or start one with `holdfast cluster start`")
 		}
 		dir = l.Dir
 	}
@@ -48,8 +47,7 @@ func localOf(c *nodes.Cluster) *contexts.Local {
 	return l
 }
 
-// StartDir is where `cluster start` without --dir works: the current cluster, else one
-// place for each person.
+// StartDir returns the directory for `cluster start` without --dir: the current cluster's, or else the user's default.
 func StartDir() (string, error) {
 	l, err := contexts.LoadLocal()
 	if err == nil && l != nil {
@@ -64,8 +62,8 @@ func StartDir() (string, error) {
 	return filepath.Join(dir, "local"), nil
 }
 
-// MakeCurrent makes a cluster the one that commands and programs use where nothing names
-// another. What was chosen last counts, so a current context gives way.
+// MakeCurrent makes a local cluster the default for commands and programs. It replaces a current context, because the latest
+// choice wins.
 func (a *App) MakeCurrent(c *nodes.Cluster) error {
 	if err := localOf(c).Save(); err != nil {
 		return err
@@ -100,7 +98,7 @@ func RefreshCurrent(c *nodes.Cluster) error {
 	return localOf(c).Save()
 }
 
-// LeaveCurrent forgets a cluster that was stopped, and returns to the context from before.
+// LeaveCurrent forgets a stopped cluster, and makes the previous context current again.
 func (a *App) LeaveCurrent(c *nodes.Cluster) error {
 	if isCurrent(c) {
 		if err := contexts.RemoveLocal(); err != nil {
@@ -122,9 +120,8 @@ func (a *App) LeaveCurrent(c *nodes.Cluster) error {
 	return nil
 }
 
-// AllowRoots lets the nodes of a cluster use what the environment and the configuration file
-// allow, and what --allowed-root names. It is kept for later starts. It returns what was
-// not allowed before.
+// AllowRoots lets a cluster's nodes use the storage roots from the environment, the configuration file and --allowed-root,
+// also at later starts. It returns the roots that are new.
 func AllowRoots(c *nodes.Cluster, given []string) (added []string, err error) {
 	var roots []string
 	// What is wrong with the configuration is what the nodes say when they start.
@@ -155,13 +152,12 @@ func rootURL(given string) (string, error) {
 		return "", err
 	}
 	if info, err := os.Stat(path); err != nil || !info.IsDir() {
-		return "", exit.Errorf(exit.Usage, "--allowed-root %s is no directory; make it first", given)
+		return "", exit.Errorf(exit.Usage, "--allowed-root %s is not a directory; create it first", given)
 	}
 	return "file://" + path, nil
 }
 
-// LocalCluster is the current cluster of this machine if the command is about it, by
-// whatever it was named.
+// LocalCluster returns the current local cluster if it is the command's target, however the target was named.
 func (t Target) LocalCluster() *contexts.Local {
 	if t.Local != nil {
 		return t.Local

@@ -19,7 +19,7 @@ const (
 )
 
 // ClusterOrder is the help about which cluster a command uses.
-const ClusterOrder = `A command uses the cluster that the first of these names:
+const ClusterOrder = `A command uses the cluster named by the first of these that is set:
 
   1. --address
   2. --context
@@ -35,7 +35,7 @@ before. ` + "`holdfast context show`" + ` shows which cluster is used, and why.
 A program that you start yourself, without ` + "`holdfast run`" + `, uses HOLDFAST_ADDRESS, the
 local cluster or 127.0.0.1:7070. It never follows a context.`
 
-// Target is which cluster a command is about, and what said so.
+// Target is the cluster that a command uses, and the setting that chose it.
 type Target struct {
 	Addresses []string
 	// Origin is where the addresses came from, for errors.
@@ -49,8 +49,7 @@ type Target struct {
 	remedy string
 }
 
-// Target takes what clusterOrder says. A command about the nodes of a local cluster has
-// chosen that one before.
+// Target chooses the cluster in the order that ClusterOrder describes, unless OpenLocal has already chosen one.
 func (a *App) Target() (Target, error) {
 	switch variable := os.Getenv(AddressVariable); {
 	case a.Addresses != "":
@@ -119,7 +118,7 @@ func (a *App) fromContext(name, origin string) (Target, error) {
 	return t, err
 }
 
-// Open makes a Cluster of what the flags, the environment and the contexts say.
+// Open returns a client for the cluster that Target chooses.
 func (a *App) Open() (*connect.Cluster, Target, error) {
 	t, err := a.Target()
 	if err != nil {

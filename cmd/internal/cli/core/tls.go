@@ -11,14 +11,13 @@ import (
 	"github.com/holdfast-io/holdfast/internal/tlsfiles"
 )
 
-// TLSFlags say how calls to nodes are secured. Each weighs more than what the
-// context has, and that more than the environment.
+// TLSFlags configure TLS for calls to nodes. Flags override the context, which overrides the environment.
 type TLSFlags struct {
 	CA, Cert, Key, ServerName string
 	Token                     TokenFlags
 }
 
-// TokenFlags say by which token nodes know the caller.
+// TokenFlags give the token that identifies the caller to the nodes.
 type TokenFlags struct{ Value, File string }
 
 // over is the token of the flags, else of the context, else of the environment.
@@ -33,11 +32,11 @@ func (f TokenFlags) over(c contexts.Context) grpctls.Token {
 }
 
 func (f *TLSFlags) register(flags *pflag.FlagSet) {
-	flags.StringVar(&f.CA, "tls-ca-file", "", "PEM `file` with the authorities of the nodes; turns TLS on (default $"+grpctls.CAVariable+", else no TLS)")
-	flags.StringVar(&f.Cert, "tls-cert-file", "", "PEM `file` with the certificate for nodes that demand one (default $"+grpctls.CertVariable+")")
+	flags.StringVar(&f.CA, "tls-ca-file", "", "PEM `file` with the CA certificates of the nodes; turns TLS on (default $"+grpctls.CAVariable+", else no TLS)")
+	flags.StringVar(&f.Cert, "tls-cert-file", "", "PEM `file` with your certificate, for nodes that require one (default $"+grpctls.CertVariable+")")
 	flags.StringVar(&f.Key, "tls-key-file", "", "PEM `file` with the private key of --tls-cert-file (default $"+grpctls.KeyVariable+")")
 	flags.StringVar(&f.ServerName, "tls-server-name", "", "`name` in the certificates of the nodes, if it is not the host in the address (default $"+grpctls.ServerNameVariable+")")
-	flags.StringVar(&f.Token.File, "token-file", "", "`file` with the token by which nodes know you (default $"+grpctls.TokenFileVariable+")")
+	flags.StringVar(&f.Token.File, "token-file", "", "`file` with the token that identifies you to the nodes (default $"+grpctls.TokenFileVariable+")")
 	flags.StringVar(&f.Token.Value, "token", "", "the `token` itself; other users of this machine can see it (default $"+grpctls.TokenVariable+")")
 }
 
@@ -50,8 +49,7 @@ func (f *TLSFlags) forTarget(t Target) grpctls.Settings {
 	return f.Settings(t.TLS)
 }
 
-// Settings are those of the flags, else of the context if that has TLS, else of
-// the environment.
+// Settings returns the TLS settings from the flags, else from the context if it has any, else from the environment.
 func (f *TLSFlags) Settings(c contexts.Context) grpctls.Settings {
 	return f.over(grpctls.FromEnvironment(os.Getenv), c, " of the context")
 }
@@ -83,8 +81,7 @@ func (f *TLSFlags) over(s grpctls.Settings, c contexts.Context, where string) gr
 	return s
 }
 
-// TLSEnvironment makes operator processes use the same settings, wherever they
-// are when they read the files.
+// TLSEnvironment returns the variables that give operator processes the same TLS settings, in any working directory.
 func TLSEnvironment(s grpctls.Settings) []string {
 	if !s.On() {
 		return nil
@@ -97,8 +94,8 @@ func TLSEnvironment(s grpctls.Settings) []string {
 	return s.Environment()
 }
 
-// ProgramTLS are the variables with which a program reaches the same target. Those of its
-// environment are for another cluster where this one is local.
+// ProgramTLS returns the TLS variables with which a program reaches the target. For a local cluster they override inherited
+// variables, which belong to another cluster.
 func (f *TLSFlags) ProgramTLS(t Target) []string {
 	s := f.forTarget(t)
 	if t.Local != nil {

@@ -27,7 +27,7 @@ func WatchFlag(cmd *cobra.Command, on *bool) {
 	cmd.Flags().BoolVarP(on, "watch", "w", false, "show it again whenever it changes, until Ctrl-C; with -o json one line for each change")
 }
 
-// Screen is one look: what to print, as JSON and as tables.
+// Screen is the output of a command at one moment, as JSON and as tables.
 type Screen struct {
 	View  any
 	Table func(io.Writer) error
@@ -35,8 +35,8 @@ type Screen struct {
 	Last bool
 }
 
-// ShowOrWatch prints one look, or with --watch every one that differs from the
-// look before. changes, if not nil, tells when to look; else it is a matter of time.
+// ShowOrWatch prints one screen, or with --watch every screen that differs from the previous one. It refreshes whenever
+// changes signals, or periodically if changes is nil.
 func (a *App) ShowOrWatch(ctx context.Context, watch bool, changes <-chan struct{}, look func(context.Context) (Screen, error)) error {
 	first, err := look(ctx)
 	if err != nil {
@@ -127,7 +127,7 @@ func (w *watcher) draw(text []byte, first bool) {
 	shown, left := render.Head(string(text), columns, rows-around)
 	if left > 0 {
 		shown, left = render.Head(string(text), columns, rows-around-1)
-		shown += w.app.Style.Dim(fmt.Sprintf("%d more lines need a higher window", left)) + "\n"
+		shown += w.app.Style.Dim(fmt.Sprintf("%d more lines; enlarge the window to see them", left)) + "\n"
 	}
 	head := w.app.Style.Dim(time.Now().Format("15:04:05") + "  Ctrl-C ends")
 	shown = strings.ReplaceAll(shown, "\n", "\x1b[K\n")
@@ -164,7 +164,7 @@ func jobChanges(ctx context.Context, c *connect.Cluster, job string) <-chan stru
 	return changes
 }
 
-// WatchJob is showOrWatch for what belongs to a job.
+// WatchJob is like ShowOrWatch, and refreshes when a job changes.
 func (a *App) WatchJob(ctx context.Context, watch bool, what, job string, look func(context.Context, *connect.Cluster) (Screen, error)) error {
 	c, _, err := a.Open()
 	if err != nil {
@@ -180,8 +180,7 @@ func (a *App) WatchJob(ctx context.Context, watch bool, what, job string, look f
 	return a.ShowOrWatch(ctx, watch, changes, a.WithProgress(what, c, look))
 }
 
-// WithProgress tells of the first look that takes long; later ones are not waited
-// for by anybody.
+// WithProgress shows progress while the first screen loads. Later screens load silently.
 func (a *App) WithProgress(what string, c *connect.Cluster, look func(context.Context, *connect.Cluster) (Screen, error)) func(context.Context) (Screen, error) {
 	waited := false
 	return func(ctx context.Context) (Screen, error) {

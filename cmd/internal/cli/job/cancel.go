@@ -33,9 +33,9 @@ func (a *Commands) mayCancel(f cancelFlags, names []string) error {
 	if f.yes || a.Format == render.FormatJSON || !render.IsTerminal(a.Stderr) || !render.IsTerminal(os.Stdin) {
 		return nil
 	}
-	what := "Their checkpoints are deleted; the newest state can be had for a while (state.keep-ended, an hour by default) with `holdfast restore JOB`."
+	what := "Their checkpoints are deleted; the newest state can be restored for a while (state.keep-ended, an hour by default) with `holdfast restore JOB`."
 	if f.purge {
-		what = "Their state is deleted at once, and nothing brings it back."
+		what = "Their state is deleted at once and cannot be restored."
 	}
 	fmt.Fprintf(a.Stderr, "This ends for good: %s. %s\nCancel? [y/N] ", strings.Join(names, ", "), what)
 	answer, err := bufio.NewReader(os.Stdin).ReadString('\n')
@@ -80,15 +80,16 @@ func (a *Commands) cancelJob(ctx context.Context, job string, purge bool) error 
 func (a *Commands) Restore() *cobra.Command {
 	var checkpoint uint64
 	cmd := &cobra.Command{
-		Use: "restore JOB", GroupID: core.GroupJobs, Short: "Bring a job back that has ended, with its state", Args: core.Exactly("JOB"),
-		Long: `The job is there again with the state and the positions of its newest checkpoint, and waits for
-its program: start that as usual. State is kept for a while after a job was cancelled or has
-failed (state.keep-ended of the nodes, an hour by default), and after it has finished until the
-next run of its program. ` + "`holdfast run`" + ` continues with it by itself.`,
+		Use: "restore JOB", GroupID: core.GroupJobs, Short: "Restore a job that has ended, with its state", Args: core.Exactly("JOB"),
+		Long: `Restores the job with the state and the positions of its newest checkpoint. The job then waits
+for its program, which you start as usual. The state of a cancelled or failed job is kept for
+a while (state.keep-ended of the nodes, an hour by default). The state of a finished job is
+kept until the next run of its program. ` + "`holdfast run`" + ` continues from that state
+automatically.`,
 		Example:           "  holdfast restore CheckpointExample\n  holdfast restore CheckpointExample --checkpoint 41   # holdfast checkpoints lists them",
 		ValidArgsFunction: a.CompleteJobs(jobs.Ended, nil),
 	}
-	cmd.Flags().Uint64Var(&checkpoint, "checkpoint", 0, "`number` of another checkpoint than the newest")
+	cmd.Flags().Uint64Var(&checkpoint, "checkpoint", 0, "`number` of the checkpoint to restore, if not the newest")
 	cmd.RunE = a.DoJob(func(ctx context.Context, args []string) error { return a.restoreJob(ctx, args[0], checkpoint) })
 	return cmd
 }
@@ -102,7 +103,7 @@ func (a *Commands) restoreJob(ctx context.Context, job string, checkpoint uint64
 			return err
 		}
 		if !jobs.Ended(was.GetSummary().GetStatus()) {
-			return exit.Errorf(exit.Refused, "the job %s has not ended, and has its state: start its program", job)
+			return exit.Errorf(exit.Refused, "the job %s has not ended and needs no restore; start its program to continue it", job)
 		}
 		now, err = jobs.Call(ctx, c, func(ctx context.Context, s holdfastv1.JobServiceClient) (*holdfastv1.SubmitResponse, error) {
 			return s.Submit(ctx, &holdfastv1.SubmitRequest{

@@ -23,8 +23,8 @@ func (a *Commands) Checkpoints() *cobra.Command {
 	var watch bool
 	cmd := &cobra.Command{
 		Use: "checkpoints JOB [ID]", GroupID: core.GroupJobs, Short: "Show a job's checkpoints and their statistics", Args: core.Between(1, "JOB", "ID"),
-		Long: `Without ID the newest checkpoints are listed, newest first, with a summary of all that
-completed. With ID, what each subtask did for it is shown.
+		Long: `Without ID, lists the most recent checkpoints, newest first, with a summary of all completed
+checkpoints. With ID, shows the figures of each subtask for that checkpoint.
 
   END TO END   from the trigger to the last subtask's acknowledgement
   STATE        keys and values of the state in the checkpoint
@@ -35,10 +35,10 @@ completed. With ID, what each subtask did for it is shown.
   SYNC         finishing the current record and sealing the state, while no
                other record is processed
   ASYNC        flushing what was sealed, while records are processed
-  ALIGNMENT    from the first barrier of another subtask to the cut: what came
-               before the barriers of all is processed, or after 100 ms it is a
-               part of the checkpoint
-  IN FLIGHT    that part: records between subtasks
+  ALIGNMENT    from the first barrier of another subtask until the cut. Records
+               that came before the barriers are processed meanwhile; after
+               100 ms the rest are stored in the checkpoint
+  IN FLIGHT    those stored records, which were moving between subtasks
 
 START DELAY and END TO END compare the clocks of two nodes.`,
 		Example:           "  holdfast checkpoints CheckpointExample\n  holdfast checkpoints CheckpointExample 7\n  holdfast checkpoints CheckpointExample --watch",
@@ -50,7 +50,7 @@ START DELAY and END TO END compare the clocks of two nodes.`,
 		if len(args) == 2 {
 			id, err := strconv.ParseUint(args[1], 10, 64)
 			if err != nil || id == 0 {
-				return exit.Errorf(exit.Usage, "the checkpoint id %q is not a whole number above 0; `holdfast checkpoints %s` lists them", args[1], args[0])
+				return exit.Errorf(exit.Usage, "the checkpoint id must be a whole number above 0, got %q; `holdfast checkpoints %s` lists them", args[1], args[0])
 			}
 			look = a.lookAtCheckpoint(args[0], id)
 		}
@@ -84,7 +84,7 @@ func (a *Commands) lookAtCheckpoint(job string, id uint64) func(context.Context,
 
 func (a *Commands) writeCheckpoints(w io.Writer, v view.CheckpointList) error {
 	if v.Disabled {
-		_, err := fmt.Fprintln(w, "checkpoints are disabled: the program enables them, or execution.checkpointing.interval does")
+		_, err := fmt.Fprintln(w, "checkpoints are disabled; enable them in the program or with execution.checkpointing.interval")
 		return err
 	}
 	t := render.Table{

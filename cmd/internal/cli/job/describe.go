@@ -23,23 +23,22 @@ func (a *Commands) Describe() *cobra.Command {
 	var watch, exceptions bool
 	cmd := &cobra.Command{
 		Use: "describe JOB", GroupID: core.GroupJobs, Short: "Show a job: subtasks, positions, state, sinks, exceptions", Args: core.Exactly("JOB"),
-		Long: `JOB is a job's name, its id, or as much of the id as no other job has. That is so for
-every command.
+		Long: `Here and in every other command, JOB is a job's name, its id, or a unique prefix of its id.
 
-An exception is how an attempt failed: USER (the program failed), EXTERNAL (something
-outside failed, such as Kafka) or INTERNAL (Holdfast or the client library failed). An
-attempt that is LOST, because its process or node is gone, does not count against the
-restart strategy. --exceptions shows the newest 16 of both.
+An exception records how an attempt failed: USER (the program failed), EXTERNAL (something
+outside failed, such as Kafka) or INTERNAL (Holdfast or the client library failed). An attempt
+that is LOST, because its process or node is gone, does not count against the restart
+strategy. --exceptions shows the newest 16 failed or lost attempts.
 
 A job that has dropped records (late, skipped or dead-lettered) says so at the top. The
 totals count since the job began, through restarts and new versions.
 
-Where records go through several operators, a table has how many in the last seconds, and
-what the slowest subtask does with its time: an operator that begins a chain stands for
-all of it. Back-pressured is who waits until others take what it puts out.
+For a job with several operators, a table shows the recent throughput of each chain and how
+its slowest subtask spends its time. A chain is listed under its first operator. A subtask is
+back-pressured while it waits for downstream subtasks to accept its records.
 
-With --watch the records that the job reads in a second are shown too, by the positions
-of its checkpoints.`,
+With --watch, the records read per second are shown too, computed from the positions in the
+job's checkpoints.`,
 		Example:           "  holdfast describe CheckpointExample\n  holdfast describe CheckpointExample --exceptions\n  holdfast describe CheckpointExample --watch",
 		ValidArgsFunction: a.CompleteJobs(core.AnyJob, nil),
 	}

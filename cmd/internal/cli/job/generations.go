@@ -81,14 +81,15 @@ func (a *Commands) Rollback() *cobra.Command {
 	var to uint32
 	var then bool
 	cmd := &cobra.Command{
-		Use: "rollback JOB", GroupID: core.GroupJobs, Short: "Let an earlier version of the program continue", Args: core.Exactly("JOB"),
-		Long: `The newest other version that has worked continues with the state as it is, or the one that --to
-names; ` + "`holdfast describe`" + ` has their numbers. Its processes must be there: those that stand by take
-over within seconds, else start that program.
+		Use: "rollback JOB", GroupID: core.GroupJobs, Short: "Roll a job back to an earlier version of its program", Args: core.Exactly("JOB"),
+		Long: `An earlier version continues with the current state: by default the newest other version that
+has worked, or else the generation given with --to. ` + "`holdfast describe`" + ` shows the
+generations. If processes of that version are on standby, they take over within seconds;
+otherwise start that program.
 
-With --from-take-over it continues from the state that the current version had taken over.
-That state is kept until the next version takes over. What the current version has put out
-since then appears again.`,
+With --from-take-over, the earlier version continues from the state that the current version
+took over. That state is kept until the next version takes over. Output that the current
+version has emitted since then appears again.`,
 		Example:           "  holdfast rollback CheckpointExample\n  holdfast rollback CheckpointExample --to 3 --from-take-over",
 		ValidArgsFunction: a.CompleteJobs(core.NotEnded, nil),
 	}
@@ -188,16 +189,17 @@ func stateNames(spec *holdfastv1.JobSpec) (names []string) {
 // Lock returns `holdfast lock`, or `holdfast unlock`.
 func (a *Commands) Lock(unlock bool) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "lock JOB", GroupID: core.GroupJobs, Short: "Take only new versions that name the one they replace", Args: core.Exactly("JOB"),
+		Use: "lock JOB", GroupID: core.GroupJobs, Short: "Protect a job against being replaced by mistake", Args: core.Exactly("JOB"),
 		Long: `A program that is started under the name of a running job takes it over if it is another
-version. Of a locked job only those are taken that name the generation which they replace, by
---replaces of ` + "`holdfast run`" + ` or HOLDFAST_REPLACES_GENERATION. So nobody replaces it by mistake.`,
+version. A locked job accepts only a version that names the generation it replaces, with
+--replaces of ` + "`holdfast run`" + ` or HOLDFAST_REPLACES_GENERATION. This prevents
+accidental replacements.`,
 		Example:           "  holdfast lock CheckpointExample\n  holdfast run --replaces 3 -- ./my-program",
 		ValidArgsFunction: a.CompleteJobs(core.NotEnded, nil),
 	}
 	if unlock {
-		cmd.Use, cmd.Short = "unlock JOB", "Take any new version of a job again"
-		cmd.Long, cmd.Example = "It ends what `holdfast lock` began.", "  holdfast unlock CheckpointExample"
+		cmd.Use, cmd.Short = "unlock JOB", "Let any new version replace a job again"
+		cmd.Long, cmd.Example = "Undoes `holdfast lock`.", "  holdfast unlock CheckpointExample"
 	}
 	cmd.RunE = a.DoJob(func(ctx context.Context, args []string) error {
 		request := &holdfastv1.LockRequest{Job: args[0], RequestId: jobs.RequestID(), Unlock: unlock}

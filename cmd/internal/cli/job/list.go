@@ -45,7 +45,7 @@ RESTARTING.`,
 	}
 	core.WatchFlag(cmd, &watch)
 	cmd.Flags().BoolVarP(&f.all, "all", "a", false, "list jobs that have ended too")
-	cmd.Flags().StringSliceVar(&f.statuses, "status", nil, "list only jobs with one of these `statuses`, by commas")
+	cmd.Flags().StringSliceVar(&f.statuses, "status", nil, "list only jobs with one of these `statuses`, comma separated")
 	core.CompleteFlag(cmd, "status", core.FixedWords(f.known()...))
 	cmd.RunE = a.Do(func(ctx context.Context, _ []string) error {
 		if err := f.check(); err != nil {
@@ -78,7 +78,7 @@ func (f *listFlags) check() error {
 	for i, s := range f.statuses {
 		f.statuses[i] = strings.ToUpper(strings.TrimSpace(s))
 		if !slices.Contains(f.known(), f.statuses[i]) {
-			return exit.Errorf(exit.Usage, "--status is one or more of %s, not %q", strings.Join(f.known(), ", "), s)
+			return exit.Errorf(exit.Usage, "--status must be one or more of %s, got %q", strings.Join(f.known(), ", "), s)
 		}
 	}
 	return nil

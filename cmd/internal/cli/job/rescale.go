@@ -29,20 +29,22 @@ func (a *Commands) Rescale() *cobra.Command {
 	var reset bool
 	cmd := &cobra.Command{
 		Use: "rescale JOB [OPERATOR]", GroupID: core.GroupJobs, Short: "Change the parallelism of a job while it runs", Args: core.Between(1, "JOB", "OPERATOR"),
-		Long: `The job stops at a checkpoint, with what is on its way between its operators, and continues at
-the new parallelism with its state. Its processes go on; start more for more work.
+		Long: `The job pauses at a checkpoint, which includes the records in flight between its operators,
+and continues with its state at the new parallelism. Its processes keep running; start more
+processes if you need more capacity.
 
-OPERATOR is the uid of one, which ` + "`holdfast describe`" + ` shows; those that get its records in the
-same subtask change with it. Without it all operators change but those whose parallelism the
-program sets by itself.
+OPERATOR is an operator's uid, which ` + "`holdfast describe`" + ` shows. The operators
+chained to it change too. Without OPERATOR, all operators change except those whose
+parallelism the program sets explicitly.
 
-The job keeps the parallelism until the next rescale, or until a program is started that
-declares another one than before. --reset goes back to what the program declares.`,
+The job keeps the new parallelism until the next rescale, or until you start a program that
+changes its declared parallelism. --reset returns to the parallelism that the program
+declares.`,
 		Example:           "  holdfast rescale CheckpointExample -p 4\n  holdfast rescale CheckpointExample counter -p 4\n  holdfast rescale CheckpointExample --reset",
 		ValidArgsFunction: a.CompleteJobs(core.NotEnded, nil),
 	}
 	cmd.Flags().Uint32VarP(&parallelism, "parallelism", "p", 0, "`number` of subtasks")
-	cmd.Flags().BoolVar(&reset, "reset", false, "take the parallelism that the program declares")
+	cmd.Flags().BoolVar(&reset, "reset", false, "return to the parallelism that the program declares")
 	cmd.RunE = a.DoJob(func(ctx context.Context, args []string) error {
 		if (parallelism == 0) != reset {
 			return exit.Errorf(exit.Usage, "`%s` needs -p with a number from 1, or --reset; see `%s --help`", cmd.CommandPath(), cmd.CommandPath())

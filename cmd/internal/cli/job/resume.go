@@ -19,14 +19,15 @@ func (a *Commands) Resume() *cobra.Command {
 	var acceptGap bool
 	cmd := &cobra.Command{
 		Use: "resume JOB", GroupID: core.GroupJobs, Short: "Resume a SUSPENDED job from its newest checkpoint", Args: core.Exactly("JOB"),
-		Long: `A job is SUSPENDED if it could continue only by losing something. Once the cause is fixed it
-resumes where it was. --accept-gap accepts the loss: records that the source no longer
-has are skipped, subtasks without checkpoints whose host is gone start from empty state,
-and a co-partitioned job continues although keys are in other partitions than it reads.`,
+		Long: `A job is SUSPENDED if it cannot continue without losing data. Once you have fixed the cause,
+this command resumes the job from where it stopped. --accept-gap accepts the loss: records
+that the source no longer has are skipped, subtasks without checkpoints whose host is gone
+start from empty state, and a co-partitioned job continues although keys are in other
+partitions than it reads.`,
 		Example:           "  holdfast resume CheckpointExample\n  holdfast resume CheckpointExample --accept-gap",
 		ValidArgsFunction: a.CompleteJobs(core.Suspended, nil),
 	}
-	cmd.Flags().BoolVar(&acceptGap, "accept-gap", false, "resume without what is lost: records that the source no longer has, state of a host that is gone, keys in other partitions")
+	cmd.Flags().BoolVar(&acceptGap, "accept-gap", false, "resume and accept the loss: records that the source no longer has, the state of a lost host, or keys in other partitions")
 	cmd.RunE = a.DoJob(func(ctx context.Context, args []string) error {
 		id := jobs.RequestID()
 		return a.change(ctx, "resuming", args[0], func(ctx context.Context, s holdfastv1.JobServiceClient) (holdfastv1.JobStatus, error) {

@@ -27,9 +27,9 @@ func (a *Commands) Savepoint() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "savepoint JOB [DIR]", GroupID: core.GroupState, Short: "Write a savepoint of a job, or delete one",
 		Long: `Takes a checkpoint, writes its state to a new directory below DIR, and waits for it.
-Without DIR that is the job's savepoint directory (execution.checkpointing.savepoint-dir),
-or on a local cluster its own. DIR is file://, s3:// or hdfs:// with a path that every node
-reaches and allows; /path means file:///path.
+DIR defaults to the job's savepoint directory (execution.checkpointing.savepoint-dir), or to
+the savepoint directory of a local cluster. DIR is a file://, s3:// or hdfs:// URL that every
+node can reach and allows; /path means file:///path.
 
 The savepoint is yours: Holdfast never deletes it, it may be moved, and it does not depend
 on the state backend. --dispose PATH deletes its files.`,
@@ -149,7 +149,7 @@ func (a *Commands) noteAge(v *savepointView, c *holdfastv1.Checkpoint) {
 	case c.GetSubtasks() == 0:
 		a.Note("job %s has completed no checkpoint yet: its state is the savepoint that it began from", v.Job)
 	case v.CheckpointAgeMs > 0:
-		a.Note("no process of job %s runs, so this is its newest checkpoint, completed %s ago; who begins from it reads again what came since", v.Job, view.DurationText(uint64(v.CheckpointAgeMs+999)/1000*1000))
+		a.Note("no process of job %s runs, so this is its newest checkpoint, completed %s ago; a job that starts from it reads all later records again", v.Job, view.DurationText(uint64(v.CheckpointAgeMs+999)/1000*1000))
 	}
 }
 
@@ -172,7 +172,7 @@ func (a *Commands) operate(ctx context.Context, job, dir, what string, begin beg
 		return begin(ctx, s, id, dir)
 	}, func(chk *holdfastv1.Checkpoint) { progress.Set(operationText(what, chk)) })
 	if errors.Is(err, context.Canceled) {
-		a.Note("the savepoint continues to be written; `holdfast checkpoints %s` shows it", job)
+		a.Note("the savepoint is still being written; `holdfast checkpoints %s` shows it", job)
 	}
 	return done, err
 }
@@ -211,13 +211,13 @@ func (a *Commands) Stop() *cobra.Command {
 		Long: `No record after the savepoint is processed, and the job ends as FINISHED once the
 savepoint is written. If it cannot be written the job continues.
 
-With --drain everything that waits for time to pass fires before the savepoint, which is
-then not meant to be continued from.`,
+With --drain, event time advances to its end before the savepoint, so all pending event-time
+timers and windows fire. Do not continue a job from such a savepoint.`,
 		Example:           "  holdfast stop CheckpointExample\n  holdfast stop CheckpointExample --savepoint-path hdfs://namenode:8020/savepoints",
 		ValidArgsFunction: a.CompleteJobs(core.NotEnded, nil),
 	}
-	cmd.Flags().StringVarP(&dir, "savepoint-path", "p", "", "`directory` below which the savepoint is written (default: as of `holdfast savepoint`)")
-	cmd.Flags().BoolVar(&drain, "drain", false, "first fire what waits for time to pass (no client of this version has timers)")
+	cmd.Flags().StringVarP(&dir, "savepoint-path", "p", "", "`directory` below which the savepoint is written (default: as for `holdfast savepoint`)")
+	cmd.Flags().BoolVar(&drain, "drain", false, "first fire all pending event-time timers and windows")
 	core.CompleteFlag(cmd, "savepoint-path", core.FixedWords())
 	cmd.RunE = a.DoJob(func(ctx context.Context, args []string) error {
 		return a.stopJob(ctx, &holdfastv1.StopRequest{Job: args[0], Directory: dir, Drain: drain})
@@ -255,19 +255,20 @@ func (a *Commands) Cancel() *cobra.Command {
 	var f cancelFlags
 	cmd := &cobra.Command{
 		Use: "cancel JOB...", GroupID: core.GroupJobs, Short: "End jobs for good",
-		Long: `Their checkpoints are deleted, except those of a job with the retention
-RETAIN_ON_CANCELLATION. The newest state can be had for a while: ` + "`holdfast restore`" + ` brings the
-job back with it; --purge deletes it at once. A terminal is asked first, but for --yes. With
---with-savepoint a savepoint of the one JOB is written first, below the directory that
-follows it or else the job's savepoint directory; if that fails the job continues.
-Output of exactly-once sinks that a completed checkpoint has is published all the same.`,
+		Long: `The checkpoints of a cancelled job are deleted, unless its retention is
+RETAIN_ON_CANCELLATION. Its newest state is kept for a while: ` + "`holdfast restore`" + ` brings
+the job back with that state, and --purge deletes the state at once. On a terminal, the
+command asks for confirmation unless --yes is given. With --with-savepoint and a single JOB, a
+savepoint is written first, below the directory given after JOB or else below the job's
+savepoint directory. If the savepoint fails, the job keeps running. Exactly-once output of
+completed checkpoints is still published.`,
 		Example: "  holdfast cancel CheckpointExample\n  holdfast cancel CheckpointExample --with-savepoint s3://bucket/savepoints",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if withSavepoint {
 				return core.Between(1, "JOB", "DIR")(cmd, args)
 			}
 			if len(args) > 1 && slices.ContainsFunc(args[1:], isDirectory) {
-				return exit.Errorf(exit.Usage, "a directory is for --with-savepoint; nothing was cancelled; see `%s --help`", cmd.CommandPath())
+				return exit.Errorf(exit.Usage, "a directory can be given only with --with-savepoint; nothing was cancelled; see `%s --help`", cmd.CommandPath())
 			}
 			return core.AtLeast("JOB")(cmd, args)
 		},

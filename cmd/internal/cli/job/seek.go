@@ -22,9 +22,9 @@ func (a *Commands) Seek() *cobra.Command {
 	var source, to string
 	var dryRun bool
 	cmd := &cobra.Command{
-		Use: "seek JOB", GroupID: core.GroupState, Short: "Let a source continue at other offsets, with the state kept", Args: core.Exactly("JOB"),
+		Use: "seek JOB", GroupID: core.GroupState, Short: "Move a source to other offsets, keeping the job's state", Args: core.Exactly("JOB"),
 		Long: `Moves a source of a job and keeps the state. Records between the old and the new offsets are
-skipped, or counted again: state that they have changed stays as it is.
+skipped or processed again. Changes that they have already made to the state are not undone.
 
 --to says where the source continues:
   earliest, latest      the first offset of each partition, or its end
@@ -33,14 +33,14 @@ skipped, or counted again: state that they have changed stays as it is.
   0=150,3=7             next offsets by partition; others stay where they are.
                         With several topics: orders:0=150,returns:0=7
 
-A job that runs stops at a checkpoint for a moment. One that is suspended, or has no
-process, moves at once.`,
+A running job pauses briefly at a checkpoint. A job that is suspended or has no process is
+moved at once.`,
 		Example: "  holdfast seek CheckpointExample --to earliest --dry-run\n  holdfast seek CheckpointExample --source orders --to 0=150",
 	}
 	cmd.ValidArgsFunction = a.CompleteJobs(core.NotEnded, nil)
 	cmd.Flags().StringVar(&source, "source", "", "`uid` of the source (default: the only one)")
 	cmd.Flags().StringVar(&to, "to", "", "where it continues")
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only tell what would be skipped or read again")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show what would be skipped or read again")
 	core.CompleteFlag(cmd, "source", core.FixedWords())
 	core.CompleteFlag(cmd, "to", core.FixedWords("earliest", "latest"))
 	cmd.RunE = a.DoJob(func(ctx context.Context, args []string) error {

@@ -36,16 +36,16 @@ type logsFlags struct {
 func (a *Commands) Logs() *cobra.Command {
 	var f logsFlags
 	cmd := &cobra.Command{
-		Use: "logs JOB", GroupID: core.GroupJobs, Short: "Print what the processes of a job have written", Args: core.Exactly("JOB"),
+		Use: "logs JOB", GroupID: core.GroupJobs, Short: "Print the logs and output of a job's processes", Args: core.Exactly("JOB"),
 		Long: `These are the files of processes that you started with ` + "`holdfast run`" + ` on this machine:
 the log (stderr) and the output (stdout) of each process that runs, or ran last. A line
 names each file. -o json lists the files instead.`,
 		Example:           "  holdfast logs CheckpointExample\n  holdfast logs CheckpointExample -f --tail 20",
 		ValidArgsFunction: a.CompleteJobs(core.AnyJob, nil),
 	}
-	cmd.Flags().BoolVarP(&f.follow, "follow", "f", false, "print what is written from now on too, also by later processes, until Ctrl-C")
+	cmd.Flags().BoolVarP(&f.follow, "follow", "f", false, "keep printing new output until Ctrl-C, including that of later processes")
 	cmd.Flags().BoolVar(&f.all, "all", false, "print the files of earlier processes too")
-	cmd.Flags().IntVar(&f.tail, "tail", -1, "print only so many `lines` at the end of each file; -1: all")
+	cmd.Flags().IntVar(&f.tail, "tail", -1, "number of `lines` to print from the end of each file; -1 prints all")
 	cmd.RunE = a.DoJob(func(ctx context.Context, args []string) error { return a.logs(ctx, args[0], f) })
 	return cmd
 }
@@ -80,7 +80,7 @@ func (a *Commands) logs(ctx context.Context, job string, f logsFlags) error {
 		return err
 	}
 	if len(list) == 0 {
-		return exit.Errorf(exit.NotFound, "you have started no process of the job %s with `holdfast run` on this machine; a program that was started otherwise writes where it was started", job)
+		return exit.Errorf(exit.NotFound, "you have started no process of the job %s with `holdfast run` on this machine; look for the output of other processes where they were started", job)
 	}
 	return a.Print(map[string]any{"processes": list}, func(w io.Writer) error {
 		p := &logPrinter{out: w, tail: f.tail, read: map[string]int64{}}

@@ -23,19 +23,19 @@ type releaseFlags struct {
 
 func (f *releaseFlags) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.BoolVar(&f.fresh, "fresh", false, "begin without the state and the positions that the cluster has of the job")
-	flags.Uint32Var(&f.replaces, "replaces", 0, "`number` of the generation that this version replaces; refused if another one has the job")
+	flags.BoolVar(&f.fresh, "fresh", false, "start without the job's stored state and positions")
+	flags.Uint32Var(&f.replaces, "replaces", 0, "`number` of the generation that this version replaces; refused if another generation runs the job")
 	flags.StringArrayVar(&f.drop, "allow-drop", nil, "`UID/STATE` that this version no longer has and may drop; UID/* for all of an operator; may be repeated")
 	core.CompleteFlag(cmd, "allow-drop", core.FixedWords())
 }
 
 func (f *releaseFlags) check(savepoint string) error {
 	if f.fresh && savepoint != "" {
-		return exit.Errorf(exit.Usage, "--fresh means to begin without state, and --from-savepoint names some: use one of them")
+		return exit.Errorf(exit.Usage, "--fresh starts without state and --from-savepoint starts with state; use only one of them")
 	}
 	for _, state := range f.drop {
 		if uid, name, ok := strings.Cut(state, "/"); !ok || uid == "" || name == "" || strings.Contains(state, ",") {
-			return exit.Errorf(exit.Usage, "--allow-drop is UID/STATE or UID/*, not %q", state)
+			return exit.Errorf(exit.Usage, "--allow-drop must be UID/STATE or UID/*, got %q", state)
 		}
 	}
 	return nil

@@ -23,8 +23,8 @@ func (f *restoreFlags) register(cmd *cobra.Command) {
 	flags.StringVarP(&f.path, "from-savepoint", "s", "", "`directory` of a savepoint or retained checkpoint to start from")
 	flags.BoolVarP(&f.allow, "allow-non-restored-state", "n", false, "start even if the savepoint, or the last job of this name, has state that the program does not have")
 	flags.StringVar(&f.claimMode, "claim-mode", "", "who owns the files of the savepoint: NO_CLAIM (you) or CLAIM (the job) (default NO_CLAIM)")
-	flags.BoolVar(&f.takeOver, "take-over", false, "the job that made the savepoint has ended, here or elsewhere: publish what its exactly-once sinks had not")
-	flags.BoolVar(&f.fork, "fork", false, "the job that made the savepoint keeps running: between them they publish the output in the savepoint once")
+	flags.BoolVar(&f.takeOver, "take-over", false, "the job that made the savepoint has ended, here or elsewhere: publish its unpublished exactly-once output")
+	flags.BoolVar(&f.fork, "fork", false, "the job that made the savepoint keeps running; the two jobs publish the savepoint's output only once")
 	core.CompleteFlag(cmd, "from-savepoint", core.FixedWords())
 	core.CompleteFlag(cmd, "claim-mode", core.FixedWords("NO_CLAIM", "CLAIM"))
 }
@@ -32,7 +32,7 @@ func (f *restoreFlags) register(cmd *cobra.Command) {
 func (f *restoreFlags) check() error {
 	switch mode := strings.ToUpper(f.claimMode); {
 	case mode != "" && mode != "NO_CLAIM" && mode != "CLAIM":
-		return exit.Errorf(exit.Usage, "--claim-mode is NO_CLAIM or CLAIM, not %q", f.claimMode)
+		return exit.Errorf(exit.Usage, "--claim-mode must be NO_CLAIM or CLAIM, got %q", f.claimMode)
 	case f.path == "" && (mode != "" || f.fork || f.takeOver):
 		return exit.Errorf(exit.Usage, "--claim-mode, --take-over and --fork need --from-savepoint")
 	case f.fork && f.takeOver:

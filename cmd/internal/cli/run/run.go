@@ -38,32 +38,33 @@ func (a *Commands) Run() *cobra.Command {
 	var f runFlags
 	cmd := &cobra.Command{
 		Use: "run [flags] -- PROGRAM ARGS...", GroupID: core.GroupJobs, Short: "Run a program, and start it again when it dies", Args: core.AtLeast("PROGRAM"),
-		Long: `Reports to the cluster at once when a process has ended, starts another in its place, and
-ends with the job. A job of the same name that is running is joined, or taken over if the
-program is a new version of it: it continues from the state that is there, unless --fresh is
-given. States that it no longer has are refused, unless --allow-drop names them. A job that
-has ended is continued in the same way, if its state is still there.
+		Long: `Starts the program's processes and runs until the job ends. When a process exits, the command
+reports that to the cluster at once and starts a replacement. If a job of the same name is
+running, the program joins it, or takes it over if the program is a new version. A new version
+continues from the job's state unless --fresh is given. It is refused if it lacks some of the
+job's states, unless --allow-drop names them. A job that has ended is continued in the same
+way while its state is kept.
 
 With --from-savepoint the job starts from that savepoint or retained checkpoint, whatever
 state backend it had. State that the program no longer has is refused unless
 --allow-non-restored-state drops it. With --claim-mode NO_CLAIM the files stay yours; with
 CLAIM they belong to the job, and are deleted once its own checkpoints have replaced them.
 
-A savepoint may contain output of exactly-once sinks that was not published yet. It is
-published once, for which the fate of the job that made the savepoint must be known: use
---fork if that job is still running, and --take-over if it ran in another cluster and has
+A savepoint may contain output of exactly-once sinks that was not published yet. To publish
+that output exactly once, Holdfast must know what became of the job that made the savepoint:
+use --fork if that job is still running, and --take-over if it ran in another cluster and has
 ended.
 
 Each process writes stdout to LOG-DIR/holdfast-USER-JOB-N-HOST.out and stderr to the same
 name with .log; every new process takes the next N. ` + "`holdfast logs`" + ` prints them.
 
-Ctrl-C or SIGTERM ends the processes, after ten seconds with SIGKILL; the second one kills
-them at once. The job then waits for another run; ` + "`holdfast stop`" + ` ends it with a savepoint.
+Ctrl-C or SIGTERM stops the processes, and kills them if they still run after ten seconds. A
+second signal kills them at once. The job then waits for another run; ` + "`holdfast stop`" + ` ends it with a savepoint.
 
-A program that fails five times in a row before it has submitted a job is given up. One
-that ends with exit code 78 (EX_CONFIG) cannot run as it is: all processes are ended, and
-the exit code is 5. The exit code is 0 if the job FINISHED and 1 if it FAILED or was
-CANCELED.`,
+The command gives up if the program fails five times in a row before it has submitted a job. A
+process that exits with code 78 (EX_CONFIG) reports that the program cannot run as it is: the
+command then stops all processes and exits with code 5. Otherwise the exit code is 0 if the
+job FINISHED and 1 if it FAILED or was CANCELED.`,
 		Example: "  holdfast run -- ./my-program --topic input-topic\n  holdfast run -p 2 --standby 1 --job counts -- python3 counts.py\n" +
 			"  holdfast run -s s3://bucket/savepoints/savepoint-0a1b2c-0123456789ab -n -- ./my-program   # holdfast stop wrote it\n" +
 			"  holdfast run -s s3://bucket/savepoints/savepoint-0a1b2c-0123456789ab --take-over -- ./my-program   # its cluster is lost",
@@ -72,14 +73,14 @@ CANCELED.`,
 	// What follows PROGRAM is the program's, also without "--".
 	flags.SetInterspersed(false)
 	f.parallelism = 1
-	flags.VarP((*parallelismValue)(&f.parallelism), "parallelism", "p", "`number` of processes that work; HOLDFAST_PARALLELISM of the program. auto: one, and as much work as there are processes of the job")
-	flags.IntVar(&f.standby, "standby", 0, "number of further processes, which take over at once")
+	flags.VarP((*parallelismValue)(&f.parallelism), "parallelism", "p", "`number` of working processes, passed to the program as HOLDFAST_PARALLELISM. With auto, one process starts, and the parallelism follows the job's processes")
+	flags.IntVar(&f.standby, "standby", 0, "number of standby processes, which take over at once")
 	flags.StringVar(&f.job, "job", "", "`name` of the job, for the program (HOLDFAST_JOB_NAME) and the files (default: the program chooses; the files have its name)")
 	flags.StringVar(&f.logDir, "log-dir", "logs", "`directory` of the output files")
 	flags.StringVar(&f.restart, "restart", "on-failure", "`when` a process that ends before its job is started again: on-failure or never")
-	flags.DurationVar(&f.minDelay, "restart-delay", runMinDelay, "pause before a restart; it doubles with each failure soon after the last")
+	flags.DurationVar(&f.minDelay, "restart-delay", runMinDelay, "delay before a restart; it doubles while failures follow each other quickly")
 	flags.DurationVar(&f.maxDelay, "restart-max-delay", runMaxDelay, "longest pause")
-	flags.IntVar(&f.giveUp, "restart-attempts", 0, "end the run after a process has ended so many `times` in a row, each within 10 s of its start; 0: no limit")
+	flags.IntVar(&f.giveUp, "restart-attempts", 0, "give up after a process has exited this many `times` in a row, each within 10 s of its start; 0: no limit")
 	f.restore.register(cmd)
 	f.release.register(cmd)
 	core.CompleteFlag(cmd, "restart", core.FixedWords("on-failure", "never"))
@@ -119,13 +120,13 @@ func (*parallelismValue) Type() string { return "int" }
 func (f *runFlags) check() error {
 	switch {
 	case f.parallelism < 1 && f.parallelism != autoParallelism:
-		return exit.Errorf(exit.Usage, "-p is 1 or more, or auto, not %d", f.parallelism)
+		return exit.Errorf(exit.Usage, "-p must be at least 1, or auto, got %d", f.parallelism)
 	case f.standby < 0:
-		return exit.Errorf(exit.Usage, "--standby is 0 or more, not %d", f.standby)
+		return exit.Errorf(exit.Usage, "--standby must be 0 or more, got %d", f.standby)
 	case f.restart != "on-failure" && f.restart != "never":
-		return exit.Errorf(exit.Usage, "--restart is on-failure or never, not %q", f.restart)
+		return exit.Errorf(exit.Usage, "--restart must be on-failure or never, got %q", f.restart)
 	case f.minDelay <= 0 || f.maxDelay < f.minDelay:
-		return exit.Errorf(exit.Usage, "--restart-delay is above 0 and not above --restart-max-delay")
+		return exit.Errorf(exit.Usage, "--restart-delay must be above 0 and at most --restart-max-delay")
 	}
 	if err := f.release.check(f.restore.path); err != nil {
 		return err

@@ -29,22 +29,23 @@ func (a *Commands) sinkRedirectCommand() *cobra.Command {
 	var f redirectFlags
 	cmd := &cobra.Command{
 		Use: "redirect JOB SINK...", Short: "Send the output of a sink to another topic or another Kafka", Args: core.AtLeast("JOB", "SINK"),
-		Long: `Output of an exactly-once sink waits for the topic and the brokers that its job named. If they
-never come, or have moved, name others: the waiting output goes there, and so does what the
-sink puts out later. Another sink with the same operator is not changed, nor is the program.
+		Long: `Output of an exactly-once sink waits for the topic and the brokers that its job named. If
+these never become available, or have moved, name new ones: both the waiting output and all
+later output go there. The program and other sinks of the same operator are not changed.
 
 Nothing is published twice as long as the brokers stay the same, or if nothing was published
-yet ("not opened" in ` + "`holdfast sink list`" + `). With other brokers nobody can know whether the first
-waiting output has reached the old ones: --yes publishes it to the new ones in any case.
+yet ("not opened" in ` + "`holdfast sink list`" + `). With other brokers, Holdfast cannot know
+whether the oldest waiting output has already reached the old brokers; --yes publishes it to
+the new brokers anyway.
 
-SINK is an id, OPERATOR/SUBTASK, or OPERATOR for all its subtasks. After a restore a name
-means the sinks of the earlier job for as long as they have output.`,
+SINK is an id, OPERATOR/SUBTASK, or OPERATOR for all its subtasks. After a restore, a name
+refers to the sinks of the earlier job as long as they have unpublished output.`,
 		Example: "  holdfast sink redirect CheckpointExample sink --topic bills-2\n" +
 			"  holdfast sink redirect CheckpointExample sink --bootstrap-servers kafka.example.com:9092 --yes",
 		ValidArgsFunction: a.CompleteJobs(core.AnyJob, a.completeSinks),
 	}
 	cmd.Flags().StringArrayVar(&f.topics, "topic", nil, "the new topic; OLD=NEW for a sink with several")
-	cmd.Flags().StringVar(&f.servers, "bootstrap-servers", "", "the new brokers, host:port, several with commas")
+	cmd.Flags().StringVar(&f.servers, "bootstrap-servers", "", "the new brokers as host:port, comma separated")
 	cmd.Flags().StringArrayVar(&f.properties, "property", nil, "NAME=VALUE of another property of the producer; without a value it is removed")
 	cmd.Flags().BoolVar(&f.yes, "yes", false, "publish the waiting output even if some of it may be at the old brokers")
 	cmd.RunE = a.DoJob(func(ctx context.Context, args []string) error {
@@ -105,21 +106,21 @@ type discardFlags struct {
 func (a *Commands) sinkDiscardCommand() *cobra.Command {
 	var f discardFlags
 	cmd := &cobra.Command{
-		Use: "discard JOB SINK...", Short: "Give up output that cannot be published", Args: core.AtLeast("JOB", "SINK"),
-		Long: `What is given up is never published, and cannot be had back; everything else follows in its
-order. Say what:
+		Use: "discard JOB SINK...", Short: "Discard output that cannot be published", Args: core.AtLeast("JOB", "SINK"),
+		Long: `Discarded output is never published and cannot be recovered. All other output is published in
+order. Choose what to discard:
 
   --record N       a record that its topic refuses, as the problem names it
   --checkpoint N   the waiting output up to a checkpoint
   --all            all that is waiting now
 
 Output that was on its way to the brokers may still arrive, whole. SINK is an id,
-OPERATOR/SUBTASK, or OPERATOR for all its subtasks. After a restore a name means the sinks
-of the earlier job for as long as they have output.`,
+OPERATOR/SUBTASK, or OPERATOR for all its subtasks. After a restore, a name refers to the
+sinks of the earlier job as long as they have unpublished output.`,
 		Example:           "  holdfast sink discard CheckpointExample sink/0 --record 17\n  holdfast sink discard CheckpointExample sink --all",
 		ValidArgsFunction: a.CompleteJobs(core.AnyJob, a.completeSinks),
 	}
-	cmd.Flags().UintSliceVar(&f.records, "record", nil, "this record, as the problem of the sink names it; several with commas")
+	cmd.Flags().UintSliceVar(&f.records, "record", nil, "the records to discard, comma separated, numbered as in the sink's problem")
 	cmd.Flags().Uint64Var(&f.checkpoint, "checkpoint", 0, "the waiting output up to this checkpoint; with --record, the checkpoint of the record")
 	cmd.Flags().BoolVar(&f.all, "all", false, "all output that is waiting now")
 	cmd.RunE = a.DoJob(func(ctx context.Context, args []string) error {
@@ -138,7 +139,7 @@ of the earlier job for as long as they have output.`,
 
 func (f *discardFlags) check() error {
 	if given := f.all || f.checkpoint > 0 || len(f.records) > 0; !given || f.all && (f.checkpoint > 0 || len(f.records) > 0) {
-		return exit.Errorf(exit.Usage, "say what to give up: --record, --checkpoint or --all")
+		return exit.Errorf(exit.Usage, "say what to discard: --record, --checkpoint or --all")
 	}
 	return nil
 }

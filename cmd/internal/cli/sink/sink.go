@@ -20,7 +20,7 @@ import (
 
 // Sink returns `holdfast sink`.
 func (a *Commands) Sink() *cobra.Command {
-	cmd := a.ParentCommand("sink", core.GroupJobs, "Show exactly-once sinks, and free output that is stuck",
+	cmd := a.ParentCommand("sink", core.GroupJobs, "Show exactly-once sinks, and unblock output that is stuck",
 		"  holdfast sink list CheckpointExample")
 	cmd.AddCommand(a.sinkListCommand(), a.sinkResolveCommand(), a.sinkRedirectCommand(), a.sinkDiscardCommand())
 	return cmd
@@ -92,7 +92,7 @@ func (f *resolveFlags) args(cmd *cobra.Command, args []string) error {
 
 func (f *resolveFlags) check() error {
 	if f.published == f.notPublished {
-		return exit.Errorf(exit.Usage, "--published or --not-published is needed: what the topics show; see `holdfast sink resolve --help`")
+		return exit.Errorf(exit.Usage, "give --published or --not-published, depending on what the topics contain; see `holdfast sink resolve --help`")
 	}
 	return nil
 }
@@ -238,7 +238,7 @@ func (a *Commands) writeSinks(w io.Writer, list []view.Sink, none string) error 
 		hints = append(hints, "a sink needs a decision about its waiting output: `holdfast sink resolve --help`")
 	}
 	if slices.ContainsFunc(list, func(s view.Sink) bool { return s.Problem != nil && !s.Asks() && s.Units > 0 }) {
-		hints = append(hints, "if a problem cannot be solved, `holdfast sink redirect` and `holdfast sink discard` lead past it")
+		hints = append(hints, "if a problem cannot be solved, `holdfast sink redirect` and `holdfast sink discard` get around it")
 	}
 	if len(hints) == 0 {
 		return nil

@@ -27,7 +27,7 @@ func (a *Commands) Diff() *cobra.Command {
 PATH2, with its values by their declared type, and for each state that only one of them
 has. As with diff, the exit code is 1 if there is a difference. State of any size can be
 compared; -o json prints one object on each line. A key of operator state is SUBTASK/KEY,
-or SUBTASK/PLACE in a list.`,
+or SUBTASK/POSITION in a list.`,
 		Example:           "  holdfast diff s3://bucket/sp/savepoint-0a1b2c-0123456789ab s3://bucket/sp/savepoint-0a1b2c-ba9876543210\n  holdfast diff PATH1 PATH2 --uid mapper --state counters --key-type int64   # holdfast verify checks the files",
 		ValidArgsFunction: core.FixedWords(),
 	}
@@ -129,7 +129,7 @@ func (d *differ) choose(sides [2]map[stateRef]snapshotState) ([]stateRef, error)
 		}
 	}
 	if len(out) == 0 && (d.flags.uid != "" || d.flags.state != "") {
-		return nil, exit.Errorf(exit.NotFound, "neither of the two has such a state; `holdfast diff` without --uid and --state compares all")
+		return nil, exit.Errorf(exit.NotFound, "neither snapshot has such a state; `holdfast diff` without --uid and --state compares all")
 	}
 	slices.SortFunc(out, func(a, b stateRef) int { return slices.Compare([]string{a.uid, a.name}, []string{b.uid, b.name}) })
 	return out, nil
@@ -145,7 +145,7 @@ func (d *differ) state(ctx context.Context, ref stateRef, a, b snapshotState) er
 	case a.mode() != b.mode():
 		return d.whole("state_changed", ref, fmt.Sprintf("~ state %s/%s: %s -> %s", ref.uid, ref.name, a.text(), b.text()))
 	case a.maxParallelism != b.maxParallelism:
-		return exit.Errorf(exit.Refused, "state %s/%s has %d key groups in one and %d in the other, so its keys are in another order", ref.uid, ref.name, a.maxParallelism, b.maxParallelism)
+		return exit.Errorf(exit.Refused, "state %s/%s has %d key groups in one snapshot and %d in the other, so its keys cannot be compared in order", ref.uid, ref.name, a.maxParallelism, b.maxParallelism)
 	}
 	if !proto.Equal(a.value, b.value) || !proto.Equal(a.operator, b.operator) {
 		if err := d.whole("state_changed", ref, fmt.Sprintf("~ state %s/%s: %s -> %s", ref.uid, ref.name, a.text(), b.text())); err != nil {

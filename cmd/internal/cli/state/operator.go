@@ -137,7 +137,7 @@ func encodeKey(keyType string, operator *holdfastv1.OperatorStateDescriptor, tex
 	case operator != nil && !isBroadcast(operator):
 		place, err := strconv.ParseUint(text, 10, 64)
 		if err != nil {
-			return nil, fmt.Errorf("%q is not a place in a list, which is a whole number from 0", text)
+			return nil, fmt.Errorf("a position in a list must be a whole number from 0, got %q", text)
 		}
 		return binary.BigEndian.AppendUint64(nil, place), nil
 	}

@@ -51,7 +51,7 @@ func (f *stateFlags) complete(a *Commands, cmd *cobra.Command) {
 
 func (f *stateFlags) check() error {
 	if !values.Known(f.keyType) {
-		return exit.Errorf(exit.Usage, "--key-type is string, int64, float64, bool, json or bytes, not %q", f.keyType)
+		return exit.Errorf(exit.Usage, "--key-type must be string, int64, float64, bool, json or bytes, got %q", f.keyType)
 	}
 	if _, err := f.checkpointID(); err != nil {
 		return err
@@ -66,7 +66,7 @@ func (f *stateFlags) checkpointID() (uint64, error) {
 	}
 	id, err := strconv.ParseUint(f.Checkpoint, 10, 64)
 	if err != nil {
-		return 0, exit.Errorf(exit.Usage, "--checkpoint is a whole number from 0, or a directory, not %q", f.Checkpoint)
+		return 0, exit.Errorf(exit.Usage, "--checkpoint must be a whole number from 0 or a directory, got %q", f.Checkpoint)
 	}
 	return id, nil
 }
@@ -135,7 +135,7 @@ func (a *Commands) stateGetCommand() *cobra.Command {
 		Use: "get JOB KEY...", Short: "Read keys of one state", Args: f.Args("KEY"),
 		Long: `Prints a line for each key. The exit code is 3 if a key has no value.
 
-Operator state is read from a checkpoint or savepoint: KEY is a key of the map, or a place
+Operator state is read from a checkpoint or savepoint: KEY is a key of the map, or a position
 in the list counted from 0, and there is a line for each subtask that has it.`,
 		Example: "  holdfast state get CheckpointExample hello\n" +
 			"  holdfast state get CheckpointExample --uid stateful-mapper --state CheckpointExample --key-type int64 1\n" +
@@ -261,14 +261,14 @@ func (f *stateFlags) page(limit uint32, token string, keysOnly bool) (*holdfastv
 		return nil, err
 	}
 	if limit < 1 || limit > 10000 {
-		return nil, exit.Errorf(exit.Usage, "--limit is 1 to 10000, not %d", limit)
+		return nil, exit.Errorf(exit.Usage, "--limit must be from 1 to 10000, got %d", limit)
 	}
 	if token != "" && f.Path() != "" {
 		return nil, exit.Errorf(exit.Usage, "--page-token is only for jobs; `holdfast state scan` prints the whole state of a checkpoint or savepoint")
 	}
 	raw, err := base64.RawURLEncoding.DecodeString(token)
 	if err != nil {
-		return nil, exit.Errorf(exit.Usage, "--page-token %q is not one that was printed", token)
+		return nil, exit.Errorf(exit.Usage, "--page-token %q is not valid; use the token that the previous page printed", token)
 	}
 	return &holdfastv1.ScanRequest{PageSize: limit, PageToken: raw, KeysOnly: keysOnly}, nil
 }

@@ -31,7 +31,7 @@ type Checkpoint struct {
 	SavepointError *Error `json:"savepoint_error,omitempty"`
 }
 
-// TriggerText says what began it, and that it is a savepoint.
+// TriggerText returns what triggered the checkpoint, and says if it is a savepoint.
 func (v Checkpoint) TriggerText() string {
 	if v.Kind == "SAVEPOINT" {
 		return "SAVEPOINT"
@@ -39,8 +39,7 @@ func (v Checkpoint) TriggerText() string {
 	return v.Trigger
 }
 
-// Directory is what a person may begin from: the savepoint, else the files of the
-// checkpoint.
+// Directory returns the directory from which a job can start: the savepoint's, or else the checkpoint's.
 func (v Checkpoint) Directory() string {
 	if v.Savepoint != "" {
 		return v.Savepoint
@@ -73,7 +72,7 @@ func CheckpointOf(c *holdfastv1.Checkpoint) Checkpoint {
 	return v
 }
 
-// Stats is a row of numbers in short.
+// Stats summarizes a series of numbers.
 type Stats struct {
 	Count uint64 `json:"count"`
 	Min   uint64 `json:"min"`
@@ -170,7 +169,7 @@ func CheckpointDetailOf(d *holdfastv1.DescribeCheckpointResponse) CheckpointDeta
 	return v
 }
 
-// Slowest has the longest times of a checkpoint over its subtasks, and all that was in flight.
+// Slowest holds the longest times among a checkpoint's subtasks, and the total of their in-flight data.
 type Slowest struct {
 	MaxStartDelayMs *float64 `json:"max_start_delay_ms,omitempty"`
 	MaxAlignmentMs  *float64 `json:"max_alignment_ms,omitempty"`

@@ -72,7 +72,7 @@ func (e *Error) String() string {
 	return e.Reason + ": " + e.Message
 }
 
-// Line is String without what would break a table: a message may have several lines.
+// Line returns the first line of String, for use in a table.
 func (e *Error) Line() string {
 	first, rest, more := strings.Cut(strings.TrimSpace(e.String()), "\n")
 	if more && strings.TrimSpace(rest) != "" {
@@ -110,7 +110,7 @@ func (v Dropped) Reasons() string {
 	return coordinator.DropReasons(v.Late, v.Skipped, v.DeadLettered)
 }
 
-// LastGeneration is the id of the newest one that had the job, "" between two of them.
+// LastGeneration returns the id of the newest generation that ran the job, or "" during a take-over.
 func LastGeneration(job *holdfastv1.JobDescription) string {
 	for _, g := range slices.Backward(job.GetGenerations()) {
 		switch g.GetStatus() {

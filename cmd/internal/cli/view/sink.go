@@ -7,8 +7,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Sink is a subtask of an exactly-once sink. Units, Records and Bytes are what is
-// not published.
+// Sink is one subtask of an exactly-once sink. Units, Records and Bytes count its unpublished output.
 type Sink struct {
 	ID          string `json:"id"`
 	OperatorUID string `json:"operator_uid"`
@@ -52,10 +51,10 @@ func SinksOf(list []*holdfastv1.SinkDescription) []Sink {
 // Name returns the sink as operator/subtask.
 func (s *Sink) Name() string { return fmt.Sprintf("%s/%d", s.OperatorUID, s.Subtask) }
 
-// Asks reports whether the sink stands still until a person decides.
+// Asks reports whether the sink is blocked until the user makes a decision.
 func (s *Sink) Asks() bool { return s.Problem != nil && s.Problem.Reason == "SINK_MARKER_LOST" }
 
-// UnpublishedUnits counts what of sinks waits.
+// UnpublishedUnits returns how many units of output the sinks have not published yet.
 func UnpublishedUnits(list []Sink) (n int) {
 	for _, s := range list {
 		n += int(s.Units)
@@ -63,7 +62,7 @@ func UnpublishedUnits(list []Sink) (n int) {
 	return n
 }
 
-// SinkTable is the short one, of describe.
+// SinkTable returns the short table of sinks that `holdfast describe` prints.
 func SinkTable(list []Sink) render.Table {
 	t := render.Table{Header: []string{"SINK", "PUBLISHED", "UNITS", "RECORDS", "SIZE", "UP TO", "NODE", "PROBLEM"}}
 	for _, s := range list {

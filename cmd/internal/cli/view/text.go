@@ -16,7 +16,7 @@ func OrDash(s string) string {
 	return s
 }
 
-// DurationText is a duration without the parts that are zero: 1h, not 1h0m0s.
+// DurationText formats a duration without its zero parts: 1h, not 1h0m0s.
 func DurationText(ms uint64) string {
 	s := (time.Duration(ms) * time.Millisecond).String()
 	if strings.HasSuffix(s, "m0s") {
@@ -47,7 +47,7 @@ func DashZero(n uint64) string {
 	return fmt.Sprint(n)
 }
 
-// NodeText is the name of a node, or its id where it has not told its name yet.
+// NodeText returns the name of a node, or its id if it has not registered a name yet.
 func NodeText(name, id string) string {
 	if name != "" {
 		return name

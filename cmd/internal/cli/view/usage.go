@@ -43,7 +43,7 @@ func (u Usage) Amount(n uint64) string {
 // Percent returns the used share of the limit.
 func (u Usage) Percent() uint64 { return uint64(100 * float64(u.Used) / float64(u.Limit)) }
 
-// UsageTable has what is used of each quota.
+// UsageTable returns a table of the use of each quota.
 func UsageTable(usage []Usage) render.Table {
 	t := render.Table{Header: []string{"QUOTA OF", "RESOURCE", "USED", "LIMIT", "FULL"}}
 	for _, u := range usage {
