@@ -43,7 +43,7 @@ func TestS3_PassesByItself(t *testing.T) {
 	fault := func(name string, f s3test.Fault) scenario.Unavailable {
 		return scenario.Unavailable{Name: name, Begin: func() func() { return server.Inject(f) }}
 	}
-	scenario.NeverHeals(t, c, "s3a://ckpt/jobs", fault("another region", s3test.Refuse(http.StatusMovedPermanently, "PermanentRedirect", "Use the specified endpoint.")), "set s3.region to that of the bucket")
+	scenario.NeverHeals(t, c, "s3a://ckpt/jobs", fault("another region", s3test.Refuse(http.StatusMovedPermanently, "PermanentRedirect", "Use the specified endpoint.")), "set s3.region to the region of the bucket")
 	scenario.NeverHeals(t, c, "s3a://ckpt/jobs", fault("a disabled key", s3test.Refuse(http.StatusBadRequest, "KMS.DisabledException", "The key is disabled.")), "look at the key of s3.sse.kms.key-id")
 	scenario.PassesByItself(t, c, "rocksdb", "s3a://ckpt/jobs", []scenario.Unavailable{
 		fault("a slow server", s3test.Slow(200*time.Millisecond)),

@@ -29,7 +29,7 @@ func (s *Server) keepJoined(ctx context.Context) {
 			why := s.join(ctx)
 			if why != "" && time.Since(told) >= joinTold && ctx.Err() == nil {
 				told = time.Now()
-				s.log.Warn("this agent is in no cluster; it keeps trying", "name", s.node.Name(), "tried", why)
+				s.log.Warn("this agent has not joined a cluster yet; it keeps trying", "name", s.node.Name(), "tried", why)
 			}
 			pause(ctx, joinPause)
 		}
@@ -82,6 +82,6 @@ func (s *Server) Leave(ctx context.Context) {
 		return
 	}
 	if err := s.node.Leave(ctx); err != nil {
-		s.log.Warn("this agent is still a member; the cluster removes it after agent-timeout", "err", err)
+		s.log.Warn("this agent could not leave; the cluster removes it after agent-timeout", "err", err)
 	}
 }

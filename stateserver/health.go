@@ -62,7 +62,7 @@ func (s *Server) silence() (time.Duration, bool) {
 // Alive tells why this process should be ended and started again, or nil.
 func (s *Server) Alive() error {
 	if s.node.Stats().Halted {
-		return errors.New("this node applies nothing any more, because its copy would differ from the others; its log has the reason")
+		return errors.New("this node has stopped applying the log, because its state would differ from that of the other nodes; its log has the reason")
 	}
 	return nil
 }
@@ -111,7 +111,7 @@ func (s *Server) Ready() error {
 		return fmt.Errorf("this node has not yet heard from the leader %s how far the log goes", leader)
 	}
 	if applied := s.node.AppliedIndex(); applied < goal {
-		return fmt.Errorf("this node has applied index %d and the leader had applied %d a moment ago: it is catching up", applied, goal)
+		return fmt.Errorf("this node is catching up: it has applied index %d, and the leader has applied %d", applied, goal)
 	}
 	return nil
 }

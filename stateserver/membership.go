@@ -60,7 +60,7 @@ func (s *Server) watchMembership(ctx context.Context) {
 			asked = time.Now()
 			if s.confirmRemoved(ctx) {
 				if err := s.node.MarkRemoved(); err != nil {
-					s.log.Warn("the removal could not be written down; it will be found out again", "err", err)
+					s.log.Warn("the removal of this node could not be saved; the node will detect it again", "err", err)
 				}
 				continue
 			}
@@ -95,7 +95,7 @@ func (s *Server) admitted() bool {
 		return false
 	}
 	if err := s.node.MarkAdmitted(); err != nil {
-		s.log.Warn("that this node is a member could not be written down", "err", err)
+		s.log.Warn("the membership of this node could not be saved", "err", err)
 	}
 	return true
 }

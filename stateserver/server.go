@@ -305,7 +305,7 @@ func (s *Server) Drain(ctx context.Context) {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			s.log.Warn("streams are left while draining", "streams", s.sessions.Count())
+			s.log.Warn("some streams remain after draining", "streams", s.sessions.Count())
 			return
 		}
 	}

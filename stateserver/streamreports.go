@@ -118,6 +118,6 @@ func (s *Server) reportOnce(ctx context.Context) {
 		if status.Code(err) == codes.Unavailable {
 			level = slog.LevelDebug // between two leaders
 		}
-		s.log.Log(ctx, level, "the leader did not take the report of streams", "leader", leader, "err", err)
+		s.log.Log(ctx, level, "the leader did not accept the report of streams", "leader", leader, "err", err)
 	}
 }

@@ -44,7 +44,7 @@ func BadSubmissions(t *testing.T, c *harness.Cluster) {
 		{"a property map of 1 MiB", func(s *holdfastv1.JobSpec) {
 			s.Name, s.Operators[0].Source.Properties = "properties", map[string]string{"big": strings.Repeat("x", 1<<20)}
 		}, failure{code: codes.ResourceExhausted, reason: "COMMAND_TOO_LARGE", outcome: "final",
-			message: "the specification of job \"properties\" has # bytes, at most # fit into one entry of the log; the properties of source \"" + good.Operators[0].Uid + "\" take most: let the program read large settings itself"}},
+			message: "the specification of job \"properties\" has # bytes, at most # fit into one entry of the log; the properties of source \"" + good.Operators[0].Uid + "\": let the program read large settings itself"}},
 		{"10,000 operators", func(s *holdfastv1.JobSpec) { s.Name, s.Operators = "operators", slices.Repeat(s.Operators[:1], 10_000) },
 			failure{code: codes.InvalidArgument, reason: "INVALID_JOB_SPEC", outcome: "final", message: "a job has 1 to 256 operators, this one 10000"}},
 		{"a name of 3 MiB", func(s *holdfastv1.JobSpec) { s.Name = strings.Repeat("n", 3<<20) }, failure{code: codes.InvalidArgument, reason: "INVALID_JOB_SPEC", outcome: "final",
@@ -137,7 +137,7 @@ func BadCalls(t *testing.T, c *harness.Cluster) {
 		{"a savepoint out of its root", job(func(ctx context.Context, j holdfastv1.JobServiceClient) error {
 			_, err := j.TriggerSavepoint(ctx, &holdfastv1.TriggerSavepointRequest{Job: "running", Directory: "file:///tmp/../etc"})
 			return err
-		}), invalidRequest(`the directory "file:///tmp/../etc" has the element ".."; write the directory that is meant`)},
+		}), invalidRequest(`the directory "file:///tmp/../etc" has the element ".."; write the full path without it`)},
 		{"stop nobody", job(func(ctx context.Context, j holdfastv1.JobServiceClient) error {
 			_, err := j.Stop(ctx, &holdfastv1.StopRequest{Job: "nobody"})
 			return err
@@ -178,14 +178,14 @@ func BadCalls(t *testing.T, c *harness.Cluster) {
 			notFound("STATE_NOT_FOUND", "checkpoint 99 of job \"running\" is not retained; `holdfast checkpoints` lists what is")},
 		{"no selector", scan(&holdfastv1.ScanRequest{}), notFound("JOB_NOT_FOUND", "no job \"\"; `holdfast list` shows the jobs")},
 		{"a page token of nobody", scan(&holdfastv1.ScanRequest{State: state(nil), PageToken: []byte("garbage")}),
-			invalidRequest("the page token is not one that this server gave; begin again without one")},
+			invalidRequest("the page token did not come from this server; start again without one")},
 		{"a page too large", scan(&holdfastv1.ScanRequest{State: state(nil), PageSize: 10001}), invalidRequest("a page of 10001 entries, at most 10000 are allowed")},
 		{"a Get of 10,001 keys", func(ctx context.Context, conn *grpc.ClientConn) error {
 			_, err := holdfastv1.NewStateServiceClient(conn).Get(ctx, &holdfastv1.GetRequest{State: state(nil), Keys: make([][]byte, 10_001)})
 			return err
 		}, invalidRequest("10001 keys, at most 10000 are allowed; send several Gets")},
 		{"random bytes", raw(holdfastv1.JobService_Describe_FullMethodName, []byte("\xff\xff random")),
-			invalidRequest("9 bytes are no message DescribeRequest; the client was generated from another proto file, or something is between it and this node; see rule 3.7 of docs/protocol.md")},
+			invalidRequest("the 9 bytes are not a valid DescribeRequest; the client was generated from another proto file, or a proxy has changed the request; see rule 3.7 of docs/protocol.md")},
 		{"a request of 5 MiB", raw(holdfastv1.JobService_Describe_FullMethodName, make([]byte, 5<<20)),
 			failure{code: codes.ResourceExhausted, reason: tooLarge, outcome: "final", message: "a message DescribeRequest has 5242880 bytes, at most 4194304 are allowed; send several"}},
 		{"a request of 9 MiB", raw(holdfastv1.JobService_Describe_FullMethodName, make([]byte, 9<<20)),

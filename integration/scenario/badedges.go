@@ -27,15 +27,15 @@ func badEdges() map[string]struct {
 		want   failure
 	}{
 		"output on an unknown edge": {true, output(7), violates("14.3", "SinkOutput output_seq 1: unknown edge id 7; Assign.outputs has 1")},
-		"output where no edge is":   {false, output(1), violates("14.3", "SinkOutput output_seq 1: edge id 1, and Assign.outputs is empty")},
+		"output where no edge is":   {false, output(1), violates("14.3", "SinkOutput output_seq 1: edge id 1, but Assign.outputs is empty")},
 		"a source with inputs":      {true, processed(1), violates("14.4", "InputProcessed: the chain begins with a source; Assign.inputs is empty")},
 		"an input that never came":  {false, processed(3), failure{reason: violation, outcome: "final", metadata: []string{"rule"}}},
 		"positions without splits": {false, func(s *rawSlot) {
 			s.send(up(&holdfastv1.CheckpointReady{FencingToken: s.assign.FencingToken, Seq: 1, CheckpointId: 1, Positions: []*holdfastv1.Position{{Topic: "t"}}}))
-		}, violates("14.5", "CheckpointReady: 1 positions, and the records of the chain come from other subtasks; it has no splits")},
+		}, violates("14.5", "CheckpointReady: 1 positions, but the chain has no splits: its records come from other subtasks")},
 		"a Ready without BarrierPassed": {true, func(s *rawSlot) {
 			s.send(up(&holdfastv1.CheckpointReady{FencingToken: s.assign.FencingToken, Seq: 1, CheckpointId: 1, Positions: []*holdfastv1.Position{{Topic: "t", Partition: s.assign.SubtaskIndex}}}))
-		}, violates("12.2", "CheckpointReady for checkpoint 1 without BarrierPassed for it: nobody knows which output is before the cut")},
+		}, violates("12.2", "CheckpointReady for checkpoint 1 without BarrierPassed for it, so the node cannot tell which output is before the cut")},
 	}
 }
 

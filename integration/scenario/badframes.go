@@ -61,15 +61,15 @@ func badReady(name, text string, positions ...*holdfastv1.Position) badFrame {
 
 func badFrames() []badFrame {
 	return slices.Concat(badColumns(), badPlaces(), badSizes(), badMessages(), []badFrame{
-		badReady("a Ready without positions", "CheckpointReady: positions of 0 splits, and the subtask has 1; every one is needed"),
-		badReady("a Ready with a position of another split", "CheckpointReady: a position of other/0, which is no split of the subtask",
+		badReady("a Ready without positions", "CheckpointReady: positions of 0 splits, but the subtask has 1; every split needs a position"),
+		badReady("a Ready with a position of another split", "CheckpointReady: a position of other/0, which is not a split of the subtask",
 			&holdfastv1.Position{Topic: "other", NextOffset: 1}),
 		badReady("a Ready that names a split twice", "CheckpointReady: two positions of t/0",
 			&holdfastv1.Position{Topic: "t", NextOffset: 1}, &holdfastv1.Position{Topic: "t", NextOffset: 2}),
-		badReady("a Ready with a negative position", "CheckpointReady: the position -5 of t/0 is no offset", &holdfastv1.Position{Topic: "t", NextOffset: -5}),
+		badReady("a Ready with a negative position", "CheckpointReady: the position -5 of t/0 is not a valid offset", &holdfastv1.Position{Topic: "t", NextOffset: -5}),
 		{name: "a Finished without positions", send: func(s *rawSlot) {
 			s.send(up(&holdfastv1.Finished{FencingToken: s.assign.FencingToken, Seq: 1}))
-		}, want: violates("6.2", "Finished: positions of 0 splits, and the subtask has 1; every one is needed")},
+		}, want: violates("6.2", "Finished: positions of 0 splits, but the subtask has 1; every split needs a position")},
 		{name: "a Failed without a reason", send: func(s *rawSlot) {
 			s.send(up(&holdfastv1.Failed{FencingToken: s.assign.FencingToken}))
 		}, want: violates("8.1", "Failed: error and failure_class must be set")},
@@ -80,24 +80,24 @@ func badFrames() []badFrame {
 func badColumns() []badFrame {
 	const at = "Flush seq 1, section 0: "
 	return []badFrame{
-		badFlush("key lengths above the bytes", violates("5.1", at+"the key lengths add up to 2, and there are 1 bytes"), func(_ *flushMsg, s *flushSection) { s.KeyLengths[0] = 2 }),
-		badFlush("key lengths below the bytes", violates("5.1", at+"the key lengths add up to 0, and there are 1 bytes"), func(_ *flushMsg, s *flushSection) { s.KeyLengths[0] = 0 }),
+		badFlush("key lengths above the bytes", violates("5.1", at+"the key lengths add up to 2, but there are 1 bytes"), func(_ *flushMsg, s *flushSection) { s.KeyLengths[0] = 2 }),
+		badFlush("key lengths below the bytes", violates("5.1", at+"the key lengths add up to 0, but there are 1 bytes"), func(_ *flushMsg, s *flushSection) { s.KeyLengths[0] = 0 }),
 		badFlush("key lengths that overflow", exceeds(at+"key 0 has 2147483648 bytes, at most 4096 are allowed; use shorter ones"), func(_ *flushMsg, s *flushSection) {
 			s.Ops, s.KeyLengths = []byte{1, 1}, []uint32{1 << 31, 1<<31 + 1}
 			s.ValueLengths, s.Values = []uint32{8, 8}, make([]byte, 16)
 		}),
-		badFlush("value lengths above the bytes", violates("5.1", at+"the value lengths add up to 9, and there are 8 bytes"), func(_ *flushMsg, s *flushSection) { s.ValueLengths[0] = 9 }),
-		badFlush("value lengths below the bytes", violates("5.1", at+"the value lengths add up to 7, and there are 8 bytes"), func(_ *flushMsg, s *flushSection) { s.ValueLengths[0] = 7 }),
-		badFlush("more operations than keys", violates("5.1", at+"2 ops, 1 keys and 1 values; each op has one of each"), func(_ *flushMsg, s *flushSection) { s.Ops = []byte{1, 1} }),
-		badFlush("more keys than operations", violates("5.1", at+"1 ops, 2 keys and 2 values; each op has one of each"), func(_ *flushMsg, s *flushSection) {
+		badFlush("value lengths above the bytes", violates("5.1", at+"the value lengths add up to 9, but there are 8 bytes"), func(_ *flushMsg, s *flushSection) { s.ValueLengths[0] = 9 }),
+		badFlush("value lengths below the bytes", violates("5.1", at+"the value lengths add up to 7, but there are 8 bytes"), func(_ *flushMsg, s *flushSection) { s.ValueLengths[0] = 7 }),
+		badFlush("more operations than keys", violates("5.1", at+"2 ops, 1 keys and 1 values; each op needs one key and one value"), func(_ *flushMsg, s *flushSection) { s.Ops = []byte{1, 1} }),
+		badFlush("more keys than operations", violates("5.1", at+"1 ops, 2 keys and 2 values; each op needs one key and one value"), func(_ *flushMsg, s *flushSection) {
 			s.KeyLengths, s.Keys = []uint32{1, 1}, []byte("ab")
 			s.ValueLengths, s.Values = []uint32{8, 8}, make([]byte, 16)
 		}),
-		badFlush("more values than keys", violates("5.1", at+"1 ops, 1 keys and 2 values; each op has one of each"), func(_ *flushMsg, s *flushSection) { s.ValueLengths, s.Values = []uint32{8, 8}, make([]byte, 16) }),
+		badFlush("more values than keys", violates("5.1", at+"1 ops, 1 keys and 2 values; each op needs one key and one value"), func(_ *flushMsg, s *flushSection) { s.ValueLengths, s.Values = []uint32{8, 8}, make([]byte, 16) }),
 		badFlush("unknown operation", violates("5.6", at+"operation 0 has the unknown op 99"), func(_ *flushMsg, s *flushSection) { s.Ops[0] = 99 }),
 		badFlush("operation 0", violates("5.6", at+"operation 0 has the unknown op 0"), func(_ *flushMsg, s *flushSection) { s.Ops[0] = 0 }),
 		badFlush("a DELETE with a value", violates("5.6", at+"operation 0 is a DELETE and has a value of 8 bytes"), func(_ *flushMsg, s *flushSection) { s.Ops[0] = byte(holdfastv1.FlushOp_FLUSH_OP_DELETE) }),
-		badGet("a Get whose lengths do not add up", violates("5.1", "Get 1, section 0: the key lengths add up to 5, and there are 1 bytes"), func(_ *holdfastv1.Get, k *holdfastv1.KeySection) { k.KeyLengths[0] = 5 }),
+		badGet("a Get whose lengths do not add up", violates("5.1", "Get 1, section 0: the key lengths add up to 5, but there are 1 bytes"), func(_ *holdfastv1.Get, k *holdfastv1.KeySection) { k.KeyLengths[0] = 5 }),
 	}
 }
 
@@ -116,12 +116,12 @@ func badPlaces() []badFrame {
 		badFlush("unknown state", violates("4.2", at+"unknown state id 77; Assign gave #"), func(_ *flushMsg, s *flushSection) { s.StateId = 77 }),
 		badFlush("state 0", violates("4.2", at+"unknown state id 0; Assign gave #"), func(_ *flushMsg, s *flushSection) { s.StateId = 0 }),
 		badGet("a Get of an unknown state", violates("4.2", "Get 1, section 0: unknown state id 77; Assign gave #"), func(_ *holdfastv1.Get, k *holdfastv1.KeySection) { k.StateId = 77 }),
-		badFlush("a key group where none belongs", violates("4.5", at+"key_group is set, and the subtask is not co-partitioned"), group(new(uint32))),
-		coPartitioned(badFlush("no key group where one belongs", violates("4.5", at+"key_group is missing, and the subtask is co-partitioned"), group(nil))),
-		coPartitioned(badFlush("a key group of another subtask", violates("4.5", at+"key group 99 is not of this subtask, which has [#, #)"), group(proto.Uint32(99)))),
-		badFlush("seq 0", violates("5.4", "Flush: seq 0, and 1 is next on this stream"), func(f *flushMsg, _ *flushSection) { f.Seq = 0 }),
-		badFlush("a seq left out", violates("5.4", "Flush: seq 2, and 1 is next on this stream"), func(f *flushMsg, _ *flushSection) { f.Seq = 2 }),
-		badFlush("the highest seq", violates("5.4", "Flush: seq 18446744073709551615, and 1 is next on this stream"), func(f *flushMsg, _ *flushSection) { f.Seq = 1<<64 - 1 }),
+		badFlush("a key group where none belongs", violates("4.5", at+"key_group is set, but the subtask is not co-partitioned"), group(new(uint32))),
+		coPartitioned(badFlush("no key group where one belongs", violates("4.5", at+"key_group is missing, but the subtask is co-partitioned"), group(nil))),
+		coPartitioned(badFlush("a key group of another subtask", violates("4.5", at+"key group 99 does not belong to this subtask, which has [#, #)"), group(proto.Uint32(99)))),
+		badFlush("seq 0", violates("5.4", "Flush: seq 0, but 1 is next on this stream"), func(f *flushMsg, _ *flushSection) { f.Seq = 0 }),
+		badFlush("a seq left out", violates("5.4", "Flush: seq 2, but 1 is next on this stream"), func(f *flushMsg, _ *flushSection) { f.Seq = 2 }),
+		badFlush("the highest seq", violates("5.4", "Flush: seq 18446744073709551615, but 1 is next on this stream"), func(f *flushMsg, _ *flushSection) { f.Seq = 1<<64 - 1 }),
 		badFlush("a token from the future", violates("3.8", "Flush: this stream was never given its fencing token, #"), func(f *flushMsg, _ *flushSection) { f.FencingToken += 1_000_000 }),
 		badFlush("a token too old", violates("3.8", "Flush: this stream was never given its fencing token, #"), func(f *flushMsg, _ *flushSection) { f.FencingToken-- }),
 		badGet("a Get with a token of nobody", violates("3.8", "Get: this stream was never given its fencing token, #"), func(g *holdfastv1.Get, _ *holdfastv1.KeySection) { g.FencingToken += 1_000_000 }),
@@ -172,11 +172,11 @@ func badMessages() []badFrame {
 			s.sendRaw(protowire.AppendBytes(protowire.AppendTag(nil, 500, protowire.BytesType), []byte("x")))
 		}, want: unknown},
 		{name: "bytes that are no protobuf", send: func(s *rawSlot) { s.sendRaw([]byte("GET / HTTP/1.1")) }, want: violates("3.7",
-			"14 bytes are no message OperatorMessage; the client was generated from another proto file, or something is between it and this node")},
+			"the 14 bytes are not a valid OperatorMessage; the client was generated from another proto file, or a proxy has changed the request")},
 		{name: "a message cut short", send: func(s *rawSlot) {
 			b, _ := proto.Marshal(s.flush(1, nil)) // what a test made can be marshalled
 			s.sendRaw(b[:len(b)-1])
-		}, want: violates("3.7", "# bytes are no message OperatorMessage; the client was generated from another proto file, or something is between it and this node")},
+		}, want: violates("3.7", "the # bytes are not a valid OperatorMessage; the client was generated from another proto file, or a proxy has changed the request")},
 	}
 }
 
@@ -422,7 +422,7 @@ func ForgottenTokens(t *testing.T, c *harness.Cluster) {
 	s.awaitAck(1)
 	s.send(given[1].flush(1, nil))
 	expectFailure(t, "a token that is not remembered", s.End(harness.Patience()),
-		violates("3.8", "Flush: only the 64 newest fencing tokens of a stream are remembered, and its own is older, #"))
+		violates("3.8", "Flush: a stream remembers only its 64 newest fencing tokens, and this frame's token is older, #"))
 	got := c.Counts(harness.StateRef{Job: j.id, Operator: harness.FlusherOperator, State: harness.FlusherState})
 	if len(got) != 1 || got["b"] != 0 {
 		t.Errorf("the state is %v; only b was flushed with a current token", got)
@@ -449,7 +449,7 @@ func ReadyTwice(t *testing.T, c *harness.Cluster) {
 	s.awaitAck(1)
 	s.send(ready(2))
 	expectFailure(t, "a second CheckpointReady", s.End(harness.Patience()),
-		violates("6.3", "CheckpointReady for checkpoint #, and there was one for #; there is one for each, in their order"))
+		violates("6.3", "CheckpointReady for checkpoint #, but there was one for #; send one for each checkpoint, in order"))
 	mustCancel(t, c, j.id)
 }
 

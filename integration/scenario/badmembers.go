@@ -67,7 +67,7 @@ func BadMembers(t *testing.T, c, other *harness.Cluster) {
 		{"add a member by another id", add(first.PeerAddress, "0123"), refused("NODE_NOT_ADDABLE",
 			"member "+first.Name+" ("+first.NodeId+") has the address "+first.PeerAddress+" already; if it lost its data directory, remove it first: `holdfast cluster remove "+first.NodeId+"`")},
 		{"remove one of three that are well", remove(first.Name), refused("QUORUM_AT_RISK",
-			"node "+first.Name+" is not removed: of the other 2 voters 2 answer, so that the loss of one more would stop the cluster; add a node first (`holdfast cluster add`), or say --force")},
+			"node "+first.Name+" is not removed: of the other 2 voters, only 2 answer, so losing one more would stop the cluster; add a node first (`holdfast cluster add`), or use --force")},
 	}
 	// With TLS nothing of a stranger is believed: raftstore's tests of certificates.
 	if !harness.AllTLS() {

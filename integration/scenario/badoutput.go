@@ -42,17 +42,17 @@ func badOutputs() []badFrame {
 		bad("output of sink 0", "12.1", at+"unknown sink id 0; Assign.sinks has 1, numbered from 1", func(o *holdfastv1.SinkOutput) { o.SinkId = 0 }),
 		bad("an output_seq left out", "12.1", "SinkOutput output_seq 2: 1 is next in this attempt", func(o *holdfastv1.SinkOutput) { o.OutputSeq = 2 }),
 		bad("output without a batch", "12.1", at+"batch is missing", func(o *holdfastv1.SinkOutput) { o.Batch = nil }),
-		bad("output that does not add up", "12.1", at+"the value lengths add up to 1, and there are 2 bytes", func(o *holdfastv1.SinkOutput) { o.Batch.Values = []byte("vv") }),
-		bad("output to a topic that is not there", "12.1", at+"record 0 goes to topic 1, and the sink has 1", func(o *holdfastv1.SinkOutput) { o.Batch.Topics = []uint32{1} }),
+		bad("output that does not add up", "12.1", at+"the value lengths add up to 1, but there are 2 bytes", func(o *holdfastv1.SinkOutput) { o.Batch.Values = []byte("vv") }),
+		bad("output to a topic that is not there", "12.1", at+"record 0 goes to topic 1, but the sink has 1", func(o *holdfastv1.SinkOutput) { o.Batch.Topics = []uint32{1} }),
 		bad("output with a token of nobody", "3.8", "SinkOutput: this stream was never given its fencing token, #", func(o *holdfastv1.SinkOutput) { o.FencingToken += 1_000_000 }),
 		{name: "a Ready without BarrierPassed", send: func(s *rawSlot) {
 			s.send(s.output(1, nil))
 			s.ready([]*holdfastv1.Position{{Topic: "t"}})
-		}, want: violates("12.2", "CheckpointReady for checkpoint # without BarrierPassed for it: nobody knows which output is before the cut")},
+		}, want: violates("12.2", "CheckpointReady for checkpoint # without BarrierPassed for it, so the node cannot tell which output is before the cut")},
 		{name: "a Finished behind output", send: func(s *rawSlot) {
 			s.send(s.output(1, nil))
 			finished(s)
-		}, want: violates("12.5", "Finished: the output through output_seq 1 is in no completed checkpoint, only that through 0 is; wait for one that completes after it")},
+		}, want: violates("12.5", "Finished: the output through output_seq 1 is in no completed checkpoint, only the output through 0 is; wait for a checkpoint that completes after it")},
 		{name: "a Finished behind output that is behind a cut", send: func(s *rawSlot) {
 			s.send(s.output(1, nil))
 			n := s.nextBarrier()
@@ -61,7 +61,7 @@ func badOutputs() []badFrame {
 			s.send(up(&holdfastv1.CheckpointReady{FencingToken: s.assign.FencingToken, Seq: 1, CheckpointId: n, Positions: []*holdfastv1.Position{{Topic: "t", NextOffset: 1}}}))
 			s.await("CheckpointComplete", func(m *holdfastv1.HostMessage) bool { return m.GetCheckpointComplete().GetCheckpointId() == n })
 			s.send(up(&holdfastv1.Finished{FencingToken: s.assign.FencingToken, Seq: 2, Positions: []*holdfastv1.Position{{Topic: "t", NextOffset: 1}}}))
-		}, want: violates("12.5", "Finished: the output through output_seq 2 is in no completed checkpoint, only that through 1 is; wait for one that completes after it")},
+		}, want: violates("12.5", "Finished: the output through output_seq 2 is in no completed checkpoint, only the output through 1 is; wait for a checkpoint that completes after it")},
 	}
 }
 

@@ -142,7 +142,7 @@ func UnfitRun(t *testing.T, c *harness.Cluster) {
 		return r, err
 	}
 	_, err := submit(false)
-	refusedWith(t, "the run", err, "NON_RESTORED_STATE", "`holdfast run --fresh` (HOLDFAST_FRESH=true) begins without its state and positions")
+	refusedWith(t, "the run", err, "NON_RESTORED_STATE", "`holdfast run --fresh` (HOLDFAST_FRESH=true) starts without its state and positions")
 	r, err := submit(true)
 	if err != nil || len(r.Notes) != 1 || !strings.Contains(r.Notes[0], "it begins without state") {
 		t.Fatalf("fresh: %v, %v", r, err)

@@ -79,13 +79,13 @@ func BadTimes(t *testing.T, c *harness.Cluster) {
 	}{
 		"an unknown split": {
 			func(s *rawSlot) { s.tells(false, &holdfastv1.SplitTime{Split: 7}) },
-			violates("15.2", "SourceTimes: split 7, and the subtask has 1, numbered from 0"),
+			violates("15.2", "SourceTimes: split 7, but the subtask has 1, numbered from 0"),
 		},
 		"a watermark that nobody told": {
 			func(s *rawSlot) {
 				s.send(up(&holdfastv1.WatermarkPassed{FencingToken: s.assign.FencingToken, TimeMs: 7}))
 			},
-			violates("15.3", "WatermarkPassed: time 7 (idle: false), and none is to be passed on; each Watermark is passed on once, as it was, in order"),
+			violates("15.3", "WatermarkPassed: time 7 (idle: false), but none is to be passed on; pass each Watermark on once, unchanged and in order"),
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -50,7 +50,7 @@ func damages() []damage {
 		{name: "truncated metadata", do: metadata(halve), reason: "RESTORE_FAILED", message: "_metadata: corrupt: it is truncated"},
 		{name: "flipped metadata", do: metadata(flip(40)), reason: "RESTORE_FAILED", message: "_metadata: corrupt: its checksum is wrong"},
 		{name: "newer metadata", do: metadata(flip(8)), reason: "RESTORE_FAILED", message: "use the release that wrote it, or a newer one"},
-		{name: "foreign metadata", do: metadata(foreign), reason: "RESTORE_FAILED", message: "_metadata: corrupt: it is no manifest"},
+		{name: "foreign metadata", do: metadata(foreign), reason: "RESTORE_FAILED", message: "_metadata: corrupt: it is not a manifest"},
 		{name: "no state", do: state(os.Remove), reason: "RESTORE_FAILED", message: "1-0-adder"},
 		{name: "truncated state", do: state(halve), reason: "RESTORE_FAILED", message: "1-0-adder"},
 		{name: "foreign state", do: state(foreign), reason: "RESTORE_FAILED", message: "1-0-adder"},

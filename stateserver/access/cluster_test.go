@@ -27,7 +27,7 @@ func TestSetRules_LocksNobodyOutUnasked(t *testing.T) {
 	administrators := ""
 	r := newRig(t, 1, func(_ harness.Node, cfg *daemon.Config) { cfg.Access.Administrators = administrators })
 	admin, lost := r.admin(), grant("who has left", access.Administer, "*")
-	admin.refused(t, codes.InvalidArgument, "nobody would administer", setRules, change(0, true, grant("client", access.Operate, "*")))
+	admin.refused(t, codes.InvalidArgument, "these rules leave", setRules, change(0, true, grant("client", access.Operate, "*")))
 	admin.refused(t, codes.InvalidArgument, `user "client", who sets these rules, would not administer`, setRules, change(0, false, lost))
 	admin.refused(t, codes.InvalidArgument, "for the whole cluster", setRules, change(0, false, grant("client", access.Administer, "orders")))
 	r.allow()
@@ -127,7 +127,7 @@ func TestTrialCluster_IsOpenUntilItsFirstRule(t *testing.T) {
 		t.Fatal(err)
 	}
 	bySocket := grant(access.SocketUser, access.Administer, "*")
-	anybody.refused(t, codes.InvalidArgument, "an anonymous caller, who sets these rules", setRules, change(0, false, bySocket))
+	anybody.refused(t, codes.InvalidArgument, "an anonymous callerthese rules", setRules, change(0, false, bySocket))
 	conn, err := harness.Dial("unix://" + socket)
 	if err != nil {
 		t.Fatal(err)

@@ -110,7 +110,7 @@ func (g *Guard) nobody() *holdfastv1.Error {
 	case g.takesTokens():
 		return unauthenticated("this cluster must know who calls: present %s", token)
 	}
-	return unauthenticated("this cluster must know who calls, and this node has no means to: it needs tls.client.ca-file, access.tokens.file or access.oidc.issuer")
+	return unauthenticated("this cluster must know who calls, but this node cannot authenticate anybody: set tls.client.ca-file, access.tokens.file or access.oidc.issuer")
 }
 
 func (g *Guard) ofToken(ctx context.Context, token string) (Identity, *holdfastv1.Error) {
@@ -123,7 +123,7 @@ func (g *Guard) ofToken(ctx context.Context, token string) (Identity, *holdfastv
 	case g.issuer != nil && strings.Count(token, ".") == 2:
 		return g.issuer.identify(ctx, token)
 	}
-	return Identity{}, unauthenticated("node %s does not know this token: it is mistyped, revoked, or of another cluster", g.node.Name())
+	return Identity{}, unauthenticated("node %s does not know this token: it is mistyped or revoked, or belongs to another cluster", g.node.Name())
 }
 
 func unauthenticated(format string, args ...any) *holdfastv1.Error {

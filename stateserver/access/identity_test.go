@@ -67,7 +67,7 @@ func TestOIDC_OutageAndRotation(t *testing.T) {
 	r.issuer.with(func() { r.issuer.down = true })
 	r.issuer.rotate()
 	fresh := r.bearer(r.issuer.token(nil))
-	fresh.refused(t, codes.Unavailable, "does not get the keys of "+r.issuer.URL, whoAmI, who)
+	fresh.refused(t, codes.Unavailable, "cannot fetch the keys of "+r.issuer.URL, whoAmI, who)
 	old.is(t, "oidc:1234")
 	r.admin().is(t, "client")
 	r.issuer.with(func() { r.issuer.down, r.issuer.fetches = false, 0 })
@@ -94,7 +94,7 @@ func TestTokens_BrokenFileKeepsThoseFromBefore(t *testing.T) {
 	tlstest.WriteFile(t, filepath.Join(r.dir, "tokens.yaml"), []byte("- name: [\n"))
 	await.Until(t, harness.Patience(), "a warning", func() bool {
 		log, _ := os.ReadFile(r.LogFile(0))
-		return strings.Contains(string(log), "the changed file of tokens cannot be used")
+		return strings.Contains(string(log), "the changed token file is invalid")
 	})
 	alice.is(t, "alice", "shop")
 	user{r.Conn(0), alice.token}.is(t, "alice", "shop") // beside a certificate

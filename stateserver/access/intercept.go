@@ -54,7 +54,7 @@ func (g *Guard) unary(ctx context.Context, credentials Credentials, request any,
 func (g *Guard) begin(ctx context.Context, credentials Credentials, name string) (context.Context, *caller, method, error) {
 	m, ok := methods[name]
 	if !ok {
-		return nil, nil, m, failure.Status(coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INTERNAL, "nothing says who may call "+name))
+		return nil, nil, m, failure.Status(coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INTERNAL, "no permission is defined for the method "+name))
 	}
 	credentials.Token = strings.TrimSpace(credentials.Token)
 	id, err := g.Identify(ctx, credentials)

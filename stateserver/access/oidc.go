@@ -74,7 +74,7 @@ func newIssuer(cfg config.OIDC) (*issuer, error) {
 		}
 		transport.TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool(), MinVersion: tls.VersionTLS12}
 		if !transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("access.oidc.ca-file: %s has no certificate in PEM", cfg.CAFile)
+			return nil, fmt.Errorf("access.oidc.ca-file: %s contains no PEM certificate", cfg.CAFile)
 		}
 	}
 	return &issuer{cfg: cfg, client: &http.Client{Transport: transport, Timeout: issuerTimeout}, turn: make(chan struct{}, 1)}, nil
@@ -117,7 +117,7 @@ func (i *issuer) fetch(ctx context.Context) error {
 		return err
 	}
 	if !config.SafeURL(where.URL) {
-		return fmt.Errorf("its keys are at %q, which is not https", where.URL)
+		return fmt.Errorf("the issuer publishes its keys at %q, but an https address is required", where.URL)
 	}
 	answer, err := i.client.Get(where.URL)
 	if err != nil {
@@ -185,7 +185,7 @@ func (i *issuer) identify(ctx context.Context, raw string) (Identity, *holdfastv
 	switch {
 	case s.outage != nil:
 		e := coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_ISSUER_UNAVAILABLE,
-			fmt.Sprintf("the token cannot be checked, because this node does not get the keys of %s: %s", i.cfg.Issuer, failure.Cut(s.outage.Error(), 4*failure.MaxShownBytes)))
+			fmt.Sprintf("the token cannot be checked, because this node cannot fetch the keys of %s: %s", i.cfg.Issuer, failure.Cut(s.outage.Error(), 4*failure.MaxShownBytes)))
 		e.Outcome = holdfastv1.Outcome_OUTCOME_NOT_APPLIED
 		return Identity{}, e
 	case s.forged:

@@ -88,7 +88,7 @@ func (s *service) SetRules(ctx context.Context, r *holdfastv1.SetRulesRequest) (
 	c := callerOf(ctx)
 	if next.Revision != before.Revision { // a later one would be rules that the caller was not judged by
 		e := coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_RULES_CHANGED,
-			fmt.Sprintf("revision %d of the rules was to be replaced, and the cluster has revision %d; read them again", next.Revision, before.Revision))
+			fmt.Sprintf("the request replaces revision %d of the rules, but the cluster has revision %d; read them again", next.Revision, before.Revision))
 		e.Outcome = holdfastv1.Outcome_OUTCOME_NOT_APPLIED
 		return nil, failure.Status(e)
 	}
@@ -125,9 +125,9 @@ func (s *service) locksOut(id Identity, before, next *holdfastv1.Rules, force bo
 	case !s.g.restricts(next):
 		return ""
 	case !rules.GiveSome(next.Grants, Administer) && len(s.g.administrators) == 0:
-		return "nobody would administer the cluster by these rules, and with any rule only what is granted is allowed; grant the role administer first"
+		return "these rules leave the cluster without an administrator, because only what a rule grants is allowed; grant the role administer first"
 	case !rules.GiveSome(s.g.grantsBy(next, id), Administer) && !force:
-		return fmt.Sprintf("%s, who sets these rules, would not administer by them and could not take them back; let another administrator set them, or use --force", id)
+		return fmt.Sprintf("these rules do not give %s the role administer, so that user could not undo them; let another administrator set them, or use --force", id)
 	}
 	return ""
 }

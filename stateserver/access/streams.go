@@ -189,7 +189,7 @@ func (g *Guard) keepOnDisk(ctx context.Context) {
 		case err == nil:
 			saved = revision
 		case last == nil && ctx.Err() == nil:
-			g.cfg.Logger.Warn("no snapshot with the changed rules could be taken; trying again", "err", err)
+			g.cfg.Logger.Warn("the snapshot with the changed rules failed; trying again", "err", err)
 		}
 		last = err
 	})

@@ -66,7 +66,7 @@ func (f *tokenFile) refresh() uint64 {
 		f.problem = ""
 	case err.Error() != f.problem:
 		f.problem = err.Error()
-		f.log.Warn("the changed file of tokens cannot be used; the tokens from before stay valid", "err", err)
+		f.log.Warn("the changed token file is invalid; the previous tokens stay valid", "err", err)
 	}
 	return f.changes
 }

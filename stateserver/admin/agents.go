@@ -20,11 +20,11 @@ import (
 func (s *Services) AddAgent(ctx context.Context, r *internalv1.JoinRequest) error {
 	if v := s.node.ClusterVersion(); !feature.Agents.EnabledAt(v) {
 		return failure.Status(refuse(holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED, r.NodeId,
-			fmt.Sprintf("agents need cluster version %d, and the cluster is at %d: it rises when all nodes with a vote run this release", feature.Agents, v)))
+			fmt.Sprintf("agents need cluster version %d, but the cluster is at %d; the version rises when all voters run this release", feature.Agents, v)))
 	}
 	c := &clusterService{s: s}
 	if err := s.node.AddAgent(ctx, r.NodeId, r.Name, r.PeerAddress, c.nameOf); err != nil {
-		return memberError(fmt.Sprintf("the leader %s did not take agent %s at %s", s.node.Name(), r.Name, r.PeerAddress), err, "node", r.NodeId, "address", r.PeerAddress)
+		return memberError(fmt.Sprintf("the leader %s did not accept agent %s at %s", s.node.Name(), r.Name, r.PeerAddress), err, "node", r.NodeId, "address", r.PeerAddress)
 	}
 	s.log.Info("agent added", "name", r.Name, "node", r.NodeId, "address", r.PeerAddress)
 	return nil
@@ -66,9 +66,9 @@ func (s *Services) removeSilent(ctx context.Context) {
 		}
 	}
 	for _, id := range s.cfg.SilentAgents(agents) {
-		s.log.Warn("nothing was heard of an agent for agent-timeout: it is removed, and joins again when it is back", "node", id, "name", (&clusterService{s: s}).nameOf(id))
+		s.log.Warn("an agent was silent for agent-timeout and is removed; it joins again when it is back", "node", id, "name", (&clusterService{s: s}).nameOf(id))
 		if err := s.RemoveAgent(ctx, id); err != nil && ctx.Err() == nil {
-			s.log.Warn("a silent agent is still a member", "node", id, "err", err)
+			s.log.Warn("a silent agent could not be removed", "node", id, "err", err)
 		}
 	}
 }

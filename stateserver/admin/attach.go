@@ -14,7 +14,7 @@ import (
 // takes over once it has streams of all its programs, so these serve both.
 func (j *jobService) Attach(_ context.Context, r *holdfastv1.AttachRequest) (*holdfastv1.AttachResponse, error) {
 	if len(r.Operators) == 0 || len(r.Operators) > coordinator.MaxOperators {
-		return nil, failure.InvalidRequest("operators", fmt.Sprintf("a program attaches to 1 to %d operators of a job, this one to %d", coordinator.MaxOperators, len(r.Operators)))
+		return nil, failure.InvalidRequest("operators", fmt.Sprintf("a program must attach to between 1 and %d operators of a job, got %d", coordinator.MaxOperators, len(r.Operators)))
 	}
 	cur, e := j.describe(r.Job)
 	switch {

@@ -89,7 +89,7 @@ func (s *Services) fitsLast(ctx context.Context, c *internalv1.SubmitJob, last *
 		return nil
 	}
 	if e != nil {
-		e.Message = fmt.Sprintf("the last job %s (%s) is %s, and a new one continues with what it has: %s. `holdfast run --fresh` (HOLDFAST_FRESH=true) begins without its state and positions",
+		e.Message = fmt.Sprintf("the last job %s (%s) is %s, and a new job of that name continues from its state: %s. `holdfast run --fresh` (HOLDFAST_FRESH=true) starts without its state and positions",
 			coordinator.Quote(c.Spec.Name), continues, strings.TrimPrefix(last.GetSummary().GetStatus().String(), "JOB_STATUS_"), e.Message)
 	}
 	return e

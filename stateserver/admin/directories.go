@@ -74,7 +74,7 @@ func (s *Services) tryDirectory(ctx context.Context, spec *holdfastv1.JobSpec) *
 		defer cancel()
 		err := errors.Join(probes.Delete(clean, mark), jobfiles.DeleteProbes(clean, dir, s.node.Now()))
 		if err != nil {
-			s.log.Warn("a file that was to show whether a checkpoint directory can be used is left there", "path", probes.URL(), "err", err)
+			s.log.Warn("the file that tested a checkpoint directory could not be deleted", "path", probes.URL(), "err", err)
 		}
 	}()
 	return s.askDirectories(ctx, url, jobfiles.ProbesDir+"/"+mark)

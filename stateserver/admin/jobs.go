@@ -419,5 +419,5 @@ func checkSpecSize(s *holdfastv1.JobSpec) *holdfastv1.Error {
 		}
 	}
 	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_COMMAND_TOO_LARGE, fmt.Sprintf(
-		"the specification of job %q has %d bytes, at most %d fit into one entry of the log; %s take most: let the program read large settings itself", s.Name, size, limit, part))
+		"the specification of job %q has %d bytes, at most %d fit into one entry of the log; the largest part is %s: let the program read large settings itself", s.Name, size, limit, part))
 }

@@ -25,7 +25,7 @@ var memberErrors = []struct {
 }{
 	{raftstore.ErrPeerUnreachable, holdfastv1.ErrorReason_ERROR_REASON_NODE_UNREACHABLE,
 		"start it with --join, and give the address of its --peer-listen as the members of the cluster reach it"},
-	{raftstore.ErrRemoved, holdfastv1.ErrorReason_ERROR_REASON_NODE_NOT_ADDABLE, "a member that was removed does not come back as it is"},
+	{raftstore.ErrRemoved, holdfastv1.ErrorReason_ERROR_REASON_NODE_NOT_ADDABLE, "a removed member cannot rejoin with its old data"},
 	{raftstore.ErrWrongCluster, holdfastv1.ErrorReason_ERROR_REASON_NODE_NOT_ADDABLE,
 		"stop it and start it with --join on an empty data directory; the state it has is lost to this cluster"},
 	{raftstore.ErrClusterVersion, holdfastv1.ErrorReason_ERROR_REASON_NODE_NOT_ADDABLE, "then add it again"},
@@ -34,9 +34,9 @@ var memberErrors = []struct {
 	{raftstore.ErrNameTaken, holdfastv1.ErrorReason_ERROR_REASON_NODE_NOT_ADDABLE, "or stop the other one"},
 	{raftstore.ErrUnknownMember, holdfastv1.ErrorReason_ERROR_REASON_NODE_NOT_FOUND, "`holdfast cluster status` shows the members"},
 	{raftstore.ErrAborted, holdfastv1.ErrorReason_ERROR_REASON_MEMBERSHIP_CHANGE_FAILED,
-		"the leader stayed; `holdfast cluster status` tells whether the other node is up and has caught up, then try again"},
+		"the leader did not change; check with `holdfast cluster status` that the other node is up and has caught up, then try again"},
 	{raftstore.ErrTimeout, holdfastv1.ErrorReason_ERROR_REASON_MEMBERSHIP_CHANGE_FAILED,
-		"it may still come to pass: look with `holdfast cluster status`; the call may be repeated"},
+		"the change may still take effect: check with `holdfast cluster status`; it is safe to repeat the call"},
 }
 
 // memberError renders an error of a change of members.
@@ -124,7 +124,7 @@ func (c *clusterService) RemoveNode(ctx context.Context, r *holdfastv1.RemoveNod
 	}
 	if answers && c.memberOf(m.ID).Agent {
 		return nil, failure.Status(refuse(holdfastv1.ErrorReason_ERROR_REASON_MEMBERSHIP_CHANGE_FAILED, m.ID,
-			fmt.Sprintf("agent %s runs and would join again at once: stop it, and it leaves by itself", m.Name)))
+			fmt.Sprintf("agent %s is running and would join again at once; stop it, and it leaves by itself", m.Name)))
 	}
 	if m.ID == c.s.node.ID() {
 		// Its successor removes it: the one who asked is sent there.
@@ -150,11 +150,11 @@ func atRisk(m raftstore.Member, left raftstore.Quorum, answers, force bool) *hol
 	case !m.Voter:
 		return nil
 	case left.Voters == 0:
-		why = "it is the only voter; a cluster that is not needed any more is stopped, not emptied"
+		why = "it is the only voter; to get rid of the cluster, stop the node instead"
 	case left.Spare < 0:
 		why = fmt.Sprintf("only %d of the other %d voters answer, which is no majority: nothing could be written any more; start those that are down, or remove them first", left.Up, left.Voters)
 	case left.Spare == 0 && answers && !force:
-		why = fmt.Sprintf("of the other %d voters %d answer, so that the loss of one more would stop the cluster; add a node first (`holdfast cluster add`), or say --force", left.Voters, left.Up)
+		why = fmt.Sprintf("of the other %d voters, only %d answer, so losing one more would stop the cluster; add a node first (`holdfast cluster add`), or use --force", left.Voters, left.Up)
 	default:
 		return nil
 	}
@@ -179,7 +179,7 @@ func (c *clusterService) TransferLeadership(ctx context.Context, r *holdfastv1.T
 		}
 		target = m.ID
 	} else if !slices.ContainsFunc(c.s.node.Members(), func(m raftstore.Member) bool { return m.Voter && m.ID != c.s.node.ID() }) {
-		e := coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_MEMBERSHIP_CHANGE_FAILED, what+": the leader is the only node with a vote; `holdfast cluster add` adds another")
+		e := coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_MEMBERSHIP_CHANGE_FAILED, what+": the leader is the only voter; `holdfast cluster add` adds another")
 		e.Outcome = holdfastv1.Outcome_OUTCOME_NOT_APPLIED
 		return nil, failure.Status(e)
 	}
@@ -278,7 +278,7 @@ func (s *Services) forgetOnce(ctx context.Context) {
 		}
 		c := &internalv1.Command{Command: &internalv1.Command_ForgetNode{ForgetNode: &internalv1.ForgetNode{NodeId: id}}}
 		if _, _, e := s.node.Do(ctx, c); e != nil && ctx.Err() == nil {
-			s.log.Warn("the record of a removed node is left", "node", id, "err", e.Message)
+			s.log.Warn("the record of a removed node could not be deleted", "node", id, "err", e.Message)
 		}
 	}
 }

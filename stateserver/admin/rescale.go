@@ -22,7 +22,7 @@ func (j *jobService) Rescale(ctx context.Context, r *holdfastv1.RescaleRequest) 
 	}
 	if v := j.s.node.ClusterVersion(); !feature.LiveRescale.EnabledAt(v) {
 		return nil, failure.Status(coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
-			fmt.Sprintf("a job is rescaled from cluster version %d on, and the cluster is at version %d until all of its nodes are upgraded", feature.LiveRescale, v)))
+			fmt.Sprintf("rescaling needs cluster version %d, but the cluster is at version %d until all of its nodes are upgraded", feature.LiveRescale, v)))
 	}
 	for i := 1; ; i++ {
 		c, out, e := j.planRescale(r)

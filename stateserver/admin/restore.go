@@ -79,7 +79,7 @@ func (s *Services) restore(ctx context.Context, spec *holdfastv1.JobSpec, from *
 	}
 	if n := proto.Size(out) + proto.Size(spec); n > raftstore.MaxRarePayload-link.CommandOverheadBytes {
 		return nil, nil, coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED, fmt.Sprintf(
-			"%s: what it names takes %d bytes, at most %d fit into one entry of the log; most is output that is not published, %d units: let the job that made it publish first, and take a newer savepoint or checkpoint",
+			"%s: its description takes %d bytes, at most %d fit into one entry of the log, mostly because %d units of output are not published; let the original job publish them, then take a newer savepoint or checkpoint",
 			what, n, raftstore.MaxRarePayload-link.CommandOverheadBytes, units(m.Sinks)))
 	}
 	return out, was, nil

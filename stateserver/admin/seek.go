@@ -24,7 +24,7 @@ func (j *jobService) Seek(ctx context.Context, r *holdfastv1.SeekRequest) (*hold
 		return nil, err
 	}
 	if r.To.GetTo() == nil {
-		return nil, failure.InvalidRequest("to", "where the source is to continue is missing")
+		return nil, failure.InvalidRequest("to", "the request must say where the source is to continue")
 	}
 	id, err := j.find(ctx, r.Job)
 	if err != nil {
@@ -68,7 +68,7 @@ func (j *jobService) sought(ctx context.Context, job string, checkpoint uint64, 
 	}
 	if !j.awaitDecided(ctx, job, fmt.Sprint(checkpoint), changes) {
 		return nil, failure.Status(coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_PENDING,
-			fmt.Sprintf("the source moves once checkpoint %d is complete, and that takes long; `holdfast checkpoints` shows it", checkpoint)))
+			fmt.Sprintf("the source moves once checkpoint %d is complete, which is taking long; `holdfast checkpoints` shows its progress", checkpoint)))
 	}
 	var c *holdfastv1.Checkpoint
 	j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
@@ -123,7 +123,7 @@ func (j *jobService) findOffsets(ctx context.Context, job string, r *holdfastv1.
 	switch f := found.GetFound(); {
 	case err != nil && asked.Err() != nil:
 		return nil, failure.Status(coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_EXTERNAL,
-			fmt.Sprintf("the process that was asked where source %q continues did not answer in %s: its log says why, or it was built with the first release; name offsets, or start it built with this one", r.Source, findWait)))
+			fmt.Sprintf("a process was asked where source %q continues, but did not answer in %s: see its log. If it was built with the first release, build it with this one, or name offsets", r.Source, findWait)))
 	case err != nil:
 		return nil, err
 	case f.GetError() != nil:
@@ -138,10 +138,10 @@ func (j *jobService) findOffsets(ctx context.Context, job string, r *holdfastv1.
 		return out, nil
 	case f != nil:
 		return nil, failure.Status(coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
-			"the program was built with a release that cannot say where this is; start it built with this release, or name offsets"))
+			"the program was built with a release that cannot look up this position; build it with this release, or name offsets"))
 	}
 	return nil, failure.Status(coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE,
-		fmt.Sprintf("no process of the job has the source %q, and one has to say where this is; start its program, or name offsets", r.Source)))
+		fmt.Sprintf("no process of the job has the source %q, so the position cannot be looked up; start its program, or name offsets", r.Source)))
 }
 
 func positionsAt(splits []*holdfastv1.Split) (out []*holdfastv1.Position) {

@@ -93,7 +93,7 @@ func (j *jobService) sinkSpec(ctx context.Context, job, sink string) (k *holdfas
 	}
 	j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { k = proto.CloneOf(m.SinkSpecOf(job, sink)) })
 	if k == nil {
-		return nil, failure.InvalidRequest("sink_id", fmt.Sprintf("the job has no sink %s that is not finished; `holdfast sink list` shows them", coordinator.Quote(sink)))
+		return nil, failure.InvalidRequest("sink_id", fmt.Sprintf("the job has no unfinished sink %s; `holdfast sink list` shows the sinks", coordinator.Quote(sink)))
 	}
 	return k, nil
 }

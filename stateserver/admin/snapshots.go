@@ -220,7 +220,7 @@ func (t *stateService) subsumed(ctx context.Context, m *holdfastv1.CheckpointMet
 	t.s.node.Read(func(c *coordinator.Machine, _ *keyed.Store) {
 		if job := c.Describe(m.JobId); job != nil && !c.Checkpoint(m.JobId, m.CheckpointId).GetRetained() {
 			e = coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_NOT_FOUND, fmt.Sprintf(
-				"checkpoint %d of job %q was given up while it was verified, since there are newer ones; `holdfast checkpoints` lists those that are kept", m.CheckpointId, job.GetSpec().GetName()))
+				"checkpoint %d of job %q was replaced by newer ones while it was being verified; `holdfast checkpoints` lists those that are kept", m.CheckpointId, job.GetSpec().GetName()))
 		}
 	})
 	return e

@@ -111,7 +111,7 @@ func lookup(k *keyed.Store, subtask, version uint64, state uint32, group int64, 
 		}
 	}
 	if errors.Is(err, byentry.ErrTooLong) {
-		err = fmt.Errorf("%w; `holdfast state scan` has it in parts", err)
+		err = fmt.Errorf("%w; use `holdfast state scan` to read it in parts", err)
 	}
 	if err != nil {
 		return nil, failure.InvalidRequest("keys", err.Error())
@@ -246,7 +246,7 @@ func parseCursor(b []byte) (scanCursor, error) {
 	if len(b) == 0 {
 		return scanCursor{}, nil
 	}
-	bad := failure.InvalidRequest("page_token", "the page token is not one that this server gave; begin again without one")
+	bad := failure.InvalidRequest("page_token", "the page token did not come from this server; start again without one")
 	if b[0] != cursorVersion {
 		return scanCursor{}, bad
 	}

@@ -24,7 +24,7 @@ func (t *stateService) WriteSnapshot(in grpc.ClientStreamingServer[holdfastv1.Wr
 		return err
 	}
 	if first.GetBegin() == nil {
-		return failure.InvalidRequest("begin", "the first message of a savepoint says where it goes")
+		return failure.InvalidRequest("begin", "the first message of a savepoint must name its directory")
 	}
 	ctx := in.Context()
 	d, done, err := t.beginDraft(ctx, first.GetBegin())
@@ -95,7 +95,7 @@ func (t *stateService) beginDraft(ctx context.Context, b *holdfastv1.BeginSnapsh
 			err = errors.Join(err, cfg.Base.Close())
 		}
 		if err != nil {
-			t.s.log.Warn("what a savepoint was made of could not be closed", "err", err)
+			t.s.log.Warn("the snapshot from which a savepoint was made could not be closed", "err", err)
 		}
 	}, nil
 }
@@ -128,7 +128,7 @@ func addToDraft(d *snapshots.Draft, m *holdfastv1.WriteSnapshotRequest) error {
 			return notWritten(err)
 		}
 	default:
-		return failure.InvalidRequest("part", "after the first message come changes of operators and entries")
+		return failure.InvalidRequest("part", "every message after the first must contain changes of operators, or entries")
 	}
 	return nil
 }

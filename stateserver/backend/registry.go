@@ -53,7 +53,7 @@ func (r *Registry) add(name string, put func()) error {
 	_, isAlias := r.aliases[name]
 	switch {
 	case !nameRE.MatchString(name):
-		return fmt.Errorf("register state backend %q: a name is a letter and up to 31 letters, digits, - and _, all of them lower case", name)
+		return fmt.Errorf("register state backend %q: a name must be a lower-case letter followed by up to 31 lower-case letters, digits, - and _", name)
 	case name == Memory || name == "jobmanager":
 		return fmt.Errorf("register state backend %q: the name is the built-in one; choose another", name)
 	case isFactory || isAlias:

@@ -34,7 +34,7 @@ func TestRegistry_Names(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, want := range map[string]string{
-		"mine": "taken", "hashmap": "taken", "memory": "built-in", "jobmanager": "built-in", "": "a name is", "Mine": "a name is", "a/b": "a name is", "..": "a name is",
+		"mine": "taken", "hashmap": "taken", "memory": "built-in", "jobmanager": "built-in", "": "a name must be", "Mine": "a name must be", "a/b": "a name must be", "..": "a name must be",
 	} {
 		if err := r.Register(name, factory); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Register(%q) = %v, want one with %q", name, err, want)

@@ -66,7 +66,7 @@ func (s *Set) Get(name string) (Backend, error) {
 	}
 	b, err := factory(env)
 	if err != nil {
-		return nil, fmt.Errorf("make state backend %q: %w", name, err)
+		return nil, fmt.Errorf("create state backend %q: %w", name, err)
 	}
 	s.made[name] = b
 	return b, nil

@@ -143,7 +143,7 @@ func TestSchedule_SaysWhyItIsNotMet(t *testing.T) {
 
 	harness.StartFlusher(c, harness.FlusherConfig{Job: "stuck", StateBackend: "filesystem", CheckpointMs: 3_600_000, TimeoutMs: 1500, Dumb: true, Pause: 20 * time.Millisecond}).WaitAcked(1)
 	problem("longer than backup.interval of 1 s")
-	problem(`lacks 1 of 1 savepoints; that of job "stuck"`)
+	problem(`lacks 1 of 1 savepoints; the savepoint of job "stuck"`)
 	if d := c.MustDescribe("stuck"); d.Summary.Restarts != 0 {
 		t.Errorf("the failed savepoint has restarted its job: %v", d.Summary)
 	}

@@ -49,7 +49,7 @@ func (b *backup) lacks() string {
 	if len(failed) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("the newest backup lacks %d of %d savepoints; that of job %q: %s", len(failed), len(b.Savepoints), failed[0].Job, failed[0].Error)
+	return fmt.Sprintf("the newest backup lacks %d of %d savepoints; the savepoint of job %q failed: %s", len(failed), len(b.Savepoints), failed[0].Job, failed[0].Error)
 }
 
 func complete(all []*backup) []*backup {

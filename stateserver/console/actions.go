@@ -245,7 +245,7 @@ var rescaleAction = &action{
 	do: func(j *job, request string) (string, error) {
 		n, err := strconv.ParseUint(j.posted("parallelism"), 10, 32)
 		if err != nil {
-			return "", refusal(http.StatusBadRequest, "The parallelism is a whole number from 0, not “%s”.", plain(cut(j.posted("parallelism"), 40)))
+			return "", refusal(http.StatusBadRequest, "The parallelism must be a whole number, 0 or more, not “%s”.", plain(cut(j.posted("parallelism"), 40)))
 		}
 		_, err = askWithin(j.visit, longWait, j.jobs.Rescale, &holdfastv1.RescaleRequest{Job: j.id(), RequestId: request, OperatorUid: j.posted("operator"), Parallelism: uint32(n)})
 		return "", err

@@ -119,7 +119,7 @@ func checkpointsPage(j *job, p *page, list *holdfastv1.ListCheckpointsResponse) 
 		return c.GetStatus() == holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_ABORTED
 	})
 	latest("Latest savepoint", func(c *holdfastv1.Checkpoint) bool { return c.GetSavepointPath() != "" })
-	restore, from := block{Title: "Latest restore", Note: "No subtask began from a checkpoint of this job."}, uint64(0)
+	restore, from := block{Title: "Latest restore", Note: "No subtask was restored from a checkpoint of this job."}, uint64(0)
 	for _, s := range j.GetSubtasks() {
 		from = max(from, s.GetRestoredCheckpoint())
 	}

@@ -32,7 +32,7 @@ func exportState(r *reader, _ *page) error {
 		return refusal(http.StatusBadRequest, "A state is exported as csv or json.")
 	}
 	if r.r.Header.Get("Accept") == eventStream { // of a page that said why there is no file
-		return refusal(http.StatusNotAcceptable, "The export was not begun. Load this page again for another try.")
+		return refusal(http.StatusNotAcceptable, "The export did not start. Reload this page to try again.")
 	}
 	begun := false
 	_, err := r.at(r.from(), func(o origin) error {

@@ -37,7 +37,7 @@ func (v *visit) follow(load loader) {
 	v.w.Header().Set("Content-Type", eventStream)
 	v.w.Header().Set("X-Accel-Buffering", "no") // nginx would wait for more
 	if full {
-		v.send("trouble", fmt.Sprintf("%d pages are open at this node, and it updates no more than that.", maxStreams))
+		v.send("trouble", fmt.Sprintf("This node already updates %d open pages, which is its limit.", maxStreams))
 		v.send("end", "")
 		return
 	}

@@ -51,7 +51,7 @@ func finishOIDC(v *visit) (*page, error) {
 	state := v.query("state")
 	signature, attempt, _ := strings.Cut(state, ".")
 	if !hmac.Equal([]byte(signature), []byte(v.sessions.sign("state", v.browser+"."+attempt))) {
-		return v.signInFailed("", refusal(http.StatusBadRequest, "This sign-in was not begun in this browser at this node. Begin again."))
+		return v.signInFailed("", refusal(http.StatusBadRequest, "This sign-in was not started in this browser at this node. Sign in again."))
 	}
 	_, encoded, _ := strings.Cut(attempt, ".")
 	decoded, _ := base64.RawURLEncoding.DecodeString(encoded) // it is signed
@@ -119,7 +119,7 @@ func (v *visit) oauthClient(ctx context.Context) (client *oauth2.Config, signOut
 	}
 	provider, err := oidc.NewProvider(ctx, issuer.Issuer)
 	if err != nil {
-		return nil, nil, refusal(http.StatusBadGateway, "The issuer %s cannot be asked: %s.", issuer.Issuer, lines(cut(strings.TrimSpace(err.Error()), 500)))
+		return nil, nil, refusal(http.StatusBadGateway, "The issuer %s cannot be reached: %s.", issuer.Issuer, lines(cut(strings.TrimSpace(err.Error()), 500)))
 	}
 	scheme, scopes := "http://", issuer.Scopes
 	if v.secure() {

@@ -59,7 +59,7 @@ func TestPages_BadAddressesGetASentence(t *testing.T) {
 		{"/jobs/j/state?state=a/b", 404, "no state “a/b”"},
 		{"/jobs/j/state?from=yesterday", 400, "neither the number of a checkpoint nor a directory"},
 		{"/jobs/j/state?from=/%ff", 400, "neither the number of a checkpoint nor a directory"},
-		{"/jobs/j/state?page=%25", 400, "no page of the state"},
+		{"/jobs/j/state?page=%25", 400, "page of the state"},
 		{"/jobs/j/state?key=1.5&type=int64", 400, "not of the type int64"},
 		{"/jobs/j/state/export?format=xls", 400, "csv or json"},
 		{"/jobs/%ff/operation?id=%ff", 200, "Checkpoint"},
@@ -118,7 +118,7 @@ func TestLive_PagesAreBounded(t *testing.T) {
 	for range maxStreams {
 		r.events("/nodes")
 	}
-	if e := r.events("/nodes")(); !strings.Contains(e, "updates no more than that") {
+	if e := r.events("/nodes")(); !strings.Contains(e, "its limit") {
 		t.Errorf("one more: %q", e)
 	}
 	r.want(r.get("/nodes"), 200, "Members")

@@ -48,7 +48,7 @@ func explain(err error) *problem {
 	case s.Code() == codes.DeadlineExceeded:
 		p.sentence = "The cluster did not answer in time."
 	case hasReason(err, holdfastv1.ErrorReason_ERROR_REASON_NO_LEADER):
-		p.sentence = "The cluster has no leader at the moment. If this lasts, most of its nodes are away: the page Nodes shows which."
+		p.sentence = "The cluster has no leader at the moment. If this lasts, most of its nodes are down: the page Nodes shows which."
 	}
 	return p
 }

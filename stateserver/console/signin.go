@@ -94,6 +94,6 @@ func signOut(v *visit) (*page, error) {
 	// A redirect would count as the target of the form, and the content policy allows no other site there.
 	v.w.Header().Set("Refresh", "0; url="+to.String())
 	return &page{Title: "Signed out", Narrow: true, Notices: []notice{
-		{Tone: warn, Text: "You are signed out of the console, and not yet at the issuer.", Link: link{Text: "Sign out at " + to.Host, Path: to.String()}},
+		{Tone: warn, Text: "You are signed out of the console, but may still be signed in at the issuer.", Link: link{Text: "Sign out at " + to.Host, Path: to.String()}},
 	}}, nil
 }

@@ -138,7 +138,7 @@ func TestSignIn_WithOIDC(t *testing.T) {
 	if r.want(d, 200, "ada, renewed"); d.path != "/nodes" {
 		t.Errorf("it leads to %s", d.path)
 	}
-	r.want(r.anotherBrowser().get(callback), 400, "not begun in this browser")
+	r.want(r.anotherBrowser().get(callback), 400, "not started in this browser")
 
 	r.want(r.post("/sign-out", d.form()), 200, "Sign out at 127.0.0.1")
 	if want := "0; url=" + r.issuer.Issuer + "/logout?client_id=holdfast&id_token_hint=second&tenant=t"; refresh != want {

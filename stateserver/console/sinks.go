@@ -121,7 +121,7 @@ var resolveAction = &action{
 	name: "resolve", button: "Decide", tone: primary, tab: "/sinks", done: "The decision was taken.",
 	question: ofSink(func(s *holdfastv1.SinkDescription) (string, string, *form) {
 		return "Is the waiting output of " + sinkName(s) + " in Kafka?",
-			"The marker that records what is published is gone, or is not of this cluster. Look at the ends of the topics, with isolation.level=read_committed.",
+			"The marker that records what is published is missing, or belongs to another cluster. Look at the ends of the topics, with isolation.level=read_committed.",
 			&form{Submit: "Take this decision", Fields: []field{{Kind: "radio", Name: "published", Label: "The waiting output is", Options: []option{
 				{"yes", "in the topics", "It is not published again, and it is lost if it was not there after all."},
 				{"no", "not in the topics", "It is published now, and appears twice if it was there already."},
@@ -144,9 +144,9 @@ var redirectAction = &action{
 		for i, topic := range s.GetTopics() {
 			f.Fields = append(f.Fields, field{Kind: "text", Name: fmt.Sprint("topic", i), Label: "Topic in place of " + plain(topic), Help: "Empty: it stays."})
 		}
-		f.Fields = append(f.Fields, field{Kind: "text", Name: "servers", Label: "Other brokers", Help: "host:port, several with commas. Empty: they stay."},
+		f.Fields = append(f.Fields, field{Kind: "text", Name: "servers", Label: "Other brokers", Help: "host:port, separated by commas. Leave empty to keep the current brokers."},
 			field{Kind: "checkbox", Name: "repeat", Label: "Publish the waiting output even if some of it may be at the old brokers"})
-		return "Send the output of " + sinkName(s) + " elsewhere?", "The waiting output goes there, and so does what the sink puts out later. The program is not changed.", f
+		return "Send the output of " + sinkName(s) + " elsewhere?", "The waiting output and all later output of the sink go there. The program is not changed.", f
 	}),
 	do: func(j *job, request string) (string, error) {
 		s, err := j.sink()
@@ -179,7 +179,7 @@ var discardAction = &action{
 			options = append(options, option{Value: about["checkpoint"] + "/" + about["record"], Text: "only the record that its topic refuses",
 				Help: fmt.Sprintf("Record %s of checkpoint %s.", about["record"], about["checkpoint"])})
 		}
-		return "Give up output of " + sinkName(s) + "?", "What is given up is never published, and cannot be had back. Everything else follows in its order.",
+		return "Give up output of " + sinkName(s) + "?", "Output that is given up is never published, and cannot be recovered. All other output is published in order.",
 			&form{Submit: "Give it up", Fields: []field{{Kind: "radio", Name: "what", Label: "Give up", Options: options}}}
 	}),
 	do: func(j *job, request string) (string, error) {

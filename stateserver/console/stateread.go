@@ -157,7 +157,7 @@ func (r *reader) scan(o origin, from string, size int, take batch) error {
 	}
 }
 
-var errNoSuchPage = refusal(http.StatusBadRequest, "This is no page of the state. Begin at the first one.")
+var errNoSuchPage = refusal(http.StatusBadRequest, "This page of the state does not exist. Go back to the first one.")
 
 func (r *reader) selector(o origin) *holdfastv1.StateSelector {
 	return &holdfastv1.StateSelector{Job: r.id(), OperatorUid: r.declared.uid, StateName: r.declared.name(), CheckpointId: o.checkpoint}

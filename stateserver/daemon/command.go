@@ -119,7 +119,7 @@ func versionCommand() *cobra.Command {
 				e.SetIndent("", "  ")
 				err = e.Encode(build)
 			default:
-				err = fmt.Errorf("--output is table or json, not %q", format)
+				err = fmt.Errorf("--output must be table or json, not %q", format)
 			}
 			return err
 		},

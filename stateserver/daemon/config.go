@@ -203,10 +203,10 @@ func (c Config) validate() error {
 		errs = append(errs, conflict)
 	}
 	if c.HeartbeatInterval <= 0 {
-		errs = append(errs, errors.New("heartbeat-interval: it must be above 0"))
+		errs = append(errs, errors.New("heartbeat-interval must be greater than 0"))
 	}
 	if c.Backup.Directory != "" && c.Backup.Interval <= 0 {
-		errs = append(errs, errors.New("backup.interval: it must be above 0"))
+		errs = append(errs, errors.New("backup.interval must be greater than 0"))
 	}
 	return errors.Join(errs...)
 }

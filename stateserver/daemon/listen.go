@@ -35,7 +35,7 @@ func listenSocket(path string) (net.Listener, error) {
 	case err != nil:
 		return nil, err
 	case info.Mode().Type() != fs.ModeSocket:
-		return nil, fmt.Errorf("%s is there and is no socket; name another path", path)
+		return nil, fmt.Errorf("%s exists and is not a socket; name another path", path)
 	default:
 		if conn, err := net.Dial("unix", path); err == nil {
 			return nil, errors.Join(fmt.Errorf("another process listens at %s; name another path", path), conn.Close())
@@ -115,7 +115,7 @@ func (d *Daemon) warnOfLoopback() {
 // warnOfAddress says which address clients get where nobody has chosen one.
 func (d *Daemon) warnOfAddress() {
 	if told := d.ClientAddress(); d.cfg.Advertise == "" && told != d.client.String() {
-		d.cfg.Logger.Warn("advertise is not set, and listen is all interfaces: clients are sent to the host by which other nodes know this one; "+
-			"set advertise if clients reach it by another", "listen", d.cfg.Listen, "advertised", told)
+		d.cfg.Logger.Warn("advertise is not set and the node listens on all interfaces, so clients are sent to the host name that other nodes use; "+
+			"set advertise if clients need another name", "listen", d.cfg.Listen, "advertised", told)
 	}
 }

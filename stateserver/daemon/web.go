@@ -154,7 +154,7 @@ func localNamesOnly(next http.Handler) http.Handler {
 			host = strings.Trim(r.Host, "[]")
 		}
 		if !strings.EqualFold(host, "localhost") && net.ParseIP(host) == nil {
-			http.Error(w, "this port has no TLS and is for this machine only: call it by localhost or by its IP address", http.StatusMisdirectedRequest)
+			http.Error(w, "this port has no TLS and only serves this machine; connect to localhost or to its IP address", http.StatusMisdirectedRequest)
 			return
 		}
 		next.ServeHTTP(w, r)

@@ -19,11 +19,11 @@ func (o *outgoing) checkOrigins(b *holdfastv1.OutputBatch) *holdfastv1.Error {
 	n := len(b.KeyLengths)
 	switch {
 	case len(b.RecordOffsets) != n && (hasOrigins(b) || len(b.RecordOrigins) > 0), len(b.RecordOrigins) != n && len(b.RecordOrigins) > 0, hasOrigins(b) && len(b.Origins) == 0:
-		return o.violation("14.3", fmt.Sprintf("a batch of %d records with %d record_origins, %d record_offsets and %d origins", n, len(b.RecordOrigins), len(b.RecordOffsets), len(b.Origins)))
+		return o.violation("14.3", fmt.Sprintf("a batch of %d records has %d record_origins, %d record_offsets and %d origins, which do not match", n, len(b.RecordOrigins), len(b.RecordOffsets), len(b.Origins)))
 	}
 	for i, of := range b.RecordOrigins {
 		if int(of) >= len(b.Origins) {
-			return o.violation("14.3", fmt.Sprintf("record %d has the origin %d, and there are %d", i, of, len(b.Origins)))
+			return o.violation("14.3", fmt.Sprintf("record %d has the origin %d, but there are only %d", i, of, len(b.Origins)))
 		}
 	}
 	return nil

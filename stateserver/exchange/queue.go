@@ -317,7 +317,7 @@ func (q *queue) done(through uint64) *holdfastv1.Error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if through > q.sent {
-		return failure.Violation("14.4", fmt.Sprintf("InputProcessed through input_seq %d, and the newest input is %d", through, q.sent))
+		return failure.Violation("14.4", fmt.Sprintf("InputProcessed through input_seq %d, but the newest input is %d", through, q.sent))
 	}
 	q.processed = max(q.processed, through)
 	q.reached()
@@ -382,7 +382,7 @@ func (q *queue) passed(checkpoint, seq uint64, record uint32) *holdfastv1.Error 
 	defer q.mu.Unlock()
 	next := q.sent + 1
 	if seq > next || seq == next && record > 0 || seq == 0 {
-		return failure.Violation("14.5", fmt.Sprintf("BarrierPassed of checkpoint %d names record %d of input %d, and the newest input is %d", checkpoint, record, seq, q.sent))
+		return failure.Violation("14.5", fmt.Sprintf("BarrierPassed of checkpoint %d names record %d of input %d, but the newest input is %d", checkpoint, record, seq, q.sent))
 	}
 	if checkpoint != q.newest || checkpoint <= q.over {
 		return nil
@@ -391,10 +391,10 @@ func (q *queue) passed(checkpoint, seq uint64, record uint32) *holdfastv1.Error 
 	case q.atLeastOnce:
 	case q.early == checkpoint:
 		if !q.fly(seq, record) {
-			return failure.Violation("14.5", fmt.Sprintf("BarrierPassed of checkpoint %d names record %d of input %d, and inputs through %d were processed before", checkpoint, record, seq, q.processed))
+			return failure.Violation("14.5", fmt.Sprintf("BarrierPassed of checkpoint %d names record %d of input %d, but inputs through %d were processed before", checkpoint, record, seq, q.processed))
 		}
 	case seq < next && (q.last != q.sent || seq < q.last):
-		return failure.Violation("14.5", fmt.Sprintf("BarrierPassed of checkpoint %d names record %d of input %d, and every input through %d was processed before Barrier", checkpoint, record, seq, q.sent))
+		return failure.Violation("14.5", fmt.Sprintf("BarrierPassed of checkpoint %d names record %d of input %d, but every input through %d was processed before Barrier", checkpoint, record, seq, q.sent))
 	}
 	q.end(checkpoint)
 	return nil

@@ -496,8 +496,8 @@ func TestEmit_Refusals(t *testing.T) {
 		{"NoBatch", nil, "batch is missing"},
 		{"Lengths", short, "lengths add up"},
 		{"NullKey", batchOf("v"), "the key of record 0 is null"},
-		{"Partition", foreign, "record 0 is for subtask 2, and there are 2"},
-		{"Topics", headers, "only sinks"},
+		{"Partition", foreign, "record 0 is for subtask 2, but there are only 2"},
+		{"Topics", headers, "only output for sinks"},
 		{"TooLarge", batchOf("a=b", "k="+strings.Repeat("x", 4<<20)), "from operator read to count has"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -121,7 +121,7 @@ func (s *sender) emit(seq uint64, edge uint32, b *holdfastv1.OutputBatch) *holdf
 	case s.memory.Err() != nil:
 		return failure.Overloaded(s.memory.Err().Error())
 	case s.bytes+m.cost > maxUnanswered:
-		return failure.Overloaded(fmt.Sprintf("the subtask has %d bytes on their way to %s, more than %d; one record puts out too much", s.bytes, o.OperatorUID, maxUnanswered))
+		return failure.Overloaded(fmt.Sprintf("the subtask has %d bytes in flight to %s, more than %d; emit less for a single record", s.bytes, o.OperatorUID, maxUnanswered))
 	}
 	s.bytes += m.cost
 	s.count.RecordsOut += uint64(len(b.KeyLengths))

@@ -91,12 +91,12 @@ func (o *outgoing) check(b *holdfastv1.OutputBatch) *holdfastv1.Error {
 	case b == nil:
 		return o.violation("14.3", "batch is missing")
 	case len(b.ValueLengths) != n || len(b.TimestampsMs) != n || len(b.Partitions) != 0 && len(b.Partitions) != n:
-		return o.violation("14.3", fmt.Sprintf("a batch with %d keys, %d values, %d timestamps and %d partitions; each record has one of each",
+		return o.violation("14.3", fmt.Sprintf("a batch has %d keys, %d values, %d timestamps and %d partitions, but each record needs one of each",
 			n, len(b.ValueLengths), len(b.TimestampsMs), len(b.Partitions)))
 	case len(b.Topics) > 0 || len(b.Headers) > 0:
-		return o.violation("14.3", "topics or headers; only sinks have them")
+		return o.violation("14.3", "the batch has topics or headers, which only output for sinks may have")
 	case sum(b.KeyLengths) != uint64(len(b.Keys)) || sum(b.ValueLengths) != uint64(len(b.Values)):
-		return o.violation("5.1", fmt.Sprintf("lengths add up to %d bytes of keys and %d of values, and there are %d and %d",
+		return o.violation("5.1", fmt.Sprintf("the lengths add up to %d bytes of keys and %d of values, but the batch has %d and %d",
 			sum(b.KeyLengths), sum(b.ValueLengths), len(b.Keys), len(b.Values)))
 	}
 	return o.checkOrigins(b)
@@ -137,11 +137,11 @@ func (o *outgoing) choose(b *holdfastv1.OutputBatch) *holdfastv1.Error {
 		switch {
 		case len(b.Partitions) > 0 && b.Partitions[i] >= 0:
 			if to = int(b.Partitions[i]); to >= len(o.parts) {
-				return o.violation("14.3", fmt.Sprintf("record %d is for subtask %d, and there are %d", i, to, len(o.parts)))
+				return o.violation("14.3", fmt.Sprintf("record %d is for subtask %d, but there are only %d", i, to, len(o.parts)))
 			}
 		case o.Partitioning == holdfastv1.Partitioning_PARTITIONING_HASH:
 			if l == 0 {
-				return o.violation("14.3", fmt.Sprintf("the key of record %d is null, and the edge is by key", i))
+				return o.violation("14.3", fmt.Sprintf("the key of record %d is null, but the edge is partitioned by key", i))
 			}
 			to = int(o.ofGroup[keyedstate.KeyGroup(key, o.KeyGroups)])
 		case o.Partitioning == holdfastv1.Partitioning_PARTITIONING_REBALANCE:
@@ -155,7 +155,7 @@ func (o *outgoing) choose(b *holdfastv1.OutputBatch) *holdfastv1.Error {
 			continue
 		default: // FORWARD
 			if to = o.index; to >= len(o.parts) {
-				return o.violation("14.3", fmt.Sprintf("subtask %d has none of its index among %d", to, len(o.parts)))
+				return o.violation("14.3", fmt.Sprintf("subtask %d has no counterpart with the same index among the %d receivers", to, len(o.parts)))
 			}
 		}
 		o.targets = append(o.targets, uint16(to))

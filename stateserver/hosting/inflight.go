@@ -48,7 +48,7 @@ func (m *States) tryInFlight(ctx context.Context, log *slog.Logger, sub *subject
 	for _, f := range all {
 		for _, records := range f.Records {
 			if !reroute(sub.spec, records, func(uid string) bool { return r.Operator(uid) == nil }) {
-				log.Warn("records that were on their way to an operator are dropped: this version has neither it nor a new one in its place",
+				log.Warn("in-flight records for an operator are dropped, because this version has removed the operator",
 					"operator", records.OperatorUid, "from", records.FromUid, "records", len(records.Batch.GetKeyLengths()))
 			}
 		}
@@ -93,7 +93,7 @@ func (m *States) checkEdges(sub *subject, all []*holdfastv1.InFlight) error {
 				continue
 			}
 			return errRestore{coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED, fmt.Sprintf(
-				"checkpoint %d has records on their way from operator %q to %q, which are one chain in this version; run the version before until this one takes over, or begin from a savepoint",
+				"checkpoint %d has in-flight records from operator %q to %q, which are one chain in this version; run the previous version until this one takes over, or start from a savepoint",
 				sub.restore.CheckpointID, r.FromUid, r.OperatorUid), "operator_uid", r.OperatorUid)}
 		}
 	}

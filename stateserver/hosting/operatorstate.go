@@ -134,7 +134,7 @@ func (m *States) readOperatorState(ctx context.Context, jobID string, c *holdfas
 		return nil, nil
 	}
 	if h.Size > coordinator.MaxOperatorStatePart {
-		return nil, fmt.Errorf("%w: the operator state of a subtask has %d bytes, which none can have", backend.ErrDamaged, h.Size)
+		return nil, fmt.Errorf("%w: the operator state of a subtask has %d bytes, which is above the limit", backend.ErrDamaged, h.Size)
 	}
 	packed := h.Inline
 	if h.File != "" {

@@ -68,7 +68,7 @@ func TestRestore_UnionTooLarge(t *testing.T) {
 	}
 	sub := restoring(t, union, 1, 1)
 	sub.restore.OperatorState[0].Size = coordinator.MaxOperatorStatePart + 1
-	if _, err := begins(sub); !errors.As(err, &r) || !strings.Contains(r.e.Message, "which none can have") {
+	if _, err := begins(sub); !errors.As(err, &r) || !strings.Contains(r.e.Message, "which is above the limit") {
 		t.Fatalf("a part of a size that none has: %v", err)
 	}
 }

@@ -19,7 +19,7 @@ const WholeBytes = 2 << 20
 // NoStateNow is the answer to who asks for a state that no node has at the moment.
 func NoStateNow() error {
 	return failure.Status(coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST,
-		"no node has the working state of the subtask now: it waits for its operator, is being restored or has finished; ask again, or for a checkpoint"))
+		"no node has the working state of the subtask now: it waits for its operator, is being restored or has finished; try again, or read from a checkpoint"))
 }
 
 // Read reads from a state of this node, between two frames.
@@ -94,7 +94,7 @@ func (h *State) readKeys(r *internalv1.ReadStateRequest) (*internalv1.ReadStateR
 			case byentry.Divided:
 				value, err := h.Entries.Whole(r.StateId, g, r.Keys[i], WholeBytes, now)
 				if err != nil {
-					return nil, fmt.Errorf("%w; `holdfast state scan` has it in parts", err)
+					return nil, fmt.Errorf("%w; use `holdfast state scan` to read it in parts", err)
 				}
 				out.Rows[i].Found, out.Rows[i].Value = len(value) > 0, value
 			}

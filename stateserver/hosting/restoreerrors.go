@@ -33,7 +33,7 @@ type Elsewhere struct {
 
 // Error implements error.
 func (e Elsewhere) Error() string {
-	return fmt.Sprintf("this node cannot read the snapshot, and the one at %s sees it: %s", e.Address, e.Err)
+	return fmt.Sprintf("this node cannot read the snapshot, but the node at %s can: %s", e.Address, e.Err)
 }
 
 // Unwrap returns why this node cannot.

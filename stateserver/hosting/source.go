@@ -62,7 +62,7 @@ func (x checkpointSource) InFlight(ctx context.Context, st coordinator.SubtaskRa
 			return x.m.readInFlight(ctx, x.snap.JobID, x.snap.Spec.Checkpoint, coordinator.InFlightPart(a.Handles))
 		}
 	}
-	return nil, fmt.Errorf("%w: checkpoint %d has nothing of subtask %d", backend.ErrDamaged, x.snap.Checkpoint.Id, st.ID)
+	return nil, fmt.Errorf("%w: checkpoint %d has no state of subtask %d", backend.ErrDamaged, x.snap.Checkpoint.Id, st.ID)
 }
 
 // Output implements [snapshots.Source].
@@ -83,7 +83,7 @@ func (x checkpointSource) Output(ctx context.Context, u *holdfastv1.OutputUnit) 
 func (m *States) SnapshotEntries(ctx context.Context, snap *coordinator.Snapshot, subtask uint64) (backend.Entries, error) {
 	space, ok := spaceIn(snap, subtask)
 	if !ok || m.backends == nil {
-		return nil, fmt.Errorf("checkpoint %d has nothing of subtask %d that this node can read", snap.Checkpoint.Id, subtask)
+		return nil, fmt.Errorf("checkpoint %d has no state of subtask %d that this node can read", snap.Checkpoint.Id, subtask)
 	}
 	b, err := m.backends.Get(snap.Spec.StateBackend.Name)
 	if err != nil {

@@ -83,7 +83,7 @@ func newState(m *States, sub *subject, st backend.State) *State {
 	}
 	h.Entries = byentry.New(st, &h.space).WithValues()
 	if err := h.Entries.Survey(); err != nil {
-		h.log.Warn("a new state cannot be looked through", "err", err) // the first task meets it
+		h.log.Warn("a new state could not be scanned", "err", err) // the first task meets it
 	}
 	h.owner.Store(sub.view.Token)
 	go h.run(st)

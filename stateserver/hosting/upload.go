@@ -43,7 +43,7 @@ func (h *State) Cut(st backend.State, r *Ready) *holdfastv1.Error {
 	declined := r.OperatorState.Declined
 	if !ended {
 		declined = coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED,
-			"the snapshot of an older checkpoint was given up, and its state backend is still writing it")
+			"the state backend is still writing the snapshot of an older, aborted checkpoint")
 	}
 	if declined != nil {
 		h.m.node.Go(func() { jobfiles.AbortCheckpoint(h.ctx, h.m.node, h.jobID, r.Checkpoint, declined) })
@@ -160,7 +160,7 @@ func checkParts(handles []*holdfastv1.StateHandle) error {
 	if len(coordinator.BackendParts(handles)) == len(handles) {
 		return nil
 	}
-	return fmt.Errorf("the state backend wrote a part of the format %q or %q, which are those of other parts; it must use another name", coordinator.OperatorStateFormat, coordinator.InFlightFormat)
+	return fmt.Errorf("the state backend wrote a part with the format %q or %q, which are reserved; it must use another name", coordinator.OperatorStateFormat, coordinator.InFlightFormat)
 }
 
 // shares tells whether some of the handles are files of an older checkpoint.

@@ -74,7 +74,7 @@ func (b *Body) next(limit int, objectBytes int64) ([]byte, error) {
 		piece = piece[:scan.feed(piece)]
 		switch size := len(message) + len(piece); {
 		case scan.depth > maxDepth:
-			return nil, failure.InvalidRequest("request", fmt.Sprintf("the JSON is nested more than %d levels deep, which no request is", maxDepth))
+			return nil, failure.InvalidRequest("request", fmt.Sprintf("the JSON is nested more than %d levels deep, which is more than any valid request", maxDepth))
 		case size > limit:
 			return nil, failure.Status(failure.TooLarge(fmt.Sprintf("a message has more than %d MiB of JSON; send several smaller ones", limit>>20)))
 		case size > smallBytes && !large:

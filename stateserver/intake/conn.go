@@ -114,7 +114,7 @@ func (c *conn) isAhead(read int) bool {
 	return c.ahead >= aheadBytes
 }
 
-var errStranger = errors.New("the connection has sent much, and none of its callers is known")
+var errStranger = errors.New("the connection has sent too much data without authenticating")
 
 func (c *conn) pause() error {
 	tick := time.NewTicker(knownPause)

@@ -164,7 +164,7 @@ func TestPort_ReadsWhatFitsAndRefusesTheRest(t *testing.T) {
 	}
 	groups := &emptypb.Empty{}
 	groups.ProtoReflect().SetUnknown(bytes.Repeat([]byte{0xfb, 0x01}, 100_000))
-	wantStatus(t, conn.Invoke(t.Context(), holdfastv1.JobService_Submit_FullMethodName, groups, groups), codes.InvalidArgument, "are no message")
+	wantStatus(t, conn.Invoke(t.Context(), holdfastv1.JobService_Submit_FullMethodName, groups, groups), codes.InvalidArgument, "are not a valid")
 	// The caller is refused, and not the message: nobody has looked at that.
 	_, err := client.Submit(metadata.AppendToOutgoingContext(t.Context(), "stranger", "yes"), operators(1_000_000))
 	wantStatus(t, err, codes.Unauthenticated, "who is it")

@@ -83,7 +83,7 @@ func (p *Port) newReceiver(ctx context.Context, k kind) *receiver {
 func (r *receiver) receive(v any) error {
 	m, ok := v.(proto.Message)
 	if !ok {
-		return status.Errorf(codes.Internal, "a request is a %T, which is no protocol buffer", v)
+		return status.Errorf(codes.Internal, "expected a protocol buffer as the request, got %T", v)
 	}
 	r.release()
 	if r.failed == nil {
@@ -249,7 +249,7 @@ func tooLarge(m proto.Message, size string, limit int) error {
 
 // garbage is the error for bytes that are no message. It has a reason: clients take an error of gRPC for a broken stream, and try again.
 func (r *receiver) garbage(m proto.Message, size int) error {
-	e := failure.Violation("3.7", fmt.Sprintf("%d bytes are no message %s; the client was generated from another proto file, or something is between it and this node",
+	e := failure.Violation("3.7", fmt.Sprintf("the %d bytes are not a valid %s; the client was generated from another proto file, or a proxy has changed the request",
 		size, m.ProtoReflect().Descriptor().Name()))
 	if r.kind == unary {
 		e = failure.Invalid("request", e.Message)

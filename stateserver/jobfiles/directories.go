@@ -154,7 +154,7 @@ func (f *Files) Sees(ctx context.Context, handles []*holdfastv1.StateHandle) boo
 	return true
 }
 
-var errHidden = errors.New("it was written and is not there: another file system was mounted there meanwhile")
+var errHidden = errors.New("the file is missing although it was just written: another file system was mounted there meanwhile")
 
 // visible is an error if a file that was committed is not to be seen any more: what the
 // path of a mount names may change at any time.

@@ -55,9 +55,9 @@ func (x *Exporter) exported(ctx context.Context, t *exportTask, e coordinator.Ex
 		return err
 	case err != nil:
 		x.metrics.failures.WithLabelValues(string(kind)).Inc()
-		x.log.Error("a savepoint failed; its checkpoint stands", "job", e.JobID, "checkpoint", e.CheckpointID, "err", err)
+		x.log.Error("a savepoint failed; its checkpoint remains valid", "job", e.JobID, "checkpoint", e.CheckpointID, "err", err)
 	case refused != nil:
-		x.log.Debug("an export was not taken", "job", e.JobID, "checkpoint", e.CheckpointID, "why", refused.Message)
+		x.log.Debug("an export was not accepted", "job", e.JobID, "checkpoint", e.CheckpointID, "why", refused.Message)
 	default:
 		x.metrics.seconds.WithLabelValues(string(kind)).Observe(time.Since(began).Seconds())
 		if e.Savepoint {
@@ -116,7 +116,7 @@ func seen(ctx context.Context, s storage.Storage, files []string) error {
 	}
 	for _, f := range files {
 		if _, err := s.Stat(ctx, f); err != nil {
-			return fmt.Errorf("what a host has written cannot be seen on this node; every node must have the same directory there: %w", err)
+			return fmt.Errorf("this node cannot see the files that another node wrote; every node must have the same directory there: %w", err)
 		}
 	}
 	return nil

@@ -331,6 +331,6 @@ func (x *Exporter) finished(k taskKey) {
 	t.next = time.Now().Add(pause)
 	if m := t.err.Error(); m != t.message {
 		t.message = m
-		x.log.Warn("the files of a job could not be worked on; trying again", "what", k.kind, "job", k.job, "checkpoint", k.checkpoint, "in_seconds", fmt.Sprintf("%.1f", pause.Seconds()), "err", t.err)
+		x.log.Warn("the files of a job could not be written or deleted; trying again", "what", k.kind, "job", k.job, "checkpoint", k.checkpoint, "in_seconds", fmt.Sprintf("%.1f", pause.Seconds()), "err", t.err)
 	}
 }

@@ -247,7 +247,7 @@ func (l *Leadership) step() (cmds []*internalv1.Command) {
 		defer l.mu.Unlock()
 		cmds = l.driver.Step(l.now(), m)
 		if c := l.driver.RaiseVersion(l.now(), m, voters, agents); c != nil {
-			l.log.Info("every member with a vote supports a higher cluster version; raising it",
+			l.log.Info("every voter supports a higher cluster version; raising it",
 				"from", m.ClusterVersion(), "to", c.GetSetClusterVersion().GetVersion())
 			cmds = append(cmds, c)
 		}
@@ -297,7 +297,7 @@ func (l *Leadership) outcome(ctx context.Context, c *internalv1.Command, p rafts
 	r, _, err := p.Wait(ctx)
 	if errors.Is(err, raftstore.ErrOverloaded) || errors.Is(err, raftstore.ErrCommandTooLarge) {
 		// The leadership continues, and with it the driver's timers.
-		l.log.Warn("a coordinator command was not taken", "err", err)
+		l.log.Warn("a coordinator command was not committed", "err", err)
 		return false, nil
 	}
 	if err != nil {
@@ -322,7 +322,7 @@ func (l *Leadership) tell(c *internalv1.Command) {
 		l.log.Warn("a subtask lost its process", "subtask", x.SubtaskId, "token", x.FencingToken, "why", x.Error.GetMessage())
 	case c.GetLoseHost() != nil:
 		x := c.GetLoseHost()
-		l.log.Error("a node counts as lost, with the state of jobs without checkpoints; they are suspended", "node", x.NodeId, "incarnation", x.Incarnation, "why", x.Error.GetMessage())
+		l.log.Error("a node is lost, and with it the state of jobs without checkpoints; those jobs are suspended", "node", x.NodeId, "incarnation", x.Incarnation, "why", x.Error.GetMessage())
 	case c.GetAbortCheckpoint() != nil:
 		x := c.GetAbortCheckpoint()
 		l.log.Warn("a checkpoint was given up", "job", x.JobId, "checkpoint", x.CheckpointId, "why", x.Reason.GetMessage())

@@ -84,7 +84,7 @@ func (x *Exporter) tidySavepoint(lead context.Context, snap *coordinator.Snapsho
 		err = errors.Join(sp.Tidy(ctx, o, before), deleteCut(ctx, sp.Base, snap), sp.Base.Close())
 	}
 	if err != nil {
-		x.log.Warn("other files of a savepoint than the recorded ones could not be deleted", "job", snap.JobID, "checkpoint", snap.Checkpoint.Id, "path", o.Path, "err", err)
+		x.log.Warn("leftover files of a savepoint could not be deleted", "job", snap.JobID, "checkpoint", snap.Checkpoint.Id, "path", o.Path, "err", err)
 	}
 }
 

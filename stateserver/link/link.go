@@ -142,7 +142,7 @@ func (p *PeerService) Propose(stream internalv1.PeerService_ProposeServer) error
 		var cmd internalv1.Command
 		if err := proto.Unmarshal(m.Command, &cmd); err != nil {
 			cancel() // a peer that sends garbage must not reach the log
-			return errors.Join(failure.Status(failure.Invalid("command", "Propose: the command is no protobuf: "+err.Error())), <-sent)
+			return errors.Join(failure.Status(failure.Invalid("command", "Propose: the command is not a valid protocol buffer: "+err.Error())), <-sent)
 		}
 		w := waiting{id: m.Id, refused: coordinator.Admit(&cmd, p.Node.ClusterVersion()), ack: cmd.GetReady() != nil || cmd.GetAckCheckpoint() != nil}
 		if w.refused == nil {

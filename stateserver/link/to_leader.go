@@ -75,7 +75,7 @@ func (n *Node) ToLeader(public bool) grpc.UnaryServerInterceptor {
 		}
 		in, ok := req.(proto.Message)
 		if !ok {
-			return nil, status.Errorf(codes.Internal, "a request is a %T", req)
+			return nil, status.Errorf(codes.Internal, "unexpected request of type %T", req)
 		}
 		out, err := newResponse(info.FullMethod)
 		if err != nil {

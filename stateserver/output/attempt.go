@@ -195,7 +195,7 @@ func (o *Attempt) Completed(checkpoint uint64) {
 		cut, err := o.spool.Completed(checkpoint)
 		if err == nil && !cut {
 			// What it has would be published twice.
-			err = fmt.Errorf("checkpoint %d is completed, and its cut is not known", checkpoint)
+			err = fmt.Errorf("checkpoint %d is completed, but its cut is not known", checkpoint)
 		}
 		if err != nil && !o.broken {
 			o.fail(spoolError(err))

@@ -45,7 +45,7 @@ func SettlePartitioners(spec *holdfastv1.JobSpec, takes bool, before ...SinksOf)
 		said := k.Properties[partitionerProperty]
 		p := cmp.Or(said, partitionerOf(old), kafkaconf.DefaultPartitioner)
 		if said == "" && p != kafkaconf.DefaultPartitioner {
-			warnings = append(warnings, fmt.Sprintf("sink %q keeps the partitioner %s, by which the job has written until now; Kafka's Java producer has %s, and the property partitioner chooses",
+			warnings = append(warnings, fmt.Sprintf("sink %q keeps the partitioner %s, which the job has used so far; Kafka's Java producer uses %s. Set the property partitioner to choose",
 				o.Uid, p, kafkaconf.DefaultPartitioner))
 		}
 		properties := maps.Clone(k.Properties)

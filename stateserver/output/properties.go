@@ -73,7 +73,7 @@ func (r resolver) value(kind, name string) (string, error) {
 
 func checkVariable(name string) error {
 	if !strings.HasPrefix(name, secretPrefix) {
-		return fmt.Errorf("the variable %.100q may not be named; only those may whose names begin with %s", name, secretPrefix)
+		return fmt.Errorf("the variable %.100q may not be used; only variables whose names start with %s are allowed", name, secretPrefix)
 	}
 	return nil
 }
@@ -81,7 +81,7 @@ func checkVariable(name string) error {
 // file reads a file below the directory, wherever links in it lead.
 func (r resolver) file(name string) (string, error) {
 	if r.directory == "" {
-		return "", errors.New("this node lets no file be named: sink.secrets.directory is not set")
+		return "", errors.New("this node allows no secret files: sink.secrets.directory is not set")
 	}
 	if filepath.IsAbs(name) {
 		below, err := filepath.Rel(r.directory, name)

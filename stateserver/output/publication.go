@@ -72,7 +72,7 @@ func (w *publication) saw(d coordinator.Publication) {
 	}
 	w.mu.Unlock()
 	if held {
-		w.log.Warn("no periodic checkpoint of the job begins until output of the sink is published", "units", m.units, "problem", d.Problem.GetMessage())
+		w.log.Warn("periodic checkpoints of the job are paused until output of the sink is published", "units", m.units, "problem", d.Problem.GetMessage())
 	}
 	if news {
 		w.notify()
@@ -154,7 +154,7 @@ func (w *publication) Open(ctx context.Context, u publish.Unit) (io.ReadCloser, 
 		}
 		return w.openFile(ctx, coordinator.UnitURL(d.BaseURL, f.Path))
 	}
-	return nil, fmt.Errorf("the output of checkpoint %d is not to be published any more", u.ID)
+	return nil, fmt.Errorf("the output of checkpoint %d no longer needs to be published", u.ID)
 }
 
 // openFile opens a unit in the checkpoint storage, once there is a place for it.

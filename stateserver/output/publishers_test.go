@@ -43,7 +43,7 @@ func TestResolver_GivesOutWhatIsMeantForIt(t *testing.T) {
 		}
 	}
 	for value, want := range map[string]string{
-		"${env:OTHER}":                    "may not be named",
+		"${env:OTHER}":                    "may not be used",
 		"${env:HOLDFAST_SECRET_ABSENT}":   "HOLDFAST_SECRET_ABSENT is not set",
 		"${file:../outside}":              "sink.secrets.directory",
 		"${file:link}":                    "sink.secrets.directory",

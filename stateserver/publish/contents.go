@@ -70,9 +70,9 @@ func openContents(ctx context.Context, sink Sink, u Unit) (*contents, error) {
 func (c *contents) check(size uint64, sum hash.Hash) error {
 	switch {
 	case size != c.unit.Size:
-		return &contentsError{c.unit.ID, true, fmt.Errorf("%d bytes were read, and it has %d", size, c.unit.Size)}
+		return &contentsError{c.unit.ID, true, fmt.Errorf("%d bytes were read, but it should have %d", size, c.unit.Size)}
 	case !bytes.Equal(sum.Sum(nil), c.unit.Hash[:]):
-		return &contentsError{c.unit.ID, true, errors.New("its hash is another one than the checkpoint has")}
+		return &contentsError{c.unit.ID, true, errors.New("its hash differs from the one in the checkpoint")}
 	}
 	return nil
 }
@@ -121,7 +121,7 @@ func (c *contents) frames(r io.Reader, topics int, f func(*holdfastv1.OutputBatc
 		records += uint64(len(b.GetKeyLengths()))
 	}
 	if records != c.unit.Records {
-		return 0, &contentsError{c.unit.ID, true, fmt.Errorf("it has %d records, and %d were acknowledged", records, c.unit.Records)}
+		return 0, &contentsError{c.unit.ID, true, fmt.Errorf("it has %d records, but %d were acknowledged", records, c.unit.Records)}
 	}
 	return counted.n, nil
 }

@@ -66,15 +66,15 @@ func decide(id string, s Sequence, f found, confirmed bool) decision {
 func judge(s Sequence, f found, confirmed bool) (decision, string) {
 	switch {
 	case f.foreign != nil:
-		return decision{deed: ask}, "the offset of the marker is none of this sink: " + f.foreign.Error()
+		return decision{deed: ask}, "the marker's offset does not belong to this sink: " + f.foreign.Error()
 	case f.marker == nil:
 		return lost(s, confirmed)
 	case f.marker.closed:
 		return closed(s, *f.marker)
 	case anotherSequence(s, *f.marker):
-		return decision{deed: ask}, fmt.Sprintf("the marker says %d behind %d with the hash of another sequence than the one up to that unit", f.marker.n, f.marker.prev)
+		return decision{deed: ask}, fmt.Sprintf("the marker says %d after %d, but its hash does not match this sink's output up to that unit", f.marker.n, f.marker.prev)
 	case f.marker.n == 0 && s.OpenedUnknown && s.Published == 0:
-		return decision{deed: ask}, "its marker is that of the beginning, and whether the job of another cluster knows of it, or has published since, nobody here knows"
+		return decision{deed: ask}, "its marker is still the initial one, so it is not known whether a job of another cluster has published this output since"
 	case s.Border > 0 && f.marker.n >= s.Border:
 		return finished(s, *f.marker), ""
 	}
@@ -98,7 +98,7 @@ func anotherSequence(s Sequence, m marker) bool {
 func follow(s Sequence, m marker) (decision, string) {
 	if m.n != s.Published {
 		if _, ok := s.unit(m.n); !ok {
-			return decision{deed: ask}, fmt.Sprintf("the marker says %d, which is no unit of the sequence", m.n)
+			return decision{deed: ask}, fmt.Sprintf("the marker says %d, but the sink has no such unit", m.n)
 		}
 		return decision{deed: recordPublished, marker: m}, ""
 	}
@@ -108,11 +108,11 @@ func follow(s Sequence, m marker) (decision, string) {
 	case s.Resolved != nil: // the answer is in the marker, and is not to count again
 		return decision{deed: recordPublished, marker: m}, ""
 	case len(s.Units) > 0 && s.Units[0].Prev != m.n:
-		return decision{deed: ask}, fmt.Sprintf("the marker says %d, and the unit behind it is missing: the next one follows %d", m.n, s.Units[0].Prev)
+		return decision{deed: ask}, fmt.Sprintf("the marker says %d, but the unit after it is missing: the next one follows %d", m.n, s.Units[0].Prev)
 	case len(s.Units) > 0:
 		return decision{deed: publishUnits, units: together(s.Units), marker: m}, ""
 	case s.Border > 0:
-		return decision{deed: ask}, fmt.Sprintf("the marker says %d, and there is no unit up to the border %d", m.n, s.Border)
+		return decision{deed: ask}, fmt.Sprintf("the marker says %d, but there is no unit up to the border %d", m.n, s.Border)
 	}
 	return decision{deed: rest}, ""
 }
@@ -164,7 +164,7 @@ func lost(s Sequence, confirmed bool) (decision, string) {
 	case s.Border == 0 && len(s.Units) == 0:
 		return decision{deed: mark, marker: marker{n: s.Published, hash: s.PublishedHash}}, ""
 	case s.Border > 0:
-		return decision{deed: ask}, fmt.Sprintf("it has no marker, so nobody can know whether its job had published what is left up to checkpoint %d", s.Border)
+		return decision{deed: ask}, fmt.Sprintf("it has no marker, so nobody can know whether its job published the remaining output up to checkpoint %d", s.Border)
 	}
 	return decision{deed: ask}, fmt.Sprintf("its marker is gone (the offset of the group expired or was deleted), so nobody can know whether the output of checkpoint %d is in the topics", s.Units[0].ID)
 }

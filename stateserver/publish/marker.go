@@ -52,19 +52,19 @@ func parseMarker(sink string, offset int64, metadata string) (marker, error) {
 	}
 	var t markerText
 	if err := json.Unmarshal([]byte(metadata), &t); err != nil {
-		return marker{}, fmt.Errorf("its metadata %.100q is none of a marker", metadata)
+		return marker{}, fmt.Errorf("its metadata %.100q is not a marker", metadata)
 	}
 	switch {
 	case t.Format != markerFormat:
-		return marker{}, fmt.Errorf("its format is %d, this version knows %d", t.Format, markerFormat)
+		return marker{}, fmt.Errorf("its format is %d, but this version reads %d", t.Format, markerFormat)
 	case t.Sink != sink:
-		return marker{}, fmt.Errorf("it is of the sink %.200q", t.Sink)
+		return marker{}, fmt.Errorf("it belongs to the sink %.200q", t.Sink)
 	case offset < 0 || uint64(offset) != t.N:
-		return marker{}, fmt.Errorf("the offset is %d, and the metadata says %d", offset, t.N)
+		return marker{}, fmt.Errorf("the offset is %d, but the metadata says %d", offset, t.N)
 	}
 	hash, err := hex.DecodeString(t.Hash)
 	if err != nil || len(hash) != 0 && len(hash) != 32 {
-		return marker{}, fmt.Errorf("its hash %.100q is none", t.Hash)
+		return marker{}, fmt.Errorf("its hash %.100q is invalid", t.Hash)
 	}
 	if len(hash) == 0 {
 		hash = nil

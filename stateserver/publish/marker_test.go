@@ -25,8 +25,8 @@ func TestMarker_ReadsWhatItWrites(t *testing.T) {
 
 func TestMarker_OfSomebodyElse(t *testing.T) {
 	for text, want := range map[string]string{
-		"":                                   "none of a marker",
-		"5":                                  "none of a marker",
+		"":                                   "not a marker",
+		"5":                                  "not a marker",
 		`{"format":2,"sink":"j/op/0","n":5}`: "format is 2",
 		`{"format":1,"sink":"j/op/1","n":5}`: `sink "j/op/1"`,
 		`{"format":1,"sink":"j/op/0","n":6}`: "metadata says 6",

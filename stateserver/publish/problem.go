@@ -49,7 +49,7 @@ func inTopic(err error, topic string) error {
 func uncertain(id string, s Sequence, why string) *holdfastv1.Error {
 	e := &holdfastv1.Error{
 		Reason:   holdfastv1.ErrorReason_ERROR_REASON_SINK_MARKER_LOST,
-		Message:  why + "; it stands still until a person has decided: look at the end of the topics, then `holdfast sink resolve JOB SINK --published` or `--not-published`",
+		Message:  why + "; publishing has stopped until you decide: look at the end of the topics, then run `holdfast sink resolve JOB SINK --published` or `--not-published`",
 		Metadata: map[string]string{"sink": id},
 		Outcome:  holdfastv1.Outcome_OUTCOME_FINAL,
 	}
@@ -63,7 +63,7 @@ func uncertain(id string, s Sequence, why string) *holdfastv1.Error {
 func closedElsewhere(id, why string) *holdfastv1.Error {
 	return &holdfastv1.Error{
 		Reason:   holdfastv1.ErrorReason_ERROR_REASON_EXTERNAL,
-		Message:  why + "; end this job, or the other one: both cannot go on with these sinks",
+		Message:  why + "; end this job or the other one: they cannot both use these sinks",
 		Metadata: map[string]string{"sink": id},
 		Outcome:  holdfastv1.Outcome_OUTCOME_FINAL,
 	}
@@ -105,12 +105,12 @@ func (c *Client) explain(id string, err error) (e *holdfastv1.Error, named bool)
 		return e, contents.damaged
 	}
 	if strings.Contains(err.Error(), olderThanNeeded) {
-		e.Message = fmt.Sprintf("the brokers %s are older than Kafka 2.5, which exactly-once output needs; upgrade them, or take the guarantee at-least-once", c.settings.Servers())
+		e.Message = fmt.Sprintf("the brokers %s are older than Kafka 2.5, which exactly-once output needs; upgrade them, or use the guarantee at-least-once", c.settings.Servers())
 		return e, true
 	}
 	e.Message = fmt.Sprintf("%s cannot publish to %s: %s", c.node, c.settings.Servers(), err)
 	if errors.Is(err, io.EOF) {
-		e.Message += "; brokers that end connections at once want another security.protocol, or refuse the credentials"
+		e.Message += "; brokers that close connections at once expect another security.protocol, or refuse the credentials"
 	}
 	return e, false
 }
@@ -124,7 +124,7 @@ func forbidden(id string, err error) string {
 	errors.As(err, &step)
 	job, _, _ := strings.Cut(id, "/")
 	grant := func(operations, resource, name, prefix string) string {
-		return fmt.Sprintf("the principal of the sink may not %s of %s %q (%s); grant it %s, for the prefix %q if it is to hold for all sinks of the job",
+		return fmt.Sprintf("the principal of the sink may not %s of %s %q (%s); grant it %s, on the prefix %q to cover all sinks of the job",
 			step.step, resource, name, kafkaName(err), operations, prefix)
 	}
 	switch {

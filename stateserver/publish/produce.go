@@ -184,7 +184,7 @@ func (o *outlet) request(node int32, batches []batch) (left []batch, why, err er
 		}
 	}
 	if answered != len(batches) {
-		return nil, nil, &stepError{step: "Produce", id: o.p.id, err: fmt.Errorf("%d of %d partitions are answered", answered, len(batches))}
+		return nil, nil, &stepError{step: "Produce", id: o.p.id, err: fmt.Errorf("the broker answered for %d of %d partitions", answered, len(batches))}
 	}
 	return left, why, nil
 }

@@ -61,7 +61,7 @@ const leastRequest = 2 * requestRoom
 var refused = with(kafkaconf.JavaOnly, map[string]string{
 	"transactional.id":        "it is the id of the sink, which the cluster chooses",
 	"transactional.id.prefix": "it is the id of the sink, which the cluster chooses",
-	"ssl.key.password":        "a host has nobody to ask for a passphrase; give it a key without one",
+	"ssl.key.password":        "a node cannot ask for a passphrase; give it a key without one",
 	"ssl.keystore.password":   "only PEM is read, without a passphrase",
 	"isolation.level":         "it is a property of consumers",
 	"group.id":                "it is a property of consumers",
@@ -109,7 +109,7 @@ func CheckProperties(given map[string]string) (without []string, err error) {
 	t := s.table()
 	for name, instead := range files {
 		delete(t.Setters, name)
-		t.Refused[name] = "it names a file, and nodes read none of a program's; write the PEM itself, or " + instead + " = ${file:PATH} with a file below their sink.secrets.directory"
+		t.Refused[name] = "it names a file, and nodes do not read a program's files; write the PEM itself, or " + instead + " = ${file:PATH} with a file below their sink.secrets.directory"
 	}
 	return without, t.Check(given)
 }

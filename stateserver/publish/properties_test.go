@@ -18,7 +18,7 @@ func TestProperties_Table(t *testing.T) {
 		{"bootstrap.servers=a:1;acks=-1", ""},
 		{"bootstrap.servers=a:1;partitioner=fnv1a", ""},
 		{"bootstrap.servers=a:1;partitioner=modulo", "one of consistent_random, consistent, murmur2_random"},
-		{"bootstrap.servers=a:1;security.protocol=SSL;ssl.ca.location=/etc/ca.pem", "nodes read none of a program's; write the PEM itself, or ssl.ca.pem = ${file:PATH}"},
+		{"bootstrap.servers=a:1;security.protocol=SSL;ssl.ca.location=/etc/ca.pem", "nodes do not read a program's files; write the PEM itself, or ssl.ca.pem = ${file:PATH}"},
 		{"bootstrap.servers=a:1;security.protocol=SSL;ssl.keystore.location=/etc/x.pem", "ssl.keystore.certificate.chain and ssl.keystore.key = ${file:PATH}"},
 		{"bootstrap.servers=a:1;acks=1;no.such=1;key.serializer=x", "acks = \"1\": it can only be all: exactly-once output needs all; key.serializer cannot be set: the program makes the bytes of a record; leave it out; no.such is no property of a producer that the host understands; it knows acks, "},
 		{"bootstrap.server=a:1", "did you mean bootstrap.servers?"},

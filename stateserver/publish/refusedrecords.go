@@ -73,7 +73,7 @@ func (e *refusedError) message() string {
 	case errors.Is(e.err, kerr.InvalidTimestamp):
 		text += fmt.Sprintf(": its timestamp is %s; raise the topic's %s", time.UnixMilli(e.timestamp).UTC().Format("2006-01-02T15:04:05.000Z"), setting)
 	default:
-		text += fmt.Sprintf(" (%v); one with cleanup.policy=compact takes none without a key", e.err)
+		text += fmt.Sprintf(" (%v); a topic with cleanup.policy=compact rejects records without a key", e.err)
 	}
 	if more := len(e.records) - 1; more > 0 {
 		text += fmt.Sprintf("; it refuses %d more", more)
@@ -167,7 +167,7 @@ func (p *publisher) find(ctx context.Context, at place) (r record, err error) {
 }
 
 // errTaken: a record that was refused before is taken now, so the units can be published.
-var errTaken = errors.New("a record that was refused is taken now")
+var errTaken = errors.New("a record that was refused before has now been accepted")
 
 // tryRefused sends the record alone that was refused last: what comes before it is not written again and again only to be
 // aborted with it. If it is taken the transaction is aborted all the same, and the next one has everything.

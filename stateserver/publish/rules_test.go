@@ -111,7 +111,7 @@ func TestRules_SequenceOfAnotherCluster(t *testing.T) {
 	second.Complete(t)
 	second.Change(func(s *publish.Sequence) { s.Opened = true })
 	publishtest.Start(t, r.Servers, second, second.Assign(), publishtest.Order{})
-	second.AwaitProblem(t, "hash of another sequence")
+	second.AwaitProblem(t, "hash does not match")
 	second.Resolve(false)
 	publishtest.Start(t, r.Servers, second, second.Assign(), publishtest.Order{})
 	second.AwaitPublished(t, 2)

@@ -33,7 +33,7 @@ const (
 // other, but cost time.
 func Run(ctx context.Context, id string, topics []string, client *Client, s Sink, log *slog.Logger) error {
 	if id == "" || len(topics) == 0 {
-		return fmt.Errorf("publish %q: a sink has an id and topics", id)
+		return fmt.Errorf("publish %q: a sink needs an id and topics", id)
 	}
 	p := &publisher{
 		coordinators: coordinators{c: client, id: id}, topics: topics, sink: s, log: log.With("sink", id),

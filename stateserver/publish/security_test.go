@@ -85,7 +85,7 @@ func TestSecurity_RightsAreToldByName(t *testing.T) {
 	l := publishtest.NewLog("job-1/op/0", "out")
 	publishtest.Start(t, s.servers, l, l.Assign(), publishtest.Order{}, s.properties()...)
 	l.AwaitProblem(t, `TransactionalId "job-1/op/0"`)
-	l.AwaitProblem(t, `grant it Write and Describe, for the prefix "job-1/"`)
+	l.AwaitProblem(t, `grant it Write and Describe, on the prefix "job-1/"`)
 	s.grant(kmsg.ACLResourceTypeTransactionalId, "job-1/", kmsg.ACLOperationWrite, kmsg.ACLOperationDescribe)
 	l.AwaitProblem(t, `Group "job-1/op/0"`)
 	s.grant(kmsg.ACLResourceTypeGroup, "job-1/", kmsg.ACLOperationRead, kmsg.ACLOperationDescribe)

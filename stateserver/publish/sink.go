@@ -11,7 +11,7 @@ import (
 
 // ErrNotCurrent is what the proposals of a [Sink] return when the log knows another
 // assignment: this publisher is over.
-var ErrNotCurrent = errors.New("the sink is assigned to another publisher, or is over")
+var ErrNotCurrent = errors.New("the sink is assigned to another publisher, or has ended")
 
 // Unit is the output of one completed checkpoint for one sink id.
 type Unit struct {

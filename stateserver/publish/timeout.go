@@ -29,7 +29,7 @@ type tooSlowError struct {
 }
 
 func (e *tooSlowError) Error() string {
-	return fmt.Sprintf("the %d bytes of checkpoint %d were not sent within %s, which is as long as the brokers let a transaction be; raise their transaction.max.timeout.ms",
+	return fmt.Sprintf("the %d bytes of checkpoint %d were not sent within %s, the longest transaction that the brokers allow; raise their transaction.max.timeout.ms",
 		e.unit.Size, e.unit.ID, e.timeout.Truncate(time.Second))
 }
 func (e *tooSlowError) Unwrap() error { return e.err }

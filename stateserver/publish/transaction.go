@@ -254,7 +254,7 @@ func (p *publisher) begin(ctx context.Context) (*producer, found, error) {
 	f, err := p.newestMarker(ctx)
 	if errors.Is(err, kerr.NotCoordinator) {
 		if err := producer.wake(ctx); err != nil {
-			p.log.Info("the coordinator of the sink's group could not be woken", "err", err)
+			p.log.Info("the coordinator of the sink's group did not answer", "err", err)
 		}
 	}
 	return producer, f, err

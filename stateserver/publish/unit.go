@@ -14,7 +14,7 @@ import (
 )
 
 // errSmaller: a batch was too large, and the next ones are smaller.
-var errSmaller = errors.New("a batch was larger than its topic takes")
+var errSmaller = errors.New("a batch was larger than its topic accepts")
 
 // publish puts units and the marker of the last one into the topics, and records it (E7, E12).
 func (p *publisher) publish(ctx context.Context, producer *producer, units []Unit) error {

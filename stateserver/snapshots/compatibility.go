@@ -188,7 +188,7 @@ func checkFiles(ctx context.Context, s storage.Storage, m *holdfastv1.Checkpoint
 			info, err := s.Stat(ctx, f.Handle.Path)
 			if err == nil && info.Size != f.Handle.Size {
 				err = &storage.Error{Op: "read", URL: storage.JoinURL(s.URL(), f.Handle.Path), Kind: storage.ErrCorrupt,
-					Err: fmt.Errorf("it has %d bytes, and should have %d", info.Size, f.Handle.Size)}
+					Err: fmt.Errorf("it has %d bytes, but should have %d", info.Size, f.Handle.Size)}
 			}
 			if err != nil {
 				return fmt.Errorf("%s: %w", f.What(), err)

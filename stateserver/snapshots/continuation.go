@@ -74,7 +74,7 @@ func checkTopics(running, submitted *holdfastv1.JobSpec, dropped []string) *hold
 				continue
 			}
 			return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_NON_RESTORED_STATE, fmt.Sprintf(
-				"the source %q reads the topic %q in the job, and not in the new version, which would forget how far it is read. Keep the topic, or leave it behind with HOLDFAST_DROP_STATES=%s/* (`holdfast run --allow-drop '%s/*'`)",
+				"the source %q reads the topic %q in the running job but not in the new version, which would lose its position. Keep the topic, or leave it behind with HOLDFAST_DROP_STATES=%s/* (`holdfast run --allow-drop '%s/*'`)",
 				o.Uid, topic, o.Uid, o.Uid), "operator_uid", o.Uid, "topic", topic, "drop", o.Uid+"/*")
 		}
 	}

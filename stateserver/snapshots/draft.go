@@ -272,7 +272,7 @@ func (d *Draft) addKeyed(o *draftOperator, place int, e *holdfastv1.StateEntry) 
 	case len(e.Key) > d.cfg.MaxKeyBytes && !keyedstate.IsRow(e.Key) && !timers:
 		return fmt.Errorf("%w: a key has %d bytes, at most %d are allowed", ErrEntry, len(e.Key), d.cfg.MaxKeyBytes)
 	case group >= groups:
-		return fmt.Errorf("%w: it is of partition %d, and there are %d", ErrEntry, group, groups)
+		return fmt.Errorf("%w: it belongs to partition %d, but there are only %d", ErrEntry, group, groups)
 	case d.arrived == math.MaxUint32:
 		return fmt.Errorf("%w: there are more than %d", ErrEntry, d.arrived)
 	}
@@ -343,7 +343,7 @@ func (d *Draft) checkKeys(o *draftOperator) error {
 	was, now := keyTypeOf(o.base), keyTypeOf(o.OperatorSnapshot)
 	for _, s := range o.Operator.States {
 		if was != "" && !jobspec.SameKeys(was, now) && o.place(s.Name) < 0 {
-			return fmt.Errorf("%w: the keys of operator %q have the type %q, and those of its state %q are still %q: write or remove that, too", ErrEntry, o.Operator.Uid, now, s.Name, was)
+			return fmt.Errorf("%w: the keys of operator %q have the type %q, but those of its state %q are still %q: rewrite or remove that state too", ErrEntry, o.Operator.Uid, now, s.Name, was)
 		}
 	}
 	return nil

@@ -260,7 +260,7 @@ func TestDraft_KeysOfOneType(t *testing.T) {
 	states := keyedStates(holdfastv1.StateKind_STATE_KIND_VALUE, holdfastv1.StateKind_STATE_KIND_LIST)
 	x.change(d, &holdfastv1.OperatorChange{OperatorUid: "op", States: states, KeyType: "string"})
 	x.cfg.Base = x.write(d)
-	for i, want := range []string{`those of its state "list" are still "string": write or remove that, too`, ""} {
+	for i, want := range []string{`those of its state "list" are still "string": rewrite or remove that state too`, ""} {
 		d = NewDraft(x.cfg)
 		x.change(d, &holdfastv1.OperatorChange{OperatorUid: "op", States: states[:1+i], KeyType: "int64"})
 		if _, err := d.Write(t.Context()); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {

@@ -186,7 +186,7 @@ func (e *evolved) Next() bool {
 			return true
 		}
 		if change.was.kind == statevalue.Value && keyedstate.IsRow(e.entry.Key) {
-			e.err = fmt.Errorf("%w: a state has a value of more than 128 KiB, and cannot get another type or a TTL: write a savepoint with values that the program has changed", backend.ErrDamaged)
+			e.err = fmt.Errorf("%w: a state has a value of more than 128 KiB, so its type or TTL cannot be changed automatically: write a savepoint with the converted values", backend.ErrDamaged)
 			return false
 		}
 		if byentry.IsHead(e.entry.Key) {

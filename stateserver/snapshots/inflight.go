@@ -26,7 +26,7 @@ func putInFlight(ctx context.Context, to Target, m *holdfastv1.CheckpointMetadat
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("what was on its way to subtask %d: %w", f.SubtaskIndex, err)
+		return fmt.Errorf("the in-flight records of subtask %d: %w", f.SubtaskIndex, err)
 	}
 	m.InFlight = append(m.InFlight, h.Proto())
 	return nil

@@ -134,7 +134,7 @@ func (r *Reader) readOperatorStates(ctx context.Context, o *holdfastv1.OperatorS
 		return nil, fmt.Errorf("%w: %w", backend.ErrDamaged, err)
 	}
 	if n := c.GetFile().GetSize(); n > coordinator.MaxOperatorStatePart {
-		return nil, fmt.Errorf("%w: %s has %d bytes, which no operator state of a subtask can have", backend.ErrDamaged, r.name(h), n)
+		return nil, fmt.Errorf("%w: %s has %d bytes, which is above the limit for the operator state of a subtask", backend.ErrDamaged, r.name(h), n)
 	}
 	in, err := storage.Open(ctx, r.files, h)
 	if err != nil {

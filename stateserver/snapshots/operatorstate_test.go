@@ -208,7 +208,7 @@ func TestOperatorState_TooLarge(t *testing.T) {
 		!strings.Contains(e.GetMessage(), "restore it at the parallelism 2 of the snapshot") {
 		t.Fatalf("at another one: %v", e)
 	}
-	if _, err := r.OperatorStates(context.Background(), "source"); !errors.Is(err, backend.ErrDamaged) || !strings.Contains(err.Error(), "which no operator state of a subtask can have") {
+	if _, err := r.OperatorStates(context.Background(), "source"); !errors.Is(err, backend.ErrDamaged) || !strings.Contains(err.Error(), "which is above the limit for the operator state of a subtask") {
 		t.Fatalf("read: %v", err)
 	}
 }

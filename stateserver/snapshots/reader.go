@@ -104,7 +104,7 @@ type partFiles struct{ s storage.Storage }
 
 // Create implements [backend.Files].
 func (partFiles) Create(context.Context, string, string, bool) (backend.Writer, error) {
-	return nil, errors.New("a snapshot is only read")
+	return nil, errors.New("a snapshot is read-only")
 }
 
 // Open implements [backend.Files].

@@ -129,7 +129,7 @@ func (k *rekeyed) spread(other *record) error {
 			of = w
 		}
 	}
-	return fmt.Errorf("%w: state %q of operator %q has the key %q in the partitions %d and %d, whose records were processed apart. Start the program from a snapshot that is older than that, or without state",
+	return fmt.Errorf("%w: state %q of operator %q has the key %q in the partitions %d and %d, which were processed separately. Start the program from an older snapshot, or without state",
 		ErrKeySpread, of.StateName, of.OperatorUID, other.key, k.entry.from, other.from)
 }
 

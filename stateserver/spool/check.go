@@ -17,11 +17,11 @@ func CheckBatch(b *holdfastv1.OutputBatch, topics int) error {
 		return err
 	}
 	if len(b.GetTimestampsMs()) != n {
-		return fmt.Errorf("%d timestamps of %d records; each has one", len(b.GetTimestampsMs()), n)
+		return fmt.Errorf("%d timestamps of %d records; each record needs one", len(b.GetTimestampsMs()), n)
 	}
 	for i, ts := range b.GetTimestampsMs() {
 		if ts < 0 {
-			return fmt.Errorf("record %d has the timestamp %d; it counts milliseconds since 1970", i, ts)
+			return fmt.Errorf("record %d has the timestamp %d; expected milliseconds since 1970", i, ts)
 		}
 	}
 	if err := checkWays(b, n, topics); err != nil {
@@ -33,7 +33,7 @@ func CheckBatch(b *holdfastv1.OutputBatch, topics int) error {
 // checkColumn compares the lengths of a packed column with its bytes.
 func checkColumn(what string, lengths []uint32, packed []byte, n int) error {
 	if len(lengths) != n {
-		return fmt.Errorf("%d %ss of %d records; each has one", len(lengths), what, n)
+		return fmt.Errorf("%d %ss of %d records; each record needs one", len(lengths), what, n)
 	}
 	sum := uint64(0)
 	for _, l := range lengths {
@@ -42,7 +42,7 @@ func checkColumn(what string, lengths []uint32, packed []byte, n int) error {
 		}
 	}
 	if sum != uint64(len(packed)) {
-		return fmt.Errorf("the %s lengths add up to %d, and there are %d bytes", what, sum, len(packed))
+		return fmt.Errorf("the %s lengths add up to %d, but there are %d bytes", what, sum, len(packed))
 	}
 	return nil
 }
@@ -50,19 +50,19 @@ func checkColumn(what string, lengths []uint32, packed []byte, n int) error {
 // checkWays looks at where the records go.
 func checkWays(b *holdfastv1.OutputBatch, n, topics int) error {
 	if m := len(b.GetTopics()); m != 0 && m != n {
-		return fmt.Errorf("topics of %d records, and there are %d; all have one or none", m, n)
+		return fmt.Errorf("topics of %d records, but there are %d; either all records have a topic or none has", m, n)
 	}
 	for i, t := range b.GetTopics() {
 		if uint64(t) >= uint64(topics) {
-			return fmt.Errorf("record %d goes to topic %d, and the sink has %d", i, t, topics)
+			return fmt.Errorf("record %d goes to topic %d, but the sink has %d", i, t, topics)
 		}
 	}
 	if m := len(b.GetPartitions()); m != 0 && m != n {
-		return fmt.Errorf("partitions of %d records, and there are %d; all have one or none", m, n)
+		return fmt.Errorf("partitions of %d records, but there are %d; either all records have a partition or none has", m, n)
 	}
 	for i, p := range b.GetPartitions() {
 		if p < -1 {
-			return fmt.Errorf("record %d goes to partition %d; -1 is by the key", i, p)
+			return fmt.Errorf("record %d goes to partition %d; expected a partition number, or -1 to partition by key", i, p)
 		}
 	}
 	return nil
@@ -73,9 +73,9 @@ func checkHeaders(all []*holdfastv1.OutputHeaders, n int) error {
 	for _, h := range all {
 		switch r := uint64(h.GetRecord()); {
 		case r >= uint64(n):
-			return fmt.Errorf("headers of record %d, and there are %d", r, n)
+			return fmt.Errorf("headers of record %d, but there are only %d records", r, n)
 		case r < next:
-			return fmt.Errorf("headers of record %d behind those of record %d; they come once, in the order of the records", r, next-1)
+			return fmt.Errorf("headers of record %d come after those of record %d; list them once, in the order of the records", r, next-1)
 		default:
 			next = r + 1
 		}

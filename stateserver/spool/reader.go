@@ -35,7 +35,7 @@ func (r *Reader) Next() (*holdfastv1.OutputBatch, error) {
 	}
 	b := &holdfastv1.OutputBatch{}
 	if err := proto.Unmarshal(frame[headerBytes:], b); err != nil {
-		return nil, fmt.Errorf("%w: the frame that ends at byte %d is no batch: %w", ErrDamaged, r.offset, err)
+		return nil, fmt.Errorf("%w: the frame that ends at byte %d is not a valid batch: %w", ErrDamaged, r.offset, err)
 	}
 	return b, nil
 }
@@ -52,13 +52,13 @@ func (r *Reader) raw() ([]byte, error) {
 	}
 	size, sum := binary.LittleEndian.Uint32(r.frame), binary.LittleEndian.Uint32(r.frame[4:])
 	if size > MaxFrame {
-		return nil, fmt.Errorf("%w: the frame at byte %d says that it has %d bytes, none has more than %d", ErrDamaged, r.offset, size, MaxFrame)
+		return nil, fmt.Errorf("%w: the frame at byte %d claims to have %d bytes, but the limit is %d", ErrDamaged, r.offset, size, MaxFrame)
 	}
 	if err := r.fill(int(size)); err != nil {
 		return nil, err
 	}
 	if got := crc32.Checksum(r.frame[headerBytes:], castagnoli); got != sum {
-		return nil, fmt.Errorf("%w: the frame at byte %d has the checksum %08x, and %08x was written", ErrDamaged, r.offset, got, sum)
+		return nil, fmt.Errorf("%w: the frame at byte %d has the checksum %08x, but %08x was written", ErrDamaged, r.offset, got, sum)
 	}
 	r.offset += int64(len(r.frame))
 	return r.frame, nil

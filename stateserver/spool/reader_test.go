@@ -131,11 +131,11 @@ func TestCheckBatch(t *testing.T) {
 		{"no timestamp", "2 timestamps of 3", func(b *holdfastv1.OutputBatch) { b.TimestampsMs = b.TimestampsMs[1:] }},
 		{"before 1970", "the timestamp -1", func(b *holdfastv1.OutputBatch) { b.TimestampsMs[1] = -1 }},
 		{"some topics", "topics of 1 records", func(b *holdfastv1.OutputBatch) { b.Topics = b.Topics[:1] }},
-		{"unknown topic", "goes to topic 2, and the sink has 2", func(b *holdfastv1.OutputBatch) { b.Topics[2] = 2 }},
+		{"unknown topic", "goes to topic 2, but the sink has 2", func(b *holdfastv1.OutputBatch) { b.Topics[2] = 2 }},
 		{"some partitions", "partitions of 2 records", func(b *holdfastv1.OutputBatch) { b.Partitions = b.Partitions[:2] }},
 		{"no such partition", "partition -2", func(b *holdfastv1.OutputBatch) { b.Partitions[0] = -2 }},
 		{"headers of none", "headers of record 3", func(b *holdfastv1.OutputBatch) { b.Headers[1].Record = 3 }},
-		{"headers twice", "headers of record 0 behind those of record 0", func(b *holdfastv1.OutputBatch) { b.Headers[1].Record = 0 }},
+		{"headers twice", "headers of record 0 come after those of record 0", func(b *holdfastv1.OutputBatch) { b.Headers[1].Record = 0 }},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			b := good()

@@ -56,7 +56,7 @@ func (t *track) open() error {
 	path := fmt.Sprintf("%s-%d", t.prefix, t.made)
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
-		return fmt.Errorf("begin a file for output: %w", err)
+		return fmt.Errorf("create a file for output: %w", err)
 	}
 	t.made++
 	t.file = f

@@ -70,13 +70,13 @@ func HandleOf(p *holdfastv1.Content) (Handle, error) {
 			return Handle{}, fmt.Errorf("handle of a file: %w", err)
 		}
 		if int64(f.GetSize()) < 0 {
-			return Handle{}, fmt.Errorf("handle of %s: %d is no size of a file", f.GetPath(), f.GetSize())
+			return Handle{}, fmt.Errorf("handle of %s: %d is not a valid file size", f.GetPath(), f.GetSize())
 		}
 		if len(f.GetSha256()) != sha256.Size {
-			return Handle{}, fmt.Errorf("handle of %s: a hash of %d bytes is no SHA-256", f.GetPath(), len(f.GetSha256()))
+			return Handle{}, fmt.Errorf("handle of %s: a hash of %d bytes is not a SHA-256", f.GetPath(), len(f.GetSha256()))
 		}
 		if len(f.GetTail()) > min(tailSize, int(f.GetSize())) {
-			return Handle{}, fmt.Errorf("handle of %s: a tail of %d bytes is none", f.GetPath(), len(f.GetTail()))
+			return Handle{}, fmt.Errorf("handle of %s: a tail of %d bytes is invalid", f.GetPath(), len(f.GetTail()))
 		}
 		return Handle{File: &FileHandle{
 			Path: f.GetPath(), Size: int64(f.GetSize()), SHA256: [sha256.Size]byte(f.GetSha256()), Tail: string(f.GetTail()),

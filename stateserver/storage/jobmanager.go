@@ -26,7 +26,7 @@ func (jobManager) URL() string { return "jobmanager" }
 
 func (j jobManager) refuse(op, name string) error {
 	return &Error{
-		Op: op, URL: JoinURL(j.URL(), name), Kind: ErrNoFiles, Err: errors.New("the storage jobmanager takes no files"),
+		Op: op, URL: JoinURL(j.URL(), name), Kind: ErrNoFiles, Err: errors.New("the storage jobmanager cannot hold files"),
 		Remedy: "set execution.checkpointing.dir to a directory of files",
 	}
 }

@@ -46,7 +46,7 @@ func ParseLocation(raw string) (Location, error) {
 	case strings.HasPrefix(rest, "/"): // file:/path, as Hadoop prints it
 		l.Path = rest
 	default:
-		return invalid("has no slash behind the scheme; it is written like %s://...", l.Scheme)
+		return invalid("has no slash after the scheme; it is written like %s://...", l.Scheme)
 	}
 	if l.Scheme == "hdfs" && l.Authority == "" {
 		if l.Authority = hadoop.DefaultNameNode(); l.Authority == "" {
@@ -54,7 +54,7 @@ func ParseLocation(raw string) (Location, error) {
 		}
 	}
 	if strings.Contains(l.Authority, "@") {
-		return invalid("has a user in it; credentials belong into the configuration or the environment of the nodes")
+		return invalid("has a user in it; put credentials in the configuration or the environment of the nodes")
 	}
 	l.Path = strings.TrimSuffix(l.Path, "/")
 	for i, element := range strings.Split(l.Path, "/") {
@@ -63,7 +63,7 @@ func ParseLocation(raw string) (Location, error) {
 		case element == "":
 			return invalid("has an empty element")
 		case element == "." || element == "..":
-			return invalid("has the element %q; write the directory that is meant", element)
+			return invalid("has the element %q; write the full path without it", element)
 		}
 	}
 	return l, nil

@@ -40,7 +40,7 @@ func OpenAt(ctx context.Context, s Storage, h Handle) (*ReaderAt, error) {
 		return nil, err
 	}
 	if info.Size != h.File.Size {
-		return nil, corrupt(JoinURL(s.URL(), h.File.Path), "it has %d bytes, and should have %d", info.Size, h.File.Size)
+		return nil, corrupt(JoinURL(s.URL(), h.File.Path), "it has %d bytes, but should have %d", info.Size, h.File.Size)
 	}
 	r := &ReaderAt{ctx: ctx, s: s, file: *h.File}
 	if err := r.checkTail(); err != nil {
@@ -64,7 +64,7 @@ func (r *ReaderAt) checkTail() error {
 		return err
 	}
 	if string(got) != tail {
-		return corrupt(JoinURL(r.s.URL(), r.file.Path), "it ends otherwise than what was written: it is damaged or another file")
+		return corrupt(JoinURL(r.s.URL(), r.file.Path), "its last bytes differ from those that were written: it is damaged or another file")
 	}
 	return nil
 }

@@ -55,7 +55,7 @@ func TestRoots_Table(t *testing.T) {
 		{url: "ckpt", kind: storage.ErrInvalidName, text: `invalid name: directory "ckpt" has no scheme; it is written like file:///path, s3://bucket/path or hdfs://host:port/path`},
 		{url: "", kind: storage.ErrInvalidName, text: `invalid name: directory "" has no scheme; it is written like file:///path, s3://bucket/path or hdfs://host:port/path`},
 		{url: "1s://x", kind: storage.ErrInvalidName, text: "has no scheme"},
-		{url: "s3:bucket", kind: storage.ErrInvalidName, text: `invalid name: directory "s3:bucket" has no slash behind the scheme; it is written like s3://...`},
+		{url: "s3:bucket", kind: storage.ErrInvalidName, text: `invalid name: directory "s3:bucket" has no slash after the scheme; it is written like s3://...`},
 		{url: "file:///ckpt/../etc", kind: storage.ErrInvalidName, text: `invalid name: directory "file:///ckpt/../etc" has the element ".."; write the directory that is meant`},
 		{url: "file:///ckpt/./x", kind: storage.ErrInvalidName, text: `has the element "."`},
 		{url: "s3://bucket/a/../../x", kind: storage.ErrInvalidName, text: `has the element ".."`},

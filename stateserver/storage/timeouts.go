@@ -48,7 +48,7 @@ type call[T any] struct {
 func run[T any](ctx context.Context, all *calls, c call[T]) (out T, givenUp bool, err error) {
 	if n := all.hanging.Load(); n >= maxHanging && !c.parting {
 		return out, false, &Error{
-			Op: c.op, URL: c.url, Kind: ErrUnavailable, Err: fmt.Errorf("%d calls wait there for an answer already", n), Remedy: silentRemedy,
+			Op: c.op, URL: c.url, Kind: ErrUnavailable, Err: fmt.Errorf("%d calls to this storage are already waiting for an answer", n), Remedy: silentRemedy,
 		}
 	}
 	type result struct {
@@ -90,7 +90,7 @@ func run[T any](ctx context.Context, all *calls, c call[T]) (out T, givenUp bool
 	return out, true, &Error{Op: c.op, URL: c.url, Kind: ErrUnavailable, Err: fmt.Errorf("no answer for %s", c.limit), Remedy: silentRemedy}
 }
 
-const silentRemedy = "look whether its server runs and can be reached from this node"
+const silentRemedy = "check that its server is running and can be reached from this node"
 
 // bounded is a storage whose calls have a deadline.
 type bounded struct {

@@ -162,7 +162,7 @@ func (bs *barriers) restartIfDrained() {
 	}
 	bs.drains = 0
 	bs.x.failAttempt(bs.x.hold, holdfastv1.FailureClass_FAILURE_CLASS_EXTERNAL, coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED,
-		"the job was to be drained, and its savepoint failed when event time had come to its end; it goes on from the checkpoint before"))
+		"the job was being drained, and its savepoint failed after event time had come to its end; the job continues from the previous checkpoint"))
 }
 
 // cutPatience is how long the process of a job without checkpoints may take to make the cut of a savepoint: clients of the first
@@ -175,7 +175,7 @@ func (bs *barriers) checkCut() {
 	if b.state != barrierSent || x.hold.checkpoints || x.node.Now().Sub(b.sentAt) < cutPatience {
 		return
 	}
-	why := fmt.Sprintf("the process did not make the cut in %s: a record takes that long, or the program was built with a release that has no savepoints "+
+	why := fmt.Sprintf("the process did not reach the barrier within %s: either a record takes that long, or the program was built with a release that has no savepoints "+
 		"without checkpoints; try again, or start the program built with this release", cutPatience)
 	x.submit(&internalv1.Command{Command: &internalv1.Command_AbortCheckpoint{AbortCheckpoint: &internalv1.AbortCheckpoint{
 		JobId: x.jobID, CheckpointId: b.checkpoint, TimeMs: x.node.Now().UnixMilli(),

@@ -52,12 +52,12 @@ func (s shape) checkDue(where string, sec *holdfastv1.KeySection) *holdfastv1.Er
 	case !s.states[sec.StateId]:
 		return failure.Violation("4.2", fmt.Sprintf("%s: unknown state id %d; Assign gave %s", where, sec.StateId, s.stateIDs()))
 	case s.timers[sec.StateId] == "":
-		return failure.Violation("15.6", fmt.Sprintf("%s: due timers of the state %d, which is of another kind", where, sec.StateId))
+		return failure.Violation("15.6", fmt.Sprintf("%s: asks for due timers of the state %d, which is not a timer state", where, sec.StateId))
 	case len(sec.KeyLengths)+len(sec.Keys)+len(sec.PartLengths)+len(sec.Parts) > 0 || sec.KeyGroup != nil || sec.Pages:
-		return failure.Violation("15.6", where+": due timers and keys or a key group; timers are asked for over all key groups")
+		return failure.Violation("15.6", where+": asks for due timers together with keys or a key group; timers are asked for over all key groups")
 	}
 	if _, ok := keyedstate.SplitTimer(sec.Due.After); !ok && len(sec.Due.After) > 0 {
-		return failure.Violation("15.6", where+": after is no timer")
+		return failure.Violation("15.6", where+": after is not a valid timer")
 	}
 	return nil
 }

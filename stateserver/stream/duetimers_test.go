@@ -41,10 +41,10 @@ func TestCheckFlush_Timers(t *testing.T) {
 		want string
 	}{
 		{"timers", &holdfastv1.KeySection{StateId: 1, Due: &holdfastv1.DueTimers{After: []byte(timer(1, 1))}}, ""},
-		{"of another state", &holdfastv1.KeySection{StateId: 2, Due: &holdfastv1.DueTimers{}}, "which is of another kind"},
+		{"of another state", &holdfastv1.KeySection{StateId: 2, Due: &holdfastv1.DueTimers{}}, "which is not a timer state"},
 		{"of no state", &holdfastv1.KeySection{StateId: 3, Due: &holdfastv1.DueTimers{}}, "unknown state id 3"},
 		{"of a key group", &holdfastv1.KeySection{StateId: 1, KeyGroup: new(uint32(1)), Due: &holdfastv1.DueTimers{}}, "over all key groups"},
-		{"after no timer", &holdfastv1.KeySection{StateId: 1, Due: &holdfastv1.DueTimers{After: []byte("key")}}, "after is no timer"},
+		{"after no timer", &holdfastv1.KeySection{StateId: 1, Due: &holdfastv1.DueTimers{After: []byte("key")}}, "after is not a valid timer"},
 	} {
 		e := s.checkGet(&holdfastv1.Get{Sections: []*holdfastv1.KeySection{c.sec}}, Limits())
 		if got := e.GetMessage(); (c.want == "") != (e == nil) || !strings.Contains(got, c.want) {

@@ -75,7 +75,7 @@ func (c edgeClient) CutDue(checkpoint uint64) {
 // Failed implements [exchange.Client].
 func (c edgeClient) Failed(e *holdfastv1.Error) {
 	c.held(func() {
-		c.x.log.Error("records between subtasks cannot go on", "token", c.token, "err", e.Message)
+		c.x.log.Error("the exchange of records between subtasks failed", "token", c.token, "err", e.Message)
 		// The entry takes the attempt from the stream, and follow tells the client.
 		c.x.failAttempt(c.x.hold, holdfastv1.FailureClass_FAILURE_CLASS_EXTERNAL, e)
 	})
@@ -118,7 +118,7 @@ func (x *session) onInputProcessed(f *holdfastv1.InputProcessed) {
 func (x *session) emit(f *holdfastv1.SinkOutput) bool {
 	e := x.hold.edges
 	if e == nil || !e.outputs {
-		x.fail(failure.Violation("14.3", fmt.Sprintf("SinkOutput output_seq %d: edge id %d, and Assign.outputs is empty", f.OutputSeq, f.EdgeId)))
+		x.fail(failure.Violation("14.3", fmt.Sprintf("SinkOutput output_seq %d: edge id %d, but Assign.outputs is empty", f.OutputSeq, f.EdgeId)))
 		return false
 	}
 	if err := e.port.Emit(f.OutputSeq, f.EdgeId, f.Batch); err != nil {

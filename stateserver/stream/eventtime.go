@@ -136,7 +136,7 @@ func (t *heldTime) takeSourceTimes(f *holdfastv1.SourceTimes) {
 	now := t.x.node.Now()
 	for _, s := range f.Splits {
 		if int(s.Split) >= t.source.Splits() {
-			t.x.fail(failure.Violation("15.2", fmt.Sprintf("SourceTimes: split %d, and the subtask has %d, numbered from 0", s.Split, t.source.Splits())))
+			t.x.fail(failure.Violation("15.2", fmt.Sprintf("SourceTimes: split %d, but the subtask has %d, numbered from 0", s.Split, t.source.Splits())))
 			return
 		}
 		p := watermark.Progress{Newest: watermark.None, AtEnd: s.AtEnd}
@@ -226,7 +226,7 @@ func (t *heldTime) takePassed(f *holdfastv1.WatermarkPassed) {
 		t.resume(m.WithDataTimeMs(f.DataTimeMs))
 		return
 	default:
-		t.x.fail(failure.Violation("15.3", fmt.Sprintf("WatermarkPassed: %s, and %s; each Watermark is passed on once, as it was, in order", markText(m), t.next())))
+		t.x.fail(failure.Violation("15.3", fmt.Sprintf("WatermarkPassed: %s, but %s; pass each Watermark on once, unchanged and in order", markText(m), t.next())))
 		return
 	}
 	if e := t.x.hold.edges; e != nil {

@@ -50,7 +50,7 @@ func (x *hostState) flush(f *holdfastv1.Flush) {
 
 func (x *hostState) ready(f *holdfastv1.CheckpointReady, state hosting.OperatorStatePart) {
 	if f.CheckpointId <= x.readied {
-		x.fail(failure.Violation("6.3", fmt.Sprintf("CheckpointReady for checkpoint %d, and there was one for %d; there is one for each, in their order", f.CheckpointId, x.readied)))
+		x.fail(failure.Violation("6.3", fmt.Sprintf("CheckpointReady for checkpoint %d, but there was one for %d; send one for each checkpoint, in order", f.CheckpointId, x.readied)))
 		return
 	}
 	x.readied = f.CheckpointId

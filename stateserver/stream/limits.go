@@ -88,7 +88,7 @@ func (s shape) checkFlush(f *holdfastv1.Flush, lim *holdfastv1.Limits) (total in
 			return 0, e
 		}
 		if len(sec.Ops) != len(sec.KeyLengths) || len(sec.Ops) != len(sec.ValueLengths) {
-			return 0, failure.Violation("5.1", fmt.Sprintf("%s: %d ops, %d keys and %d values; each op has one of each", where, len(sec.Ops), len(sec.KeyLengths), len(sec.ValueLengths)))
+			return 0, failure.Violation("5.1", fmt.Sprintf("%s: %d ops, %d keys and %d values; each op needs one key and one value", where, len(sec.Ops), len(sec.KeyLengths), len(sec.ValueLengths)))
 		}
 		if e := checkLengths(where, "value", sec.ValueLengths, sec.Values, lim.ValueBytes); e != nil {
 			return 0, e
@@ -154,7 +154,7 @@ func (s shape) checkKeyTypes(types []*holdfastv1.KeyType) *holdfastv1.Error {
 		case seen[k.OperatorUid]:
 			what = fmt.Sprintf("operator %q is there twice", uid)
 		case !slices.Contains(coordinator.KeyTypes, k.Type):
-			what = fmt.Sprintf("the keys of operator %q have the type %q; known are %s", uid, failure.Cut(k.Type, failure.MaxShownBytes), strings.Join(coordinator.KeyTypes, ", "))
+			what = fmt.Sprintf("the keys of operator %q have the type %q; the known types are %s", uid, failure.Cut(k.Type, failure.MaxShownBytes), strings.Join(coordinator.KeyTypes, ", "))
 		default:
 			seen[k.OperatorUid] = true
 			continue
@@ -169,7 +169,7 @@ func (s shape) checkKeyTypes(types []*holdfastv1.KeyType) *holdfastv1.Error {
 // count twice what the state of the checkpoint holds already.
 func (s shape) checkPositions(frame string, positions []*holdfastv1.Position) *holdfastv1.Error {
 	if s.inputs && len(positions) > 0 {
-		return failure.Violation("14.5", fmt.Sprintf("%s: %d positions, and the records of the chain come from other subtasks; it has no splits", frame, len(positions)))
+		return failure.Violation("14.5", fmt.Sprintf("%s: %d positions, but the chain has no splits: its records come from other subtasks", frame, len(positions)))
 	}
 	seen := make(map[splitID]bool, len(positions))
 	needed := 0
@@ -178,11 +178,11 @@ func (s shape) checkPositions(frame string, positions []*holdfastv1.Position) *h
 		required, known := s.splits[id]
 		switch {
 		case !known:
-			return failure.Violation("6.2", fmt.Sprintf("%s: a position of %s/%d, which is no split of the subtask", frame, failure.Cut(p.Topic, failure.MaxShownBytes), p.Partition))
+			return failure.Violation("6.2", fmt.Sprintf("%s: a position of %s/%d, which is not a split of the subtask", frame, failure.Cut(p.Topic, failure.MaxShownBytes), p.Partition))
 		case seen[id]:
 			return failure.Violation("6.2", fmt.Sprintf("%s: two positions of %s/%d", frame, p.Topic, p.Partition))
 		case p.NextOffset < 0:
-			return failure.Violation("6.2", fmt.Sprintf("%s: the position %d of %s/%d is no offset", frame, p.NextOffset, p.Topic, p.Partition))
+			return failure.Violation("6.2", fmt.Sprintf("%s: the position %d of %s/%d is not a valid offset", frame, p.NextOffset, p.Topic, p.Partition))
 		}
 		seen[id] = true
 		if required {
@@ -190,7 +190,7 @@ func (s shape) checkPositions(frame string, positions []*holdfastv1.Position) *h
 		}
 	}
 	if all := s.requiredSplits(); needed != all {
-		return failure.Violation("6.2", fmt.Sprintf("%s: positions of %d splits, and the subtask has %d; every one is needed", frame, needed, all))
+		return failure.Violation("6.2", fmt.Sprintf("%s: positions of %d splits, but the subtask has %d; every split needs a position", frame, needed, all))
 	}
 	return nil
 }
@@ -234,7 +234,7 @@ func (s shape) checkGet(g *holdfastv1.Get, lim *holdfastv1.Limits) *holdfastv1.E
 
 func checkParts(where string, sec *holdfastv1.KeySection) *holdfastv1.Error {
 	if n := len(sec.PartLengths); n > 0 && n != len(sec.KeyLengths) {
-		return failure.Violation("5.13", fmt.Sprintf("%s: %d parts of %d keys; each key has one", where, n, len(sec.KeyLengths)))
+		return failure.Violation("5.13", fmt.Sprintf("%s: %d parts of %d keys; each key needs one", where, n, len(sec.KeyLengths)))
 	}
 	return checkLengths(where, "part", sec.PartLengths, sec.Parts, math.MaxInt32)
 }
@@ -244,11 +244,11 @@ func (s shape) checkColumns(where string, state uint32, group *uint32, lengths [
 	case !s.states[state]:
 		return failure.Violation("4.2", fmt.Sprintf("%s: unknown state id %d; Assign gave %s", where, state, s.stateIDs()))
 	case s.byPartition && group == nil:
-		return failure.Violation("4.5", where+": key_group is missing, and the subtask is co-partitioned")
+		return failure.Violation("4.5", where+": key_group is missing, but the subtask is co-partitioned")
 	case !s.byPartition && group != nil:
-		return failure.Violation("4.5", where+": key_group is set, and the subtask is not co-partitioned")
+		return failure.Violation("4.5", where+": key_group is set, but the subtask is not co-partitioned")
 	case group != nil && (*group < s.start || *group >= s.end):
-		return failure.Violation("4.5", fmt.Sprintf("%s: key group %d is not of this subtask, which has [%d, %d)", where, *group, s.start, s.end))
+		return failure.Violation("4.5", fmt.Sprintf("%s: key group %d does not belong to this subtask, which has [%d, %d)", where, *group, s.start, s.end))
 	}
 	if name := s.timers[state]; name != "" {
 		return checkTimerLengths(where, name, lengths, keys, limit)
@@ -265,7 +265,7 @@ func checkLengths(where, what string, lengths []uint32, packed []byte, limit uin
 		sum += uint64(n)
 	}
 	if sum != uint64(len(packed)) {
-		return failure.Violation("5.1", fmt.Sprintf("%s: the %s lengths add up to %d, and there are %d bytes", where, what, sum, len(packed)))
+		return failure.Violation("5.1", fmt.Sprintf("%s: the %s lengths add up to %d, but there are %d bytes", where, what, sum, len(packed)))
 	}
 	return nil
 }

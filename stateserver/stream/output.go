@@ -123,7 +123,7 @@ func (out *heldOutput) ready(checkpoint uint64) *holdfastv1.Error {
 		return nil
 	}
 	if _, cut := out.cuts[checkpoint]; !cut {
-		return failure.Violation("12.2", fmt.Sprintf("CheckpointReady for checkpoint %d without BarrierPassed for it: nobody knows which output is before the cut", checkpoint))
+		return failure.Violation("12.2", fmt.Sprintf("CheckpointReady for checkpoint %d without BarrierPassed for it, so the node cannot tell which output is before the cut", checkpoint))
 	}
 	if out.host != nil {
 		out.host.Ready(checkpoint)
@@ -150,7 +150,7 @@ func (out *heldOutput) uncovered() *holdfastv1.Error {
 	if out == nil || !out.x.hold.checkpoints || out.received == out.covered {
 		return nil
 	}
-	return failure.Violation("12.5", fmt.Sprintf("Finished: the output through output_seq %d is in no completed checkpoint, only that through %d is; wait for one that completes after it", out.received, out.covered))
+	return failure.Violation("12.5", fmt.Sprintf("Finished: the output through output_seq %d is in no completed checkpoint, only the output through %d is; wait for a checkpoint that completes after it", out.received, out.covered))
 }
 
 // outputKept answers output that is in the spool.

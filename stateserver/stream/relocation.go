@@ -31,7 +31,7 @@ func (r *relocation) goAway() {
 func (r *relocation) moveTo(address string) {
 	r.sentAway.Store(true)
 	r.x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_GoAway{GoAway: &holdfastv1.GoAway{
-		Reason: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_OVERLOADED, "the node has more streams than others; go on at "+address), Address: address, MayStay: true,
+		Reason: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_OVERLOADED, "the node has more streams than others; continue at "+address), Address: address, MayStay: true,
 	}}})
 }
 

@@ -287,7 +287,7 @@ func (x *session) giveUp(ctx context.Context, v coordinator.SubtaskView) *holdfa
 	}
 	_, _, e := x.node.Do(ctx, &internalv1.Command{Command: &internalv1.Command_LoseSubtask{LoseSubtask: &internalv1.LoseSubtask{
 		SubtaskId: v.ID, FencingToken: v.Token, TimeMs: x.node.Now().UnixMilli(), GivenUp: true,
-		Error: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST, "its stream ended, and with it what its host has of the attempt"),
+		Error: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST, "its stream ended, and the node's working state of the attempt was lost with it"),
 	}}})
 	if e.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_FENCED {
 		return nil // it is over already

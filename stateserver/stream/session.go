@@ -250,7 +250,7 @@ func (x *session) current(token uint64, frame string) bool {
 // holds mu.
 func (x *session) unknownToken(token uint64) string {
 	if len(x.tokens) == tokensKept && token < x.tokens[0] {
-		return fmt.Sprintf("only the %d newest fencing tokens of a stream are remembered, and its own is older", tokensKept)
+		return fmt.Sprintf("a stream remembers only its %d newest fencing tokens, and this frame's token is older", tokensKept)
 	}
 	return "this stream was never given its fencing token"
 }
@@ -262,7 +262,7 @@ func (x *session) window(seq uint64, size int, frame string) bool {
 	h := &x.hold
 	switch {
 	case seq != h.nextSeq:
-		x.fail(failure.Violation("5.4", fmt.Sprintf("%s: seq %d, and %d is next on this stream", frame, seq, h.nextSeq)))
+		x.fail(failure.Violation("5.4", fmt.Sprintf("%s: seq %d, but %d is next on this stream", frame, seq, h.nextSeq)))
 		return false
 	case h.flying.count() >= int(x.limits.FlushesInFlight) || h.flying.count() > 0 && h.flying.bytes+size > int(x.limits.FlushBytesInFlight):
 		x.fail(failure.Violation("5.4", fmt.Sprintf("%s seq %d: %d frames with %d bytes are in flight already, at most %d and %d are allowed; wait for FlushAck",

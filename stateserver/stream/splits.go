@@ -108,7 +108,7 @@ func (d *discovery) answer(f *holdfastv1.SplitsFound) {
 	d.asked = 0
 	d.x.poke()
 	if f.Error != nil {
-		d.x.log.Warn("no answer about partitions that were added", "operator", f.OperatorUid, "why", failure.Clip(f.Error).Message)
+		d.x.log.Warn("the search for added partitions failed", "operator", f.OperatorUid, "why", failure.Clip(f.Error).Message)
 		return
 	}
 	var known []*holdfastv1.Split

@@ -124,7 +124,7 @@ func Decode(typ string, raw []byte) (any, error) {
 }
 
 func misfit(typ string, raw []byte) error {
-	return fmt.Errorf("%d bytes are no %s: %s", len(raw), typ, hex.EncodeToString(raw))
+	return fmt.Errorf("%d bytes are not a valid %s: %s", len(raw), typ, hex.EncodeToString(raw))
 }
 
 // NotFinite is NaN, +Inf or -Inf. JSON has no such numbers, so there it is a text.

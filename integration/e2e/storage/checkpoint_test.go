@@ -75,7 +75,7 @@ func checkpoint(t *testing.T, schemes map[string]storage.Scheme, base string) {
 	storagetest.Write(t, job, h.File.Path, flipped)
 	storagetest.Write(t, job, "chk-1/foreign", nil)
 	wantProblems(t, found, "chk-1/foreign: foreign: the manifest does not name it",
-		h.File.Path+": flipped: its SHA-256 is not that of the manifest (operator count, subtask 0)")
+		h.File.Path+": flipped: its SHA-256 differs from the one in the manifest (operator count, subtask 0)")
 }
 
 func writeState(w io.Writer, operator *holdfastv1.Operator) error {

@@ -132,13 +132,13 @@ func TestStorage_HDFSRefuses(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = storage.NewRegistry(roots, admin).Open(t.Context(), "hdfs://"+address+"/no/such/directory/x")
-	wantError(t, err, storage.ErrNotFound, "a root that is not there is never made")
+	wantError(t, err, storage.ErrNotFound, "Holdfast never creates a missing root")
 
 	_, err = storage.NewRegistry(storage.AnyRoot(), admin).Open(t.Context(), "hdfs:///x")
 	wantError(t, err, storage.ErrInvalidName, "names no name node, and core-site.xml of HADOOP_CONF_DIR has none in fs.defaultFS")
 
 	_, err = storage.NewRegistry(storage.AnyRoot(), admin).Open(t.Context(), "hdfs://127.0.0.1:1/x")
-	wantError(t, err, storage.ErrUnavailable, "look whether the name node runs and the address is right")
+	wantError(t, err, storage.ErrUnavailable, "check that the name node is running and that the address is right")
 	if storage.Permanent(err) {
 		t.Error("a name node that is down is not tried again")
 	}

@@ -116,7 +116,7 @@ func equal[T proto.Message](a, b T) bool { return proto.Equal(a, b) }
 
 func checkGrant(g *holdfastv1.Grant) error {
 	if (g.GetUser() == "") == (g.GetGroup() == "") {
-		return fmt.Errorf("a grant is for a user or for a group; this one has the user %.64q and the group %.64q", g.GetUser(), g.GetGroup())
+		return fmt.Errorf("a grant must name either a user or a group, got the user %.64q and the group %.64q", g.GetUser(), g.GetGroup())
 	}
 	if err := cmp.Or(CheckName(g.User+g.Group), checkJobs(g.Jobs)); err != nil {
 		return err
@@ -133,7 +133,7 @@ func checkGrant(g *holdfastv1.Grant) error {
 // CheckName says what is wrong with the name of a user or a group.
 func CheckName(name string) error {
 	if name == "" || len(name) > MaxNameBytes || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) || name != strings.TrimSpace(name) {
-		return fmt.Errorf("the name %.64q is not 1 to %d bytes of text without control characters and without spaces at its ends", name, MaxNameBytes)
+		return fmt.Errorf("the name %.64q is invalid: it must have 1 to %d bytes, no control characters, and no spaces at either end", name, MaxNameBytes)
 	}
 	return nil
 }
@@ -142,7 +142,7 @@ var jobPattern = regexp.MustCompile(`^[A-Za-z0-9._ *-]{1,128}$`)
 
 func checkJobs(pattern string) error {
 	if !jobPattern.MatchString(pattern) {
-		return fmt.Errorf("no job has a name like %.64q: a pattern is 1 to 128 of the characters A-Z a-z 0-9 . _ - and space, with * for any characters", pattern)
+		return fmt.Errorf("the job pattern %.64q is invalid: use 1 to 128 of the characters A-Z a-z 0-9 . _ - and space, with * for any characters", pattern)
 	}
 	return nil
 }

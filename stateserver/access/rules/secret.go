@@ -12,7 +12,7 @@ import (
 func checkSecret(pattern string) error {
 	kind, name, _ := strings.Cut(pattern, ":")
 	if pattern != Any && (kind != "env" && kind != "file" || name == "" || filepath.IsAbs(name)) || CheckName(pattern) != nil {
-		return fmt.Errorf("no secret has a name like %.64q: write env:VARIABLE or file:NAME, with NAME relative to sink.secrets.directory and * for any characters", pattern)
+		return fmt.Errorf("the secret name %.64q is invalid: write env:VARIABLE or file:NAME, with NAME relative to sink.secrets.directory and * for any characters", pattern)
 	}
 	return nil
 }

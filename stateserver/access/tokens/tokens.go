@@ -57,7 +57,7 @@ func Parse(file []byte) ([]Entry, error) {
 			break
 		} else if err != nil {
 			why := strings.Join(strings.Fields(quoted.ReplaceAllString(err.Error(), "")), " ")
-			return nil, fmt.Errorf("it is no YAML list of entries with name, groups, sha256 or token, and expires (%s)", why)
+			return nil, fmt.Errorf("expected a YAML list of entries with name, groups, sha256 or token, and expires (%s)", why)
 		}
 		entries = append(entries, more...)
 	}

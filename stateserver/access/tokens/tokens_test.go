@@ -16,7 +16,7 @@ func TestParse_ReadsBothForms(t *testing.T) {
 
 func TestParse_NamesWhatIsWrongAndNoToken(t *testing.T) {
 	for file, want := range map[string]string{
-		secret:                            "no YAML list",
+		secret:                            "a YAML list",
 		"- name: a\n  toke: " + secret:    "field toke not found",
 		"- name: a":                       `entry 1: "a" needs either sha256 or token`,
 		"- token: " + secret:              `the name ""`,

@@ -33,7 +33,7 @@ func openMerge(ctx context.Context, cfg *keyedstate.SpaceConfig, files backend.F
 		}
 		m.files = append(m.files, f)
 		if f.header.full != (i == 0) {
-			return nil, errors.Join(f.damaged("it is not the part that belongs in its place"), m.Close())
+			return nil, errors.Join(f.damaged("this part does not belong at this position of the snapshot"), m.Close())
 		}
 	}
 	for i := range m.files {

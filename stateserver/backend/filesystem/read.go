@@ -112,7 +112,7 @@ func (f *fileReader) readHeader() error {
 		return err
 	}
 	if string(m[:]) != magic {
-		return f.damaged("it is no snapshot of the %s backend of this version", Name)
+		return f.damaged("it is not a snapshot of this version of the %s backend", Name)
 	}
 	typ, b, err := f.record()
 	if err != nil {
@@ -123,7 +123,7 @@ func (f *fileReader) readHeader() error {
 	f.header.checkpoint = p.uvarint()
 	start, end, groups, states := p.uvarint(), p.uvarint(), p.uvarint(), p.uvarint()
 	if typ != recordHeader || full > 1 || states != uint64(len(f.cfg.States)) {
-		return f.damaged("its header is not one for %d states", len(f.cfg.States))
+		return f.damaged("its header does not describe %d states", len(f.cfg.States))
 	}
 	if start != uint64(f.cfg.Start) || end != uint64(f.cfg.End) || groups != uint64(f.cfg.NumGroups) {
 		return f.damaged("it has the key groups [%d, %d) of %d, want [%d, %d) of %d", start, end, groups, f.cfg.Start, f.cfg.End, f.cfg.NumGroups)
@@ -137,7 +137,7 @@ func (f *fileReader) readHeader() error {
 		f.header.entries = append(f.header.entries, int64(n))
 	}
 	if p.short || len(p.b) > 0 {
-		return f.damaged("its header has another length")
+		return f.damaged("its header has the wrong length")
 	}
 	return nil
 }
@@ -163,7 +163,7 @@ func (f *fileReader) next() (bool, error) {
 		f.value = p.bytes(size - 1)
 	}
 	if p.short || group < uint64(f.cfg.Start) || group >= uint64(f.cfg.End) {
-		return false, f.damaged("an entry is cut off, or of a foreign key group")
+		return false, f.damaged("an entry is truncated, or belongs to another key group")
 	}
 	f.group, f.block = uint32(group), p.b
 	f.count++
@@ -195,7 +195,7 @@ func (f *fileReader) nextBlock() error {
 	case typ != recordEnd:
 		return f.damaged("a record of the unknown type %d", typ)
 	case n != f.count:
-		return f.damaged("it has %d entries where %d were written", f.count, n)
+		return f.damaged("it has %d entries, but %d were written", f.count, n)
 	}
 	f.done = true
 	// Only now is it known that size and hash of the file are right.

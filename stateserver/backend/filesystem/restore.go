@@ -46,7 +46,7 @@ func (s *state) restoreFile(ctx context.Context, files backend.Files, h *holdfas
 	}
 	defer func() { _ = f.close() }() // it was only read
 	if f.header.full != first {
-		return f.damaged("it is not the part that belongs in its place")
+		return f.damaged("this part does not belong at this position of the snapshot")
 	}
 	if first {
 		s.presize(f.header.entries, h.Size)

@@ -108,7 +108,7 @@ func (s *State) nothingLater(c *capture) error {
 			}
 			name := tableName(uint64(t.BackingSSTNum))
 			if _, err := os.Stat(filepath.Join(c.dir, name)); err == nil {
-				return fmt.Errorf("%s has change %d, the cut ends with %d", name, t.LargestSeqNum, c.lastSeq)
+				return fmt.Errorf("%s has change %d, but the cut ends with %d", name, t.LargestSeqNum, c.lastSeq)
 			}
 		}
 	}

@@ -49,7 +49,7 @@ func packMeta(dir string, cfg *keyedstate.SpaceConfig) error {
 				return err
 			}
 		case filepath.Ext(name) != ".log":
-			return fmt.Errorf("unknown file %s in a checkpoint of Pebble's", name)
+			return fmt.Errorf("unknown file %s in a Pebble checkpoint", name)
 		}
 		if err := os.Remove(path); err != nil {
 			return err
@@ -78,7 +78,7 @@ func unpackMeta(dir string) (*keyedstate.SpaceConfig, error) {
 		return nil, fmt.Errorf("%w: %s: %w", backend.ErrDamaged, metaName, err)
 	}
 	if m.Version != metaVersion {
-		return nil, fmt.Errorf("%w: %s has version %d, this node reads %d", backend.ErrDamaged, metaName, m.Version, metaVersion)
+		return nil, fmt.Errorf("%w: %s has version %d, but this node reads %d", backend.ErrDamaged, metaName, m.Version, metaVersion)
 	}
 	cfg, err := m.Space.Normalize()
 	if err != nil {
@@ -100,18 +100,18 @@ func unpackMeta(dir string) (*keyedstate.SpaceConfig, error) {
 // the snapshot that the job no longer declares are an error of the caller.
 func sameSpace(have, want *keyedstate.SpaceConfig) error {
 	if have.Start != want.Start || have.End != want.End || have.NumGroups != want.NumGroups || have.CoPartitioned != want.CoPartitioned {
-		return fmt.Errorf("the snapshot has key groups [%d, %d) of %d, the subtask [%d, %d) of %d",
+		return fmt.Errorf("the snapshot has key groups [%d, %d) of %d, but the subtask has [%d, %d) of %d",
 			have.Start, have.End, have.NumGroups, want.Start, want.End, want.NumGroups)
 	}
 	for i := range have.States {
 		a := have.States[i]
 		j, err := want.StateIndex(a.ID)
 		if err != nil {
-			return fmt.Errorf("the snapshot has a state that the subtask has not: %w", err)
+			return fmt.Errorf("the snapshot has a state that the subtask lacks: %w", err)
 		}
 		b := want.States[j]
 		if a.Kind != b.Kind || a.Type != b.Type || (a.TTLMs > 0) != (b.TTLMs > 0) {
-			return fmt.Errorf("state %d: the snapshot has kind %d, type %d, a TTL of %d ms, the subtask %d, %d, %d ms",
+			return fmt.Errorf("state %d: the snapshot has kind %d, type %d and a TTL of %d ms, but the subtask has %d, %d and %d ms",
 				a.ID, a.Kind, a.Type, a.TTLMs, b.Kind, b.Type, b.TTLMs)
 		}
 	}

@@ -23,7 +23,7 @@ const (
 	timedOp byte = 0x80
 )
 
-var errValue = errors.New("a value in the tree is not what this backend writes")
+var errValue = errors.New("the database has a value that this backend did not write")
 
 // operand is one operation that waits for its value.
 type operand struct {

@@ -97,7 +97,7 @@ func (b *Backend) fetch(ctx context.Context, files backend.Files, handles []*hol
 		case h.GetFormat() != Format:
 			return errors.Join(fmt.Errorf("part %s has format %s, want %s", name, h.GetFormat(), Format), g.Wait())
 		case names[name] || !table && name != metaName:
-			return errors.Join(fmt.Errorf("%w: part %q is none of this backend, or is there twice", backend.ErrDamaged, name), g.Wait())
+			return errors.Join(fmt.Errorf("%w: part %q does not belong to this backend, or appears twice", backend.ErrDamaged, name), g.Wait())
 		}
 		names[name] = true
 		path := filepath.Join(dir, name)

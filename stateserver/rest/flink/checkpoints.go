@@ -175,7 +175,7 @@ func (j *job) restored(history []*checkpoint) any {
 func (a *API) checkpoint(r *http.Request, j *job) (*checkpoint, error) {
 	id, err := strconv.ParseUint(r.PathValue("checkpoint"), 10, 64)
 	if err != nil {
-		return nil, invalid("the id of a checkpoint is a number, not %q", shown(r.PathValue("checkpoint")))
+		return nil, invalid("the id of a checkpoint must be a number, not %q", shown(r.PathValue("checkpoint")))
 	}
 	d, err := a.jobs.DescribeCheckpoint(r.Context(), &holdfastv1.DescribeCheckpointRequest{Job: j.id(), CheckpointId: id})
 	return d.GetCheckpoint(), err

@@ -176,7 +176,7 @@ func shown(text string) string { return failure.Cut(text, failure.MaxShownBytes)
 func readBody(r *http.Request, to any) error {
 	body, ok := r.Body.(*intake.Body)
 	if !ok {
-		return status.Errorf(codes.Internal, "the body of the request is a %T", r.Body)
+		return status.Errorf(codes.Internal, "unexpected request body of type %T", r.Body)
 	}
 	message, err := body.Next(maxBodyBytes, objectBytes)
 	if errors.Is(err, io.EOF) {

@@ -148,7 +148,7 @@ func exceptions(r *http.Request, j *job) (any, error) {
 	if text := r.URL.Query().Get("maxExceptions"); text != "" {
 		var err error
 		if most, err = strconv.Atoi(text); err != nil || most < 0 {
-			return nil, invalid("maxExceptions is %q, and must be a number from 0", shown(text))
+			return nil, invalid("maxExceptions is %q, but must be a number from 0", shown(text))
 		}
 	}
 	entries := []object{}

@@ -141,7 +141,7 @@ func aggregatedMetrics(r *http.Request, _ *job, v *vertex) (any, error) {
 	}
 	for i, name := range wanted {
 		if wanted[i] = strings.ToLower(name); aggregations[wanted[i]] == nil {
-			return nil, invalid("agg has %q, and takes %s", shown(name), strings.Join(known, ", "))
+			return nil, invalid("agg has %q, but accepts only %s", shown(name), strings.Join(known, ", "))
 		}
 	}
 	chosen, err := v.chosen(listed(r, "subtasks"))
@@ -175,7 +175,7 @@ func (v *vertex) chosen(ranges []string) ([]*holdfastv1.SubtaskDescription, erro
 		from, err := strconv.ParseUint(first, 10, 32)
 		to, toErr := strconv.ParseUint(cmp.Or(last, first), 10, 32)
 		if err != nil || toErr != nil {
-			return nil, invalid("subtasks has %q, and takes indexes and ranges, as in 0,2-4", shown(text))
+			return nil, invalid("subtasks has %q, but must list indexes and ranges, as in 0,2-4", shown(text))
 		}
 		left = slices.DeleteFunc(left, func(s *holdfastv1.SubtaskDescription) bool {
 			within := from <= uint64(s.Index) && uint64(s.Index) <= to

@@ -93,7 +93,7 @@ type begun interface{ GetCheckpointId() uint64 }
 func (a *API) trigger(j *job, body triggerBody, call func(requestID string) (begun, error)) (any, error) {
 	chosen := strings.ToLower(body.TriggerID)
 	if _, err := hex.DecodeString(chosen); chosen != "" && (err != nil || len(chosen) != idDigits) {
-		return nil, invalid("triggerId is %q, and must be %d hexadecimal digits", shown(body.TriggerID), idDigits)
+		return nil, invalid("triggerId is %q, but must be %d hexadecimal digits", shown(body.TriggerID), idDigits)
 	}
 	answer, err := call(chosen)
 	if err != nil {
@@ -158,7 +158,7 @@ func (a *API) triggerCheckpoint(r *http.Request, j *job) (any, error) {
 		own = "INCREMENTAL"
 	}
 	if !slices.Contains([]string{"", "CONFIGURED", "DEFAULT", own}, body.Type) {
-		return nil, invalid("checkpointType is %q, and the checkpoints of this job are %s; a savepoint is always full", shown(body.Type), own)
+		return nil, invalid("checkpointType is %q, but the checkpoints of this job are %s; a savepoint is always full", shown(body.Type), own)
 	}
 	return a.trigger(j, body.triggerBody, func(id string) (begun, error) {
 		for end := time.Now().Add(pendingWait); ; {
@@ -197,7 +197,7 @@ func (a *API) operation(r *http.Request) (*holdfastv1.GetOperationResponse, erro
 			}
 		}
 	}
-	return nil, notFound("job %q has no operation %q; ask with the request-id of the answer that began it", j.Summary.GetName(), shown(trigger))
+	return nil, notFound("job %q has no operation %q; use the request-id from the response that started it", j.Summary.GetName(), shown(trigger))
 }
 
 // operationStatus has the result once there is one. To Flink an operation that failed is completed, too.
@@ -235,7 +235,7 @@ func (a *API) dispose(r *http.Request) (any, error) {
 
 func disposalStatus(r *http.Request) (any, error) {
 	if id := r.PathValue("trigger"); id != disposed {
-		return nil, notFound("there is no disposal %q; ask with the request-id of the answer that began it", shown(id))
+		return nil, notFound("there is no disposal %q; use the request-id from the response that started it", shown(id))
 	}
 	return object{"status": object{"id": completed}, "operation": object{}}, nil
 }

@@ -49,7 +49,7 @@ func (r requirement) parallelism(o *holdfastv1.Operator) (uint32, error) {
 		upper = int64(o.MaxParallelism)
 	}
 	if lower < 1 || lower > upper || upper > int64(o.MaxParallelism) {
-		return 0, invalid("operator %q cannot have lowerBound %d and upperBound %d: they go from 1 to its max parallelism of %d, the lower one first", o.Uid, lower, upper, o.MaxParallelism)
+		return 0, invalid("operator %q cannot have lowerBound %d and upperBound %d: both must be between 1 and its max parallelism of %d, and lowerBound must not exceed upperBound", o.Uid, lower, upper, o.MaxParallelism)
 	}
 	return uint32(upper), nil
 }
@@ -74,7 +74,7 @@ func (j *job) wanted(body map[string]requirement) (map[string]uint32, error) {
 				return nil, err
 			}
 		case o == v.head():
-			return nil, invalid("the request must have every vertex, and lacks %s (%s)", v.id, v.name())
+			return nil, invalid("the request must have every vertex, but lacks %s (%s)", v.id, v.name())
 		default:
 			to[o.Uid] = to[o.Inputs[0].OperatorUid]
 		}
@@ -155,5 +155,5 @@ func (a *API) rescale(ctx context.Context, j *job, step *holdfastv1.RescaleReque
 			return next, nil
 		}
 	}
-	return j, status.Errorf(codes.FailedPrecondition, "job %q still waits to be rescaled; `holdfast describe` says for what", j.Summary.Name)
+	return j, status.Errorf(codes.FailedPrecondition, "job %q still waits to be rescaled; `holdfast describe` shows why", j.Summary.Name)
 }

@@ -116,7 +116,7 @@ func (it *Iterator) decode() bool {
 }
 
 func (it *Iterator) bad() bool {
-	it.err = it.c.corrupt("block %d, at byte %d, has entries that no writer writes", it.next-1, it.block.offset)
+	it.err = it.c.corrupt("block %d, at byte %d, has invalid entries", it.next-1, it.block.offset)
 	it.left = 0
 	return false
 }

@@ -47,10 +47,10 @@ func newReader(r io.ReaderAt, size int64, url string) (*Reader, error) {
 	}
 	c.index = index
 	if err := proto.Unmarshal(header, c.header); err != nil {
-		return nil, c.corrupt("its header is none: %v", err)
+		return nil, c.corrupt("its header is invalid: %v", err)
 	}
 	if err := checkHeader(c.header); err != nil {
-		return nil, c.corrupt("its header is none: %v", err)
+		return nil, c.corrupt("its header is invalid: %v", err)
 	}
 	if err := c.checkIndex(t.headerAt); err != nil {
 		return nil, err
@@ -61,7 +61,7 @@ func newReader(r io.ReaderAt, size int64, url string) (*Reader, error) {
 // readTrailer reads both ends of the file.
 func (c *Reader) readTrailer(size int64) (trailer, error) {
 	if size < int64(len(magic)+trailerSize) {
-		return trailer{}, c.corrupt("it has %d bytes and cannot be whole", size)
+		return trailer{}, c.corrupt("it has only %d bytes, so it is incomplete", size)
 	}
 	end, err := c.readAt(size-trailerSize, trailerSize)
 	if err != nil {
@@ -69,7 +69,7 @@ func (c *Reader) readTrailer(size int64) (trailer, error) {
 	}
 	t, ok := trailerOf(end)
 	if !ok {
-		return trailer{}, c.corrupt("it does not end with a trailer: it is truncated, or no such file")
+		return trailer{}, c.corrupt("it does not end with a trailer: it is truncated, or not a state file")
 	}
 	begin, err := c.readAt(0, uint64(len(magic)))
 	if err != nil {
@@ -92,9 +92,9 @@ func (t trailer) check(size int64) string {
 		t.headerLen > body-t.headerAt,
 		t.indexAt != t.headerAt+t.headerLen,
 		t.indexLen != body-t.indexAt:
-		return "its trailer places header and index where they cannot be"
+		return "its trailer gives impossible positions for the header and the index"
 	case t.indexLen%indexEntrySize != 0:
-		return fmt.Sprintf("its index has %d bytes, no multiple of %d", t.indexLen, indexEntrySize)
+		return fmt.Sprintf("its index has %d bytes, which is not a multiple of %d", t.indexLen, indexEntrySize)
 	}
 	return ""
 }
@@ -109,13 +109,13 @@ func (c *Reader) checkIndex(end uint64) error {
 		b := blockAt(c.index, i)
 		switch {
 		case b.offset != at || uint64(b.length) > end-at:
-			return c.corrupt("block %d of its index is not where the one before ends", i)
+			return c.corrupt("block %d of its index does not start where the previous block ends", i)
 		case b.entries == 0 || b.length == 0:
 			return c.corrupt("block %d of its index is empty", i)
 		case int64(b.state) >= int64(len(entries)):
 			return c.corrupt("block %d of its index has state %d of %d", i, b.state, len(entries))
 		case b.first > b.last || b.first < c.header.GetKeyGroupStart() || b.last >= c.header.GetKeyGroupEnd():
-			return c.corrupt("block %d of its index has key groups %d to %d, which are not the file's", i, b.first, b.last)
+			return c.corrupt("block %d of its index has key groups %d to %d, which are outside the file's range", i, b.first, b.last)
 		case i > 0 && (b.state < before.state || b.state == before.state && b.first < before.last):
 			return c.corrupt("block %d of its index is out of order", i)
 		}
@@ -124,7 +124,7 @@ func (c *Reader) checkIndex(end uint64) error {
 		before = b
 	}
 	if at != end {
-		return c.corrupt("its blocks end at byte %d, and should end at %d", at, end)
+		return c.corrupt("its blocks end at byte %d, but should end at %d", at, end)
 	}
 	for i, s := range c.header.GetStates() {
 		if entries[i] != s.GetEntries() {
@@ -154,7 +154,7 @@ func (c *Reader) blocks() int { return len(c.index) / indexEntrySize }
 func (c *Reader) Scan(state int, keyGroupStart, keyGroupEnd uint32) *Iterator {
 	it := &Iterator{c: c, state: uint32(max(0, state)), start: keyGroupStart, end: keyGroupEnd}
 	if state < 0 || state >= len(c.header.GetStates()) {
-		it.err = fmt.Errorf("scan of state %d: the file has %d", state, len(c.header.GetStates()))
+		it.err = fmt.Errorf("cannot scan state %d: the file has only %d states", state, len(c.header.GetStates()))
 	}
 	it.next = sort.Search(c.blocks(), func(i int) bool {
 		b := blockAt(c.index, i)

@@ -52,7 +52,7 @@ func checkHeader(h *holdfastv1.SnapshotHeader) error {
 		return fmt.Errorf("max parallelism %d is not between 1 and %d", h.GetMaxParallelism(), maxKeyGroups)
 	}
 	if h.GetKeyGroupStart() >= h.GetKeyGroupEnd() || h.GetKeyGroupEnd() > h.GetMaxParallelism() {
-		return fmt.Errorf("key groups %d to %d (exclusive) are none of %d", h.GetKeyGroupStart(), h.GetKeyGroupEnd(), h.GetMaxParallelism())
+		return fmt.Errorf("key groups %d to %d (exclusive) are not a valid range of %d groups", h.GetKeyGroupStart(), h.GetKeyGroupEnd(), h.GetMaxParallelism())
 	}
 	seen := map[string]bool{}
 	for _, s := range h.GetStates() {
@@ -102,10 +102,10 @@ func (c *Writer) Add(state int, keyGroup uint32, key, value []byte) error {
 // check refuses what does not belong behind the entry before.
 func (c *Writer) check(state int, keyGroup uint32, key, value []byte) error {
 	if state < 0 || state >= len(c.header.GetStates()) {
-		return fmt.Errorf("state %d: the file has %d", state, len(c.header.GetStates()))
+		return fmt.Errorf("cannot write state %d: the file has only %d states", state, len(c.header.GetStates()))
 	}
 	if keyGroup < c.header.GetKeyGroupStart() || keyGroup >= c.header.GetKeyGroupEnd() {
-		return fmt.Errorf("key group %d: the file has %d to %d (exclusive)", keyGroup, c.header.GetKeyGroupStart(), c.header.GetKeyGroupEnd())
+		return fmt.Errorf("cannot write key group %d: the file covers %d to %d (exclusive)", keyGroup, c.header.GetKeyGroupStart(), c.header.GetKeyGroupEnd())
 	}
 	if len(key)+len(value) > MaxEntry {
 		return fmt.Errorf("an entry of %d bytes: at most %d are possible", len(key)+len(value), MaxEntry)

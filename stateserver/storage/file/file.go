@@ -62,7 +62,7 @@ func (s Scheme) open(root, dir storage.Location) (*files, error) {
 func rootError(root storage.Location, err error) error {
 	return &storage.Error{
 		Op: "open the root", URL: root.String(), Kind: storage.OSKind(err), Err: cause(err),
-		Remedy: "mount it, or make it on every node: a root that is not there is never made",
+		Remedy: "mount or create it on every node: Holdfast never creates a missing root",
 	}
 }
 

@@ -175,7 +175,7 @@ func TestFile_AnyRootFollowsLinks(t *testing.T) {
 func TestFile_MissingRootIsNotMade(t *testing.T) {
 	root := filepath.Join(t.TempDir(), "mount")
 	_, err := registry(t, "file://"+root).Open(t.Context(), "file://"+root+"/ckpt")
-	want := "open the root file://" + root + ": no such file or directory; mount it, or make it on every node: a root that is not there is never made"
+	want := "open the root file://" + root + ": no such file or directory; mount or create it on every node: Holdfast never creates a missing root"
 	if !errors.Is(err, storage.ErrNotFound) || err.Error() != want {
 		t.Errorf("error %v\nwant  %s", err, want)
 	}

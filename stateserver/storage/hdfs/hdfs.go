@@ -41,7 +41,7 @@ func (s Scheme) Open(_ context.Context, root, dir storage.Location) (storage.Sto
 	client, err := hdfs.NewClient(options)
 	if err != nil {
 		return nil, &storage.Error{
-			Op: "open", URL: dir.String(), Kind: storage.ErrUnavailable, Err: err, Remedy: "look whether the name node runs and the address is right",
+			Op: "open", URL: dir.String(), Kind: storage.ErrUnavailable, Err: err, Remedy: "check that the name node is running and that the address is right",
 		}
 	}
 	st := &tree{client: client, url: dir.String(), dir: dir.Path + "/"}
@@ -63,7 +63,7 @@ func (s Scheme) options(authority string) (hdfs.ClientOptions, hadoopconf.Hadoop
 	}
 	options := hdfs.ClientOptionsFromConf(conf)
 	if options.KerberosClient != nil {
-		return options, nil, errors.New("the authentication kerberos of HADOOP_CONF_DIR is not supported")
+		return options, nil, errors.New("HADOOP_CONF_DIR asks for kerberos authentication, which is not supported")
 	}
 	options.Addresses = addresses(conf, authority)
 	connect := dialTimeout
@@ -162,7 +162,7 @@ func (t *tree) checkRoot(root, dir storage.Location) error {
 		e := t.error("open the root", "", err)
 		e.URL = root.String()
 		if errors.Is(e.Kind, storage.ErrNotFound) {
-			e.Remedy = "make it with `hdfs dfs -mkdir`: a root that is not there is never made"
+			e.Remedy = "create it with `hdfs dfs -mkdir`: Holdfast never creates a missing root"
 		}
 		return e
 	}

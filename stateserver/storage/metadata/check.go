@@ -68,11 +68,11 @@ func checkOperator(m *holdfastv1.CheckpointMetadata, o *holdfastv1.OperatorSnaps
 	index, end := map[uint32]bool{}, uint32(0)
 	for _, s := range subtasks {
 		if s.GetIndex() >= parallelism || index[s.GetIndex()] {
-			return fmt.Errorf("subtask %d is there twice, or is none of %d", s.GetIndex(), parallelism)
+			return fmt.Errorf("subtask %d is there twice, or is not one of %d subtasks", s.GetIndex(), parallelism)
 		}
 		index[s.GetIndex()] = true
 		if s.GetKeyGroupStart() > s.GetKeyGroupEnd() || s.GetKeyGroupEnd() > groups {
-			return fmt.Errorf("subtask %d has key groups %d to %d (exclusive), which are none of %d", s.GetIndex(), s.GetKeyGroupStart(), s.GetKeyGroupEnd(), groups)
+			return fmt.Errorf("subtask %d has key groups %d to %d (exclusive), which are not a valid range of %d groups", s.GetIndex(), s.GetKeyGroupStart(), s.GetKeyGroupEnd(), groups)
 		}
 		if s.GetKeyGroupStart() < s.GetKeyGroupEnd() {
 			if s.GetKeyGroupStart() < end {

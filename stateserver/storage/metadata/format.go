@@ -81,7 +81,7 @@ func Decode(b []byte) (*holdfastv1.CheckpointMetadata, error) {
 		return nil, fmt.Errorf("%w: %s", storage.ErrCorrupt, fmt.Sprintf(format, args...))
 	}
 	if n := min(len(b), len(magic)); string(b[:n]) != magic[:n] {
-		return corrupt("it is no manifest: it does not begin with %q", magic)
+		return corrupt("it is not a manifest: it does not begin with %q", magic)
 	}
 	if len(b) < frameSize+sha256.Size {
 		return corrupt("it is truncated: it has %d bytes, and the shortest manifest has %d", len(b), frameSize+sha256.Size)
@@ -94,17 +94,17 @@ func Decode(b []byte) (*holdfastv1.CheckpointMetadata, error) {
 	payload := uint64(len(b) - frameSize - sha256.Size)
 	switch want := binary.LittleEndian.Uint64(b[len(magic)+4:]); {
 	case payload < want:
-		return corrupt("it is truncated: its payload has %d bytes, and should have %d", payload, want)
+		return corrupt("it is truncated: its payload has %d bytes, but should have %d", payload, want)
 	case payload > want:
-		return corrupt("it is too long: its payload has %d bytes, and should have %d", payload, want)
+		return corrupt("it is too long: its payload has %d bytes, but should have %d", payload, want)
 	}
 	body, sum := b[:len(b)-sha256.Size], b[len(b)-sha256.Size:]
 	if want := sha256.Sum256(body); !bytes.Equal(sum, want[:]) {
-		return corrupt("its checksum is wrong: bytes of it were changed")
+		return corrupt("its checksum is wrong: the file was changed or damaged")
 	}
 	m := &holdfastv1.CheckpointMetadata{}
 	if err := proto.Unmarshal(body[frameSize:], m); err != nil {
-		return corrupt("its payload is no metadata: %v", err)
+		return corrupt("its payload is not valid metadata: %v", err)
 	}
 	if err := Check(m); err != nil {
 		return corrupt("it contradicts itself: %v", err)

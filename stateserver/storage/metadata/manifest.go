@@ -72,7 +72,7 @@ func read(ctx context.Context, s storage.Storage, dir string) ([]byte, error) {
 	if len(b) > MaxSize {
 		return nil, &storage.Error{
 			Op: "read", URL: storage.JoinURL(s.URL(), nameIn(dir)), Kind: storage.ErrCorrupt,
-			Err: fmt.Errorf("it is no manifest: it has more than %d bytes", MaxSize),
+			Err: fmt.Errorf("it is not a manifest: it has more than %d bytes", MaxSize),
 		}
 	}
 	return b, nil

@@ -151,11 +151,11 @@ func TestDecode_Table(t *testing.T) {
 	}{
 		{"empty", nil, storage.ErrCorrupt, "corrupt: it is truncated: it has 0 bytes, and the shortest manifest has 52"},
 		{"only the magic", good[:8], storage.ErrCorrupt, "corrupt: it is truncated: it has 8 bytes, and the shortest manifest has 52"},
-		{"cut in the middle", good[:len(good)-40], storage.ErrCorrupt, fmt.Sprintf("corrupt: it is truncated: its payload has %d bytes, and should have %d", len(good)-92, len(good)-52)},
+		{"cut in the middle", good[:len(good)-40], storage.ErrCorrupt, fmt.Sprintf("corrupt: it is truncated: its payload has %d bytes, but should have %d", len(good)-92, len(good)-52)},
 		{"cut by one byte", good[:len(good)-1], storage.ErrCorrupt, "it is truncated"},
 		{"one byte more", append(bytes.Clone(good), 0), storage.ErrCorrupt, "it is too long"},
-		{"another file", change(func(b []byte) []byte { b[0] = 'X'; return b }), storage.ErrCorrupt, `corrupt: it is no manifest: it does not begin with "HOLDFAST"`},
-		{"flipped payload", change(func(b []byte) []byte { b[60] ^= 1; return b }), storage.ErrCorrupt, "corrupt: its checksum is wrong: bytes of it were changed"},
+		{"another file", change(func(b []byte) []byte { b[0] = 'X'; return b }), storage.ErrCorrupt, `corrupt: it is not a manifest: it does not begin with "HOLDFAST"`},
+		{"flipped payload", change(func(b []byte) []byte { b[60] ^= 1; return b }), storage.ErrCorrupt, "corrupt: its checksum is wrong: the file was changed or damaged"},
 		{"flipped checksum", change(func(b []byte) []byte { b[len(b)-1] ^= 1; return b }), storage.ErrCorrupt, "its checksum is wrong"},
 		{"newer", change(func(b []byte) []byte { binary.LittleEndian.PutUint32(b[8:], 4); return b }), metadata.ErrNewer, "newer format: it has format version 4, and this release reads up to 3; use the release that wrote it, or a newer one"},
 	} {
@@ -228,7 +228,7 @@ func TestCheck_Table(t *testing.T) {
 		{"max parallelism not resolved", manifest(checkpoint), func(m *holdfastv1.CheckpointMetadata) { first(m).Operator.MaxParallelism = 0 }, "max parallelism is 0"},
 		{"parallelism", manifest(checkpoint), func(m *holdfastv1.CheckpointMetadata) { first(m).Operator.Parallelism = 32769 }, "parallelism is 32769"},
 		{"key groups twice", manifest(checkpoint), func(m *holdfastv1.CheckpointMetadata) { first(m).Subtasks[1].KeyGroupStart = 63 }, "key group 63 belongs to subtask 1 and to another"},
-		{"key groups beyond", manifest(checkpoint), func(m *holdfastv1.CheckpointMetadata) { first(m).Subtasks[1].KeyGroupEnd = 129 }, "which are none of 128"},
+		{"key groups beyond", manifest(checkpoint), func(m *holdfastv1.CheckpointMetadata) { first(m).Subtasks[1].KeyGroupEnd = 129 }, "which are not a valid range of 128 groups"},
 		{"subtask twice", manifest(checkpoint), func(m *holdfastv1.CheckpointMetadata) { first(m).Subtasks[1].Index = 0 }, "subtask 0 is there twice"},
 		{"no format", manifest(checkpoint), func(m *holdfastv1.CheckpointMetadata) { first(m).Subtasks[1].Snapshots[0].Format = "" }, "has no format"},
 		{"empty handle", manifest(checkpoint), func(m *holdfastv1.CheckpointMetadata) {
@@ -292,11 +292,11 @@ func TestVerify_NamesWhatIsWrong(t *testing.T) {
 	storagetest.Write(t, job, "taskowned/truncated", storagetest.Contents(1, 999))
 	storagetest.Write(t, job, "chk-7/foreign", nil)
 	want := []string{
-		"chk-7/flipped: flipped: its SHA-256 is not that of the manifest (operator source, subtask 0)",
+		"chk-7/flipped: flipped: its SHA-256 differs from the one in the manifest (operator source, subtask 0)",
 		"chk-7/foreign: foreign: the manifest does not name it",
-		"chk-7/long: too long: 1001 bytes, and should have 1000 (operator source, subtask 0)",
+		"chk-7/long: too long: 1001 bytes, but should have 1000 (operator source, subtask 0)",
 		"shared/missing: missing (operator source, subtask 0)",
-		"taskowned/truncated: truncated: 999 bytes, and should have 1000 (operator source, subtask 0)",
+		"taskowned/truncated: truncated: 999 bytes, but should have 1000 (operator source, subtask 0)",
 	}
 	if got := verify(); !slices.Equal(got, want) {
 		t.Errorf("problems:\n%s\nwant:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))

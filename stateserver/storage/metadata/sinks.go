@@ -31,7 +31,7 @@ func checkSink(m *holdfastv1.CheckpointMetadata, s *holdfastv1.SinkSnapshot) err
 	job, rest, _ := strings.Cut(s.GetId(), "/")
 	switch {
 	case job == "" || s.GetOperatorUid() == "" || rest != fmt.Sprintf("%s/%d", s.GetOperatorUid(), s.GetSubtaskIndex()):
-		return fmt.Errorf("its id is not that of subtask %d of operator %q", s.GetSubtaskIndex(), s.GetOperatorUid())
+		return fmt.Errorf("its id does not match subtask %d of operator %q", s.GetSubtaskIndex(), s.GetOperatorUid())
 	case len(s.GetSpec().GetTopics()) == 0:
 		return errors.New("it has no topic")
 	}
@@ -39,13 +39,13 @@ func checkSink(m *holdfastv1.CheckpointMetadata, s *holdfastv1.SinkSnapshot) err
 		n := u.GetCheckpointId()
 		switch {
 		case n == 0 || n <= s.GetPublished() || u.GetPrev() >= n:
-			return fmt.Errorf("the output of checkpoint %d follows that of checkpoint %d, and %d is published", n, u.GetPrev(), s.GetPublished())
+			return fmt.Errorf("the output of checkpoint %d follows checkpoint %d, but the last published one is %d", n, u.GetPrev(), s.GetPublished())
 		case i > 0 && u.GetPrev() != s.GetUnits()[i-1].GetCheckpointId():
-			return fmt.Errorf("the output of checkpoint %d follows that of %d, and not that of %d before it", n, u.GetPrev(), s.GetUnits()[i-1].GetCheckpointId())
+			return fmt.Errorf("the output of checkpoint %d follows checkpoint %d, but should follow %d", n, u.GetPrev(), s.GetUnits()[i-1].GetCheckpointId())
 		case len(u.GetSequenceSha256()) != sha256.Size:
 			return fmt.Errorf("the output of checkpoint %d has no SHA-256 of its sequence", n)
 		case job == m.GetJobId() && n > m.GetCheckpointId():
-			return fmt.Errorf("it has output of checkpoint %d, which is a later one", n)
+			return fmt.Errorf("it has output of the later checkpoint %d", n)
 		}
 		if err := checkUnit(m, u); err != nil {
 			return fmt.Errorf("the output of checkpoint %d: %w", n, err)
@@ -65,9 +65,9 @@ func checkUnit(m *holdfastv1.CheckpointMetadata, u *holdfastv1.OutputUnit) error
 	}
 	switch {
 	case h.Size() != int64(u.GetSize()):
-		return fmt.Errorf("its content has %d bytes, and should have %d", h.Size(), u.GetSize())
+		return fmt.Errorf("its content has %d bytes, but should have %d", h.Size(), u.GetSize())
 	case !bytes.Equal(u.GetSha256(), sum[:]):
-		return errors.New("its content has another SHA-256")
+		return errors.New("its content has the wrong SHA-256")
 	case h.File == nil:
 		return nil
 	}

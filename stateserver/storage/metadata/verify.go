@@ -111,7 +111,7 @@ func verifyFile(ctx context.Context, s storage.Storage, f File) (*Problem, error
 		if info.Size < f.Handle.Size {
 			p.Fault = Truncated
 		}
-		p.Detail = fmt.Sprintf("%d bytes, and should have %d", info.Size, f.Handle.Size)
+		p.Detail = fmt.Sprintf("%d bytes, but should have %d", info.Size, f.Handle.Size)
 		return p, nil
 	}
 	in, err := storage.Open(ctx, s, storage.Handle{File: &f.Handle})
@@ -121,7 +121,7 @@ func verifyFile(ctx context.Context, s storage.Storage, f File) (*Problem, error
 	}
 	switch {
 	case errors.Is(err, storage.ErrCorrupt):
-		p.Fault, p.Detail = Flipped, "its SHA-256 is not that of the manifest"
+		p.Fault, p.Detail = Flipped, "its SHA-256 differs from the one in the manifest"
 		return p, nil
 	case errors.Is(err, storage.ErrNotFound): // deleted in this moment
 		p.Fault = Missing
@@ -139,7 +139,7 @@ func findForeign(ctx context.Context, s storage.Storage, dir string, m *holdfast
 		own = storage.CheckpointDir(m.GetCheckpointId())
 	}
 	if own != "" && own != lastElement(dir) {
-		return nil, fmt.Errorf("verify %s: the manifest is of checkpoint %d: its directory must be named %s", storage.JoinURL(s.URL(), dir), m.GetCheckpointId(), own)
+		return nil, fmt.Errorf("verify %s: the manifest belongs to checkpoint %d, so its directory must be named %s", storage.JoinURL(s.URL(), dir), m.GetCheckpointId(), own)
 	}
 	named := map[string]bool{nameIn(own): true}
 	for _, f := range files {

@@ -30,7 +30,7 @@ func (b *bucket) wrap(op, name string, err error) error {
 		e.Kind = storage.ErrUnavailable
 	case errors.As(err, &unknown):
 		e.Kind = storage.ErrRejected
-		e.Remedy = "add the authority of the server's certificate to those of the system, or name its file in SSL_CERT_FILE"
+		e.Remedy = "add the CA of the server's certificate to the system's, or name its file in SSL_CERT_FILE"
 	case errors.As(err, &host) && host.IsNotFound && b.s.hostStyle:
 		e.Remedy = "delete s3.path.style.access: false if the server has no host name for each bucket"
 	case strings.Contains(err.Error(), "server gave HTTP response to HTTPS client"):
@@ -60,7 +60,7 @@ var rows = []struct {
 	{codes: []string{"RequestTimeTooSkewed"}, kind: storage.ErrAccessDenied, remedy: "set the clock of this node, best by NTP"},
 	{
 		codes: []string{"PermanentRedirect", "AuthorizationHeaderMalformed", "InvalidRegion", "IllegalLocationConstraintException"},
-		kind:  storage.ErrRejected, remedy: "set s3.region to that of the bucket{region}; AWS_REGION counts where it is not set",
+		kind:  storage.ErrRejected, remedy: "set s3.region to the region of the bucket{region}; without it AWS_REGION is used",
 	},
 	{codes: []string{"XMinioStorageFull", "XMinioAdminBucketQuotaExceeded", "QuotaExceeded", "InsufficientStorage"}, kind: storage.ErrNoSpace, remedy: "free space there, or name another bucket"},
 	{codes: []string{"InvalidRange"}, kind: storage.ErrCorrupt},

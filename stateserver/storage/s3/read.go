@@ -61,7 +61,7 @@ func (b *bucket) openNothing(ctx context.Context, name string, offset int64) (io
 	if offset > info.Size {
 		return nil, &storage.Error{
 			Op: "read", URL: storage.JoinURL(b.url, name), Kind: storage.ErrCorrupt,
-			Err: fmt.Errorf("it has %d bytes, and byte %d is wanted", info.Size, offset),
+			Err: fmt.Errorf("it has only %d bytes, so byte %d cannot be read", info.Size, offset),
 		}
 	}
 	return io.NopCloser(bytes.NewReader(nil)), nil

@@ -60,7 +60,7 @@ func NewScheme(c Config) (*Scheme, error) {
 		return nil, err
 	}
 	if (c.AccessKey == "") != (c.SecretKey == "") {
-		return nil, errors.New("s3.access-key and s3.secret-key are set together or not at all")
+		return nil, errors.New("s3.access-key and s3.secret-key must be set together or not at all")
 	}
 	put, err := c.putOptions()
 	if err != nil {
@@ -141,7 +141,7 @@ func (s *Scheme) Open(_ context.Context, _, dir storage.Location) (storage.Stora
 		return nil, fmt.Errorf("%w: directory %s names no bucket; it is written like s3://bucket/path", storage.ErrInvalidName, dir)
 	}
 	if err := s3utils.CheckValidBucketName(dir.Authority); err != nil {
-		return nil, fmt.Errorf("%w: directory %s: %q is no name of a bucket: %w", storage.ErrInvalidName, dir, dir.Authority, err)
+		return nil, fmt.Errorf("%w: directory %s: %q is not a valid bucket name: %w", storage.ErrInvalidName, dir, dir.Authority, err)
 	}
 	return &bucket{core: s.core, s: s, url: dir.String(), name: dir.Authority, prefix: strings.TrimPrefix(dir.Path, "/")}, nil
 }

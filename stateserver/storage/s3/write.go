@@ -28,7 +28,7 @@ const (
 )
 
 // errGivenUp ends an upload.
-var errGivenUp = errors.New("the file was given up")
+var errGivenUp = errors.New("the upload was aborted")
 
 // writer collects the first bytes; more than singlePut go into a multipart upload
 // while they come.
@@ -91,7 +91,7 @@ func (c Config) putOptions() (minio.PutObjectOptions, error) {
 	switch strings.ToLower(c.Encryption) {
 	case "", "none":
 		if c.KMSKey != "" {
-			return o, errors.New("s3.sse.kms.key-id is set, and s3.sse.type is not sse-kms")
+			return o, errors.New("s3.sse.kms.key-id is set, but s3.sse.type is not sse-kms")
 		}
 	case "sse-s3":
 		o.ServerSideEncryption = encrypt.NewSSE()
@@ -160,7 +160,7 @@ func (w *writer) Abort() error {
 	if w.pipe != nil {
 		_ = w.pipe.CloseWithError(errGivenUp) // it never fails
 		if err := <-w.ended; err == nil {
-			return w.b.wrap("abort", w.name, errors.New("it is complete, although it was given up"))
+			return w.b.wrap("abort", w.name, errors.New("the upload completed although it was aborted"))
 		}
 	}
 	return nil
