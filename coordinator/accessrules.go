@@ -21,7 +21,7 @@ func (m *Machine) applySetRules(c *internalv1.SetRules) *internalv1.CommandResul
 	}
 	if now := m.rules.GetRevision(); c.Rules == nil || c.Rules.Revision != now {
 		return refusal(notApplied(holdfastv1.ErrorReason_ERROR_REASON_RULES_CHANGED,
-			fmt.Sprintf("revision %d of the rules was to be replaced, and the cluster has revision %d; read them again", c.Rules.GetRevision(), now)))
+			fmt.Sprintf("the request replaces revision %d of the rules, but the cluster has revision %d; read them again", c.Rules.GetRevision(), now)))
 	}
 	m.rules = proto.CloneOf(c.Rules)
 	m.rules.Revision++

@@ -80,7 +80,7 @@ func (m *Machine) mayBegin(j jobState, c *internalv1.BeginCheckpoint) *holdfastv
 			fmt.Sprintf("checkpoint %d of job %q is pending; one runs at a time", j.Pending.Id, j.Spec.Name),
 			"checkpoint", fmt.Sprint(j.Pending.Id), "job_id", j.JobId)
 	case j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING && !CheckpointsEnabled(j):
-		return jobStateError(j, "it runs without checkpoints, and only its processes know how far they have read; start its program, and try again")
+		return jobStateError(j, "it runs without checkpoints, so only its processes know their positions; start its program, and try again")
 	case j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING && len(m.absentFrom(j, c)) == 0:
 		return jobStateError(j, "a checkpoint needs every subtask running")
 	case j.Stopping:

@@ -126,7 +126,7 @@ func TestDriver_ARecordThatNeverReturnsEndsTheAttempt(t *testing.T) {
 	if len(st.Suspected) != 1 || st.Suspected[0].Ends != 1 || st.Attempt == v.Attempt {
 		t.Errorf("the subtask is %v", st)
 	}
-	if e := l.M.Describe("job").Exceptions; len(e) != 1 || !strings.Contains(e[0].Error.Message, "still has in[0] offset 105 in hand") {
+	if e := l.M.Describe("job").Exceptions; len(e) != 1 || !strings.Contains(e[0].Error.Message, "still processing in[0] offset 105") {
 		t.Errorf("the exceptions are %v", e)
 	}
 }

@@ -35,7 +35,7 @@ func TestDriver_AssignsRegionsWhole(t *testing.T) {
 	says("no process of the program is connected; the job needs 5 streams")
 	l.wide(coordinator.WideSubtasks, false)
 	l.pass(time.Second)
-	says(`operator "source" gets records of other subtasks or sends them some, which the client library of this program does not do yet: build it with a newer one`)
+	says(`operator "source" exchanges records with other subtasks, but the client library of this program is too old for that: build it with a newer one`)
 	l.streams["n1"] = nil
 	l.wide(2, true, "source")
 	l.pass(time.Second)

@@ -32,7 +32,7 @@ func (m *Machine) restoreOfJob(j jobState, checkpoint uint64) (*internalv1.Resto
 			fmt.Sprintf("job %q ran without checkpoints, and its state went with it", j.Spec.Name), "job_id", j.JobId)
 	case c == nil || !c.Retained:
 		return nil, Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_NOT_FOUND,
-			fmt.Sprintf("the state of job %q (%s) is not there any more of checkpoint %d; `holdfast checkpoints` shows what is", j.Spec.Name, j.JobId, max(checkpoint, j.LatestCompleted)), "job_id", j.JobId)
+			fmt.Sprintf("the state of job %q (%s) at checkpoint %d is not there any more; `holdfast checkpoints` lists the checkpoints that are kept", j.Spec.Name, j.JobId, max(checkpoint, j.LatestCompleted)), "job_id", j.JobId)
 	default:
 		r.CheckpointId, r.From.CheckpointId = c.Id, c.Id
 	}
@@ -207,11 +207,11 @@ func (m *Machine) restoreFor(c *internalv1.SubmitJob, last jobState) (r *interna
 	from = m.byID[said.Job]
 	switch {
 	case !m.Has(feature.KeptState):
-		return nil, nil, Failure(holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED, "a job begins from another one of the cluster once every node runs this release")
+		return nil, nil, Failure(holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED, "a job can start from another job of the cluster only when every node runs this release")
 	case from == nil:
 		return nil, nil, Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND, "no job "+Quote(said.Job))
 	case !Ended(from.Status):
-		return nil, nil, jobStateError(from, "only a job that has ended is continued by another one; take a savepoint, and begin from that")
+		return nil, nil, jobStateError(from, "only a job that has ended can be continued by another one; take a savepoint, and start from that")
 	case said.OutputMode == holdfastv1.OutputMode_OUTPUT_MODE_FORK:
 		return nil, nil, jobStateError(from, "it has ended, and has no output beside that of the job which continues it")
 	case !from.StateKept:

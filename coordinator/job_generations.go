@@ -78,9 +78,9 @@ func (m *Machine) judgeVersion(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec
 	}
 	switch number := GenerationOf(cur); {
 	case c.ReplacesGeneration != 0 && c.ReplacesGeneration != number:
-		return refusal(locked(cur, fmt.Sprintf("generation %d of job %q was to be replaced, and generation %d works", c.ReplacesGeneration, spec.Name, number)))
+		return refusal(locked(cur, fmt.Sprintf("the program replaces generation %d of job %q, but generation %d is running", c.ReplacesGeneration, spec.Name, number)))
 	case cur.Locked && c.ReplacesGeneration == 0:
-		return refusal(locked(cur, fmt.Sprintf("job %q is locked: a new version is taken only if it names the generation that it replaces, which is %d (HOLDFAST_REPLACES_GENERATION); `holdfast unlock %s` admits any", spec.Name, number, spec.Name)))
+		return refusal(locked(cur, fmt.Sprintf("job %q is locked: a new version must name the generation that it replaces, which is %d (HOLDFAST_REPLACES_GENERATION); `holdfast unlock %s` admits any version", spec.Name, number, spec.Name)))
 	case c.ComparedJobId != cur.JobId:
 		return refusal(notApplied(holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE, fmt.Sprintf("another version of job %q has taken over meanwhile; submit again", spec.Name), "compared", c.ComparedJobId))
 	case anyLost(cur) && !c.Fresh:
@@ -367,9 +367,9 @@ func (m *Machine) rollbackTo(cur jobState, number uint32) (was jobState, e *hold
 	case shown == "":
 		return nil, jobStateError(cur, "no earlier generation of it is remembered")
 	case number == 0:
-		return nil, jobStateError(cur, fmt.Sprintf("no earlier version of it is remembered that has worked; `holdfast rollback %s --to N` takes the program of any, and there are:%s", cur.Spec.Name, shown))
+		return nil, jobStateError(cur, fmt.Sprintf("no earlier version of it is known to have worked; `holdfast rollback %s --to N` goes back to any of these:%s", cur.Spec.Name, shown))
 	}
-	return nil, jobStateError(cur, fmt.Sprintf("generation %d is not one to go back to; there are:%s", number, shown))
+	return nil, jobStateError(cur, fmt.Sprintf("the job cannot go back to generation %d; choose one of these:%s", number, shown))
 }
 
 // provedBad tells whether an earlier generation never had the job, or only failed with it.

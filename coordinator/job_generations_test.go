@@ -492,7 +492,7 @@ func TestRollback_WhereNothingElseHasWorked(t *testing.T) {
 	l.Must(l.Deploy(CounterSpec("count"), "v2", "two"))
 	l.Must(l.Deploy(CounterSpec("count"), "v3", "three")) // instead of v2, which never had the job
 	r := l.Refused(&internalv1.Command{Command: &internalv1.Command_Rollback{Rollback: &internalv1.Rollback{JobId: "one", NewJobId: "x"}}}, holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE)
-	if !strings.Contains(r.Error.Message, "--to N") || !strings.Contains(r.Error.Message, "there are: 2") {
+	if !strings.Contains(r.Error.Message, "--to N") || !strings.Contains(r.Error.Message, "these: 2") {
 		t.Fatalf("it says %s", r.Error.Message)
 	}
 }

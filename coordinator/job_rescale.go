@@ -228,7 +228,7 @@ func (m *Machine) mayRescale(cur jobState, c *internalv1.RescaleJob) *holdfastv1
 	case cur.JobId != c.JobId:
 		return notApplied(holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE, fmt.Sprintf("job %q has changed meanwhile; try again", cur.Spec.Name), "compared", c.JobId)
 	case cur.Locked:
-		return locked(cur, fmt.Sprintf("job %q is locked, and keeps its parallelism; `holdfast unlock %s` ends that", cur.Spec.Name, cur.Spec.Name))
+		return locked(cur, fmt.Sprintf("job %q is locked, and keeps its parallelism; run `holdfast unlock %s` first", cur.Spec.Name, cur.Spec.Name))
 	case next != nil && !next.Rescales:
 		return notApplied(holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE,
 			fmt.Sprintf("generation %d of job %q waits to take over, with the parallelism of its program; rescale the job after that", GenerationOf(next), cur.Spec.Name), "status", statusName(cur.Status))

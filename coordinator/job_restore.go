@@ -65,7 +65,7 @@ func (m *Machine) SnapshotNeeded(path, owner string) *holdfastv1.Error {
 	}
 	if j := m.unpublishedIn(path, owner); j != nil {
 		return Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE,
-			fmt.Sprintf("the snapshot %s has output that job %q (%s) is still to publish; wait for it (`holdfast describe` shows it)", Quote(path), j.Spec.Name, j.JobId), "job_id", j.JobId)
+			fmt.Sprintf("the snapshot %s has output that job %q (%s) has yet to publish; wait for it (`holdfast describe` shows it)", Quote(path), j.Spec.Name, j.JobId), "job_id", j.JobId)
 	}
 	return nil
 }

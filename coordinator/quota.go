@@ -45,7 +45,7 @@ func CheckSubject(subject string) error {
 	named := (kind+":" == JobSubject || kind+":" == UserSubject) && name != ""
 	switch {
 	case len(subject) > maxSubjectBytes:
-		return fmt.Errorf("the subject of a quota has at most %d bytes, and this one has %d", maxSubjectBytes, len(subject))
+		return fmt.Errorf("the subject of a quota may have at most %d bytes, got %d", maxSubjectBytes, len(subject))
 	case !named && subject != ClusterSubject:
 		return fmt.Errorf("a quota is for job:NAME, user:NAME or cluster, not for %s", Quote(subject))
 	case name != eachName && strings.HasSuffix(name, eachName):

@@ -31,9 +31,9 @@ func (m *Machine) applyRedirectSink(index uint64, c *internalv1.RedirectSink) *i
 	moves := old.Properties[bootstrapServers] != c.Spec.GetProperties()[bootstrapServers]
 	switch {
 	case c.Spec.GetConnector() != KafkaConnector || len(c.Spec.Topics) != len(old.Topics):
-		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("the sink %s has %d topics, which its records name by number", Quote(s.Id), len(old.Topics)), "field", "topics"))
+		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("the sink %s has %d topics, and its records refer to them by position, so their number cannot change", Quote(s.Id), len(old.Topics)), "field", "topics"))
 	case moves && begun && len(s.Units) > 0 && !c.AcceptRepeated:
-		return refusal(jobStateError(j, fmt.Sprintf("the sink %s has published to %s, and the first output that waits may be there, too, or may get there yet; with --yes it is published to %s in any case",
+		return refusal(jobStateError(j, fmt.Sprintf("the sink %s has published to %s, and some of the waiting output may be there too, or may still arrive; with --yes it is published to %s anyway",
 			Quote(s.Id), Quote(old.Properties[bootstrapServers]), Quote(c.Spec.Properties[bootstrapServers]))))
 	}
 	redirect(s, old, c.Spec)
@@ -86,7 +86,7 @@ func (m *Machine) waitingSink(job, sink string) (j jobState, s sinkState, e *hol
 		return nil, nil, Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND, fmt.Sprintf("no job %q", job))
 	}
 	if s = sinkOf(j, sink); s == nil || Ended(j.Status) && !IsTakenOver(s) && len(s.Units) == 0 {
-		return nil, nil, Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("job %q has no sink %s that is not finished; `holdfast sink list` shows them", j.Spec.Name, Quote(sink)), "field", "sink_id")
+		return nil, nil, Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("job %q has no unfinished sink %s; `holdfast sink list` shows the sinks", j.Spec.Name, Quote(sink)), "field", "sink_id")
 	}
 	return j, s, nil
 }
@@ -113,7 +113,7 @@ func (m *Machine) discardUnits(j jobState, s sinkState, checkpoint uint64) *hold
 }
 
 func noOutput(s sinkState, checkpoint uint64) *holdfastv1.Error {
-	return Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("the sink %s has no output of checkpoint %d that waits", Quote(s.Id), checkpoint), "field", "checkpoint")
+	return Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("the sink %s has no waiting output of checkpoint %d", Quote(s.Id), checkpoint), "field", "checkpoint")
 }
 
 // discardRecords marks records of a unit that are not to be published.
@@ -125,14 +125,14 @@ func discardRecords(s sinkState, checkpoint uint64, records []uint64) *holdfastv
 	u := proto.CloneOf(s.Units[i]) // snapshots that are being written have the other
 	for _, n := range records {
 		if n == 0 || n > u.Records {
-			return Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("the output of checkpoint %d has the records 1 to %d, and not %d", checkpoint, u.Records, n), "field", "records")
+			return Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("the output of checkpoint %d has the records 1 to %d, so there is no record %d", checkpoint, u.Records, n), "field", "records")
 		}
 	}
 	u.Discarded = append(u.Discarded, records...)
 	slices.Sort(u.Discarded)
 	u.Discarded = slices.Compact(u.Discarded)
 	if len(u.Discarded) > maxDiscarded {
-		return Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("%d records of checkpoint %d would be given up one by one, at most %d are; give up the checkpoint", len(u.Discarded), checkpoint, maxDiscarded), "field", "records")
+		return Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("%d records of checkpoint %d would be given up one by one, but the limit is %d; give up the whole checkpoint", len(u.Discarded), checkpoint, maxDiscarded), "field", "records")
 	}
 	s.Units = slices.Clone(s.Units)
 	s.Units[i] = u

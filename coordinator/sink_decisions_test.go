@@ -59,7 +59,7 @@ func TestRedirectSink_Opened(t *testing.T) {
 		t.Fatalf("the publisher has %+v", got)
 	}
 	r := l.Refused(redirectSink("job", "job/sink/0", "better", "new:1", false, "s"), inThisState)
-	if !strings.Contains(r.Error.Message, `has published to "old:1", and the first output that waits may be there, too`) {
+	if !strings.Contains(r.Error.Message, `has published to "old:1", and some of the waiting output may be there too`) {
 		t.Errorf("the error is %q", r.Error.Message)
 	}
 	next = l.Must(redirectSink("job", "job/sink/0", "better", "new:1", true, "s")).FencingToken

@@ -172,9 +172,9 @@ func (m *Machine) applyResolveSink(index uint64, c *internalv1.ResolveSink) *int
 	s := sinkOf(j, c.SinkId)
 	switch {
 	case s == nil:
-		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("job %q has no sink %s that is not finished; `holdfast sink list` shows them", j.Spec.Name, Quote(c.SinkId)), "field", "sink_id"))
+		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("job %q has no unfinished sink %s; `holdfast sink list` shows the sinks", j.Spec.Name, Quote(c.SinkId)), "field", "sink_id"))
 	case s.Problem.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_SINK_MARKER_LOST:
-		return refusal(jobStateError(j, fmt.Sprintf("the sink %s asks nobody: its marker is there, or not looked for yet", Quote(s.Id))))
+		return refusal(jobStateError(j, fmt.Sprintf("the sink %s needs no decision: its marker is there, or has not been checked yet", Quote(s.Id))))
 	}
 	if c.Published && handedOut(j, s) {
 		m.releaseUnits(j, s, s.Units)

@@ -30,9 +30,9 @@ func (m *Machine) checkOutputMode(r *internalv1.Restore) *holdfastv1.Error {
 	switch {
 	case from == nil && r.From.OutputMode == holdfastv1.OutputMode_OUTPUT_MODE_UNSPECIFIED:
 		return restoreRefused(r.JobId, fmt.Sprintf("the snapshot %s has output for sinks of the guarantee EXACTLY_ONCE, and this cluster cannot tell whether the job that made it (%s) has ended; "+
-			"say --take-over if it has, for good, or --fork if it continues", path, r.JobId))
+			"use --take-over if it has ended for good, or --fork if it continues", path, r.JobId))
 	case from != nil && !Ended(from.Status) && !forks(r):
-		return restoreRefused(r.JobId, fmt.Sprintf("the snapshot %s has output for sinks of the guarantee EXACTLY_ONCE, and the job that made it, %q (%s), is %s; end that job first (`holdfast stop` keeps its state), or say --fork to let both continue",
+		return restoreRefused(r.JobId, fmt.Sprintf("the snapshot %s has output for sinks of the guarantee EXACTLY_ONCE, and the job that made it, %q (%s), is %s; end that job first (`holdfast stop` keeps its state), or use --fork to let both continue",
 			path, from.Spec.Name, from.JobId, statusName(from.Status)))
 	}
 	if e := m.checkHeir(r, from); e != nil || forks(r) {
@@ -59,12 +59,12 @@ func (m *Machine) checkHeir(r *internalv1.Restore, from jobState) *holdfastv1.Er
 		switch {
 		case !m.goesOnWith(heir, r.JobId):
 		case !Ended(heir.Status):
-			return restoreRefused(heir.JobId, fmt.Sprintf("the snapshot %s has output for sinks of the guarantee EXACTLY_ONCE, and job %q (%s), which was restored from the same job, has taken them over and is %s; end that job first (`holdfast stop` keeps its state), or say --fork to let both continue",
+			return restoreRefused(heir.JobId, fmt.Sprintf("the snapshot %s has output for sinks of the guarantee EXACTLY_ONCE, and job %q (%s), which was restored from the same job, has taken them over and is %s; end that job first (`holdfast stop` keeps its state), or use --fork to let both continue",
 				Quote(r.From.Path), heir.Spec.Name, heir.JobId, statusName(heir.Status)))
 		case outputWaits(heir):
 			// Its publishers continue, and would publish after what the new job does.
 			return notApplied(holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE,
-				fmt.Sprintf("job %q (%s), which was restored from the same job, is %s and has yet to publish its output; try again when it has (`holdfast sink list` shows it, `holdfast sink discard` gives it up), restore from the newest checkpoint of that job, or say --fork",
+				fmt.Sprintf("job %q (%s), which was restored from the same job, is %s and has yet to publish its output; try again when it has (`holdfast sink list` shows it, `holdfast sink discard` gives it up), restore from the newest checkpoint of that job, or use --fork",
 					heir.Spec.Name, heir.JobId, statusName(heir.Status)), "job_id", heir.JobId)
 		}
 	}
@@ -97,7 +97,7 @@ func (m *Machine) checkUnfinished(r *internalv1.Restore, from jobState) *holdfas
 		for _, s := range j.Sinks {
 			if j != from && ids[s.Id] {
 				return notApplied(holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE,
-					fmt.Sprintf("job %q (%s) was restored from the same job and has yet to publish the output of its sink %s; try again when it has (`holdfast sink list` shows it, `holdfast sink discard` gives it up), or say --fork", j.Spec.Name, j.JobId, Quote(s.Id)), "job_id", j.JobId)
+					fmt.Sprintf("job %q (%s) was restored from the same job and has yet to publish the output of its sink %s; try again when it has (`holdfast sink list` shows it, `holdfast sink discard` gives it up), or use --fork", j.Spec.Name, j.JobId, Quote(s.Id)), "job_id", j.JobId)
 			}
 		}
 	}

@@ -57,7 +57,7 @@ func TestRestoreSinks_TakeOver(t *testing.T) {
 	l.Put(tok, 3, InlineOutput("sink", 1, "c"))
 	l.Must(SinkPublished("job", "job/sink/0", p, first))
 	r := l.Refused(restoreOf(snapshot, "new", unsaid), restoreFailed)
-	if !strings.Contains(r.Error.Message, "is RUNNING; end that job first (`holdfast stop` keeps its state), or say --fork") {
+	if !strings.Contains(r.Error.Message, "is RUNNING; end that job first (`holdfast stop` keeps its state), or use --fork") {
 		t.Fatalf("the error is %q", r.Error.Message)
 	}
 	l.Refused(restoreOf(snapshot, "new", takesOver), restoreFailed)

@@ -108,7 +108,7 @@ func TestVersions_CheckNamesBothAndTheRemedy(t *testing.T) {
 		cluster uint32
 		want    string
 	}{
-		"too old": {Versions{1, 1}, 2, "the cluster is at version 2, this build supports version 1 only: start the node with a newer build, since a cluster version is never taken back"},
+		"too old": {Versions{1, 1}, 2, "the cluster is at version 2, this build supports version 1 only: start the node with a newer build, since a cluster version never goes down"},
 		"too new": {Versions{3, 4}, 2, "the cluster is at version 2, this build supports versions 3 to 4: upgrade all nodes to a release in between first"},
 		"fits":    {Versions{1, 4}, 2, ""},
 	} {

@@ -245,7 +245,7 @@ func (m *Machine) OperatorStateOf(sel *holdfastv1.StateSelector) (jobID string, 
 		return "", nil, nil
 	case sel.CheckpointId == 0 && !Ended(j.Status):
 		return "", nil, Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_NOT_FOUND,
-			fmt.Sprintf("the operator state %q of operator %q is in the memory of the operator's process; read it of a checkpoint (--checkpoint ID; `holdfast checkpoints` lists them, the newest completed one is %d)", d.Name, sel.OperatorUid, j.LatestCompleted))
+			fmt.Sprintf("the operator state %q of operator %q is in the memory of the operator's process; read it from a checkpoint (--checkpoint ID; `holdfast checkpoints` lists them, the newest completed one is %d)", d.Name, sel.OperatorUid, j.LatestCompleted))
 	}
 	return id, d, hasCheckpoint(j, sel.CheckpointId)
 }
@@ -278,7 +278,7 @@ func hasCheckpoint(j jobState, id uint64) *holdfastv1.Error {
 		}
 	}
 	return Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_NOT_FOUND,
-		fmt.Sprintf("checkpoint %d of job %q is not retained; `holdfast checkpoints` lists what is", id, j.Spec.Name))
+		fmt.Sprintf("checkpoint %d of job %q is not retained; `holdfast checkpoints` lists those that are", id, j.Spec.Name))
 }
 
 func stateNames(j jobState) string {

@@ -138,7 +138,7 @@ func TestElsewhere_SaysWhoIsMissing(t *testing.T) {
 	attached := env.Attach(job)
 	holdfast.AttachMap(attached, "scorer", holdfast.MapFunc[payment, int64](func(payment) (int64, error) { return 0, nil }))
 	err := attached.Execute(t.Context())
-	if text := `operator "scorer" of job "` + job + `" puts out values of the type string, and the function of this program returns "int64"`; err == nil || !strings.Contains(err.Error(), text) || holdfast.ExitCode(err) != holdfast.ExitRefused {
+	if text := `operator "scorer" of job "` + job + `" emits values of the type string, but the function of this program returns "int64"`; err == nil || !strings.Contains(err.Error(), text) || holdfast.ExitCode(err) != holdfast.ExitRefused {
 		t.Errorf("exit code %d, %v, want %s", holdfast.ExitCode(err), err, text)
 	}
 	scores := startScorer(t, c, job)

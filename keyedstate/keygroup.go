@@ -36,7 +36,7 @@ func (c *SpaceConfig) ForeignKey(hash uint64) error {
 func (c *SpaceConfig) OwnGroup(hash uint64) (int, error) {
 	g := groupOf(hash, c.NumGroups)
 	if g < c.Start || g >= c.End {
-		return 0, wrapf(ErrMalformed, "key of key group %d in a subtask of [%d, %d)", g, c.Start, c.End)
+		return 0, wrapf(ErrMalformed, "a key of key group %d is outside the subtask's range [%d, %d)", g, c.Start, c.End)
 	}
 	return int(g - c.Start), nil
 }
@@ -48,9 +48,9 @@ func (c *SpaceConfig) namedGroup(keyGroup int64) (int, error) {
 	case !c.CoPartitioned && keyGroup == ByHash:
 		return -1, nil
 	case !c.CoPartitioned:
-		return 0, wrapf(ErrMalformed, "key group %d named, the subtask goes by hash", keyGroup)
+		return 0, wrapf(ErrMalformed, "key group %d is named, but the subtask is partitioned by hash", keyGroup)
 	case keyGroup < int64(c.Start) || keyGroup >= int64(c.End):
-		return 0, wrapf(ErrMalformed, "key group %d in a co-partitioned subtask of [%d, %d)", keyGroup, c.Start, c.End)
+		return 0, wrapf(ErrMalformed, "key group %d is outside the co-partitioned subtask's range [%d, %d)", keyGroup, c.Start, c.End)
 	}
 	return int(keyGroup - int64(c.Start)), nil
 }

@@ -63,14 +63,14 @@ func TimerTime(key string) int64 {
 // CheckTimers checks the operations on a state of timers: each sets a timer, without a value, or deletes one. Errors: ErrMalformed.
 func CheckTimers(ops []byte, keyLengths []uint32, keys []byte, values int) error {
 	if values > 0 {
-		return wrapf(ErrMalformed, "timers with %d bytes of values; they have none", values)
+		return wrapf(ErrMalformed, "timers must have no values, got %d bytes", values)
 	}
 	for i, n := range keyLengths {
 		if _, ok := SplitTimer(keys[:n]); !ok {
-			return wrapf(ErrMalformed, "key %d is no timer", i)
+			return wrapf(ErrMalformed, "key %d is not a valid timer", i)
 		}
 		if op := ops[i]; op != OpPut && op != OpDelete {
-			return wrapf(ErrMalformed, "op %d on a timer; there are PUT and DELETE", op)
+			return wrapf(ErrMalformed, "op %d on a timer; expected PUT or DELETE", op)
 		}
 		keys = keys[n:]
 	}

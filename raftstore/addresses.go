@@ -163,7 +163,7 @@ func (n *Node) chooseAddress(ctx context.Context) {
 	}
 	if err := n.lookFor(ctx, n.ID(), listed); err != nil {
 		n.port.addr.text.Store(&address)
-		n.logger.Warn("this node does not answer at its address in initial-cluster, and tells the others the one of peer-listen: set peer-advertise if they reach it by another",
+		n.logger.Warn("this node does not answer at its address in initial-cluster, so it advertises the address of peer-listen: set peer-advertise if other nodes need another one",
 			"initial_cluster", listed, "advertised", address, "err", err)
 	}
 }
@@ -229,7 +229,7 @@ func (n *Node) recordAddress(ctx context.Context, s raft.Server) {
 			n.logger.Info("a member has moved", "node", id, "from", old, "to", address)
 			return
 		}
-		n.logger.Debug("the new address of a member is not written down yet", "node", id, "address", address, "err", err)
+		n.logger.Debug("the new address of a member is not recorded yet", "node", id, "address", address, "err", err)
 	}
 }
 

@@ -52,7 +52,7 @@ func (n *Node) DialMember(ctx context.Context, address string) (net.Conn, error)
 	case h.ClusterID == "":
 		return nil, fmt.Errorf("%w: %s answers there and belongs to no cluster yet", ErrNotMember, h.Name)
 	case own != "" && own != h.ClusterID:
-		return nil, fmt.Errorf("%w: %s answers there, of cluster %s, and the data directory %s is of cluster %s: an agent that is to change its cluster needs an empty one",
+		return nil, fmt.Errorf("%w: %s answers there and belongs to cluster %s, but the data directory %s belongs to cluster %s: an agent needs an empty data directory to change its cluster",
 			ErrWrongCluster, h.Name, h.ClusterID, n.dir.path, own)
 	}
 	conn, _, err := n.port.dialFor(ctx, h.ClusterID, kindRPC, h.NodeID, address)

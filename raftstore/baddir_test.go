@@ -75,13 +75,13 @@ func TestOpen_BadDirectories(t *testing.T) {
 		{"no node.json", drop("node.json"), damage + "DIR/raft.db is there but node.json is missing: " + newMember, ErrDataDirCorrupt},
 		{"no raft.db", drop("raft.db"), damage + "the log store of node # is gone, and its votes with it: " + newMember, ErrDataDirCorrupt},
 		{"raft.db empty", cutFile("raft.db", 0), damage + "the log store of node # is gone, and its votes with it: " + newMember, ErrDataDirCorrupt},
-		{"raft.db cut within its first page", cutFile("raft.db", 100), damage + "open log store DIR/raft.db: not a whole database: it is cut short: it has 100 bytes, and its pages take #: " + newMember, ErrDataDirCorrupt},
-		{"raft.db cut to two pages", cutFile("raft.db", 8192), damage + "open log store DIR/raft.db: not a whole database: it is cut short: it has 8192 bytes, and its pages take #: " + newMember, ErrDataDirCorrupt},
-		{"raft.db of garbage", put("raft.db", strings.Repeat("garbage", 10_000)), damage + "open log store DIR/raft.db: not a whole database: neither of its two first pages is whole: " + newMember, ErrDataDirCorrupt},
-		{"raft.db of another node", copyFrom(other.DataDir, "raft.db"), damage + "the log store is of node #, the directory of node #: " + newMember, ErrDataDirCorrupt},
-		{"snapshot cut short", eachSnapshot(cutFile("state.bin", 30)), damage + "DIR/snapshots/@/state.bin: cut short after 0 bytes of state, at byte 11 of the file" + unloadable, ErrBadSnapshot},
-		{"snapshot cut within its state", eachSnapshot(cutFile("state.bin", 100)), damage + "DIR/snapshots/@/state.bin: cut short after 0 bytes of state, at byte 67 of the file" + unloadable, ErrBadSnapshot},
-		{"snapshot empty", eachSnapshot(cutFile("state.bin", 0)), damage + "DIR/snapshots/@/state.bin: cut short after 0 bytes of state, at byte 0 of the file" + unloadable, ErrBadSnapshot},
+		{"raft.db cut within its first page", cutFile("raft.db", 100), damage + "open log store DIR/raft.db: not a whole database: it is truncated: it has 100 bytes, but its pages take #: " + newMember, ErrDataDirCorrupt},
+		{"raft.db cut to two pages", cutFile("raft.db", 8192), damage + "open log store DIR/raft.db: not a whole database: it is truncated: it has 8192 bytes, but its pages take #: " + newMember, ErrDataDirCorrupt},
+		{"raft.db of garbage", put("raft.db", strings.Repeat("garbage", 10_000)), damage + "open log store DIR/raft.db: not a whole database: both of its first two pages are damaged: " + newMember, ErrDataDirCorrupt},
+		{"raft.db of another node", copyFrom(other.DataDir, "raft.db"), damage + "the log store belongs to node #, but the directory belongs to node #: " + newMember, ErrDataDirCorrupt},
+		{"snapshot cut short", eachSnapshot(cutFile("state.bin", 30)), damage + "DIR/snapshots/@/state.bin: truncated after 0 bytes of state, at byte 11 of the file" + unloadable, ErrBadSnapshot},
+		{"snapshot cut within its state", eachSnapshot(cutFile("state.bin", 100)), damage + "DIR/snapshots/@/state.bin: truncated after 0 bytes of state, at byte 67 of the file" + unloadable, ErrBadSnapshot},
+		{"snapshot empty", eachSnapshot(cutFile("state.bin", 0)), damage + "DIR/snapshots/@/state.bin: truncated after 0 bytes of state, at byte 0 of the file" + unloadable, ErrBadSnapshot},
 		{"snapshot gone", eachSnapshot(drop("state.bin")), damage + "DIR/snapshots/@/state.bin: no such file or directory" + unloadable, ErrBadSnapshot},
 		{"snapshot of garbage", eachSnapshot(put("state.bin", strings.Repeat("garbage", 1000))), damage + "DIR/snapshots/@/state.bin: not a snapshot" + unloadable, ErrBadSnapshot},
 		{"snapshot of a newer format", eachSnapshot(flip("state.bin", 8)), damage + "DIR/snapshots/@/state.bin: format version 65281, this build knows 1" + unloadable, ErrBadSnapshot},
@@ -90,10 +90,10 @@ func TestOpen_BadDirectories(t *testing.T) {
 		{"snapshot with bytes behind it", eachSnapshot(appendTo("state.bin", "more")), damage + "DIR/snapshots/@/state.bin: bytes after the end" + unloadable, ErrBadSnapshot},
 		{"snapshot without its meta.json", eachSnapshot(drop("meta.json")), damage + "DIR/snapshots/@/meta.json: no such file or directory" + hole, ErrBadSnapshot},
 		{"snapshot with a meta.json of garbage", eachSnapshot(put("meta.json", "garbage")), damage + "DIR/snapshots/@/meta.json: invalid character 'g' looking for beginning of value" + hole, ErrBadSnapshot},
-		{"snapshot with a meta.json of another", eachSnapshot(copyFrom(firstSnapshot(other.DataDir), "meta.json")), damage + "DIR/snapshots/@/state.bin: it is whole, but not the file that meta.json beside it tells of" + unloadable, ErrBadSnapshot},
+		{"snapshot with a meta.json of another", eachSnapshot(copyFrom(firstSnapshot(other.DataDir), "meta.json")), damage + "DIR/snapshots/@/state.bin: it is intact, but does not match its description in meta.json" + unloadable, ErrBadSnapshot},
 		{"snapshot of another cluster", func(dir string) error {
 			return eachSnapshot(copyFrom(firstSnapshot(other.DataDir), "state.bin"))(dir)
-		}, damage + `DIR/snapshots/@/state.bin: raftstore: belongs to another cluster: snapshot of cluster "#", this node is of "#"` + unloadable, ErrWrongCluster},
+		}, damage + `DIR/snapshots/@/state.bin: raftstore: belongs to another cluster: the snapshot belongs to cluster "#", but this node belongs to "#"` + unloadable, ErrWrongCluster},
 		{"whole snapshot that the state machine refuses", refusedSnapshot, damage + "raftstore: restore snapshot of index #: unexpected EOF" + unloadable, io.ErrUnexpectedEOF},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -325,10 +325,10 @@ func TestOpen_BadSeed(t *testing.T) {
 		want  string
 	}{
 		{"gone", drop(seedFile), "no such file or directory"},
-		{"empty", cutFile(seedFile, 0), "cut short after 0 bytes of state, at byte 0 of the file"},
+		{"empty", cutFile(seedFile, 0), "truncated after 0 bytes of state, at byte 0 of the file"},
 		{"of garbage", put(seedFile, "GET / HTTP/1.1"), "not a snapshot"},
 		{"with a wrong byte", flip(seedFile, 40), "checksum of the chunk after 0 bytes of state, before byte # of the file"},
-		{"of another file", copyFrom(otherSeed(t, file.Bytes()), seedFile), "it is of index 1099511627776, node.json says #"},
+		{"of another file", copyFrom(otherSeed(t, file.Bytes()), seedFile), "it has index 1099511627776, but node.json says #"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cfg := testConfig(t)

@@ -58,7 +58,7 @@ func TestPeerPort_BadPeers(t *testing.T) {
 	waiting := newTestNode(t, cfg)
 	waiting.mustStart()
 	const supported = "the cluster version is not supported: the cluster is at version 2, this build supports version 1 only: " +
-		"start the node with a newer build, since a cluster version is never taken back (see docs/upgrades.md)"
+		"start the node with a newer build, since a cluster version never goes down (see docs/upgrades.md)"
 	for _, c := range []struct {
 		name     string
 		from, to *testNode
@@ -67,8 +67,8 @@ func TestPeerPort_BadPeers(t *testing.T) {
 		want     string
 		is       error
 	}{
-		{"another cluster", stranger, home, kindRaft, "", "raftstore: belongs to another cluster: node HOME (home) is of cluster CLUSTER, the dialer of \"" + stranger.ClusterID() + "\": " +
-			"correct the address if it leads to the wrong node; one that is to change its cluster needs an empty data directory and --join", ErrWrongCluster},
+		{"another cluster", stranger, home, kindRaft, "", "raftstore: belongs to another cluster: node HOME (home) belongs to cluster CLUSTER, but the caller belongs to \"" + stranger.ClusterID() + "\": " +
+			"correct the address if it leads to the wrong node; to change its cluster, a node needs an empty data directory and --join", ErrWrongCluster},
 		{"another node", stranger, home, kindRPC, stranger.ID(), "raftstore: another node answers at this address: node HOME (home) answers here, not " + stranger.ID() +
 			": a node that lost its data directory is a new member", ErrWrongNode},
 		{"an unknown kind", stranger, home, connKind(77), "", "raftstore: bad handshake: refused with code 5: connection kind 77 is not known", ErrHandshake},
@@ -134,7 +134,7 @@ func TestPeerPort_AnotherProtocolVersion(t *testing.T) {
 		t.Fatal(err)
 	}
 	a, err := readAnswer(conn)
-	want := "raftstore: bad handshake: another version of the peer protocol: node " + tn.ID() + " (n1) speaks version 1, the dialer version 9; run builds of releases that work together, see docs/upgrades.md"
+	want := "raftstore: bad handshake: another version of the peer protocol: node " + tn.ID() + " (n1) speaks version 1, but the caller speaks version 9; run builds of releases that work together, see docs/upgrades.md"
 	if err != nil || a.err() == nil || a.err().Error() != want {
 		t.Errorf("the dialer is told\ngot  %v, %v\nwant %s", a.err(), err, want)
 	}
@@ -270,8 +270,8 @@ func TestBootstrap_ContradictionsAreTold(t *testing.T) {
 			// It listens where n2 should, and calls itself n1.
 			nodes[1].cfg.NodeName = "n1"
 		}, []string{
-			"raftstore: initial member lists disagree: at ADDR2 answers n1, n1 (this node) expects n2 there" + names,
-			"raftstore: initial member lists disagree: at ADDR2 answers n1, n3 (this node) expects n2 there" + names,
+			"raftstore: initial member lists disagree: the node at ADDR2 is n1, but n1 (this node) expects n2 there" + names,
+			"raftstore: initial member lists disagree: the node at ADDR2 is n1, but n3 (this node) expects n2 there" + names,
 		}, ErrInitialClusterMismatch},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -336,8 +336,8 @@ func TestBootstrap_DirectoryOfAnotherCluster(t *testing.T) {
 	list := []InitialMember{{Name: "stranger", Address: stranger.cfg.PeerListen}, {Name: "gone", Address: dead}, {Name: "home", Address: home.Address()}}
 	stranger.cfg.InitialCluster = list
 	err := stranger.tryStart(t.Context())
-	want := "raftstore: belongs to another cluster: the data directory " + stranger.cfg.DataDir + " is of cluster " + cluster + ", and home at " + home.Address() +
-		", which is in initial-cluster, of cluster " + home.ClusterID() + ": give this node its own directory; to make it a member of that cluster, start it with --join on an empty one and add it"
+	want := "raftstore: belongs to another cluster: the data directory " + stranger.cfg.DataDir + " belongs to cluster " + cluster + ", and home at " + home.Address() +
+		", which is in initial-cluster, belongs to cluster " + home.ClusterID() + ": give this node its own directory; to make it a member of that cluster, start it with --join on an empty one and add it"
 	if err == nil || err.Error() != want || !errors.Is(err, ErrWrongCluster) {
 		t.Fatalf("got  %v\nwant %s", err, want)
 	}
@@ -346,7 +346,7 @@ func TestBootstrap_DirectoryOfAnotherCluster(t *testing.T) {
 	stranger.mustStart()
 	stranger.mustHold("b")
 	if stranger.ClusterID() != cluster {
-		t.Errorf("it is of cluster %s, before %s", stranger.ClusterID(), cluster)
+		t.Errorf("it belongs to cluster %s, before %s", stranger.ClusterID(), cluster)
 	}
 }
 

@@ -68,7 +68,7 @@ func checkBoltFile(path string) error {
 		return err
 	}
 	if need := int64(b.pages) * b.pageSize; b.pages > uint64(b.size) || need > b.size {
-		return fmt.Errorf("%w: it is cut short: it has %d bytes, and its pages take %d", errBoltFile, b.size, need)
+		return fmt.Errorf("%w: it is truncated: it has %d bytes, but its pages take %d", errBoltFile, b.size, need)
 	}
 	_, err = b.walk(root, 0, keyRange{})
 	return err
@@ -94,7 +94,7 @@ func (b *boltFile) meta() (root uint64, err error) {
 		}
 	}
 	if !found || b.pageSize < 1<<9 || b.pageSize > 1<<20 {
-		return 0, fmt.Errorf("%w: neither of its two first pages is whole", errBoltFile)
+		return 0, fmt.Errorf("%w: both of its first two pages are damaged", errBoltFile)
 	}
 	return root, nil
 }
@@ -136,7 +136,7 @@ type boltPage struct {
 func (b *boltFile) page(id uint64, depth int) (boltPage, error) {
 	p := boltPage{id: id, at: int64(id) * b.pageSize}
 	if id < boltFirstPage || id >= b.pages || depth > boltMaxDepth {
-		return p, fmt.Errorf("%w: a page points to page %d, which cannot be", errBoltFile, id)
+		return p, fmt.Errorf("%w: a page points to the invalid page %d", errBoltFile, id)
 	}
 	head, err := b.read(p.at, boltPageHeader)
 	if err != nil {

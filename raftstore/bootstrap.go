@@ -172,7 +172,7 @@ func (f *formation) check(m InitialMember, h hello) ([]initialRecord, error) {
 			ErrInitialClusterMismatch, h.Name, m.Address, h.List, f.self.name, f.self.list)
 	}
 	if h.Name != m.Name || h.NodeID == own {
-		return nil, fmt.Errorf("%w: at %s answers %s, %s (this node) expects %s there; each node needs the name and the address that initial-cluster gives it",
+		return nil, fmt.Errorf("%w: the node at %s is %s, but %s (this node) expects %s there; each node needs the name and the address that initial-cluster gives it",
 			ErrInitialClusterMismatch, m.Address, h.Name, f.self.name, m.Name)
 	}
 	return nil, nil

@@ -121,7 +121,7 @@ func (d *dataDir) checkFormat() error {
 	}
 	n, err := strconv.Atoi(strings.TrimSpace(string(raw)))
 	if err != nil || n < 1 {
-		return fmt.Errorf("%w: %s holds %q and not a number: give another directory, or put back a copy of this one", ErrDataDirFormat, d.file(formatFile), raw[:min(len(raw), 32)])
+		return fmt.Errorf("%w: %s holds %q instead of a number: give another directory, or restore a copy of this one", ErrDataDirFormat, d.file(formatFile), raw[:min(len(raw), 32)])
 	}
 	if n > dataDirFormat {
 		return fmt.Errorf("%w: %s has format %d, this build reads up to %d: start a newer version", ErrDataDirFormat, d.path, n, dataDirFormat)

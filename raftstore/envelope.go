@@ -49,7 +49,7 @@ func encodeEnvelope(cmdType uint32, payload []byte) ([]byte, error) {
 // data. The error is ErrBadCommand.
 func decodeEnvelope(data []byte) (cmdType uint32, payload []byte, err error) {
 	if len(data) < envelopeHeader {
-		return 0, nil, fmt.Errorf("%w: %d bytes are fewer than the header", ErrBadCommand, len(data))
+		return 0, nil, fmt.Errorf("%w: %d bytes are too few for the header", ErrBadCommand, len(data))
 	}
 	if data[0] != envelopeVersion {
 		return 0, nil, fmt.Errorf("%w: format version %d, this build knows %d", ErrBadCommand, data[0], envelopeVersion)

@@ -107,7 +107,7 @@ var (
 )
 
 // newMember is the remedy for a data directory that cannot be used any more.
-const newMember = "if other members have the data, remove this one, empty the directory and add it as a new member; else put back a copy of the directory"
+const newMember = "if other members have the data, remove this one, empty the directory and add it as a new member; otherwise restore a copy of the directory"
 
 // damaged makes an ErrDataDirCorrupt of what was found, with the remedy.
 func damaged(found error) error {

@@ -113,7 +113,7 @@ func (i *identity) adopt(clusterID string) error {
 		return err
 	}
 	if got := i.clusterID(); got != clusterID {
-		return fmt.Errorf("%w: node is of cluster %s, not %s", ErrWrongCluster, got, clusterID)
+		return fmt.Errorf("%w: the node belongs to cluster %s, not %s", ErrWrongCluster, got, clusterID)
 	}
 	return nil
 }
@@ -205,8 +205,8 @@ func (i *identity) judge(g greeting) (answerCode, string) {
 		return answerNotReady, fmt.Sprintf("node %s (%s) waits for its first members, or to be added", rec.NodeID, i.name)
 	}
 	if g.ClusterID != rec.ClusterID {
-		return answerWrongCluster, fmt.Sprintf("node %s (%s) is of cluster %s, the dialer of %q: correct the address if it leads to the wrong node; "+
-			"one that is to change its cluster needs an empty data directory and --join", rec.NodeID, i.name, rec.ClusterID, g.ClusterID)
+		return answerWrongCluster, fmt.Sprintf("node %s (%s) belongs to cluster %s, but the caller belongs to %q: correct the address if it leads to the wrong node; "+
+			"to change its cluster, a node needs an empty data directory and --join", rec.NodeID, i.name, rec.ClusterID, g.ClusterID)
 	}
 	return answerOK, ""
 }

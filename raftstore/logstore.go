@@ -224,7 +224,7 @@ func (s *logStore) checkStamp(self *identity) error {
 		return damaged(fmt.Errorf("read log store: %w", err))
 	case string(stamp) == rec.NodeID:
 	case len(stamp) > 0:
-		return damaged(fmt.Errorf("the log store is of node %s, the directory of node %s", stamp, rec.NodeID))
+		return damaged(fmt.Errorf("the log store belongs to node %s, but the directory belongs to node %s", stamp, rec.NodeID))
 	case rec.StoreMade:
 		return damaged(fmt.Errorf("the log store of node %s is gone, and its votes with it", rec.NodeID))
 	default:

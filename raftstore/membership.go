@@ -64,10 +64,10 @@ func (n *Node) AddMember(ctx context.Context, id, address string, voter bool) er
 		return fmt.Errorf("add member %s: %w", id, asUnreachable(err))
 	}
 	if h.ClusterID != "" && h.ClusterID != n.ClusterID() {
-		return fmt.Errorf("%w: node %s at %s is of cluster %s", ErrWrongCluster, id, address, h.ClusterID)
+		return fmt.Errorf("%w: node %s at %s belongs to cluster %s", ErrWrongCluster, id, address, h.ClusterID)
 	}
 	if voter && h.isAgent() {
-		return fmt.Errorf("%w: %s at %s was started with --agent and joins by itself; for a node with a vote start it without, on a data directory of its own", ErrRole, h.Name, address)
+		return fmt.Errorf("%w: %s at %s was started with --agent and joins by itself; to make it a voter, start it without --agent on a data directory of its own", ErrRole, h.Name, address)
 	}
 	if err := h.Versions.Check(n.self.clusterVersion()); err != nil {
 		return fmt.Errorf("raftstore: add member %s (%s) at %s: %w", id, h.Name, address, err)

@@ -171,7 +171,7 @@ func (n *Node) HandOff(ctx context.Context) {
 		return
 	}
 	if err := n.TransferLeadership(ctx, ""); err != nil && !errors.Is(err, ErrNotLeader) {
-		n.logger.Warn("leadership was not handed over, the others must elect", "err", err)
+		n.logger.Warn("leadership was not handed over; the other nodes will hold an election", "err", err)
 	}
 }
 

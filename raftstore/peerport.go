@@ -87,7 +87,7 @@ func ListenError(key, address string, err error) error {
 	case errors.Is(err, unix.EADDRINUSE):
 		return fmt.Errorf("%s: %s is in use by another process: stop that, or set %s to another host:port; port 0 takes a free one: %w", key, address, key, err)
 	case errors.Is(err, unix.EADDRNOTAVAIL):
-		return fmt.Errorf("%s: %s is no address of this machine: set %s to one that is: %w", key, address, key, err)
+		return fmt.Errorf("%s: %s is not an address of this machine: set %s to one that is: %w", key, address, key, err)
 	case errors.Is(err, unix.EACCES):
 		return fmt.Errorf("%s: this user must not listen on %s: set %s to a port from 1024: %w", key, address, key, err)
 	}
@@ -156,7 +156,7 @@ func (p *peerPort) greet(conn *peerConn) (greeting, error) {
 	switch {
 	case errors.As(err, &other):
 		a.Code = answerBadVersion
-		a.Message = fmt.Sprintf("node %s (%s) speaks version %d, the dialer version %d; %s", a.NodeID, a.Name, frameVersion, other.got, runTogether)
+		a.Message = fmt.Sprintf("node %s (%s) speaks version %d, but the caller speaks version %d; %s", a.NodeID, a.Name, frameVersion, other.got, runTogether)
 	case err != nil:
 		// Not one of ours: say nothing.
 		return g, err
@@ -167,7 +167,7 @@ func (p *peerPort) greet(conn *peerConn) (greeting, error) {
 	// settled meanwhile must not name its cluster without the members of it.
 	a.hello = p.self.hello(a.Applied)
 	if why := p.self.versions.Check(g.Versions.Cluster); g.Versions.Cluster != 0 && why != nil {
-		p.logger.Warn("a node of a cluster asks for this one, which does not support its version", "node", g.From, "name", g.FromName, "err", why)
+		p.logger.Warn("a cluster tries to reach this node, but this build does not support its cluster version", "node", g.From, "name", g.FromName, "err", why)
 	}
 	if err := writeAnswer(conn, a); err != nil {
 		return g, err

@@ -53,7 +53,7 @@ func checkOwn(files tlsfiles.Files, m *tlsfiles.Material, name string) error {
 		return err
 	}
 	if m.Cert.Leaf.VerifyHostname(name+nodeDomain) != nil {
-		return files.Cert.Errorf("the certificate has the DNS names [%s] and not %s, so it is not that of the node %s", strings.Join(m.Cert.Leaf.DNSNames, ", "), name+nodeDomain, name)
+		return files.Cert.Errorf("the certificate has the DNS names [%s] and not %s, so it does not belong to the node %s", strings.Join(m.Cert.Leaf.DNSNames, ", "), name+nodeDomain, name)
 	}
 	return nil
 }
@@ -105,7 +105,7 @@ func mustBeNode(s tls.ConnectionState) error {
 	if slices.ContainsFunc(c.DNSNames, func(n string) bool { return strings.HasSuffix(strings.ToLower(n), nodeDomain) }) {
 		return nil
 	}
-	return fmt.Errorf("%w: it has the DNS names [%s], and that of a node has NAME%s", ErrWrongCertificate, strings.Join(c.DNSNames, ", "), nodeDomain)
+	return fmt.Errorf("%w: it has the DNS names [%s], but a node's certificate must have NAME%s", ErrWrongCertificate, strings.Join(c.DNSNames, ", "), nodeDomain)
 }
 
 // certificateOf is what the other end has shown, nil without TLS.
@@ -128,10 +128,10 @@ func (i *identity) proves(c *x509.Certificate, id, name string) error {
 		return nil
 	}
 	if c.VerifyHostname(name+nodeDomain) != nil {
-		return fmt.Errorf("%w: it has the DNS names [%s] and was shown by a node that calls itself %s, whose has %s", ErrWrongCertificate, strings.Join(c.DNSNames, ", "), name, name+nodeDomain)
+		return fmt.Errorf("%w: it has the DNS names [%s], but was presented by the node %s, whose certificate must have %s", ErrWrongCertificate, strings.Join(c.DNSNames, ", "), name, name+nodeDomain)
 	}
 	if known := i.nameOf(id); known != "" && known != name {
-		return fmt.Errorf("%w: it is that of %s, and the node %s is known here as %s; a node keeps its name", ErrWrongCertificate, name, id, known)
+		return fmt.Errorf("%w: it belongs to %s, but the node %s is known here as %s; a node cannot change its name", ErrWrongCertificate, name, id, known)
 	}
 	return nil
 }

@@ -132,23 +132,23 @@ func TestPeerTLS_Table(t *testing.T) {
 		{"n1 itself", stranger{files: own, id: n1.ID(), name: "n1"}, "", ""},
 		{"a new node", stranger{files: files(ca, ca.PEM, "n4", nodeLeaf("n4")), id: newID, name: "n4"}, "", ""},
 		{"no TLS", stranger{id: n1.ID(), name: "n1"},
-			"raftstore: bad handshake: this node's peer port needs TLS: see tls.peer.cert-file", "it does not speak TLS, and this port has nothing else"},
+			"raftstore: bad handshake: this node's peer port needs TLS: see tls.peer.cert-file", "it does not speak TLS, which this port requires"},
 		{"no certificate", stranger{files: noCert, id: n1.ID(), name: "n1"},
-			"it refuses the certificate of this side (tls: certificate required)", "it shows no certificate, and this port demands one"},
+			"it refuses the certificate of this side (tls: certificate required)", "it presents no certificate, but this port requires one"},
 		{"another authority", stranger{files: files(other, ca.PEM, "imposter", nodeLeaf("n1")), id: n1.ID(), name: "n1"},
-			"it refuses the certificate of this side (tls: unknown certificate authority)", "its certificate CN=imposter is of an authority that is not known here"},
+			"it refuses the certificate of this side (tls: unknown certificate authority)", "its certificate CN=imposter was issued by a CA that is not trusted here"},
 		{"a client's certificate of the same authority", stranger{files: files(ca, ca.PEM, "client", tlstest.Leaf{Hosts: []string{"host1"}}), id: n1.ID(), name: "n1"},
-			"it refuses the certificate of this side (tls: bad certificate)", "raftstore: wrong certificate: it has the DNS names [host1], and that of a node has NAME.node.holdfast"},
+			"it refuses the certificate of this side (tls: bad certificate)", "raftstore: wrong certificate: it has the DNS names [host1], but a node's certificate must have NAME.node.holdfast"},
 		{"a certificate for servers only", stranger{files: files(ca, ca.PEM, "server", tlstest.Leaf{Hosts: []string{"n1" + nodeDomain}, Uses: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}), id: n1.ID(), name: "n1"},
-			"it refuses the certificate of this side (tls: bad certificate)", "its certificate CN=server is not made for this: its extended key usage does not fit"},
+			"it refuses the certificate of this side (tls: bad certificate)", "its certificate CN=server may not be used for this purpose: its extended key usage does not fit"},
 		{"n1's certificate greets as n3", stranger{files: own, id: c.nodes[2].ID(), name: "n3"},
-			"raftstore: wrong certificate: it has the DNS names [n1.node.holdfast] and was shown by a node that calls itself n3, whose has n3.node.holdfast",
-			"raftstore: wrong certificate: it has the DNS names [n1.node.holdfast] and was shown by a node that calls itself n3, whose has n3.node.holdfast"},
+			"raftstore: wrong certificate: it has the DNS names [n1.node.holdfast], but was presented by the node n3, whose certificate must have n3.node.holdfast",
+			"raftstore: wrong certificate: it has the DNS names [n1.node.holdfast], but was presented by the node n3, whose certificate must have n3.node.holdfast"},
 		{"n1's certificate under the id of n3", stranger{files: own, id: c.nodes[2].ID(), name: "n1"},
-			"raftstore: wrong certificate: it is that of n1, and the node " + c.nodes[2].ID() + " is known here as n3; a node keeps its name",
-			"is known here as n3; a node keeps its name"},
+			"raftstore: wrong certificate: it belongs to n1, but the node " + c.nodes[2].ID() + " is known here as n3; a node cannot change its name",
+			"is known here as n3; a node cannot change its name"},
 		{"who does not know the authority of n2", stranger{files: files(ca, other.PEM, "n5", nodeLeaf("n5")), id: newID, name: "n5"},
-			"its certificate CN=n2 is of an authority that is not known here", "it refuses the certificate of this side (tls: bad certificate)"},
+			"its certificate CN=n2 was issued by a CA that is not trusted here", "it refuses the certificate of this side (tls: bad certificate)"},
 	} {
 		t.Run(s.what, func(t *testing.T) {
 			for _, kind := range []connKind{kindRaft, kindRPC, kindHello} {
@@ -199,11 +199,11 @@ func TestPeerTLS_WrongNodeAnswers(t *testing.T) {
 		files      tlsfiles.Files // none: no TLS
 		name, id   string
 	}{
-		{"n3 under the id of n2", "it is that of n3, and the node " + n2.ID() + " is known here as n2; a node keeps its name", peerFiles(t, filepath.Join(dir, "1"), ca, ca.PEM, nodeLeaf("n3")), "n3", n2.ID()},
-		{"n3 as n2", "it has the DNS names [n3.node.holdfast] and was shown by a node that calls itself n2, whose has n2.node.holdfast", peerFiles(t, filepath.Join(dir, "2"), ca, ca.PEM, nodeLeaf("n3")), "n2", n2.ID()},
+		{"n3 under the id of n2", "it belongs to n3, but the node " + n2.ID() + " is known here as n2; a node cannot change its name", peerFiles(t, filepath.Join(dir, "1"), ca, ca.PEM, nodeLeaf("n3")), "n3", n2.ID()},
+		{"n3 as n2", "it has the DNS names [n3.node.holdfast], but was presented by the node n2, whose certificate must have n2.node.holdfast", peerFiles(t, filepath.Join(dir, "2"), ca, ca.PEM, nodeLeaf("n3")), "n2", n2.ID()},
 		{"n3 as itself", "raftstore: another node answers at this address: it calls itself 77 (n3)", peerFiles(t, filepath.Join(dir, "3"), ca, ca.PEM, nodeLeaf("n3")), "n3", "77"},
-		{"a client", "that of a node has NAME.node.holdfast", peerFiles(t, filepath.Join(dir, "4"), ca, ca.PEM, tlstest.Leaf{Name: "client"}), "n2", n2.ID()},
-		{"another authority", "its certificate CN=n2 is of an authority that is not known here", peerFiles(t, filepath.Join(dir, "5"), other, ca.PEM, nodeLeaf("n2")), "n2", n2.ID()},
+		{"a client", "but a node's certificate must have NAME.node.holdfast", peerFiles(t, filepath.Join(dir, "4"), ca, ca.PEM, tlstest.Leaf{Name: "client"}), "n2", n2.ID()},
+		{"another authority", "its certificate CN=n2 was issued by a CA that is not trusted here", peerFiles(t, filepath.Join(dir, "5"), other, ca.PEM, nodeLeaf("n2")), "n2", n2.ID()},
 		{"no TLS", "it ended the TLS handshake; perhaps it has no TLS", tlsfiles.Files{}, "n2", n2.ID()},
 	} {
 		t.Run(s.what, func(t *testing.T) {
@@ -280,7 +280,7 @@ func TestPeerTLS_Start(t *testing.T) {
 		files tlsfiles.Files
 		want  string
 	}{
-		{files, "tls.peer.cert-file: " + files.Cert.Name + ": the certificate has the DNS names [n2.node.holdfast] and not n1.node.holdfast, so it is not that of the node n1"},
+		{files, "tls.peer.cert-file: " + files.Cert.Name + ": the certificate has the DNS names [n2.node.holdfast] and not n1.node.holdfast, so it does not belong to the node n1"},
 		{without(func(f *tlsfiles.Files) { f.Key.Name = "" }), "tls.peer.key-file: it is not set, and tls.peer.cert-file is " + files.Cert.Name + ", which needs its key"},
 		{without(func(f *tlsfiles.Files) { f.CA.Name = "" }), "tls.peer.ca-file: it is not set, and tls.peer.cert-file is " + files.Cert.Name + ": nodes always show each other certificates"},
 		{without(func(f *tlsfiles.Files) { f.Cert.Name, f.Key.Name = "", "" }), "tls.peer.cert-file: it is not set, and tls.peer.ca-file is " + files.CA.Name + ": nodes always show each other certificates"},
@@ -320,7 +320,7 @@ func TestPeerTLS_FormationSaysWhy(t *testing.T) {
 	}
 	for _, name := range []string{"n1", "n2"} {
 		waitFor(t, "a warning about "+name, func() bool {
-			return log.has("its certificate CN=" + name + " is of an authority that is not known here")
+			return log.has("its certificate CN=" + name + " was issued by a CA that is not trusted here")
 		})
 	}
 	cancel()

@@ -186,7 +186,7 @@ func (s *shell) restore(in io.Reader) (snapshotHeader, error) {
 	}
 	if err := r.verified(); err != nil {
 		// The new state is in place, but it is not that of the snapshot.
-		s.halt(fmt.Sprintf("state machine took over a snapshot of index %d that is not good: %v", r.header.Index, err))
+		s.halt(fmt.Sprintf("state machine loaded an invalid snapshot of index %d: %v", r.header.Index, err))
 		return snapshotHeader{}, err
 	}
 	if err := s.noteVersion(); err != nil {

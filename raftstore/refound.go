@@ -133,7 +133,7 @@ func (n *Node) plant(seed *seedRecord, c raft.Configuration, snaps raft.Snapshot
 	}
 	if len(list) > 0 || last > 0 {
 		if err := os.Remove(n.dir.file(seedFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			n.logger.Warn("the snapshot that this cluster began with is left over", "err", err)
+			n.logger.Warn("the snapshot that this cluster started from could not be deleted", "err", err)
 		}
 		return nil
 	}
@@ -144,7 +144,7 @@ func (n *Node) plant(seed *seedRecord, c raft.Configuration, snaps raft.Snapshot
 	defer in.Close()
 	r, err := newSnapshotReader(in)
 	if err == nil && (r.header.Index != seed.Index || r.header.Term != seed.Term) {
-		err = fmt.Errorf("it is of index %d, %s says %d", r.header.Index, identityFile, seed.Index)
+		err = fmt.Errorf("it has index %d, but %s says %d", r.header.Index, identityFile, seed.Index)
 	}
 	if err != nil {
 		return badSeed(n.dir.file(seedFile), err)

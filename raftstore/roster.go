@@ -166,5 +166,5 @@ func (n *Node) FindMember(nameOrID string, names func(id string) string) (Member
 	case 0:
 		return Member{}, fmt.Errorf("%w: %q; the members are %s", ErrUnknownMember, nameOrID, strings.Join(all, ", "))
 	}
-	return Member{}, fmt.Errorf("%w of its own: %q is the name of %s; name one by its id", ErrUnknownMember, nameOrID, strings.Join(found, " and "))
+	return Member{}, fmt.Errorf("%w by that name alone: %q is the name of %s; name one by its id", ErrUnknownMember, nameOrID, strings.Join(found, " and "))
 }

@@ -145,7 +145,7 @@ func newSnapshotReader(in io.Reader) (*snapshotReader, error) {
 func (r *snapshotReader) take(b []byte) ([]byte, error) {
 	if _, err := io.ReadFull(r.in, b); err != nil {
 		if err == io.EOF || err == io.ErrUnexpectedEOF {
-			return nil, fmt.Errorf("%w: cut short after %d bytes of state, at byte %d of the file", ErrBadSnapshot, r.total, r.at)
+			return nil, fmt.Errorf("%w: truncated after %d bytes of state, at byte %d of the file", ErrBadSnapshot, r.total, r.at)
 		}
 		return nil, fmt.Errorf("raftstore: read snapshot: %w", err)
 	}
@@ -221,7 +221,7 @@ func (r *snapshotReader) end() error {
 		return err
 	}
 	if total := binary.BigEndian.Uint64(b[:]); total != r.total {
-		return fmt.Errorf("%w: %d bytes of state, the end says %d", ErrBadSnapshot, r.total, total)
+		return fmt.Errorf("%w: %d bytes of state, but the trailer says %d", ErrBadSnapshot, r.total, total)
 	}
 	if _, err := r.in.ReadByte(); err != io.EOF {
 		return fmt.Errorf("%w: bytes after the end", ErrBadSnapshot)

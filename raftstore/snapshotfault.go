@@ -112,14 +112,14 @@ func checkSnapshotFile(path string, crc []byte, clusterID string) error {
 		return err
 	}
 	if !bytes.Equal(whole.Sum(nil), crc) {
-		return fmt.Errorf("%w: it is whole, but not the file that %s beside it tells of", ErrBadSnapshot, snapshotMetaFile)
+		return fmt.Errorf("%w: it is intact, but does not match its description in %s", ErrBadSnapshot, snapshotMetaFile)
 	}
 	return nil
 }
 
 // wrongSnapshot is a whole snapshot that another cluster made.
 func wrongSnapshot(of, own string) error {
-	return fmt.Errorf("%w: snapshot of cluster %q, this node is of %q", ErrWrongCluster, of, own)
+	return fmt.Errorf("%w: the snapshot belongs to cluster %q, but this node belongs to %q", ErrWrongCluster, of, own)
 }
 
 // reasonOf leaves the path out of an error of the file system.

@@ -52,7 +52,7 @@ func (p Pending) Wait(ctx context.Context) (*internalv1.CommandResult, uint64, e
 	}
 	r, ok := v.(*internalv1.CommandResult)
 	if !ok {
-		return nil, 0, fmt.Errorf("a command's result is a %T", v)
+		return nil, 0, fmt.Errorf("a command's result has the unexpected type %T", v)
 	}
 	return r, index, nil
 }

@@ -92,7 +92,7 @@ func (d *Driver) stuck(now time.Time, j *internalv1.Job, timeout time.Duration) 
 		}
 		c = &internalv1.Command{Command: &internalv1.Command_FailSubtask{FailSubtask: &internalv1.FailSubtask{
 			SubtaskId: st.Id, FencingToken: st.FencingToken, FailureClass: holdfastv1.FailureClass_FAILURE_CLASS_INTERNAL, InHand: x.Record, TimeMs: now.UnixMilli(),
-			Error: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED, fmt.Sprintf("the checkpoint expired after %s: the operator still has %s[%d] offset %d in hand",
+			Error: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED, fmt.Sprintf("the checkpoint expired after %s: the operator is still processing %s[%d] offset %d",
 				timeout, x.Record.Topic, x.Record.Partition, x.Record.Offset)),
 		}}}
 	})

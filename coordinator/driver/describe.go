@@ -55,10 +55,10 @@ func (d *Driver) Missing(now time.Time, m *coordinator.Machine, jobID string) st
 			}
 		}
 		if coordinator.EventTime(j.Spec) && !d.anyRuns(now, jobID, func(s standby) bool { return s.AcceptsTime && coordinator.RunsAll(s.OperatorUids, w.Vertex.Chain) }) {
-			return fmt.Sprintf("the job has event time, and the client library of the program with operator %q does not know that yet: build that program with a newer one", w.Vertex.OperatorUid)
+			return fmt.Sprintf("the job uses event time, but the client library of the program with operator %q is too old for that: build that program with a newer one", w.Vertex.OperatorUid)
 		}
 		if !d.anyRuns(now, jobID, func(s standby) bool { return runs(s, w) }) {
-			return fmt.Sprintf("operator %q gets records of other subtasks or sends them some, which the client library of this program does not do yet: build it with a newer one", w.Vertex.OperatorUid)
+			return fmt.Sprintf("operator %q exchanges records with other subtasks, but the client library of this program is too old for that: build it with a newer one", w.Vertex.OperatorUid)
 		}
 	}
 	return moreSlots(len(missing), coordinator.CountSubtasks(j))

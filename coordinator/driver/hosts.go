@@ -37,7 +37,7 @@ func (d *Driver) findLostHomes(now time.Time, m *coordinator.Machine) (out []*in
 		out = append(out, &internalv1.Command{Command: &internalv1.Command_LoseHost{LoseHost: &internalv1.LoseHost{
 			NodeId: p.node, Incarnation: p.incarnation, Through: through[p], TimeMs: now.UnixMilli(),
 			Error: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_LOST,
-				fmt.Sprintf("nothing was heard for the session timeout of %s from node %s, which alone has the state of a job without checkpoints", d.cfg.SessionTimeout, m.NodeName(p.node)),
+				fmt.Sprintf("nothing was heard for the session timeout of %s from node %s, which has the only copy of the state of a job without checkpoints", d.cfg.SessionTimeout, m.NodeName(p.node)),
 				"node", p.node, "incarnation", p.incarnation),
 		}}})
 	}
@@ -103,7 +103,7 @@ func (d *Driver) findLost(now time.Time, j *internalv1.Job) []*internalv1.Comman
 		case st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING:
 			why = d.lost(now, coordinator.SubtaskRef{Job: j, Vertex: v, Subtask: st})
 		case st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED && v.Region != 0 && d.silent(now, st.NodeId) && !coordinator.FinishedForGood(j)(v, st):
-			why = fmt.Sprintf("nothing was heard for the session timeout of %s from the host %s, where it has finished and which may not have sent all that it put out", d.cfg.SessionTimeout, st.NodeId)
+			why = fmt.Sprintf("nothing was heard for the session timeout of %s from the host %s, where the subtask has finished; some of its output may not have been sent", d.cfg.SessionTimeout, st.NodeId)
 		}
 		if why == "" || waits[st.ProcessId] {
 			return

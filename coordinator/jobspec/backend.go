@@ -36,7 +36,7 @@ func normalizeBackend(s *holdfastv1.JobSpec) *holdfastv1.Error {
 		b.Name = name
 	}
 	if !backendRE.MatchString(b.Name) {
-		return invalid("state_backend.name", fmt.Sprintf("the state backend name %s is not 1 to 128 of the characters A-Z a-z 0-9 . _ -, the first one a letter", coordinator.Quote(b.Name)))
+		return invalid("state_backend.name", fmt.Sprintf("the state backend name %s must have 1 to 128 of the characters A-Z a-z 0-9 . _ -, and start with a letter", coordinator.Quote(b.Name)))
 	}
 	if b.Name != coordinator.MemoryBackend {
 		b.MemoryMaxSize = 0 // of memory only: nothing to differ in
@@ -45,7 +45,7 @@ func normalizeBackend(s *holdfastv1.JobSpec) *holdfastv1.Error {
 	b.Options = nil
 	setDefault(&b.MemoryMaxSize, defaultMemoryMaxSize)
 	if b.MemoryMaxSize > maxMemoryMaxSize {
-		return invalid("state_backend.memory_max_size", fmt.Sprintf("state.memory.max-size of %d bytes is above the largest, %d", b.MemoryMaxSize, int64(maxMemoryMaxSize)))
+		return invalid("state_backend.memory_max_size", fmt.Sprintf("state.memory.max-size of %d bytes is above the limit of %d", b.MemoryMaxSize, int64(maxMemoryMaxSize)))
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ func normalizeDefinitions(s *holdfastv1.JobSpec) *holdfastv1.Error {
 		tables := len(slices.DeleteFunc(slices.Clone(o.Inputs), func(in *holdfastv1.OperatorInput) bool { return !in.GetTable() }))
 		switch {
 		case hasTable != (tables > 0) || hasTable && tables == len(o.Inputs):
-			return invalid(field, fmt.Sprintf("operator %q: a table join needs inputs that are its table and inputs that are not, and no other operator has a table", o.Uid))
+			return invalid(field, fmt.Sprintf("operator %q: a table join needs both a table input and another input, and only a table join may have a table input", o.Uid))
 		case d == nil:
 			continue
 		case kindNames[kind] == "":

@@ -49,7 +49,7 @@ func (d *differences) add(path, running, submitted string) {
 		d.more++
 		return
 	}
-	d.found = append(d.found, fmt.Sprintf("%s is %s, submitted is %s", path, running, submitted))
+	d.found = append(d.found, fmt.Sprintf("%s is %s, but the submitted job has %s", path, running, submitted))
 }
 
 // messages compares two messages of one type, field by field.

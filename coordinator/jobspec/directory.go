@@ -50,7 +50,7 @@ func normalizeStorage(c *holdfastv1.CheckpointConfig) *holdfastv1.Error {
 		return invalid("checkpoint.retention", fmt.Sprintf("%s needs a directory in which the checkpoints stay; set execution.checkpointing.dir",
 			strings.TrimPrefix(c.Retention.String(), "CHECKPOINT_RETENTION_")))
 	case c.InlineThreshold > coordinator.MaxInlineBytes:
-		return invalid("checkpoint.inline_threshold", fmt.Sprintf("an inline threshold of %d bytes is above the largest, %d", c.InlineThreshold, coordinator.MaxInlineBytes))
+		return invalid("checkpoint.inline_threshold", fmt.Sprintf("an inline threshold of %d bytes is above the limit of %d", c.InlineThreshold, coordinator.MaxInlineBytes))
 	}
 	return nil
 }
@@ -96,7 +96,7 @@ func Directory(raw string) (string, *holdfastv1.Error) {
 	}
 	switch {
 	case strings.Contains(authority, "@"):
-		return bad("has a user in it; credentials belong into the configuration or the environment of the nodes")
+		return bad("has a user in it; put credentials in the configuration or the environment of the nodes")
 	case scheme == "file" && authority != "":
 		return bad("names a host; " + example)
 	case scheme != "file" && authority == "":
@@ -106,7 +106,7 @@ func Directory(raw string) (string, *holdfastv1.Error) {
 	}
 	for i, element := range strings.Split(path, "/") {
 		if i > 0 && (element == "" || element == "." || element == "..") {
-			return bad(fmt.Sprintf("has the element %q; write the directory that is meant", element))
+			return bad(fmt.Sprintf("has the element %q; write the full path without it", element))
 		}
 	}
 	return scheme + "://" + authority + path, nil

@@ -38,7 +38,7 @@ func checkSince(s *holdfastv1.JobSpec, version uint32) (refused *holdfastv1.Erro
 	check := func(name protoreflect.FullName) {
 		if v := since[name].Version(); v > version && refused == nil {
 			what := strings.TrimPrefix(string(name), string(s.ProtoReflect().Descriptor().ParentFile().Package())+".")
-			refused = invalid(what, fmt.Sprintf("%s needs cluster version %d, and the cluster is at version %d until all of its nodes are upgraded", what, v, version))
+			refused = invalid(what, fmt.Sprintf("%s needs cluster version %d, but the cluster is at version %d until all of its nodes are upgraded", what, v, version))
 		}
 	}
 	walk(s.ProtoReflect(), func(m protoreflect.Message) {

@@ -31,7 +31,7 @@ func graph(operators ...*holdfastv1.Operator) *holdfastv1.JobSpec {
 }
 
 func TestNormalize_RecordsMoveFromVersion5(t *testing.T) {
-	const until = "; cluster version 5 does it, and the cluster is at version 4 until all of its nodes are upgraded"
+	const until = "; cluster version 5 does it, but the cluster is at version 4 until all of its nodes are upgraded"
 	const moves = `operator "b" needs records to move between subtasks, which this version does not do: `
 	for name, c := range map[string]struct {
 		spec *holdfastv1.JobSpec
@@ -44,9 +44,9 @@ func TestNormalize_RecordsMoveFromVersion5(t *testing.T) {
 		"another parallelism": {graph(source("a", 1), step("b", 4, input("a", forward))), moves + "parallelism 4 after 1; give both the same" + until},
 		"two sources":         {graph(source("a", 1), source("c", 1), step("b", 1, input("a", forward), input("c", forward))), moves + "inputs of two sources" + until},
 		"rebalanced": {graph(source("a", 1), step("b", 1, input("a", rebalance))),
-			"PARTITIONING_REBALANCE needs cluster version 5, and the cluster is at version 4 until all of its nodes are upgraded"},
+			"PARTITIONING_REBALANCE needs cluster version 5, but the cluster is at version 4 until all of its nodes are upgraded"},
 		"broadcast": {graph(source("a", 1), step("b", 1, input("a", broadcast))),
-			"PARTITIONING_BROADCAST needs cluster version 5, and the cluster is at version 4 until all of its nodes are upgraded"},
+			"PARTITIONING_BROADCAST needs cluster version 5, but the cluster is at version 4 until all of its nodes are upgraded"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if _, e := Normalize(c.spec, 4); e.GetMessage() != c.at4 {
@@ -82,19 +82,19 @@ func TestNormalize_RefusedGraphs(t *testing.T) {
 		spec *holdfastv1.JobSpec
 		want string
 	}{
-		"unknown input": {graph(source("a", 1), step("b", 2, input("x", rebalance))), `operator "b" reads from "x", and no operator has this uid`},
-		"cycle":         {graph(source("a", 1), step("b", 2, input("c", hash)), step("c", 2, input("b", hash))), `operator "b" reads from "c", which is not before it: list operators after their inputs; a graph has no cycle`},
+		"unknown input": {graph(source("a", 1), step("b", 2, input("x", rebalance))), `operator "b" reads from "x", but no operator has this uid`},
+		"cycle":         {graph(source("a", 1), step("b", 2, input("c", hash)), step("c", 2, input("b", hash))), `operator "b" reads from "c", which is not before it: list operators after their inputs; a job may not have a cycle`},
 		"co-partitioned after an exchange": {graph(source("a", 2), step("b", 2, input("a", hash)), step("c", 2, input("b", coPartitioned))),
-			`operator "c": its input from "b" is declared as partitioned by the key already (co-partitioned), and only what a source puts out in a chain of one parallelism is; use KeyBy (key_by)`},
+			`operator "c": its input from "b" is declared as partitioned by the key already (co-partitioned), which is possible only after a source and at the same parallelism; use KeyBy (key_by)`},
 		"co-partitioned at another parallelism": {graph(source("a", 2), step("c", 4, input("a", coPartitioned))),
-			`operator "c": its input from "a" is declared as partitioned by the key already (co-partitioned), and only what a source puts out in a chain of one parallelism is; use KeyBy (key_by)`},
+			`operator "c": its input from "a" is declared as partitioned by the key already (co-partitioned), which is possible only after a source and at the same parallelism; use KeyBy (key_by)`},
 		"co-partitioned of two sources": {graph(source("a", 2), source("b", 2), step("c", 2, input("a", coPartitioned), input("b", coPartitioned))),
-			`operator "c": its input from "a" is declared as partitioned by the key already (co-partitioned), and only what a source puts out in a chain of one parallelism is; use KeyBy (key_by)`},
+			`operator "c": its input from "a" is declared as partitioned by the key already (co-partitioned), which is possible only after a source and at the same parallelism; use KeyBy (key_by)`},
 		"region of 513": {graph(source("a", 1), step("b", 512, input("a", hash))),
-			"records move between 513 subtasks of the job, which restart together, and at most 512 can; lower the parallelism, or make several jobs"},
+			"513 subtasks of the job exchange records and so restart together, but the limit is 512; lower the parallelism, or make several jobs"},
 		"keys of two types": {graph(source("a", 1), source("b", 1), step("c", 2, typed(input("a", hash), "string"), typed(input("b", hash), "int64"))),
-			`operator "c" gets keys of the type string on one input and of int64 on another, and would find no state of one by the other; key them alike`},
-		"max parallelism below": {graph(source("a", 1), narrow), `operator "b": max parallelism 4 is not from the parallelism 8 to 32768`},
+			`operator "c" gets keys of the type string on one input and of int64 on another, so equal keys would not share their state; use the same key type for both`},
+		"max parallelism below": {graph(source("a", 1), narrow), `operator "b": max parallelism 4 is not between the parallelism 8 and 32768`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, e := Normalize(c.spec, 5)

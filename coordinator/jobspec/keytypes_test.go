@@ -57,7 +57,7 @@ func TestNormalize_KeyTypes(t *testing.T) {
 func TestCheckKeyType(t *testing.T) {
 	for _, c := range []struct{ was, now, want string }{
 		{"string", "string", ""}, {"", "string", ""}, {"string", "", ""}, {"string", "bytes", ""}, {"json", "string", `the type "json"`},
-		{"string", "int64", `have in the snapshot the type "string", and in the job "int64"`},
+		{"string", "int64", `have the type "string" in the snapshot, but "int64" in the job, so`},
 	} {
 		if e := CheckKeyType(c.was, keyedBy(c.now).Operators[1]); (e == nil) != (c.want == "") || !strings.Contains(e.GetMessage(), c.want) {
 			t.Errorf("%v: %v", c, e)

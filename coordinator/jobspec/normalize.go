@@ -58,7 +58,7 @@ func Normalize(in *holdfastv1.JobSpec, version uint32) (*holdfastv1.JobSpec, *ho
 		return nil, e
 	}
 	if !jobname.Valid(s.Name) {
-		return nil, invalid("name", fmt.Sprintf("the job name %s is not %s", coordinator.Quote(s.Name), jobname.Rule))
+		return nil, invalid("name", fmt.Sprintf("the job name %s must have %s", coordinator.Quote(s.Name), jobname.Rule))
 	}
 	if _, ok := holdfastv1.RecordErrorAction_name[int32(s.RecordErrorAction)]; !ok {
 		return nil, invalid("record_error_action", fmt.Sprintf("unknown action %d for records that fail; known are SKIP and DEAD_LETTER", s.RecordErrorAction))
@@ -74,7 +74,7 @@ func Normalize(in *holdfastv1.JobSpec, version uint32) (*holdfastv1.JobSpec, *ho
 		return nil, e
 	}
 	if x := s.RestartStrategy.GetFailureRate(); x.GetMaxFailuresPerInterval() > maxRateFailures {
-		return nil, invalid("restart_strategy", fmt.Sprintf("failure-rate counts at most %d failures an interval", maxRateFailures))
+		return nil, invalid("restart_strategy", fmt.Sprintf("failure-rate allows at most %d failures per interval", maxRateFailures))
 	}
 	if e := normalizeOperators(s, version); e != nil {
 		return nil, e
@@ -96,12 +96,12 @@ func needsCheckpoints(s *holdfastv1.JobSpec) *holdfastv1.Error {
 	for _, o := range s.Operators {
 		if g := o.Sink.GetDeliveryGuarantee(); g > holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_NONE {
 			return invalid(fmt.Sprintf("operators[%q].sink", o.Uid),
-				fmt.Sprintf("sink %q has the guarantee %s, which checkpoints give, and the job has none; enable them (EnableCheckpointing, execution.checkpointing.interval), or take NONE",
+				fmt.Sprintf("sink %q has the guarantee %s, which needs checkpoints, but the job has none; enable them (EnableCheckpointing, execution.checkpointing.interval), or use NONE",
 					o.Uid, strings.TrimPrefix(g.String(), "DELIVERY_GUARANTEE_")))
 		}
 		if len(o.OperatorStates) > 0 {
 			return invalid(fmt.Sprintf("operators[%q].operator_states", o.Uid),
-				fmt.Sprintf("operator %q has the operator state %q, and the job has no checkpoints, in which alone it is kept; enable them (EnableCheckpointing, execution.checkpointing.interval)", o.Uid, o.OperatorStates[0].Name))
+				fmt.Sprintf("operator %q has the operator state %q, which is kept only in checkpoints, but the job has none; enable them (EnableCheckpointing, execution.checkpointing.interval)", o.Uid, o.OperatorStates[0].Name))
 		}
 	}
 	return nil
@@ -122,7 +122,7 @@ func normalizeCheckpoint(s *holdfastv1.JobSpec) *holdfastv1.Error {
 		return nil
 	}
 	if c.IntervalMs < minIntervalMs {
-		return invalid("checkpoint.interval_ms", fmt.Sprintf("the checkpoint interval of %d ms is below the least one, %d ms; 0 disables checkpoints", c.IntervalMs, minIntervalMs))
+		return invalid("checkpoint.interval_ms", fmt.Sprintf("the checkpoint interval of %d ms is below the minimum of %d ms; 0 disables checkpoints", c.IntervalMs, minIntervalMs))
 	}
 	if _, ok := holdfastv1.CheckpointMode_name[int32(c.Mode)]; !ok {
 		return invalid("checkpoint.mode", fmt.Sprintf("unknown checkpoint mode %d; known are EXACTLY_ONCE and AT_LEAST_ONCE", c.Mode))
@@ -132,7 +132,7 @@ func normalizeCheckpoint(s *holdfastv1.JobSpec) *holdfastv1.Error {
 	setDefault(&c.NumRetained, 1)
 	c.IntervalMs, c.TimeoutMs, c.MinPauseMs = min(c.IntervalMs, longestMs), min(c.TimeoutMs, longestMs), min(c.MinPauseMs, longestMs)
 	if c.NumRetained > 100 {
-		return invalid("checkpoint.num_retained", fmt.Sprintf("%d checkpoints cannot be retained, at most 100 are", c.NumRetained))
+		return invalid("checkpoint.num_retained", fmt.Sprintf("%d checkpoints cannot be retained; the limit is 100", c.NumRetained))
 	}
 	return normalizeStorage(c)
 }

@@ -19,49 +19,49 @@ func TestNormalize_Refusals(t *testing.T) {
 		change func(*holdfastv1.JobSpec)
 		want   string
 	}{
-		"name with a slash":  {func(s *holdfastv1.JobSpec) { s.Name = "a/b" }, `the job name "a/b" is not ` + jobname.Rule},
-		"empty name":         {func(s *holdfastv1.JobSpec) { s.Name = "" }, `the job name "" is not ` + jobname.Rule},
-		"name of 200":        {func(s *holdfastv1.JobSpec) { s.Name = strings.Repeat("n", 200) }, `the job name "` + strings.Repeat("n", 128) + `"... is not ` + jobname.Rule},
-		"control characters": {func(s *holdfastv1.JobSpec) { s.Name = "a\x1b[31mb\n" }, `the job name "a\x1b[31mb\n" is not ` + jobname.Rule},
-		"no UTF-8":           {func(s *holdfastv1.JobSpec) { s.Name = "a\xff" }, `the job name "a\xff" is not ` + jobname.Rule},
+		"name with a slash":  {func(s *holdfastv1.JobSpec) { s.Name = "a/b" }, `the job name "a/b" must have ` + jobname.Rule},
+		"empty name":         {func(s *holdfastv1.JobSpec) { s.Name = "" }, `the job name "" must have ` + jobname.Rule},
+		"name of 200":        {func(s *holdfastv1.JobSpec) { s.Name = strings.Repeat("n", 200) }, `the job name "` + strings.Repeat("n", 128) + `"... must have ` + jobname.Rule},
+		"control characters": {func(s *holdfastv1.JobSpec) { s.Name = "a\x1b[31mb\n" }, `the job name "a\x1b[31mb\n" must have ` + jobname.Rule},
+		"no UTF-8":           {func(s *holdfastv1.JobSpec) { s.Name = "a\xff" }, `the job name "a\xff" must have ` + jobname.Rule},
 		"action of 77":       {func(s *holdfastv1.JobSpec) { s.RecordErrorAction = 77 }, "unknown action 77 for records that fail; known are SKIP and DEAD_LETTER"},
-		"no operators":       {func(s *holdfastv1.JobSpec) { s.Operators = nil }, "a job has 1 to 256 operators, this one 0"},
-		"10,000 operators":   {func(s *holdfastv1.JobSpec) { s.Operators = slices.Repeat(s.Operators[:1], 10_000) }, "a job has 1 to 256 operators, this one 10000"},
+		"no operators":       {func(s *holdfastv1.JobSpec) { s.Operators = nil }, "a job must have 1 to 256 operators, got 0"},
+		"10,000 operators":   {func(s *holdfastv1.JobSpec) { s.Operators = slices.Repeat(s.Operators[:1], 10_000) }, "a job must have 1 to 256 operators, got 10000"},
 		"one uid twice":      {func(s *holdfastv1.JobSpec) { s.Operators[1].Uid = "source" }, `two operators have the uid "source"; give each its own`},
-		"uid with a slash":   {func(s *holdfastv1.JobSpec) { s.Operators[0].Uid = "a/b" }, `the operator uid "a/b" is not ` + jobname.Rule},
-		"parallelism 0":      {func(s *holdfastv1.JobSpec) { s.Operators[0].Parallelism = 0 }, `operator "source": parallelism 0 is not from 1 to 32768`},
-		"parallelism 100000": {func(s *holdfastv1.JobSpec) { s.Operators[0].Parallelism = 100000 }, `operator "source": parallelism 100000 is not from 1 to 32768`},
-		"max below":          {func(s *holdfastv1.JobSpec) { s.Operators[0].Parallelism, s.Operators[0].MaxParallelism = 4, 2 }, `operator "source": max parallelism 2 is not from the parallelism 4 to 32768`},
-		"max above":          {func(s *holdfastv1.JobSpec) { s.Operators[0].MaxParallelism = 100000 }, `operator "source": max parallelism 100000 is not from the parallelism 1 to 32768`},
+		"uid with a slash":   {func(s *holdfastv1.JobSpec) { s.Operators[0].Uid = "a/b" }, `the operator uid "a/b" must have ` + jobname.Rule},
+		"parallelism 0":      {func(s *holdfastv1.JobSpec) { s.Operators[0].Parallelism = 0 }, `operator "source": parallelism 0 is not between 1 and 32768`},
+		"parallelism 100000": {func(s *holdfastv1.JobSpec) { s.Operators[0].Parallelism = 100000 }, `operator "source": parallelism 100000 is not between 1 and 32768`},
+		"max below":          {func(s *holdfastv1.JobSpec) { s.Operators[0].Parallelism, s.Operators[0].MaxParallelism = 4, 2 }, `operator "source": max parallelism 2 is not between the parallelism 4 and 32768`},
+		"max above":          {func(s *holdfastv1.JobSpec) { s.Operators[0].MaxParallelism = 100000 }, `operator "source": max parallelism 100000 is not between the parallelism 1 and 32768`},
 		"source with inputs": {func(s *holdfastv1.JobSpec) { s.Operators[1].Source = &holdfastv1.SourceSpec{} }, `operator "counter" must have either a source or inputs, not both and not neither`},
 		"neither source":     {func(s *holdfastv1.JobSpec) { s.Operators[1].Inputs = nil }, `operator "counter" must have either a source or inputs, not both and not neither`},
-		"input unknown":      {func(s *holdfastv1.JobSpec) { s.Operators[1].Inputs[0].OperatorUid = "x" }, `operator "counter" reads from "x", and no operator has this uid`},
-		"cycle of one":       {func(s *holdfastv1.JobSpec) { s.Operators[1].Inputs[0].OperatorUid = "counter" }, `operator "counter" reads from itself; a graph has no cycle`},
+		"input unknown":      {func(s *holdfastv1.JobSpec) { s.Operators[1].Inputs[0].OperatorUid = "x" }, `operator "counter" reads from "x", but no operator has this uid`},
+		"cycle of one":       {func(s *holdfastv1.JobSpec) { s.Operators[1].Inputs[0].OperatorUid = "counter" }, `operator "counter" reads from itself; a job may not have a cycle`},
 		"cycle of two": {func(s *holdfastv1.JobSpec) {
 			back := proto.CloneOf(s.Operators[1])
 			back.Uid, back.Inputs[0].OperatorUid = "back", "counter"
 			s.Operators[1].Inputs[0].OperatorUid = "back"
 			s.Operators = append(s.Operators, back)
-		}, `operator "counter" reads from "back", which is not before it: list operators after their inputs; a graph has no cycle`},
+		}, `operator "counter" reads from "back", which is not before it: list operators after their inputs; a job may not have a cycle`},
 		"no partitioning": {func(s *holdfastv1.JobSpec) { s.Operators[1].Inputs[0].Partitioning, s.Operators[1].States = 0, nil },
 			`operator "counter": its input from "source" has no known partitioning; known are FORWARD, HASH, CO_PARTITIONED, REBALANCE and BROADCAST`},
 		"sink of exactly once": {func(s *holdfastv1.JobSpec) {
 			s.Checkpoint = nil
 			addSink(s, publishedSink("out"))
-		}, `sink "sink" has the guarantee EXACTLY_ONCE, which checkpoints give, and the job has none; enable them (EnableCheckpointing, execution.checkpointing.interval), or take NONE`},
+		}, `sink "sink" has the guarantee EXACTLY_ONCE, which needs checkpoints, but the job has none; enable them (EnableCheckpointing, execution.checkpointing.interval), or use NONE`},
 		"sink of exactly once in at least once": {func(s *holdfastv1.JobSpec) {
 			s.Checkpoint.Mode = holdfastv1.CheckpointMode_CHECKPOINT_MODE_AT_LEAST_ONCE
 			addSink(s, publishedSink("out"))
-		}, `sink "sink" has the guarantee EXACTLY_ONCE, and the checkpoints of the job have the mode AT_LEAST_ONCE; take the mode EXACTLY_ONCE (execution.checkpointing.mode), or the guarantee AT_LEAST_ONCE`},
+		}, `sink "sink" has the guarantee EXACTLY_ONCE, but the checkpoints of the job have the mode AT_LEAST_ONCE; use the mode EXACTLY_ONCE (execution.checkpointing.mode), or the guarantee AT_LEAST_ONCE`},
 		"sink of exactly once elsewhere": {func(s *holdfastv1.JobSpec) {
 			k := publishedSink("out")
 			k.Connector = "file"
 			addSink(s, k)
-		}, `sink "sink" has the guarantee EXACTLY_ONCE, which the hosts give, and they have the connector kafka only, not "file"; take AT_LEAST_ONCE or NONE`},
+		}, `sink "sink" has the guarantee EXACTLY_ONCE, which the nodes offer only for the connector kafka, not for "file"; use AT_LEAST_ONCE or NONE`},
 		"sink of exactly once without topic": {func(s *holdfastv1.JobSpec) { addSink(s, publishedSink()) },
-			`sink "sink" has the guarantee EXACTLY_ONCE and no topic; the marker of what is published is kept beside the first one`},
+			`sink "sink" has the guarantee EXACTLY_ONCE and no topic; it needs at least one, where it records what is published`},
 		"sink of exactly once with a topic that is none": {func(s *holdfastv1.JobSpec) { addSink(s, publishedSink("out", "")) },
-			`sink "sink" has the guarantee EXACTLY_ONCE and a topic that Kafka cannot have; topics are 1 to 249 of the characters A-Z a-z 0-9 . _ -`},
+			`sink "sink" has the guarantee EXACTLY_ONCE and an invalid topic name; a Kafka topic has 1 to 249 of the characters A-Z a-z 0-9 . _ -`},
 		"sink of exactly once with much to say": {func(s *holdfastv1.JobSpec) {
 			k := publishedSink("out")
 			k.Properties = map[string]string{"x": strings.Repeat("x", 16<<10)}
@@ -74,8 +74,8 @@ func TestNormalize_Refusals(t *testing.T) {
 		"sink without checkpoints": {func(s *holdfastv1.JobSpec) {
 			s.Checkpoint = nil
 			addSink(s, &holdfastv1.SinkSpec{Connector: "kafka", DeliveryGuarantee: holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_AT_LEAST_ONCE})
-		}, `sink "sink" has the guarantee AT_LEAST_ONCE, which checkpoints give, and the job has none; enable them (EnableCheckpointing, execution.checkpointing.interval), or take NONE`},
-		"sink of nothing": {func(s *holdfastv1.JobSpec) { addSink(s, &holdfastv1.SinkSpec{}) }, `sink "sink": the connector "" is not ` + jobname.Rule},
+		}, `sink "sink" has the guarantee AT_LEAST_ONCE, which needs checkpoints, but the job has none; enable them (EnableCheckpointing, execution.checkpointing.interval), or use NONE`},
+		"sink of nothing": {func(s *holdfastv1.JobSpec) { addSink(s, &holdfastv1.SinkSpec{}) }, `sink "sink": the connector "" must have ` + jobname.Rule},
 		"sink of 1000 topics": {func(s *holdfastv1.JobSpec) {
 			addSink(s, &holdfastv1.SinkSpec{Connector: "kafka", Topics: make([]string, 1000)})
 		}, `sink "sink" has 1000 topics, at most 256 are allowed`},
@@ -84,31 +84,31 @@ func TestNormalize_Refusals(t *testing.T) {
 			addSink(s, &holdfastv1.SinkSpec{Connector: "kafka"})
 			addSink(s, nil)
 			s.Operators[3].Uid, s.Operators[3].Inputs[0].OperatorUid = "more", "sink"
-		}, `operator "more" reads from the sink "sink", and nothing comes out of a sink`},
+		}, `operator "more" reads from the sink "sink", but a sink has no output`},
 		"state without key": {func(s *holdfastv1.JobSpec) {
 			s.Operators[1].Inputs[0].Partitioning = holdfastv1.Partitioning_PARTITIONING_FORWARD
 		}, `operator "counter" has keyed state but no keyed input; put a KeyBy before it`},
 		"state twice": {func(s *holdfastv1.JobSpec) {
 			s.Operators[1].States = append(s.Operators[1].States, s.Operators[1].States[0])
 		}, `operator "counter" declares the state "count" twice; give each its own name`},
-		"state name":    {func(s *holdfastv1.JobSpec) { s.Operators[1].States[0].Name = "" }, `operator "counter": the state name "" is not ` + jobname.Rule},
+		"state name":    {func(s *holdfastv1.JobSpec) { s.Operators[1].States[0].Name = "" }, `operator "counter": the state name "" must have ` + jobname.Rule},
 		"state type":    {func(s *holdfastv1.JobSpec) { s.Operators[1].States[0].Type = "int" }, `state "count" of operator "counter": unknown type "int"; known are bytes, string, int64, float64, bool, json, proto:<full name>`},
-		"a name with $": {func(s *holdfastv1.JobSpec) { s.Operators[1].States[0].Name = "$event-time" }, `operator "counter": the state name "$event-time" is not ` + jobname.Rule},
+		"a name with $": {func(s *holdfastv1.JobSpec) { s.Operators[1].States[0].Name = "$event-time" }, `operator "counter": the state name "$event-time" must have ` + jobname.Rule},
 		"timers": {func(s *holdfastv1.JobSpec) {
 			s.Operators[1].States[0] = &holdfastv1.StateDescriptor{Name: "time", Kind: holdfastv1.StateKind_STATE_KIND_TIMERS, Type: "bytes"}
-		}, `operator "counter": the name "time" of timers does not begin with $`},
+		}, `operator "counter": the name "time" of a timer state must start with $`},
 		"timers with a TTL": {func(s *holdfastv1.JobSpec) {
 			s.Operators[1].States[0] = &holdfastv1.StateDescriptor{Name: "$event-time", Kind: holdfastv1.StateKind_STATE_KIND_TIMERS, Type: "bytes", Ttl: &holdfastv1.StateTtl{TtlMs: 1}}
-		}, `state "$event-time" of operator "counter": timers are of the type bytes, without a TTL and migrations`},
+		}, `state "$event-time" of operator "counter": a timer state must have the type bytes, and no TTL or migrations`},
 		"state kind":   {func(s *holdfastv1.JobSpec) { s.Operators[1].States[0].Kind = 0 }, `state "count" of operator "counter": unknown kind 0; known are VALUE, LIST, MAP, REDUCING, AGGREGATING`},
-		"backend name": {func(s *holdfastv1.JobSpec) { s.StateBackend = &holdfastv1.StateBackend{Name: "a b"} }, `the state backend name "a b" is not 1 to 128 of the characters A-Z a-z 0-9 . _ -, the first one a letter`},
+		"backend name": {func(s *holdfastv1.JobSpec) { s.StateBackend = &holdfastv1.StateBackend{Name: "a b"} }, `the state backend name "a b" must have 1 to 128 of the characters A-Z a-z 0-9 . _ -, and start with a letter`},
 		"many options": {func(s *holdfastv1.JobSpec) {
 			s.StateBackend = &holdfastv1.StateBackend{Name: "own", Options: map[string]string{"o": strings.Repeat("v", 5000)}}
 		}, `1 options of 5001 bytes for the state backend "own", at most 64 of 4096 bytes are allowed`},
 		"directory without scheme": {func(s *holdfastv1.JobSpec) { s.Checkpoint.Directory = "/mnt/x" },
 			`the directory "/mnt/x" has no scheme; a mount that every node has at the same path is written file:///mnt/x`},
 		"savepoint directory": {func(s *holdfastv1.JobSpec) { s.Checkpoint.SavepointDirectory = "file:///a/../b" },
-			`the directory "file:///a/../b" has the element ".."; write the directory that is meant`},
+			`the directory "file:///a/../b" has the element ".."; write the full path without it`},
 		"filesystem nowhere": {func(s *holdfastv1.JobSpec) {
 			s.Checkpoint.Storage = holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM
 		},
@@ -117,11 +117,11 @@ func TestNormalize_Refusals(t *testing.T) {
 			"RETAIN_ON_CANCELLATION needs a directory in which the checkpoints stay; set execution.checkpointing.dir"},
 		"unknown storage":   {func(s *holdfastv1.JobSpec) { s.Checkpoint.Storage = 9 }, "unknown checkpoint storage 9; known are JOBMANAGER and FILESYSTEM"},
 		"unknown retention": {func(s *holdfastv1.JobSpec) { s.Checkpoint.Retention = 9 }, "unknown retention 9; known are NO_EXTERNALIZED_CHECKPOINTS, DELETE_ON_CANCELLATION and RETAIN_ON_CANCELLATION"},
-		"inline 6 MiB":      {func(s *holdfastv1.JobSpec) { s.Checkpoint.InlineThreshold = 6 << 20 }, "an inline threshold of 6291456 bytes is above the largest, 5242880"},
-		"memory above":      {func(s *holdfastv1.JobSpec) { s.StateBackend = &holdfastv1.StateBackend{MemoryMaxSize: 1 << 40} }, "state.memory.max-size of 1099511627776 bytes is above the largest, 68719476736"},
-		"interval 1 ms":     {func(s *holdfastv1.JobSpec) { s.Checkpoint.IntervalMs = 1 }, "the checkpoint interval of 1 ms is below the least one, 10 ms; 0 disables checkpoints"},
+		"inline 6 MiB":      {func(s *holdfastv1.JobSpec) { s.Checkpoint.InlineThreshold = 6 << 20 }, "an inline threshold of 6291456 bytes is above the limit of 5242880"},
+		"memory above":      {func(s *holdfastv1.JobSpec) { s.StateBackend = &holdfastv1.StateBackend{MemoryMaxSize: 1 << 40} }, "state.memory.max-size of 1099511627776 bytes is above the limit of 68719476736"},
+		"interval 1 ms":     {func(s *holdfastv1.JobSpec) { s.Checkpoint.IntervalMs = 1 }, "the checkpoint interval of 1 ms is below the minimum of 10 ms; 0 disables checkpoints"},
 		"unknown mode":      {func(s *holdfastv1.JobSpec) { s.Checkpoint.Mode = 9 }, "unknown checkpoint mode 9; known are EXACTLY_ONCE and AT_LEAST_ONCE"},
-		"101 retained":      {func(s *holdfastv1.JobSpec) { s.Checkpoint.NumRetained = 101 }, "101 checkpoints cannot be retained, at most 100 are"},
+		"101 retained":      {func(s *holdfastv1.JobSpec) { s.Checkpoint.NumRetained = 101 }, "101 checkpoints cannot be retained; the limit is 100"},
 		"too many subtasks": {func(s *holdfastv1.JobSpec) {
 			s.Operators = nil
 			for _, uid := range []string{"a", "b"} {
@@ -143,7 +143,7 @@ func TestNormalize_Refusals(t *testing.T) {
 		}, "exponential-delay needs a multiplier from 1 to 1000, a jitter factor from 0 to 1, and a maximal backoff not below the initial one"},
 		"failure rate": {func(s *holdfastv1.JobSpec) {
 			s.RestartStrategy = failureRate(&holdfastv1.FailureRate{MaxFailuresPerInterval: 1001})
-		}, "failure-rate counts at most 1000 failures an interval"},
+		}, "failure-rate allows at most 1000 failures per interval"},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -202,13 +202,13 @@ func TestNormalize_OperatorStates(t *testing.T) {
 		want   string
 	}{
 		"without checkpoints": {func(s *holdfastv1.JobSpec) { s.Checkpoint = nil },
-			`operator "source" has the operator state "kept", and the job has no checkpoints, in which alone it is kept; enable them (EnableCheckpointing, execution.checkpointing.interval)`},
+			`operator "source" has the operator state "kept", which is kept only in checkpoints, but the job has none; enable them (EnableCheckpointing, execution.checkpointing.interval)`},
 		"no mode": {func(s *holdfastv1.JobSpec) { s.Operators[0].OperatorStates[0].Mode = 0 },
 			`operator state "kept" of operator "source": unknown mode 0; known are SPLIT_DISTRIBUTE, UNION, BROADCAST`},
 		"no type": {func(s *holdfastv1.JobSpec) { s.Operators[0].OperatorStates[0].Type = "int" },
 			`operator state "kept" of operator "source": unknown type "int"; known are bytes, string, int64, float64, bool, json, proto:<full name>`},
 		"keys of a list": {func(s *holdfastv1.JobSpec) { s.Operators[0].OperatorStates[0].MapKeyType = "int64" },
-			`operator state "kept" of operator "source": map_key_type is set, and its mode is not BROADCAST`},
+			`operator state "kept" of operator "source": map_key_type is set, but its mode is not BROADCAST`},
 		"twice": {func(s *holdfastv1.JobSpec) {
 			s.Operators[0].OperatorStates = append(s.Operators[0].OperatorStates, operatorState("kept", splitMode))
 		}, `operator "source" declares the operator state "kept" twice; give each its own name`},
@@ -216,7 +216,7 @@ func TestNormalize_OperatorStates(t *testing.T) {
 			s.Operators[1].OperatorStates = []*holdfastv1.OperatorStateDescriptor{operatorState("count", splitMode)}
 		}, `operator "counter" has a keyed state "count" and an operator state of this name; give each its own name`},
 		"bad name": {func(s *holdfastv1.JobSpec) { s.Operators[0].OperatorStates[0].Name = "" },
-			`operator "source": the name "" of an operator state is not ` + jobname.Rule},
+			`operator "source": the name "" of an operator state must have ` + jobname.Rule},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := keeping(counterSpec("count"))

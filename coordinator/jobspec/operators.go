@@ -14,7 +14,7 @@ const minDiscoveryMs = 10
 
 func normalizeOperators(s *holdfastv1.JobSpec, version uint32) *holdfastv1.Error {
 	if len(s.Operators) == 0 || len(s.Operators) > coordinator.MaxOperators {
-		return invalid("operators", fmt.Sprintf("a job has 1 to %d operators, this one %d", coordinator.MaxOperators, len(s.Operators)))
+		return invalid("operators", fmt.Sprintf("a job must have 1 to %d operators, got %d", coordinator.MaxOperators, len(s.Operators)))
 	}
 	all := map[string]bool{}
 	for _, o := range s.Operators {
@@ -60,17 +60,17 @@ func normalizeOperator(o *holdfastv1.Operator, seen map[string]*holdfastv1.Opera
 	field := "operators[" + coordinator.Quote(o.Uid) + "]"
 	switch {
 	case !jobname.Valid(o.Uid):
-		return invalid(field, fmt.Sprintf("the operator uid %s is not %s", coordinator.Quote(o.Uid), jobname.Rule))
+		return invalid(field, fmt.Sprintf("the operator uid %s must have %s", coordinator.Quote(o.Uid), jobname.Rule))
 	case seen[o.Uid] != nil:
 		return invalid(field, fmt.Sprintf("two operators have the uid %q; give each its own", o.Uid))
 	case o.Parallelism == 0 || o.Parallelism > coordinator.MaxParallelism:
-		return invalid(field+".parallelism", fmt.Sprintf("operator %q: parallelism %d is not from 1 to %d", o.Uid, o.Parallelism, coordinator.MaxParallelism))
+		return invalid(field+".parallelism", fmt.Sprintf("operator %q: parallelism %d is not between 1 and %d", o.Uid, o.Parallelism, coordinator.MaxParallelism))
 	case (o.Source == nil) == (len(o.Inputs) == 0):
 		return invalid(field+".inputs", fmt.Sprintf("operator %q must have either a source or inputs, not both and not neither", o.Uid))
 	}
 	setDefault(&o.MaxParallelism, max(defaultMaxParallelism, o.Parallelism))
 	if o.MaxParallelism < o.Parallelism || o.MaxParallelism > coordinator.MaxParallelism {
-		return invalid(field+".max_parallelism", fmt.Sprintf("operator %q: max parallelism %d is not from the parallelism %d to %d", o.Uid, o.MaxParallelism, o.Parallelism, coordinator.MaxParallelism))
+		return invalid(field+".max_parallelism", fmt.Sprintf("operator %q: max parallelism %d is not between the parallelism %d and %d", o.Uid, o.MaxParallelism, o.Parallelism, coordinator.MaxParallelism))
 	}
 	if e := normalizeSource(o, field); e != nil {
 		return e
@@ -94,9 +94,9 @@ func normalizeSource(o *holdfastv1.Operator, field string) *holdfastv1.Error {
 	case s == nil:
 		return nil
 	case s.TopicPattern != "" && len(s.Topics) > 0:
-		return invalid(field+".source", fmt.Sprintf("source %q has topics and a pattern of topics; one of them is needed", o.Uid))
+		return invalid(field+".source", fmt.Sprintf("source %q has both topics and a pattern of topics; give only one of them", o.Uid))
 	case s.DiscoveryIntervalMs > 0 && s.DiscoveryIntervalMs < minDiscoveryMs:
-		return invalid(field+".source", fmt.Sprintf("source %q looks for partitions every %d ms; the least interval is %d ms, and 0 is never (partition.discovery.interval.ms)", o.Uid, s.DiscoveryIntervalMs, minDiscoveryMs))
+		return invalid(field+".source", fmt.Sprintf("source %q looks for partitions every %d ms; the minimum is %d ms, and 0 turns discovery off (partition.discovery.interval.ms)", o.Uid, s.DiscoveryIntervalMs, minDiscoveryMs))
 	}
 	s.DiscoveryIntervalMs = min(s.DiscoveryIntervalMs, longestMs)
 	return nil
@@ -116,7 +116,7 @@ func normalizeInputs(o *holdfastv1.Operator, all map[string]bool, seen map[strin
 		case in.KeyType != "" && !typeRE.MatchString(in.KeyType):
 			return invalid(field, fmt.Sprintf("operator %q: unknown type %s of its keys; %s", o.Uid, coordinator.Quote(in.KeyType), knownTypes))
 		case in.KeyType != "" && keyType != "" && in.KeyType != keyType:
-			return invalid(field, fmt.Sprintf("operator %q gets keys of the type %s on one input and of %s on another, and would find no state of one by the other; key them alike", o.Uid, keyType, in.KeyType))
+			return invalid(field, fmt.Sprintf("operator %q gets keys of the type %s on one input and of %s on another, so equal keys would not share their state; use the same key type for both", o.Uid, keyType, in.KeyType))
 		}
 		if in.KeyType != "" {
 			keyType = in.KeyType
@@ -139,13 +139,13 @@ func checkChains(s *holdfastv1.JobSpec, heads map[string]string, version uint32)
 		field := fmt.Sprintf("operators[%q].inputs", o.Uid)
 		if !feature.Exchange.EnabledAt(version) {
 			if what := exchanges(o, byUID, heads); what != "" {
-				return invalid(field, fmt.Sprintf("operator %q needs records to move between subtasks, which this version does not do: %s; cluster version %d does it, and the cluster is at version %d until all of its nodes are upgraded", o.Uid, what, feature.Exchange, version))
+				return invalid(field, fmt.Sprintf("operator %q needs records to move between subtasks, which this version does not do: %s; cluster version %d does it, but the cluster is at version %d until all of its nodes are upgraded", o.Uid, what, feature.Exchange, version))
 			}
 			continue
 		}
 		for _, in := range o.Inputs {
 			if in.Partitioning == holdfastv1.Partitioning_PARTITIONING_CO_PARTITIONED && byUID[heads[o.Uid]].Source == nil {
-				return invalid(field, fmt.Sprintf("operator %q: its input from %q is declared as partitioned by the key already (co-partitioned), and only what a source puts out in a chain of one parallelism is; use KeyBy (key_by)", o.Uid, in.OperatorUid))
+				return invalid(field, fmt.Sprintf("operator %q: its input from %q is declared as partitioned by the key already (co-partitioned), which is possible only after a source and at the same parallelism; use KeyBy (key_by)", o.Uid, in.OperatorUid))
 			}
 		}
 	}
@@ -153,7 +153,7 @@ func checkChains(s *holdfastv1.JobSpec, heads map[string]string, version uint32)
 		return nil
 	}
 	if n := coordinator.LargestRegion(s); n > coordinator.MaxRegion {
-		return invalid("operators", fmt.Sprintf("records move between %d subtasks of the job, which restart together, and at most %d can; lower the parallelism, or make several jobs", n, coordinator.MaxRegion))
+		return invalid("operators", fmt.Sprintf("%d subtasks of the job exchange records and so restart together, but the limit is %d; lower the parallelism, or make several jobs", n, coordinator.MaxRegion))
 	}
 	return nil
 }
@@ -181,9 +181,9 @@ func exchanges(o *holdfastv1.Operator, seen map[string]*holdfastv1.Operator, hea
 func unknownInput(uid, from string, exists bool) string {
 	switch {
 	case from == uid:
-		return fmt.Sprintf("operator %q reads from itself; a graph has no cycle", uid)
+		return fmt.Sprintf("operator %q reads from itself; a job may not have a cycle", uid)
 	case exists:
-		return fmt.Sprintf("operator %q reads from %q, which is not before it: list operators after their inputs; a graph has no cycle", uid, from)
+		return fmt.Sprintf("operator %q reads from %q, which is not before it: list operators after their inputs; a job may not have a cycle", uid, from)
 	}
-	return fmt.Sprintf("operator %q reads from %s, and no operator has this uid", uid, coordinator.Quote(from))
+	return fmt.Sprintf("operator %q reads from %s, but no operator has this uid", uid, coordinator.Quote(from))
 }

@@ -24,7 +24,7 @@ func checkElsewhere(o *holdfastv1.Operator, field string) *holdfastv1.Error {
 		}
 	}
 	if o.Source != nil || o.Sink != nil || len(o.OperatorStates) > 0 {
-		return invalid(field+".elsewhere", fmt.Sprintf("operator %q runs in another program, and can be no source, no sink, and have no operator state", o.Uid))
+		return invalid(field+".elsewhere", fmt.Sprintf("operator %q runs in another program, so it cannot be a source or a sink, or have operator state", o.Uid))
 	}
 	for _, in := range o.Inputs {
 		switch in.Partitioning {
@@ -32,7 +32,7 @@ func checkElsewhere(o *holdfastv1.Operator, field string) *holdfastv1.Error {
 			return invalid(field+".inputs", fmt.Sprintf("operator %q runs in another program, so its records leave the subtask that reads them; use KeyBy (key_by) in place of the co-partitioned one", o.Uid))
 		case holdfastv1.Partitioning_PARTITIONING_HASH:
 			if in.KeyType == "" || in.KeyType == "json" || strings.HasPrefix(in.KeyType, "proto:") {
-				return invalid(field+".inputs", fmt.Sprintf("operator %q runs in another program, and its keys have the type %s, of which two programs may write one value differently; key it by bytes, string, int64, float64 or bool", o.Uid, coordinator.Quote(in.KeyType)))
+				return invalid(field+".inputs", fmt.Sprintf("operator %q runs in another program, and its keys have the type %s, which two programs may encode differently; key it by bytes, string, int64, float64 or bool", o.Uid, coordinator.Quote(in.KeyType)))
 			}
 		}
 	}
@@ -64,13 +64,13 @@ func unlike(o *holdfastv1.Operator, w *holdfastv1.AttachedOperator) string {
 	types, given := o.Elsewhere, w.GetTypes()
 	switch key := KeyType(o); {
 	case types.InputType != given.GetInputType():
-		return fmt.Sprintf("takes values of the type %s, and the function of this program takes %s", types.InputType, coordinator.Quote(given.GetInputType()))
+		return fmt.Sprintf("takes values of the type %s, but the function of this program takes %s", types.InputType, coordinator.Quote(given.GetInputType()))
 	case types.OutputType != given.GetOutputType():
-		return fmt.Sprintf("puts out values of the type %s, and the function of this program returns %s", types.OutputType, coordinator.Quote(given.GetOutputType()))
+		return fmt.Sprintf("emits values of the type %s, but the function of this program returns %s", types.OutputType, coordinator.Quote(given.GetOutputType()))
 	case w.KeyType != "" && key == "":
-		return fmt.Sprintf("has no keys, and the function of this program takes keys of the type %s", coordinator.Quote(w.KeyType))
+		return fmt.Sprintf("has no keys, but the function of this program takes keys of the type %s", coordinator.Quote(w.KeyType))
 	case w.KeyType != "" && w.KeyType != key:
-		return fmt.Sprintf("has keys of the type %s, and the function of this program takes %s", key, coordinator.Quote(w.KeyType))
+		return fmt.Sprintf("has keys of the type %s, but the function of this program takes %s", key, coordinator.Quote(w.KeyType))
 	}
 	declared := map[string]*holdfastv1.StateDescriptor{}
 	for _, d := range o.States {
@@ -88,7 +88,7 @@ func unlike(o *holdfastv1.Operator, w *holdfastv1.AttachedOperator) string {
 		differs := &differences{}
 		differs.messages("", was.ProtoReflect(), d.ProtoReflect())
 		if len(differs.found) > 0 {
-			return fmt.Sprintf("declares the state %q otherwise than the function of this program: its %s", d.Name, strings.ReplaceAll(differs.found[0], "submitted", "that of this program"))
+			return fmt.Sprintf("declares the state %q differently from the function of this program: its %s", d.Name, strings.ReplaceAll(differs.found[0], "submitted", "that of this program"))
 		}
 	}
 	return ""

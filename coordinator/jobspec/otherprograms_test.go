@@ -29,7 +29,7 @@ func TestElsewhere_Refused(t *testing.T) {
 		`its keys have the type "json"`:                 func(o *holdfastv1.Operator) { o.Inputs[0].KeyType = "json" },
 		`its keys have the type ""`:                     func(o *holdfastv1.Operator) { o.Inputs[0].KeyType = "" },
 		`its records leave the subtask that reads them`: func(o *holdfastv1.Operator) { o.Inputs[0].Partitioning = coPartitioned },
-		`can be no source, no sink, and have no operator state`: func(o *holdfastv1.Operator) {
+		`it cannot be a source or a sink, or have operator state`: func(o *holdfastv1.Operator) {
 			o.Sink = &holdfastv1.SinkSpec{Connector: "kafka", Topics: []string{"out"}}
 		},
 		`operator "scorer" has keyed state but no keyed input; put a KeyB`: func(o *holdfastv1.Operator) { o.Inputs[0] = input("a", rebalance) },
@@ -60,13 +60,13 @@ func TestAttach_ComparesTypesAndNothingElse(t *testing.T) {
 		"":                    func(*holdfastv1.AttachedOperator) {},
 		"no keys of its own":  func(o *holdfastv1.AttachedOperator) { o.KeyType, o.States = "string", nil },
 		"another program has": func(o *holdfastv1.AttachedOperator) { o.Uid = "b" },
-		`operator "scorer" of job "graph" takes values of the type json, and the function of this program takes "string"`:        func(o *holdfastv1.AttachedOperator) { o.Types.InputType = "string" },
-		`operator "scorer" of job "graph" puts out values of the type float64, and the function of this program returns "int64"`: func(o *holdfastv1.AttachedOperator) { o.Types.OutputType = "int64" },
-		`operator "scorer" of job "graph" has keys of the type string, and the function of this program takes "int64"`:           func(o *holdfastv1.AttachedOperator) { o.KeyType = "int64" },
+		`operator "scorer" of job "graph" takes values of the type json, but the function of this program takes "string"`:        func(o *holdfastv1.AttachedOperator) { o.Types.InputType = "string" },
+		`operator "scorer" of job "graph" emits values of the type float64, but the function of this program returns "int64"`: func(o *holdfastv1.AttachedOperator) { o.Types.OutputType = "int64" },
+		`operator "scorer" of job "graph" has keys of the type string, but the function of this program takes "int64"`:           func(o *holdfastv1.AttachedOperator) { o.KeyType = "int64" },
 		`operator "scorer" of job "graph" has no state "other", which the function of this program uses: declare it where the job declares the operator`: func(o *holdfastv1.AttachedOperator) {
 			o.States[0].Name = "other"
 		},
-		`operator "scorer" of job "graph" declares the state "seen" otherwise than the function of this program: its type is "int64", that of this program is "string"`: func(o *holdfastv1.AttachedOperator) {
+		`operator "scorer" of job "graph" declares the state "seen" differently from the function of this program: its type is "int64", that of this program is "string"`: func(o *holdfastv1.AttachedOperator) {
 			o.States[0].Type = "string"
 		},
 	} {

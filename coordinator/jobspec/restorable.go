@@ -19,7 +19,7 @@ func CheckRestorable(operatorUID string, snapshot, job *holdfastv1.StateDescript
 	}
 	what := ""
 	if snapshot.GetKind() != job.GetKind() {
-		what = fmt.Sprintf("the kind %s, and the job declares %s; %s", kind(snapshot), kind(job), rewrite)
+		what = fmt.Sprintf("the kind %s, but the job declares %s; %s", kind(snapshot), kind(job), rewrite)
 	} else {
 		what = compareTypes(snapshot, job)
 	}
@@ -33,7 +33,7 @@ func CheckOperatorStateRestorable(operatorUID string, snapshot, job *holdfastv1.
 	}
 	what := ""
 	if snapshot.GetMode() != job.GetMode() {
-		what = fmt.Sprintf("the mode %s, and the job declares %s; %s", mode(snapshot), mode(job), rewrite)
+		what = fmt.Sprintf("the mode %s, but the job declares %s; %s", mode(snapshot), mode(job), rewrite)
 	} else {
 		what = compareTypes(snapshot, job)
 	}
@@ -41,7 +41,7 @@ func CheckOperatorStateRestorable(operatorUID string, snapshot, job *holdfastv1.
 }
 
 // rewrite is the way on where no declaration helps.
-const rewrite = "declare it as it was, or write a savepoint in which it is what the job declares (docs/state.md)"
+const rewrite = "declare it as it was, or write a savepoint that converts it (docs/state.md)"
 
 // Typed is what the descriptors of all states have.
 type Typed interface {
@@ -71,7 +71,7 @@ func TypeOf(d Typed, version uint32) string {
 // compareTypes tells what keeps a job from reading the values of a snapshot and what to do, "" for nothing.
 func compareTypes(snapshot, job Typed) string {
 	if was, now := snapshot.GetMapKeyType(), job.GetMapKeyType(); was != now {
-		return fmt.Sprintf("keys of the type %s, and the job declares %s; %s", coordinator.Quote(was), coordinator.Quote(now), rewrite)
+		return fmt.Sprintf("keys of the type %s, but the job declares %s; %s", coordinator.Quote(was), coordinator.Quote(now), rewrite)
 	}
 	versions := []uint32{snapshot.GetTypeVersion()}
 	for _, m := range snapshot.GetMigrates() {
@@ -93,10 +93,10 @@ func compareVersion(snapshot, job Typed, version uint32) string {
 	if !migrates && len(snapshot.GetMigrates()) == 0 {
 		now = job.GetType() // a version without a migration is a number for people
 	}
-	declares := fmt.Sprintf("the type %s, and the job declares ", coordinator.Quote(was))
+	declares := fmt.Sprintf("the type %s, but the job declares ", coordinator.Quote(was))
 	switch {
 	case version > job.GetTypeVersion():
-		return fmt.Sprintf("version %d of its type, and the job declares the older version %d; start a program that has version %d", version, job.GetTypeVersion(), version)
+		return fmt.Sprintf("version %d of its type, but the job declares the older version %d; start a program that has version %d", version, job.GetTypeVersion(), version)
 	case now == "" && migrates:
 		return declares + fmt.Sprintf("%s without a migration from version %d; add one", coordinator.Quote(job.GetType()), version)
 	case now == "":
@@ -116,7 +116,7 @@ func CheckOperatorStateKind(old, now *holdfastv1.Operator) *holdfastv1.Error {
 	for _, o := range []struct {
 		keyed, other *holdfastv1.Operator
 		what         string
-	}{{old, now, "keyed state, and the job declares an operator state; "}, {now, old, "operator state, and the job declares a keyed state; "}} {
+	}{{old, now, "keyed state, but the job declares an operator state; "}, {now, old, "operator state, but the job declares a keyed state; "}} {
 		names := map[string]bool{}
 		for _, d := range o.keyed.GetStates() {
 			names[d.GetName()] = true
@@ -136,5 +136,5 @@ func incompatibleState(kind, operatorUID, name, what string) *holdfastv1.Error {
 		return nil
 	}
 	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE,
-		fmt.Sprintf("%s %q of operator %q has in the snapshot %s", kind, name, operatorUID, what), "operator_uid", operatorUID, "state_name", name)
+		fmt.Sprintf("in the snapshot, %s %q of operator %q has %s", kind, name, operatorUID, what), "operator_uid", operatorUID, "state_name", name)
 }

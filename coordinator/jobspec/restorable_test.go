@@ -28,28 +28,28 @@ func TestDescriptor_Restorable(t *testing.T) {
 	}{
 		"the same":               {same, same, ""},
 		"a newer version":        {same, typed("json", 4), ""},
-		"an older version":       {same, typed("json", 2), "version 3 of its type, and the job declares the older version 2; start a program that has version 3"},
-		"kind":                   {func(d *D) { d.Kind = holdfastv1.StateKind_STATE_KIND_LIST }, same, "the kind LIST, and the job declares MAP; declare it as it was, or write a savepoint"},
+		"an older version":       {same, typed("json", 2), "version 3 of its type, but the job declares the older version 2; start a program that has version 3"},
+		"kind":                   {func(d *D) { d.Kind = holdfastv1.StateKind_STATE_KIND_LIST }, same, "the kind LIST, but the job declares MAP; declare it as it was, or write a savepoint"},
 		"value, reduced":         {func(d *D) { d.Kind = holdfastv1.StateKind_STATE_KIND_VALUE }, func(d *D) { d.Kind = holdfastv1.StateKind_STATE_KIND_REDUCING }, "declares REDUCING"},
-		"type":                   {typed("bytes", 3), same, `the type "bytes", and the job declares "json"; raise its type version to 4 and add a migration from version 3`},
-		"type of a new version":  {typed("bytes", 2), same, `the type "bytes", and the job declares "json"; add a migration from version 2`},
+		"type":                   {typed("bytes", 3), same, `the type "bytes", but the job declares "json"; raise its type version to 4 and add a migration from version 3`},
+		"type of a new version":  {typed("bytes", 2), same, `the type "bytes", but the job declares "json"; add a migration from version 2`},
 		"wider":                  {typed("int64", 3), typed("float64", 3), ""},
 		"wider, a newer version": {typed("int64", 3), typed("float64", 4), ""},
-		"narrower":               {typed("float64", 3), typed("int64", 3), `the type "float64", and the job declares "int64"`},
-		"key type":               {func(d *D) { d.MapKeyType = "int64" }, same, `keys of the type "int64", and the job declares "string"`},
+		"narrower":               {typed("float64", 3), typed("int64", 3), `the type "float64", but the job declares "int64"`},
+		"key type":               {func(d *D) { d.MapKeyType = "int64" }, same, `keys of the type "int64", but the job declares "string"`},
 		"wider key type":         {func(d *D) { d.MapKeyType = "int64" }, func(d *D) { d.MapKeyType = "float64" }, `keys of the type "int64"`},
 		"TTL added":              {same, ttl(5), ""},
 		"TTL removed":            {ttl(5), same, ""},
 		"TTL longer":             {ttl(5), ttl(6), ""},
 		"migrated":               {typed("int64", 0), typed("json", 1, from(0, "int64")), ""},
 		"migrated and wider":     {typed("int64", 0), typed("json", 1, from(0, "float64")), ""},
-		"migrated from another":  {typed("string", 0), typed("json", 1, from(0, "int64")), `the type "string", and the job declares "int64"`},
+		"migrated from another":  {typed("string", 0), typed("json", 1, from(0, "int64")), `the type "string", but the job declares "int64"`},
 		"no migration from it":   {typed("json", 0), typed("json", 2, from(1, "json")), "without a migration from version 0; add one"},
 		"the same migrations":    {typed("json", 1, from(0, "int64")), typed("json", 1, from(0, "int64")), ""},
 		"one migration more":     {typed("json", 1, from(0, "int64")), typed("string", 2, from(1, "json"), from(0, "int64")), ""},
 		"a migration gone":       {typed("json", 1, from(0, "int64")), typed("json", 1), "without the migration from version 0, which some values may still need; keep it"},
 		"one of them gone":       {typed("json", 2, from(0, "int64"), from(1, "json")), typed("json", 2, from(1, "json")), "without a migration from version 0; add one"},
-		"back to before":         {typed("json", 1, from(0, "int64")), typed("int64", 0), "version 1 of its type, and the job declares the older version 0"},
+		"back to before":         {typed("json", 1, from(0, "int64")), typed("int64", 0), "version 1 of its type, but the job declares the older version 0"},
 	} {
 		e := CheckRestorable("op", base(c.snapshot), base(c.job))
 		if (c.want == "") != (e == nil) || !strings.Contains(e.GetMessage(), c.want) {
@@ -68,7 +68,7 @@ func TestNormalizeMigrates(t *testing.T) {
 	for want, older := range map[string][]*holdfastv1.MigratedType{
 		"":                                  {from(1, "int64"), from(0, "string")},
 		"two migrations from version 1":     {from(1, "json"), from(1, "int64")},
-		"must be older than the version":    {from(2, "json")},
+		"only versions below its own":    {from(2, "json")},
 		`unknown type "int32" of version 1`: {from(1, "int32")},
 	} {
 		d := &holdfastv1.OperatorStateDescriptor{Name: "s", Mode: unionMode, Type: "json", TypeVersion: 2, Migrates: older}
@@ -84,11 +84,11 @@ func TestNormalizeMigrates(t *testing.T) {
 func TestCheckOperatorStateRestorable(t *testing.T) {
 	for want, change := range map[string]func(d *holdfastv1.OperatorStateDescriptor){
 		"": func(d *holdfastv1.OperatorStateDescriptor) { d.TypeVersion = 3 },
-		"the mode UNION, and the job declares BROADCAST": func(d *holdfastv1.OperatorStateDescriptor) {
+		"the mode UNION, but the job declares BROADCAST": func(d *holdfastv1.OperatorStateDescriptor) {
 			d.Mode, d.MapKeyType = broadcastMode, "string"
 		},
-		`the type "string", and the job declares "int64"`: func(d *holdfastv1.OperatorStateDescriptor) { d.Type = "int64" },
-		"version 2 of its type, and the job declares the older version 1": func(d *holdfastv1.OperatorStateDescriptor) {
+		`the type "string", but the job declares "int64"`: func(d *holdfastv1.OperatorStateDescriptor) { d.Type = "int64" },
+		"version 2 of its type, but the job declares the older version 1": func(d *holdfastv1.OperatorStateDescriptor) {
 			d.TypeVersion = 1
 		},
 	} {

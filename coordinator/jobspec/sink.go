@@ -19,7 +19,7 @@ const maxTopics = 256
 func normalizeSink(o *holdfastv1.Operator, field string, seen map[string]*holdfastv1.Operator) *holdfastv1.Error {
 	for _, in := range o.Inputs {
 		if seen[in.OperatorUid].GetSink() != nil {
-			return invalid(field+".inputs", fmt.Sprintf("operator %q reads from the sink %q, and nothing comes out of a sink", o.Uid, in.OperatorUid))
+			return invalid(field+".inputs", fmt.Sprintf("operator %q reads from the sink %q, but a sink has no output", o.Uid, in.OperatorUid))
 		}
 	}
 	k := o.Sink
@@ -29,7 +29,7 @@ func normalizeSink(o *holdfastv1.Operator, field string, seen map[string]*holdfa
 	case o.Source != nil:
 		return invalid(field+".sink", fmt.Sprintf("operator %q is a source and a sink; make two operators", o.Uid))
 	case !jobname.Valid(k.Connector):
-		return invalid(field+".sink", fmt.Sprintf("sink %q: the connector %s is not %s", o.Uid, coordinator.Quote(k.Connector), jobname.Rule))
+		return invalid(field+".sink", fmt.Sprintf("sink %q: the connector %s must have %s", o.Uid, coordinator.Quote(k.Connector), jobname.Rule))
 	case len(k.Topics) > maxTopics:
 		return invalid(field+".sink", fmt.Sprintf("sink %q has %d topics, at most %d are allowed", o.Uid, len(k.Topics), maxTopics))
 	}
@@ -63,11 +63,11 @@ func checkPublished(o *holdfastv1.Operator, field string) *holdfastv1.Error {
 	}
 	switch {
 	case k.Connector != coordinator.KafkaConnector:
-		return invalid(field, fmt.Sprintf("sink %q has the guarantee EXACTLY_ONCE, which the hosts give, and they have the connector %s only, not %s; take AT_LEAST_ONCE or NONE", o.Uid, coordinator.KafkaConnector, coordinator.Quote(k.Connector)))
+		return invalid(field, fmt.Sprintf("sink %q has the guarantee EXACTLY_ONCE, which the nodes offer only for the connector %s, not for %s; use AT_LEAST_ONCE or NONE", o.Uid, coordinator.KafkaConnector, coordinator.Quote(k.Connector)))
 	case len(k.Topics) == 0:
-		return invalid(field, fmt.Sprintf("sink %q has the guarantee EXACTLY_ONCE and no topic; the marker of what is published is kept beside the first one", o.Uid))
+		return invalid(field, fmt.Sprintf("sink %q has the guarantee EXACTLY_ONCE and no topic; it needs at least one, where it records what is published", o.Uid))
 	case slices.ContainsFunc(k.Topics, func(t string) bool { return !topicRE.MatchString(t) }):
-		return invalid(field, fmt.Sprintf("sink %q has the guarantee EXACTLY_ONCE and a topic that Kafka cannot have; topics are 1 to 249 of the characters A-Z a-z 0-9 . _ -", o.Uid))
+		return invalid(field, fmt.Sprintf("sink %q has the guarantee EXACTLY_ONCE and an invalid topic name; a Kafka topic has 1 to 249 of the characters A-Z a-z 0-9 . _ -", o.Uid))
 	case len(k.Properties) > maxProperties || bytes > maxPropertyBytes:
 		return invalid(field, fmt.Sprintf("sink %q has %d properties of %d bytes, at most %d of %d bytes are allowed", o.Uid, len(k.Properties), bytes, maxProperties, maxPropertyBytes))
 	}
@@ -83,7 +83,7 @@ func needsMode(s *holdfastv1.JobSpec) *holdfastv1.Error {
 	for _, o := range s.Operators {
 		if o.Sink.GetDeliveryGuarantee() == holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE {
 			return invalid(fmt.Sprintf("operators[%q].sink", o.Uid),
-				fmt.Sprintf("sink %q has the guarantee EXACTLY_ONCE, and the checkpoints of the job have the mode AT_LEAST_ONCE; take the mode EXACTLY_ONCE (execution.checkpointing.mode), or the guarantee AT_LEAST_ONCE", o.Uid))
+				fmt.Sprintf("sink %q has the guarantee EXACTLY_ONCE, but the checkpoints of the job have the mode AT_LEAST_ONCE; use the mode EXACTLY_ONCE (execution.checkpointing.mode), or the guarantee AT_LEAST_ONCE", o.Uid))
 		}
 	}
 	return nil

@@ -28,9 +28,9 @@ func normalizeStates(o *holdfastv1.Operator, field string) *holdfastv1.Error {
 		}
 		switch {
 		case timers && !begins:
-			return invalid(field+".states", fmt.Sprintf("operator %q: the name %s of timers does not begin with $", o.Uid, coordinator.Quote(d.Name)))
+			return invalid(field+".states", fmt.Sprintf("operator %q: the name %s of a timer state must start with $", o.Uid, coordinator.Quote(d.Name)))
 		case !jobname.Valid(name):
-			return invalid(field+".states", fmt.Sprintf("operator %q: the state name %s is not %s", o.Uid, coordinator.Quote(d.Name), jobname.Rule))
+			return invalid(field+".states", fmt.Sprintf("operator %q: the state name %s must have %s", o.Uid, coordinator.Quote(d.Name), jobname.Rule))
 		case names[d.Name]:
 			return invalid(field+".states", fmt.Sprintf("operator %q declares the state %q twice; give each its own name", o.Uid, d.Name))
 		}
@@ -51,7 +51,7 @@ func normalizeStates(o *holdfastv1.Operator, field string) *holdfastv1.Error {
 // NormalizeChange checks what a savepoint is to have of an operator, as a job with it is checked, and fills in defaults.
 func NormalizeChange(c *holdfastv1.OperatorChange) *holdfastv1.Error {
 	if !jobname.Valid(c.OperatorUid) {
-		return invalid("operator_uid", fmt.Sprintf("the uid %s is not %s", coordinator.Quote(c.OperatorUid), jobname.Rule))
+		return invalid("operator_uid", fmt.Sprintf("the uid %s must have %s", coordinator.Quote(c.OperatorUid), jobname.Rule))
 	}
 	if c.MaxParallelism > coordinator.MaxParallelism {
 		return invalid("max_parallelism", fmt.Sprintf("operator %q: max parallelism %d is above %d", c.OperatorUid, c.MaxParallelism, coordinator.MaxParallelism))
@@ -61,7 +61,7 @@ func NormalizeChange(c *holdfastv1.OperatorChange) *holdfastv1.Error {
 	}
 	for _, p := range c.Positions {
 		if p.Topic == "" || p.NextOffset < 0 {
-			return invalid("positions", fmt.Sprintf("source %q: the next offset %d of partition %d of topic %s is none", c.OperatorUid, p.NextOffset, p.Partition, coordinator.Quote(p.Topic)))
+			return invalid("positions", fmt.Sprintf("source %q: the next offset %d of partition %d of topic %s is invalid", c.OperatorUid, p.NextOffset, p.Partition, coordinator.Quote(p.Topic)))
 		}
 	}
 	o := &holdfastv1.Operator{Uid: c.OperatorUid, States: c.States, OperatorStates: c.OperatorStates,
@@ -84,9 +84,9 @@ func normalizeDescriptor(d *holdfastv1.StateDescriptor) string {
 	case isMap && !typeRE.MatchString(d.MapKeyType):
 		return fmt.Sprintf("unknown type %s of the keys of the map; %s", coordinator.Quote(d.MapKeyType), knownTypes)
 	case !isMap && d.MapKeyType != "":
-		return "map_key_type is set, and it is no map"
+		return "map_key_type is set, but the state is not a map"
 	case d.Kind == holdfastv1.StateKind_STATE_KIND_TIMERS && (d.Type != "bytes" || d.Ttl.GetTtlMs() > 0 || len(d.Migrates) > 0):
-		return "timers are of the type bytes, without a TTL and migrations"
+		return "a timer state must have the type bytes, and no TTL or migrations"
 	}
 	if text := normalizeMigrates(d); text != "" {
 		return text
@@ -101,7 +101,7 @@ func normalizeMigrates(d Typed) string {
 	for i, m := range older {
 		switch {
 		case m.GetTypeVersion() >= d.GetTypeVersion():
-			return fmt.Sprintf("a migration from version %d of its type, which must be older than the version of the state (%d)", m.GetTypeVersion(), d.GetTypeVersion())
+			return fmt.Sprintf("it has a migration from version %d of its type, but only versions below its own (%d) can be migrated", m.GetTypeVersion(), d.GetTypeVersion())
 		case i > 0 && older[i-1].GetTypeVersion() == m.GetTypeVersion():
 			return fmt.Sprintf("two migrations from version %d of its type", m.GetTypeVersion())
 		case !typeRE.MatchString(m.GetType()):
@@ -140,7 +140,7 @@ func normalizeOperatorStates(o *holdfastv1.Operator, field string) *holdfastv1.E
 	for _, d := range o.OperatorStates {
 		switch other := names[d.Name]; {
 		case !jobname.Valid(d.Name):
-			return invalid(field, fmt.Sprintf("operator %q: the name %s of an operator state is not %s", o.Uid, coordinator.Quote(d.Name), jobname.Rule))
+			return invalid(field, fmt.Sprintf("operator %q: the name %s of an operator state must have %s", o.Uid, coordinator.Quote(d.Name), jobname.Rule))
 		case other == "keyed state":
 			return invalid(field, fmt.Sprintf("operator %q has a keyed state %q and an operator state of this name; give each its own name", o.Uid, d.Name))
 		case other != "":
@@ -164,7 +164,7 @@ func checkOperatorState(d *holdfastv1.OperatorStateDescriptor) string {
 	case isMap && !typeRE.MatchString(d.MapKeyType):
 		return fmt.Sprintf("unknown type %s of the keys of the map; %s", coordinator.Quote(d.MapKeyType), knownTypes)
 	case !isMap && d.MapKeyType != "":
-		return "map_key_type is set, and its mode is not BROADCAST"
+		return "map_key_type is set, but its mode is not BROADCAST"
 	}
 	return normalizeMigrates(d)
 }

@@ -23,7 +23,7 @@ func TestDescriptor_Normalized(t *testing.T) {
 		"a newer kind":      {&holdfastv1.StateDescriptor{Kind: 99, Type: "int64"}, "unknown kind"},
 		"no type":           {&holdfastv1.StateDescriptor{Kind: holdfastv1.StateKind_STATE_KIND_LIST}, "unknown type"},
 		"map without keys":  {&holdfastv1.StateDescriptor{Kind: holdfastv1.StateKind_STATE_KIND_MAP, Type: "json"}, "of the keys of the map"},
-		"keys of a list":    {&holdfastv1.StateDescriptor{Kind: holdfastv1.StateKind_STATE_KIND_LIST, Type: "json", MapKeyType: "string"}, "no map"},
+		"keys of a list":    {&holdfastv1.StateDescriptor{Kind: holdfastv1.StateKind_STATE_KIND_LIST, Type: "json", MapKeyType: "string"}, "not a map"},
 		"unknown update":    {&holdfastv1.StateDescriptor{Kind: holdfastv1.StateKind_STATE_KIND_LIST, Type: "json", Ttl: &holdfastv1.StateTtl{TtlMs: 1, UpdateType: 9}}, "update type"},
 		"unknown visiblity": {&holdfastv1.StateDescriptor{Kind: holdfastv1.StateKind_STATE_KIND_LIST, Type: "json", Ttl: &holdfastv1.StateTtl{TtlMs: 1, Visibility: 9}}, "visibility"},
 	} {

@@ -28,9 +28,9 @@ func normalizeWatermarks(s *holdfastv1.JobSpec) *holdfastv1.Error {
 		case w == nil && o.Source == nil:
 			continue
 		case w == nil:
-			return invalid(field, fmt.Sprintf("source %q says nothing of watermarks, and other sources of the job do; time would wait for it for ever", o.Uid))
+			return invalid(field, fmt.Sprintf("source %q has no watermark strategy, but other sources of the job have one, so event time would wait for it forever; give it a strategy too", o.Uid))
 		case o.Source == nil:
-			return invalid(field, fmt.Sprintf("operator %q has watermarks and is no source; only sources tell the time", o.Uid))
+			return invalid(field, fmt.Sprintf("operator %q has watermarks, but only a source can have them", o.Uid))
 		case (w.AlignmentGroup == "") != (w.MaxDriftMs == 0):
 			return invalid(field, fmt.Sprintf("the watermark alignment of source %q needs both the name of a group and a drift of at least 1 ms", o.Uid))
 		case len(w.AlignmentGroup) > maxGroupBytes:
@@ -38,7 +38,7 @@ func normalizeWatermarks(s *holdfastv1.JobSpec) *holdfastv1.Error {
 		case w.FollowsSink != "" && !slices.ContainsFunc(s.Operators, func(x *holdfastv1.Operator) bool { return x.Uid == w.FollowsSink && x.Sink != nil }):
 			return invalid(field, fmt.Sprintf("source %q follows the sink %s, which the job does not have", o.Uid, coordinator.Quote(w.FollowsSink)))
 		case w.FollowsSink != "" && s.Checkpoint.GetIntervalMs() == 0:
-			return invalid(field, fmt.Sprintf("source %q follows a sink, whose time comes with checkpoints, and the job has none", o.Uid))
+			return invalid(field, fmt.Sprintf("source %q follows a sink, which needs checkpoints, but the job has none", o.Uid))
 		}
 		if s.StrictTime {
 			w.NeverQuiet = true

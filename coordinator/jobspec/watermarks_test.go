@@ -36,12 +36,12 @@ func TestWatermarks_Refused(t *testing.T) {
 		spec *holdfastv1.JobSpec
 		want string
 	}{
-		{timedSpec(nil), `source "b" says nothing of watermarks`},
+		{timedSpec(nil), `source "b" has no watermark strategy`},
 		{timedSpec(&holdfastv1.WatermarkStrategy{AlignmentGroup: "a"}), `source "b" needs both the name of a group and a drift`},
 		{timedSpec(&holdfastv1.WatermarkStrategy{MaxDriftMs: 5}), `source "b" needs both the name of a group and a drift`},
 		{timedSpec(&holdfastv1.WatermarkStrategy{AlignmentGroup: strings.Repeat("a", 256), MaxDriftMs: 5}), `a name of 256 bytes`},
 		{timedSpec(&holdfastv1.WatermarkStrategy{FollowsSink: "c"}), `follows the sink "c", which the job does not have`},
-		{wrong, `operator "c" has watermarks and is no source`},
+		{wrong, `operator "c" has watermarks, but`},
 	} {
 		if _, e := Normalize(c.spec, coordinator.MaxVersion); !strings.Contains(e.GetMessage(), c.want) {
 			t.Errorf("got %q, want %q", e.GetMessage(), c.want)

@@ -44,11 +44,11 @@ func BadSubmissions(t *testing.T, c *harness.Cluster) {
 		{"a property map of 1 MiB", func(s *holdfastv1.JobSpec) {
 			s.Name, s.Operators[0].Source.Properties = "properties", map[string]string{"big": strings.Repeat("x", 1<<20)}
 		}, failure{code: codes.ResourceExhausted, reason: "COMMAND_TOO_LARGE", outcome: "final",
-			message: "the specification of job \"properties\" has # bytes, at most # fit into one entry of the log; the properties of source \"" + good.Operators[0].Uid + "\": let the program read large settings itself"}},
+			message: "the specification of job \"properties\" has # bytes, at most # fit into one entry of the log; the largest part is the properties of source \"" + good.Operators[0].Uid + "\": let the program read large settings itself"}},
 		{"10,000 operators", func(s *holdfastv1.JobSpec) { s.Name, s.Operators = "operators", slices.Repeat(s.Operators[:1], 10_000) },
-			failure{code: codes.InvalidArgument, reason: "INVALID_JOB_SPEC", outcome: "final", message: "a job has 1 to 256 operators, this one 10000"}},
+			failure{code: codes.InvalidArgument, reason: "INVALID_JOB_SPEC", outcome: "final", message: "a job must have 1 to 256 operators, got 10000"}},
 		{"a name of 3 MiB", func(s *holdfastv1.JobSpec) { s.Name = strings.Repeat("n", 3<<20) }, failure{code: codes.InvalidArgument, reason: "INVALID_JOB_SPEC", outcome: "final",
-			message: "the job name \"" + strings.Repeat("n", 128) + "\"... is not 1 to 128 of the characters A-Z a-z 0-9 . _ - and space, the first one neither dot nor space"}},
+			message: "the job name \"" + strings.Repeat("n", 128) + "\"... must have 1 to 128 of the characters A-Z a-z 0-9 . _ - and space, and not start with a dot or a space"}},
 		{"4 GiB of key groups", func(s *holdfastv1.JobSpec) { s.Name, s.Operators[1].MaxParallelism = "groups", 1<<32-1 }, refusedSpec},
 	} {
 		spec := proto.CloneOf(good)
@@ -175,7 +175,7 @@ func BadCalls(t *testing.T, c *harness.Cluster) {
 		{"an unknown operator", scan(&holdfastv1.ScanRequest{State: state(func(s *holdfastv1.StateSelector) { s.OperatorUid = "x" })}),
 			notFound("STATE_NOT_FOUND", `job "running" has no state "`+harness.FlusherState+`" of operator "x"; it has: `+harness.FlusherState+" of "+harness.FlusherOperator)},
 		{"an unknown checkpoint", scan(&holdfastv1.ScanRequest{State: state(func(s *holdfastv1.StateSelector) { s.CheckpointId = 99 })}),
-			notFound("STATE_NOT_FOUND", "checkpoint 99 of job \"running\" is not retained; `holdfast checkpoints` lists what is")},
+			notFound("STATE_NOT_FOUND", "checkpoint 99 of job \"running\" is not retained; `holdfast checkpoints` lists those that are")},
 		{"no selector", scan(&holdfastv1.ScanRequest{}), notFound("JOB_NOT_FOUND", "no job \"\"; `holdfast list` shows the jobs")},
 		{"a page token of nobody", scan(&holdfastv1.ScanRequest{State: state(nil), PageToken: []byte("garbage")}),
 			invalidRequest("the page token did not come from this server; start again without one")},

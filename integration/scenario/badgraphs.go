@@ -19,7 +19,7 @@ func BadGraphs(t *testing.T, c *harness.Cluster) {
 	spec.Operators = append(spec.Operators, back)
 	_, err := c.Submit(spec, "")
 	expectFailure(t, "a cycle", err, failure{reason: "INVALID_JOB_SPEC", outcome: "final", message: fmt.Sprintf(
-		`operator %q reads from "back", which is not before it: list operators after their inputs; a graph has no cycle`, harness.FlusherOperator)})
+		`operator %q reads from "back", which is not before it: list operators after their inputs; a job may not have a cycle`, harness.FlusherOperator)})
 
 	j := newRawJob(t, c, c.Followers()[0], cfg)
 	waits := func(want string) {

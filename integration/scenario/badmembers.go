@@ -75,7 +75,7 @@ func BadMembers(t *testing.T, c, other *harness.Cluster) {
 			{"add a client port", add(client, ""), refused("NODE_UNREACHABLE",
 				"add the node at "+client+": no node answers at this peer address: handshake with "+client+": bad handshake: not a Holdfast peer connection; start it with --join, and give the address of its --peer-listen as the members of the cluster reach it")},
 			{"add a node of another cluster", add(stranger.PeerAddress, ""), refused("NODE_NOT_ADDABLE",
-				"add the node at "+stranger.PeerAddress+": belongs to another cluster: node "+describeOf(t, other, stranger.Index).NodeId+" at "+stranger.PeerAddress+" is of cluster "+theirs.ClusterId+"; stop it and start it with --join on an empty data directory; the state it has is lost to this cluster")},
+				"add the node at "+stranger.PeerAddress+": belongs to another cluster: node "+describeOf(t, other, stranger.Index).NodeId+" at "+stranger.PeerAddress+" belongs to cluster "+theirs.ClusterId+"; stop it and start it with --join on an empty data directory; the state it has is lost to this cluster")},
 			{"add a node of a member's name", add(namesake.PeerAddress, ""), refused("NODE_NOT_ADDABLE",
 				"member "+namesake.Name+" ("+own.NodeId+") has the name "+namesake.Name+" already; if it lost its data directory, remove it first: `holdfast cluster remove "+own.NodeId+"`")},
 			{"add a node by another id", add(stranger.PeerAddress, "0123"), refused("NODE_NOT_ADDABLE",

@@ -43,7 +43,7 @@ func EventTime(t *testing.T, c *harness.Cluster) {
 	old.send(up(j.hello()))
 	harness.Until(t, "the job to say that the client library is too old", func() error {
 		d, err := c.Describe(j.id)
-		if err == nil && !strings.Contains(d.GetWaitsFor(), "the job has event time") {
+		if err == nil && !strings.Contains(d.GetWaitsFor(), "the job uses event time") {
 			err = fmt.Errorf("it waits for %q", d.GetWaitsFor())
 		}
 		return err

@@ -26,7 +26,7 @@ func HostLost(t *testing.T, c *harness.Cluster, backends []string) {
 	id, name := d.Subtasks[0].NodeId, d.Subtasks[0].NodeName
 	c.Kill(host)
 	for _, j := range jobs {
-		j.after(fmt.Sprintf("nothing was heard for the session timeout of %s from node %s, which alone has the state of a job without checkpoints", c.SessionTimeout, name), id)
+		j.after(fmt.Sprintf("nothing was heard for the session timeout of %s from node %s, which has the only copy of the state of a job without checkpoints", c.SessionTimeout, name), id)
 	}
 	c.Start(host)
 	c.WaitCaughtUp(host)

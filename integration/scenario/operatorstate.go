@@ -176,13 +176,13 @@ func changedOperatorStates(t *testing.T, c *harness.Cluster, spec *holdfastv1.Jo
 		name, reason, message string
 		change                func(s *holdfastv1.JobSpec, op *holdfastv1.Operator)
 	}{
-		{"another mode", "STATE_INCOMPATIBLE", `operator state "kept" of operator "keeper" has in the snapshot the mode SPLIT_DISTRIBUTE, and the job declares UNION`,
+		{"another mode", "STATE_INCOMPATIBLE", `operator state "kept" of operator "keeper" has the mode SPLIT_DISTRIBUTE, but the job declares UNION`,
 			func(_ *holdfastv1.JobSpec, op *holdfastv1.Operator) {
 				op.OperatorStates[0].Mode = holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_UNION
 			}},
-		{"another type", "STATE_INCOMPATIBLE", `operator state "rules" of operator "keeper" has in the snapshot the type "int64", and the job declares "string"`,
+		{"another type", "STATE_INCOMPATIBLE", `operator state "rules" of operator "keeper" has the type "int64", but the job declares "string"`,
 			func(_ *holdfastv1.JobSpec, op *holdfastv1.Operator) { op.OperatorStates[2].Type = "string" }},
-		{"keyed now", "STATE_INCOMPATIBLE", `operator state "kept" of operator "keeper" has in the snapshot operator state, and the job declares a keyed state`,
+		{"keyed now", "STATE_INCOMPATIBLE", `operator state "kept" of operator "keeper" has operator state, but the job declares a keyed state`,
 			func(_ *holdfastv1.JobSpec, op *holdfastv1.Operator) {
 				op.OperatorStates = op.OperatorStates[1:]
 				op.States = []*holdfastv1.StateDescriptor{{Name: harness.SplitState, Kind: holdfastv1.StateKind_STATE_KIND_LIST, Type: "string"}}
@@ -269,7 +269,7 @@ func OperatorStateReads(t *testing.T, c *harness.Cluster, backend string) {
 	c.WaitCounted("read", 1)
 	ref := harness.StateRef{Job: "read", Operator: harness.OperatorStateUID, State: harness.SplitState}
 	_, err := c.Scan(0, ref, 0)
-	refusedWith(t, "live operator state", err, "STATE_NOT_FOUND", "is in the memory of the operator's process; read it of a checkpoint")
+	refusedWith(t, "live operator state", err, "STATE_NOT_FOUND", "is in the memory of the operator's process; read it from a checkpoint")
 	k := c.ReadCheckpoint("read", mustTrigger(t, c, "read")-1)
 	ref.Checkpoint = k.ID
 	for n := range c.Size() {

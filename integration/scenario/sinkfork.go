@@ -23,7 +23,7 @@ func SinkFork(t *testing.T, c *harness.Cluster, cfg harness.FlusherConfig, targe
 	forkCfg := old.Config
 	forkCfg.Sink = second.spec()
 	for mode, want := range map[holdfastv1.OutputMode]string{
-		holdfastv1.OutputMode_OUTPUT_MODE_UNSPECIFIED: "say --fork", holdfastv1.OutputMode_OUTPUT_MODE_TAKE_OVER: "say --fork",
+		holdfastv1.OutputMode_OUTPUT_MODE_UNSPECIFIED: "use --fork", holdfastv1.OutputMode_OUTPUT_MODE_TAKE_OVER: "say --fork",
 	} {
 		forkCfg.Job = harness.RandomName("refused")
 		_, err := c.SubmitFrom(forkCfg.Spec(), &holdfastv1.RestoreFrom{Path: path, OutputMode: mode})
@@ -72,7 +72,7 @@ func SinkOtherCluster(t *testing.T, c *harness.Cluster, other func() *harness.Cl
 	nextCfg := old.Config
 	nextCfg.Job, nextCfg.Directory = harness.RandomName("refused"), c2.CheckpointDir("restored")
 	_, err = c2.SubmitFrom(nextCfg.Spec(), &holdfastv1.RestoreFrom{Path: path})
-	refusedWith(t, "a restore of another cluster's job", err, "RESTORE_FAILED", "say --take-over")
+	refusedWith(t, "a restore of another cluster's job", err, "RESTORE_FAILED", "use --take-over")
 	next := restoreSinks(c2, nextCfg, 2, &holdfastv1.RestoreFrom{Path: path, OutputMode: holdfastv1.OutputMode_OUTPUT_MODE_TAKE_OVER})
 	away(false)
 	waitOwnSinks(c2, next)

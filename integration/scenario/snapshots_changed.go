@@ -23,8 +23,8 @@ func ChangedPrograms(t *testing.T, c *harness.Cluster, backend string) {
 		reason, message string // "": it begins with what the savepoint has
 		allowed         bool   // to leave state behind: it begins from empty then
 	}{
-		{"another type", func(op *holdfastv1.Operator) { op.States[0].Type = "string" }, "STATE_INCOMPATIBLE", `state "sums" of operator "adder" has in the snapshot the type "int64"`, false},
-		{"another kind", func(op *holdfastv1.Operator) { op.States[0].Kind = holdfastv1.StateKind_STATE_KIND_LIST }, "STATE_INCOMPATIBLE", "the kind VALUE, and the job declares LIST", false},
+		{"another type", func(op *holdfastv1.Operator) { op.States[0].Type = "string" }, "STATE_INCOMPATIBLE", `state "sums" of operator "adder" has the type "int64"`, false},
+		{"another kind", func(op *holdfastv1.Operator) { op.States[0].Kind = holdfastv1.StateKind_STATE_KIND_LIST }, "STATE_INCOMPATIBLE", "the kind VALUE, but the job declares LIST", false},
 		{"an older version", func(op *holdfastv1.Operator) { op.States[0].TypeVersion = 0 }, "STATE_INCOMPATIBLE", "the older version 0", false},
 		{"other key groups", func(op *holdfastv1.Operator) { op.MaxParallelism = 64 }, "STATE_INCOMPATIBLE", "set it to 128", false},
 		{"co-partitioned", func(op *holdfastv1.Operator) {

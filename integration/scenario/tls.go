@@ -97,7 +97,7 @@ func StrangersAreRefused(t *testing.T, c *harness.Cluster) {
 		{"of another authority", "it refuses the certificate of this side (tls: unknown certificate authority)", settings(func(f *tlsfiles.Files) {
 			f.Cert.Name, f.Key.Name = filepath.Join(dir, "stranger.crt"), filepath.Join(dir, "stranger.key")
 		})},
-		{"that trusts another authority", "is of an authority that is not known here", settings(func(f *tlsfiles.Files) { f.CA.Name = filepath.Join(dir, "stranger.crt") })},
+		{"that trusts another authority", "was issued by a CA that is not trusted here", settings(func(f *tlsfiles.Files) { f.CA.Name = filepath.Join(dir, "stranger.crt") })},
 	} {
 		for i := range c.Size() {
 			if err := describeWith(c, i, bad.settings); err == nil || !strings.Contains(err.Error(), bad.told) {

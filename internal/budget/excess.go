@@ -12,7 +12,7 @@ type Excess struct {
 
 // Error implements error. It says what to do.
 func (e *Excess) Error() string {
-	remedy := "Let each record put out less"
+	remedy := "Emit less for each record"
 	switch e.Use {
 	case State, LogState:
 		remedy = "Start the program with state.backend.type: rocksdb, and it continues with its state"

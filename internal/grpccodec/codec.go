@@ -25,7 +25,7 @@ func (Codec) Name() string { return proto.Name }
 func (Codec) Marshal(v any) (mem.BufferSlice, error) {
 	m, ok := v.(protobuf.Message)
 	if !ok {
-		return nil, fmt.Errorf("marshal: %T is no protocol buffer", v)
+		return nil, fmt.Errorf("marshal: %T is not a protocol buffer", v)
 	}
 	size := protobuf.Size(m)
 	how := protobuf.MarshalOptions{UseCachedSize: true}
@@ -45,7 +45,7 @@ func (Codec) Marshal(v any) (mem.BufferSlice, error) {
 func (Codec) Unmarshal(data mem.BufferSlice, v any) error {
 	m, ok := v.(protobuf.Message)
 	if !ok {
-		return fmt.Errorf("unmarshal: %T is no protocol buffer", v)
+		return fmt.Errorf("unmarshal: %T is not a protocol buffer", v)
 	}
 	b := Join(data)
 	defer b.Free()

@@ -79,10 +79,10 @@ func (s Settings) check() error {
 		return nil
 	}
 	if f := s.Files.Cert; f.Name != "" {
-		return &tlsfiles.Missing{Setting: s.Files.CA.Setting, Because: fmt.Sprintf("%s is %s, which is for TLS: the authorities of the nodes are needed", f.Setting, f.Name)}
+		return &tlsfiles.Missing{Setting: s.Files.CA.Setting, Because: fmt.Sprintf("%s is %s, which needs TLS: also set the CA certificate of the nodes", f.Setting, f.Name)}
 	}
 	if s.ServerName != "" {
-		return &tlsfiles.Missing{Setting: s.Files.CA.Setting, Because: fmt.Sprintf("%s is %s, which is for TLS: the authorities of the nodes are needed", s.ServerNameSetting, s.ServerName)}
+		return &tlsfiles.Missing{Setting: s.Files.CA.Setting, Because: fmt.Sprintf("%s is %s, which needs TLS: also set the CA certificate of the nodes", s.ServerNameSetting, s.ServerName)}
 	}
 	return nil
 }

@@ -63,7 +63,7 @@ func (t Token) read() (string, error) {
 	}
 	text = strings.TrimPrefix(strings.TrimSpace(strings.TrimPrefix(text, "\ufeff")), "Bearer ")
 	if text == "" || len(text) > maxTokenBytes || strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return "", fmt.Errorf("%s has no token, which is one word of at most %d ASCII characters", setting, maxTokenBytes)
+		return "", fmt.Errorf("%s has no token: expected one word of at most %d ASCII characters", setting, maxTokenBytes)
 	}
 	return text, nil
 }
@@ -81,7 +81,7 @@ func (t Token) Open() (*Bearer, error) {
 		return nil, nil
 	}
 	if t.Value != "" && t.File != "" {
-		return nil, fmt.Errorf("both %s and %s are set; one token is needed", t.ValueSetting, t.FileSetting)
+		return nil, fmt.Errorf("both %s and %s are set; set only one of them", t.ValueSetting, t.FileSetting)
 	}
 	text, err := t.read()
 	if err != nil {

@@ -6,7 +6,7 @@ import "regexp"
 var valid = regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9._ -]{0,127}$`)
 
 // Rule is what Valid wants, in words.
-const Rule = "1 to 128 of the characters A-Z a-z 0-9 . _ - and space, the first one neither dot nor space"
+const Rule = "1 to 128 of the characters A-Z a-z 0-9 . _ - and space, and not start with a dot or a space"
 
 // Valid tells whether a job, an operator or a state may have this name.
 func Valid(name string) bool { return valid.MatchString(name) }

@@ -100,12 +100,12 @@ func (c *Connection) setServers(value string) error {
 		}
 		host, port, err := net.SplitHostPort(server)
 		if n, bad := strconv.ParseUint(port, 10, 16); err != nil || bad != nil || host == "" || n == 0 {
-			return errors.New("write host:port, several with commas")
+			return errors.New("write host:port, separated by commas")
 		}
 		c.servers = append(c.servers, server)
 	}
 	if len(c.servers) == 0 {
-		return errors.New("it names no broker; write host:port, several with commas")
+		return errors.New("it names no broker; write host:port, separated by commas")
 	}
 	return nil
 }

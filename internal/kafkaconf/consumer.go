@@ -97,7 +97,7 @@ func (c *consumer) table() Table {
 		"client.rack":                Text(&c.fetch.Rack),
 		"request.timeout.ms":         Milliseconds(&c.RequestTimeout), // Java's name of socket.timeout.ms
 
-		"allow.auto.create.topics": Only("false", "a source makes no topics"),
+		"allow.auto.create.topics": Only("false", "a source never creates topics"),
 	})
 	return t
 }

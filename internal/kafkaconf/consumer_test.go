@@ -101,17 +101,17 @@ func TestConsumer_Understood(t *testing.T) {
 		given string
 		want  string // "": understood
 	}{
-		{"no.such.property=x", "no.such.property is no property of a consumer that the source understands"},
+		{"no.such.property=x", "no.such.property is not a property of a consumer that the source understands"},
 		{"fetch.min.byte=1", "did you mean fetch.min.bytes?"},
 		{"security.protocol=ssl;ssl.crl.location=" + filepath.Join(dir, "ca.pem"), "ssl.crl.location has no list of revoked certificates in PEM"},
 		{"security.protocol=sasl_ssl;sasl.username=x;sasl.password=y", "sasl.mechanism is missing: security.protocol is SASL_SSL, and the source has PLAIN"},
 		{"security.protocol=sasl_ssl;sasl.mechanism=PLAIN;sasl.username=x", "sasl.password is missing"},
 		{"security.protocol=hunter2", "security.protocol: it is one of PLAINTEXT"},
 		{"isolation.level=hunter2", "isolation.level: it is one of read_committed, read_uncommitted"},
-		{"fetch.wait.max.ms=x", "fetch.wait.max.ms: it is a number of milliseconds, at least 1"},
-		{"fetch.max.bytes=0x10", "fetch.max.bytes: it is a number of bytes, from 1"},
+		{"fetch.wait.max.ms=x", "fetch.wait.max.ms: it must be a number of milliseconds, at least 1"},
+		{"fetch.max.bytes=0x10", "fetch.max.bytes: it must be a number of bytes, from 1"},
 		{"bootstrap.servers=", "bootstrap.servers: it names no broker"},
-		{"security.protocol=ssl;ssl.endpoint.identification.algorithm=", "it is https, or none"},
+		{"security.protocol=ssl;ssl.endpoint.identification.algorithm=", "it must be https or none"},
 		{"security.protocol=ssl;ssl.ca.pem=hunter2", "ssl.ca.pem has no certificate in PEM"},
 
 		{"security.protocol=ssl;ssl.ca.location=" + dir + "/ca.pem", ""},

@@ -18,12 +18,12 @@ func javaOnly(name, value string) string {
 	case "sasl.jaas.config":
 		for _, l := range javaLogins {
 			if strings.Contains(value, l.module) {
-				return "it is Java's; write " + l.instead
+				return "it belongs to the Java client; write " + l.instead
 			}
 		}
-		return "it is Java's; write sasl.mechanism, sasl.username and sasl.password"
+		return "it belongs to the Java client; write sasl.mechanism, sasl.username and sasl.password"
 	case "sasl.login.callback.handler.class", "sasl.client.callback.handler.class", "sasl.login.class":
-		return "it names a class of Java; leave it out"
+		return "it names a Java class; leave it out"
 	}
 	return ""
 }

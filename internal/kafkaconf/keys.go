@@ -30,7 +30,7 @@ func (c *Connection) fromStore() (tls.Certificate, error) {
 	}
 	key, cert, chain, err := pkcs12.DecodeChain(raw, c.storePassword)
 	if err != nil {
-		return tls.Certificate{}, errors.New("ssl.keystore.location is no PKCS#12 with a certificate and its key that ssl.keystore.password opens")
+		return tls.Certificate{}, errors.New("ssl.keystore.location is not a PKCS#12 file with a certificate and its key, or ssl.keystore.password does not open it")
 	}
 	pair := tls.Certificate{PrivateKey: key, Certificate: [][]byte{cert.Raw}, Leaf: cert}
 	for _, ca := range chain {

@@ -39,8 +39,8 @@ func (c *Connection) likeLibrdkafka(t Table, properties map[string]string, witho
 	given := withEffect(t, properties, without)
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		if confined && strings.HasSuffix(name, ".location") {
-			return nil, fmt.Errorf("%s names a file, and nodes read none of a program's; write the PEM itself into ssl.ca.pem, ssl.certificate.pem or ssl.key.pem, "+
-				"or there ${file:PATH} with a file below their sink.secrets.directory", name)
+			return nil, fmt.Errorf("%s names a file, and nodes do not read a program's files; write the PEM itself into ssl.ca.pem, ssl.certificate.pem or ssl.key.pem, "+
+				"or set that property to ${file:PATH} with a file below their sink.secrets.directory", name)
 		}
 	}
 	if err := t.Parse(given); err != nil {

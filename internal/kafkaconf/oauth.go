@@ -33,7 +33,7 @@ type oauthLogin struct {
 func (l *oauthLogin) setEndpoint(value string) error {
 	u, err := url.Parse(value)
 	if err != nil || (u.Scheme != "https" && u.Scheme != "http" || u.Host == "") && (u.Scheme != "file" || u.Path == "") {
-		return errors.New("it is the address of a token endpoint, as in https://login.example.com/oauth2/token, or a file with a token, as in file:///run/token")
+		return errors.New("it must be the address of a token endpoint, as in https://login.example.com/oauth2/token, or a file with a token, as in file:///run/token")
 	}
 	l.endpoint = u
 	return nil
@@ -44,7 +44,7 @@ func (l *oauthLogin) setExtensions(value string) error {
 	for _, pair := range strings.Split(value, ",") {
 		name, v, ok := strings.Cut(pair, "=")
 		if !ok || strings.TrimSpace(name) == "" {
-			return errors.New("write name=value, several with commas")
+			return errors.New("write name=value, separated by commas")
 		}
 		l.extensions[strings.TrimSpace(name)] = strings.TrimSpace(v)
 	}

@@ -136,7 +136,7 @@ func (p *producer) table() Table {
 	linger := func(value string) error {
 		n, err := strconv.ParseFloat(value, 64)
 		if err != nil || n < 0 || n > 900_000 {
-			return errors.New("it is a number of milliseconds, from 0 to 900000")
+			return errors.New("it must be a number of milliseconds, from 0 to 900000")
 		}
 		p.linger = time.Duration(n * float64(time.Millisecond))
 		return nil
@@ -202,10 +202,10 @@ func Partitioner(field *string) Setter { return OneOf(field, partitioners...) }
 
 // JavaOnly are properties of Java's producer that cannot work here, with what to write instead.
 var JavaOnly = map[string]string{
-	"key.serializer":          "the program makes the bytes of a record; leave it out",
-	"value.serializer":        "the program makes the bytes of a record; leave it out",
-	"partitioner.class":       "it is Java's; write partitioner, whose default murmur2_random does what Java's own does",
-	"interceptor.classes":     "there is no Java; leave it out",
+	"key.serializer":          "the program serializes its records itself; leave it out",
+	"value.serializer":        "the program serializes its records itself; leave it out",
+	"partitioner.class":       "it belongs to the Java client; write partitioner, whose default murmur2_random matches that client",
+	"interceptor.classes":     "it applies only to the Java client; leave it out",
 	"ssl.truststore.password": "only PEM is read, which has no password; write ssl.ca.pem",
 }
 
@@ -218,7 +218,7 @@ func Codec(field *kgo.CompressionCodec) Setter {
 	return func(value string) error {
 		codec, ok := codecs[strings.ToLower(value)]
 		if !ok {
-			return errors.New("it is one of none, gzip, snappy, lz4, zstd")
+			return errors.New("it must be one of none, gzip, snappy, lz4, zstd")
 		}
 		*field = codec
 		return nil

@@ -40,7 +40,7 @@ func (c *Connection) refuseRevoked(config *tls.Config) error {
 
 // lookUp is nil if the list of the authority does not have the certificate.
 func lookUp(cert *x509.Certificate, lists []*x509.RevocationList) error {
-	err := fmt.Errorf("ssl.crl.location has no list of %s, which issued the broker's certificate", cert.Issuer)
+	err := fmt.Errorf("ssl.crl.location has no revocation list from %s, which issued the broker's certificate", cert.Issuer)
 	for _, list := range lists {
 		sameKey := len(list.AuthorityKeyId) == 0 || len(cert.AuthorityKeyId) == 0 || bytes.Equal(list.AuthorityKeyId, cert.AuthorityKeyId)
 		if !sameKey || !bytes.Equal(list.RawIssuer, cert.RawIssuer) {
@@ -52,7 +52,7 @@ func lookUp(cert *x509.Certificate, lists []*x509.RevocationList) error {
 			}
 		}
 		if err != nil && time.Now().After(list.NextUpdate) { // a newer one may be beside it
-			err = fmt.Errorf("the list of %s in ssl.crl.location expired on %s", cert.Issuer, list.NextUpdate.UTC().Format(time.RFC3339))
+			err = fmt.Errorf("the revocation list from %s in ssl.crl.location expired on %s", cert.Issuer, list.NextUpdate.UTC().Format(time.RFC3339))
 			continue
 		}
 		err = nil

@@ -51,7 +51,7 @@ func (l *login) setters() map[string]Setter {
 		"sasl.oauthbearer.client.credentials.client.secret": Text(&l.oauth.secret),
 		"sasl.oauthbearer.scope":                            Text(&l.oauth.scope),
 		"sasl.oauthbearer.extensions":                       l.oauth.setExtensions,
-		"sasl.oauthbearer.grant.type":                       Only("client_credentials", "tokens are asked for with the id and the secret of the client"),
+		"sasl.oauthbearer.grant.type":                       Only("client_credentials", "tokens are requested with the id and the secret of the client"),
 
 		"sasl.kerberos.service.name": Text(&l.kerberos.service),
 		"sasl.kerberos.principal":    Text(&l.kerberos.principal),

@@ -149,7 +149,7 @@ func TestSASL_Missing(t *testing.T) {
 		"sasl.mechanism=SCRAM-SHA-512;sasl.username=x":                                                                        "sasl.password is missing",
 		"sasl.mechanism=OAUTHBEARER":                                                                                          "sasl.oauthbearer.token.endpoint.url (or sasl.oauthbearer.token) is missing",
 		"sasl.mechanism=OAUTHBEARER;sasl.oauthbearer.token.endpoint.url=https://a":                                            "sasl.oauthbearer.client.id is missing",
-		"sasl.mechanism=OAUTHBEARER;sasl.oauthbearer.token.endpoint.url=hunter2":                                              "sasl.oauthbearer.token.endpoint.url: it is the address of a token endpoint",
+		"sasl.mechanism=OAUTHBEARER;sasl.oauthbearer.token.endpoint.url=hunter2":                                              "sasl.oauthbearer.token.endpoint.url: it must be the address of a token endpoint",
 		"sasl.mechanism=AWS_MSK_IAM;sasl.aws.access.key.id=x":                                                                 "sasl.aws.secret.access.key is missing",
 		"sasl.mechanism=GSSAPI;sasl.kerberos.keytab=x":                                                                        "sasl.kerberos.principal is missing",
 		"sasl.kerberos.keytab=x":                                                                                              "sasl.kerberos.principal is missing: sasl.mechanism is GSSAPI", // the default
@@ -157,7 +157,7 @@ func TestSASL_Missing(t *testing.T) {
 		"sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required clientSecret=hunter2":  "write sasl.mechanism = OAUTHBEARER, sasl.oauthbearer.token.endpoint.url",
 		"sasl.jaas.config=software.amazon.msk.auth.iam.IAMLoginModule required;":                                              "write sasl.mechanism = AWS_MSK_IAM, sasl.aws.access.key.id",
 		"sasl.jaas.config=com.sun.security.auth.module.Krb5LoginModule required":                                              "write sasl.mechanism = GSSAPI, sasl.kerberos.principal",
-		"sasl.client.callback.handler.class=software.amazon.msk.auth.iam.IAMClientCallbackHandler;sasl.mechanism=AWS_MSK_IAM": "it names a class of Java; leave it out",
+		"sasl.client.callback.handler.class=software.amazon.msk.auth.iam.IAMClientCallbackHandler;sasl.mechanism=AWS_MSK_IAM": "it names a Java class; leave it out",
 	} {
 		p := map[string]string{"bootstrap.servers": "a:1", "security.protocol": "SASL_PLAINTEXT"}
 		maps.Copy(p, parse(given))

@@ -14,7 +14,7 @@ import (
 
 func (c *Connection) setHostCheck(value string) error {
 	if OneOf(&c.hostCheck, "https", "none")(value) != nil {
-		return errors.New("it is https, or none")
+		return errors.New("it must be https or none")
 	}
 	return nil
 }
@@ -96,13 +96,13 @@ func (c *Connection) tls() (*tls.Config, error) {
 		}
 		config.Certificates = []tls.Certificate{pair}
 	case cert == nil && key != nil:
-		return nil, fmt.Errorf("%s is given, and no certificate: ssl.certificate.location is missing", keyName)
+		return nil, fmt.Errorf("%s needs a certificate: ssl.certificate.location is missing", keyName)
 	case cert != nil && key == nil:
-		return nil, fmt.Errorf("%s is given, and no key: ssl.key.location is missing", certName)
+		return nil, fmt.Errorf("%s needs a key: ssl.key.location is missing", certName)
 	case cert != nil:
 		pair, err := tls.X509KeyPair(cert, key)
 		if err != nil {
-			return nil, fmt.Errorf("%s and %s are no certificate in PEM and its key without a passphrase", certName, keyName)
+			return nil, fmt.Errorf("%s and %s must be a PEM certificate and its key, without a passphrase", certName, keyName)
 		}
 		config.Certificates = []tls.Certificate{pair}
 	}

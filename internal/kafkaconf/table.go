@@ -126,7 +126,7 @@ func (t Table) lookUp(name string) (Setter, error) {
 	}
 	all := slices.Sorted(maps.Keys(t.Setters))
 	near := config.Suggest(name, slices.Clone(all))
-	return nil, &unknownError{fmt.Sprintf("%.100s is no property of a %s that %s understands%s", name, t.Client, t.Reader, near), strings.Join(all, ", ")}
+	return nil, &unknownError{fmt.Sprintf("%.100s is not a property of a %s that %s understands%s", name, t.Client, t.Reader, near), strings.Join(all, ", ")}
 }
 
 // unknownError is a name that nobody knows, and those that there are.

@@ -19,7 +19,7 @@ func OneOf(field *string, values ...string) Setter {
 	return func(value string) error {
 		i := slices.IndexFunc(values, func(v string) bool { return strings.EqualFold(v, value) })
 		if i < 0 {
-			return fmt.Errorf("it is one of %s", strings.Join(values, ", "))
+			return fmt.Errorf("it must be one of %s", strings.Join(values, ", "))
 		}
 		*field = values[i]
 		return nil
@@ -41,7 +41,7 @@ func Milliseconds(field *time.Duration) Setter {
 	return func(value string) error {
 		n, err := strconv.ParseInt(value, 10, 32)
 		if err != nil || n < 1 {
-			return errors.New("it is a number of milliseconds, at least 1")
+			return errors.New("it must be a number of milliseconds, at least 1")
 		}
 		*field = time.Duration(n) * time.Millisecond
 		return nil
@@ -53,7 +53,7 @@ func Number[T int | int32](field *T, of string, least, most T) Setter {
 	return func(value string) error {
 		n, err := strconv.ParseInt(value, 10, 32)
 		if err != nil || T(n) < least || T(n) > most {
-			return fmt.Errorf("it is a number of %s, from %d to %d", of, least, most)
+			return fmt.Errorf("it must be a number of %s, from %d to %d", of, least, most)
 		}
 		*field = T(n)
 		return nil

@@ -67,7 +67,7 @@ func Load(path string) (*Cluster, error) {
 
 func (c *Cluster) check() error {
 	if c.Version != Version {
-		return fmt.Errorf("it has version %d, and this program knows %d", c.Version, Version)
+		return fmt.Errorf("it has version %d, but this program reads %d", c.Version, Version)
 	}
 	if !filepath.IsAbs(c.Dir) || len(c.Addresses) == 0 {
 		return errors.New("it needs the absolute directory and the addresses of a cluster")
@@ -78,7 +78,7 @@ func (c *Cluster) check() error {
 			return fmt.Errorf("the address %q: %w", a, err)
 		}
 		if ip := net.ParseIP(host); ip == nil || !ip.IsLoopback() {
-			return fmt.Errorf("the address %s is not one of this machine alone", a)
+			return fmt.Errorf("the address %s is not a loopback address", a)
 		}
 	}
 	return nil

@@ -30,9 +30,9 @@ func ExplainAccept(err error) error {
 	var header tls.RecordHeaderError
 	switch {
 	case errors.As(err, &header) && header.Conn != nil:
-		return explained(err, "it does not speak TLS, and this port has nothing else")
+		return explained(err, "it does not speak TLS, which this port requires")
 	case strings.Contains(err.Error(), "client didn't provide a certificate"):
-		return explained(err, "it shows no certificate, and this port demands one")
+		return explained(err, "it presents no certificate, but this port requires one")
 	case strings.Contains(err.Error(), "client offered only unsupported versions"):
 		return explained(err, "it does not speak TLS 1.3")
 	}
@@ -63,11 +63,11 @@ func explain(err error) error {
 	case IsAlert(err):
 		return explained(err, "it refuses the certificate of this side (%s)", alert(err))
 	case errors.As(err, &x509.UnknownAuthorityError{}):
-		return explained(err, "%s is of an authority that is not known here", leaf)
+		return explained(err, "%s was issued by a CA that is not trusted here", leaf)
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
 		return explained(err, "%s has expired or is not valid yet: it is valid from %s to %s", leaf, day(invalid.Cert.NotBefore), day(invalid.Cert.NotAfter))
 	case errors.As(err, &invalid) && invalid.Reason == x509.IncompatibleUsage:
-		return explained(err, "%s is not made for this: its extended key usage does not fit", leaf)
+		return explained(err, "%s may not be used for this purpose: its extended key usage does not fit", leaf)
 	case errors.As(err, &name):
 		return explained(err, "%s is for %s and not for %s", leaf, names(name.Certificate), name.Host)
 	}

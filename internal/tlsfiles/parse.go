@@ -42,7 +42,7 @@ func (f Files) pair(cert, key []byte) (*tls.Certificate, error) {
 	if block, _ := pem.Decode(key); block == nil {
 		return nil, f.Key.errorf("has no private key in PEM")
 	} else if block.Headers["DEK-Info"] != "" || block.Type == "ENCRYPTED PRIVATE KEY" {
-		return nil, f.Key.errorf("is encrypted with a passphrase; a node has nobody to ask for it")
+		return nil, f.Key.errorf("is encrypted with a passphrase, which a node cannot ask for")
 	}
 	// The two errors of crypto/tls about a key that is one, and not the right one.
 	if text := err.Error(); text == "tls: private key does not match public key" || text == "tls: private key type does not match public key type" {
@@ -127,7 +127,7 @@ func (f Files) VerifiedBy(m *Material, uses ...x509.ExtKeyUsage) error {
 		case errors.As(err, &invalid) && invalid.Reason == x509.IncompatibleUsage:
 			return f.Cert.errorf("the certificate %s has an extended key usage without %s", subject(m.Cert.Leaf), useName(use))
 		case errors.As(err, &x509.UnknownAuthorityError{}):
-			return f.Cert.errorf("the certificate %s is of no authority in %s (%s)", subject(m.Cert.Leaf), f.CA.Name, f.CA.Setting)
+			return f.Cert.errorf("the certificate %s was not issued by any CA in %s (%s)", subject(m.Cert.Leaf), f.CA.Name, f.CA.Setting)
 		default:
 			return f.Cert.errorf("the certificate %s: %w", subject(m.Cert.Leaf), err)
 		}

@@ -125,7 +125,7 @@ func (s *Source) Current() *Material {
 	if err != nil {
 		if text := err.Error(); text != s.warned {
 			s.warned = text
-			s.log.Warn("changed TLS files cannot be used; those from before stay in use", "error", err)
+			s.log.Warn("the changed TLS files are invalid; the previous ones stay in use", "error", err)
 		}
 		return s.now
 	}

@@ -63,12 +63,12 @@ func TestOpen_Table(t *testing.T) {
 		{"a key in the place of a certificate", set(dir, "n1.key", "n1.key", ""), "cert-file: " + in("n1.key") + ": has no certificate in PEM"},
 		{"a certificate that does not parse", set(dir, "bad.crt", "n1.key", ""), "cert-file: " + in("bad.crt") + ": has a certificate that does not parse: x509: malformed certificate"},
 		{"a key that is none", set(dir, "n1.crt", "junk", ""), "key-file: " + in("junk") + ": has no private key in PEM"},
-		{"a key with a passphrase", set(dir, "n1.crt", "locked.key", ""), "key-file: " + in("locked.key") + ": is encrypted with a passphrase; a node has nobody to ask for it"},
+		{"a key with a passphrase", set(dir, "n1.crt", "locked.key", ""), "key-file: " + in("locked.key") + ": is encrypted with a passphrase, which a node cannot ask for"},
 		{"authorities that are none", set(dir, "n1.crt", "n1.key", "junk"), "ca-file: " + in("junk") + ": has no certificate in PEM"},
 		{"expired", set(dir, "expired.crt", "expired.key", ""), "cert-file: " + in("expired.crt") + ": the certificate CN=expired has expired: it was valid until " + ended.UTC().Format(time.RFC3339)},
 		{"not valid yet", set(dir, "future.crt", "future.key", ""), "cert-file: " + in("future.crt") + ": the certificate CN=future is not valid before " + begins.UTC().Format(time.RFC3339)},
 		{"an authority that has expired", set(dir, "", "", "expired.crt"), "ca-file: " + in("expired.crt") + ": the certificate CN=expired has expired: it was valid until " + ended.UTC().Format(time.RFC3339)},
-		{"another authority", set(dir, "n1.crt", "n1.key", "other.crt"), "cert-file: " + in("n1.crt") + ": the certificate CN=n1 is of no authority in " + in("other.crt") + " (ca-file)"},
+		{"another authority", set(dir, "n1.crt", "n1.key", "other.crt"), "cert-file: " + in("n1.crt") + ": the certificate CN=n1 was not issued by any CA in " + in("other.crt") + " (ca-file)"},
 		{"a client's certificate", set(dir, "client.crt", "client.key", "ca.crt"), "cert-file: " + in("client.crt") + ": the certificate CN=client has an extended key usage without serverAuth"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -97,7 +97,7 @@ func (s *State) Entry(stateID uint32, keyGroup int64, key, which []byte, nowMs i
 	}
 	st := &s.cfg.States[state]
 	if st.Kind != keyedstate.KindMap {
-		return nil, false, fmt.Errorf("%w: state %d is no map and has no entries", keyedstate.ErrTypeMismatch, stateID)
+		return nil, false, fmt.Errorf("%w: state %d is not a map, so it has no entries", keyedstate.ErrTypeMismatch, stateID)
 	}
 	p := place{state, keyGroup, string(key)}
 	for _, key := range [][]byte{p.rowOf(nil, keyedstate.RowEntry, which), key} {

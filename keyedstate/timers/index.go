@@ -64,7 +64,7 @@ func (x *Index) Read(st Store, q Query) (*Due, error) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if _, ok := keyedstate.SplitTimer(q.After); !ok && len(q.After) > 0 {
-		return nil, fmt.Errorf("%w: what is to come after %x, which is no timer", keyedstate.ErrMalformed, q.After)
+		return nil, fmt.Errorf("%w: the position %x is not a valid timer", keyedstate.ErrMalformed, q.After)
 	}
 	x.unasked, x.after = 0, string(q.After)
 	if x.next == nil || x.after < x.floor {

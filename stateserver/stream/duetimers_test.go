@@ -25,7 +25,7 @@ func TestCheckFlush_Timers(t *testing.T) {
 		{"a deleted one", timer(5, 5), "", holdfastv1.FlushOp_FLUSH_OP_DELETE, ""},
 		{"of the longest key", timer(int(Limits().KeyBytes), 1000), "", holdfastv1.FlushOp_FLUSH_OP_PUT, ""},
 		{"a long name", timer(3, 9000), "", holdfastv1.FlushOp_FLUSH_OP_PUT, `state "$event-time" of operator "op": a timer of the key "kkk" has 9021 bytes with its name, at most 5120 are allowed`},
-		{"a value", timer(5, 0), "v", holdfastv1.FlushOp_FLUSH_OP_PUT, `state "$event-time" of operator "op": keyed: malformed input: timers with 1 bytes of values`},
+		{"a value", timer(5, 0), "v", holdfastv1.FlushOp_FLUSH_OP_PUT, `state "$event-time" of operator "op": keyed: malformed input: timers must have no values, got 1 bytes`},
 		{"another key", "key", "", holdfastv1.FlushOp_FLUSH_OP_PUT, "key 0 is no timer"},
 		{"another op", timer(5, 0), "", holdfastv1.FlushOp_FLUSH_OP_ADD, "op 3 on a timer"},
 	} {

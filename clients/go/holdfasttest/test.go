@@ -71,7 +71,7 @@ func New(t testing.TB) *Test {
 func submit(r *holdfastv1.SubmitRequest) (*holdfastv1.SubmitResponse, error) {
 	for _, o := range r.GetSpec().GetOperators() {
 		if !jobname.Valid(o.GetUid()) {
-			return nil, status.Errorf(codes.InvalidArgument, "the operator uid %q is not %s", o.GetUid(), jobname.Rule)
+			return nil, status.Errorf(codes.InvalidArgument, "the operator uid %q must have %s", o.GetUid(), jobname.Rule)
 		}
 	}
 	return &holdfastv1.SubmitResponse{JobId: "test", Spec: r.GetSpec(), Streams: 1}, nil

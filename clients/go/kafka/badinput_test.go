@@ -48,7 +48,7 @@ func TestSource_BadInput(t *testing.T) {
 		{"unknown reset policy", discover(b.source(Properties{"auto.offset.reset": "sometimes"})),
 			`source cannot be read as configured: auto.offset.reset is "sometimes" and must be latest, earliest or none`},
 		{"unknown property", discover(b.source(Properties{"no.such.property": "x"})),
-			"source cannot be read as configured: the properties are not understood: no.such.property is no property of a consumer that the source understands"},
+			"source cannot be read as configured: the properties are not understood: no.such.property is not a property of a consumer that the source understands"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), patience)

@@ -113,7 +113,7 @@ func TestMain_BadInput(t *testing.T) {
 		{"snapshot inspect", exit.Usage, "holdfast: `holdfast snapshot inspect` needs FILE; see `holdfast snapshot inspect --help`\n"},
 		{"snapshot inspect DIR/none", exit.NotFound, "holdfast: no file DIR/none\n"},
 		{"snapshot inspect DIR/garbage", exit.Failure, "holdfast: DIR/garbage cannot be used: snapshot is damaged: not a snapshot; use another backup\n"},
-		{"snapshot inspect DIR/short", exit.Failure, "holdfast: DIR/short cannot be used: snapshot is damaged: cut short after 0 bytes of state, at byte 0 of the file; use another backup\n"},
+		{"snapshot inspect DIR/short", exit.Failure, "holdfast: DIR/short cannot be used: snapshot is damaged: truncated after 0 bytes of state, at byte 0 of the file; use another backup\n"},
 		{"snapshot inspect DIR", exit.Failure, "holdfast: DIR is a directory; give the file that `holdfast snapshot save` wrote\n"},
 		{"snapshot restore DIR/garbage", exit.Usage, "holdfast: give --data-dir or --dir to say where the new cluster is created; see `holdfast snapshot restore --help`\n"},
 		{"snapshot restore DIR/none --data-dir DIR/new", exit.NotFound, "holdfast: no file DIR/none\n"},

@@ -230,7 +230,7 @@ func TestFlood_ASmallNodeSurvivesKnownCallers(t *testing.T) {
 			bystander := harness.StartFlusher(n.Cluster, harness.FlusherConfig{Job: "bystander", Pause: 20 * time.Millisecond})
 			bystander.WaitAcked(5)
 			attempt := bystander.Attempt(0)
-			const tooMany, invalid = "send fewer elements", "a job has 1 to 256 operators"
+			const tooMany, invalid = "send fewer elements", "a job must have 1 to 256 operators"
 			rest := func(path string, body []byte) request { return n.post(n.web.REST, path, body, true) }
 			n.flood("a million operators", rest("/api/v1/jobs", jsonOperators(1_000_000, "{}")), tooMany, noRoom)
 			if !o.TLS { // it takes long, and is the same for every known caller

@@ -119,7 +119,7 @@ func (a *attempt) checkpoints() bool { return a.assign.GetCheckpointsEnabled() }
 func (a *attempt) run(ctx context.Context) {
 	a.log.Info("assigned", "splits", len(a.read.splits), "restored", a.assign.GetRestoredCheckpointId())
 	if a.reports.on {
-		a.log.Warn("attempts have ended without progress; to find a record that ends them, this one is slow for a minute")
+		a.log.Warn("earlier attempts ended without progress; this attempt runs slowly for a minute to find the record that ends them")
 	}
 	a.memory.account = a.slot.cfg.Memory.Open(a.slot.cfg.JobID, budget.WorkingCopies)
 	defer a.memory.account.Close()

@@ -76,7 +76,7 @@ func (a *attempt) handle(e event) error {
 		if e.gen != a.link.gen {
 			return nil
 		}
-		a.log.Warn("the stream is gone, and output that was not cut with it")
+		a.log.Warn("the stream broke, so the attempt ends: its output since the last checkpoint is produced again")
 		return a.end()
 	}
 	switch m := e.msg.GetMessage().(type) {

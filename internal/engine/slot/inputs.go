@@ -120,7 +120,7 @@ type columnRoom struct {
 	rows []source.Row
 }
 
-var errColumns = errors.New("the host sent a batch whose columns do not fit together")
+var errColumns = errors.New("the host sent a batch whose columns have different lengths")
 
 // fill appends the records of a batch, with the offsets that they have in their sources.
 func (c *columnRoom) fill(to *source.Batch, from *holdfastv1.OutputBatch, split int) (origins, error) {

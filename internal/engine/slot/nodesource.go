@@ -40,7 +40,7 @@ func RunSources(ctx context.Context, cfg Config, plan *simplev1.Plan) error {
 		case end != nil:
 			return endOfSources(end)
 		case code == codes.Unimplemented:
-			return &FatalError{holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED, "the node at " + address + " is of a release that runs no sources", finalOutcome()}
+			return &FatalError{holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED, "the node at " + address + " runs a release that cannot read sources for programs", finalOutcome()}
 		case code == codes.Unauthenticated || code == codes.PermissionDenied:
 			f := NewFatal(err)
 			f.Metadata = finalOutcome()

@@ -28,7 +28,7 @@ func (a *attempt) operatorSnapshot(checkpoint uint64) operatorSnapshot {
 	}
 	if limit := a.slot.limits.operatorState; size > limit {
 		e := newError(holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE, fmt.Sprintf(
-			"the operator state of a subtask has %d bytes, at most %d are allowed: keep less, or what grows in keyed state (of the state backends, memory allows least)",
+			"the operator state of a subtask has %d bytes, at most %d are allowed: keep less, or move data that grows to keyed state (the state backend memory allows the least)",
 			size, limit), nil)
 		a.log.Warn("the operator state is too large", "checkpoint", checkpoint, "bytes", size, "limit", limit)
 		return operatorSnapshot{declined: e}

@@ -130,7 +130,7 @@ func (p *poller) giveAdded(ctx context.Context, reader source.Reader) error {
 	adder, ok := reader.(source.SplitAdder)
 	if !ok {
 		// The next attempt is assigned them.
-		return fmt.Errorf("%d splits were added, and this source takes none while it reads; the attempt begins anew with them", len(added))
+		return fmt.Errorf("%d splits were added, but this source cannot add splits while it reads; the attempt restarts with them", len(added))
 	}
 	if err := adder.AddSplits(ctx, added); err != nil {
 		return err
@@ -200,6 +200,6 @@ func closeReader(r source.Reader, log *slog.Logger) {
 		}
 	}()
 	if err := r.Close(); err != nil {
-		log.Warn("the source did not close well", "error", err)
+		log.Warn("closing the source failed", "error", err)
 	}
 }

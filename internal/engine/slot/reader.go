@@ -116,7 +116,7 @@ func (r *reader) move(ctx context.Context, address string) {
 	conn.Connect()
 	for state := conn.GetState(); state != connectivity.Ready; state = conn.GetState() {
 		if !conn.WaitForStateChange(ctx, state) {
-			r.session.log.Info("staying at the node, which has more streams than others: the one to go to cannot be reached", "address", r.address, "other", address)
+			r.session.log.Info("staying at this node although it has more streams than others: the node that it suggests cannot be reached", "address", r.address, "other", address)
 			return
 		}
 	}

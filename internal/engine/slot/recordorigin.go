@@ -53,7 +53,7 @@ func originSplits(operatorUID string, splits []source.Split) (out []*holdfastv1.
 	return out
 }
 
-var errOrigins = errors.New("the host sent records whose origins do not fit together")
+var errOrigins = errors.New("the host sent records with inconsistent origins")
 
 // takeOrigins reads those of a batch that came from other subtasks.
 func takeOrigins(b *holdfastv1.OutputBatch) (origins, error) {

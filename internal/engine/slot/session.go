@@ -27,7 +27,7 @@ const (
 )
 
 // errAgain ends a stream that is to be followed by another one at once.
-var errAgain = errors.New("the stream is to be opened anew")
+var errAgain = errors.New("the stream must be opened again")
 
 // session opens streams, one after the other, and reads them. The processing
 // goroutine sends through it, and names the stream that it means.

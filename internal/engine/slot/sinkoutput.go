@@ -130,11 +130,11 @@ func (o *SinkOutput) added() error {
 // check refuses what could never be published, and returns the index of the topic.
 func (o *SinkOutput) check(r *sink.Record) (uint32, error) {
 	if r.Partition != nil && *r.Partition < byKey {
-		return 0, fmt.Errorf("a record names the partition %d; it must be the number of one, or nil for where the key says", *r.Partition)
+		return 0, fmt.Errorf("a record names the partition %d; expected a partition number, or nil to partition by key", *r.Partition)
 	}
 	for i := range r.Headers {
 		if !utf8.ValidString(r.Headers[i].Key) {
-			return 0, fmt.Errorf("a record has a header whose name %q is no UTF-8, and Kafka takes no other", r.Headers[i].Key)
+			return 0, fmt.Errorf("a record has a header whose name %q is not valid UTF-8, which Kafka requires", r.Headers[i].Key)
 		}
 	}
 	if r.Topic == "" {
@@ -142,7 +142,7 @@ func (o *SinkOutput) check(r *sink.Record) (uint32, error) {
 	}
 	i := slices.Index(o.topics, r.Topic)
 	if i < 0 {
-		return 0, fmt.Errorf("a record names the topic %q, and the sink declares %q: the host publishes to declared topics only, so declare it (kafka.Sink.WithTopics)", r.Topic, o.topics)
+		return 0, fmt.Errorf("a record names the topic %q, but the sink declares %q: the host publishes to declared topics only, so declare it (kafka.Sink.WithTopics)", r.Topic, o.topics)
 	}
 	return uint32(i), nil
 }

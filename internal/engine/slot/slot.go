@@ -96,10 +96,10 @@ func (c Config) WithDefaults() Config {
 }
 
 // ErrStuck means that user code does not return although its attempt has ended. Its goroutine stays, and ends when it does.
-var ErrStuck = errors.New("user code does not return, and its attempt has ended")
+var ErrStuck = errors.New("user code has not returned although its attempt has ended")
 
 // errGoexit means that user code has ended the goroutine of the slot, and of the job with it.
-var errGoexit = errors.New("a function has ended its goroutine, as runtime.Goexit does and FailNow of a test: return an error instead")
+var errGoexit = errors.New("a function has ended its goroutine, for example by runtime.Goexit or a test's FailNow: return an error instead")
 
 // Slot is one slot. Run is called once.
 type Slot struct {

@@ -181,7 +181,7 @@ func (t *timing) askDue(ctx context.Context, timers *workingcopy.Timers, byHostC
 	return nil
 }
 
-var errNoTimers = errors.New("the host answers a question for timers without any")
+var errNoTimers = errors.New("the host's answer to a request for timers has no timer section")
 
 // dueTimers takes the answer to askDue.
 func (g *openGet) dueTimers(v *holdfastv1.Values, now int64) error {
