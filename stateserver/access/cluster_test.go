@@ -98,7 +98,7 @@ func TestSetRules_WaitsForTheUpgradeOfAllNodes(t *testing.T) {
 	t.Parallel()
 	most := uint64(6)
 	r := newRig(t, 1, func(_ harness.Node, cfg *daemon.Config) { cfg.MaxClusterVersion = most })
-	r.admin().refused(t, codes.FailedPrecondition, "rules need cluster version 7, and the cluster is at version 6", setRules, change(0, false, grant("client", access.Administer, "*")))
+	r.admin().refused(t, codes.FailedPrecondition, "rules need cluster version 7, but the cluster is at version 6", setRules, change(0, false, grant("client", access.Administer, "*")))
 	most = 0
 	r.Restart(0)
 	r.Until("rules are taken", func() error {

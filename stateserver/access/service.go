@@ -114,7 +114,7 @@ func (s *service) checkVersion(ctx context.Context) *holdfastv1.Error {
 		return e
 	}
 	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
-		fmt.Sprintf("rules need cluster version %d, and the cluster is at version %d until all of its nodes are upgraded", feature.AccessRules, v))
+		fmt.Sprintf("rules need cluster version %d, but the cluster is at version %d until all of its nodes are upgraded", feature.AccessRules, v))
 }
 
 // locksOut says why rules are refused that are valid, "" if they are not.

@@ -31,7 +31,7 @@ func (c *clusterService) SetQuota(ctx context.Context, r *holdfastv1.SetQuotaReq
 	version, e := c.s.SettledVersion(ctx)
 	if e == nil && !feature.Quotas.EnabledAt(version) {
 		e = coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
-			fmt.Sprintf("quotas need cluster version %d, and the cluster is at version %d until all of its nodes are upgraded", feature.Quotas, version))
+			fmt.Sprintf("quotas need cluster version %d, but the cluster is at version %d until all of its nodes are upgraded", feature.Quotas, version))
 	}
 	if e != nil {
 		return nil, failure.Status(e)

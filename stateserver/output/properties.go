@@ -161,7 +161,7 @@ func CheckSink(k *holdfastv1.SinkSpec, version uint32) (without []string, err er
 		}
 	}
 	if k.Properties[partitionerProperty] != "" && !feature.SinkPartitioners.EnabledAt(version) {
-		problems = append(problems, fmt.Errorf("partitioner needs cluster version %d with exactly-once output, and the cluster is at version %d until all of its nodes are upgraded", feature.SinkPartitioners, version))
+		problems = append(problems, fmt.Errorf("partitioner needs cluster version %d with exactly-once output, but the cluster is at version %d until all of its nodes are upgraded", feature.SinkPartitioners, version))
 	}
 	if len(without) > 0 {
 		k.Properties = maps.Clone(k.Properties)
