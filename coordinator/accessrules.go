@@ -9,8 +9,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Rules are the rules of access, nil if there never were any. The machine keeps them and does not read them. They must
-// not be changed, and may be kept: a change makes another message.
+// Rules returns the access rules, or nil if none were ever set. The machine only stores them. The caller must not change the message, but may
+// keep it: a change of the rules creates a new one.
 func (m *Machine) Rules() *holdfastv1.Rules { return m.rules }
 
 // applySetRules replaces the rules if they are still those that the proposer has judged.
@@ -30,7 +30,7 @@ func (m *Machine) applySetRules(c *internalv1.SetRules) *internalv1.CommandResul
 	return res
 }
 
-// NameOf is the name of the job with this id or name. Of an unknown one it is what was given.
+// NameOf returns the name of the job with this id or name. For an unknown job it returns its argument.
 func (m *Machine) NameOf(job string) (name string, known bool) {
 	if j := m.byID[job]; j != nil {
 		return j.Spec.Name, true

@@ -9,11 +9,10 @@ import (
 // Operators between which no record leaves its subtask are a chain, and a vertex runs it. On the other edges records move
 // between subtasks, and vertices that edges connect are a region (docs/exchange.md).
 
-// MaxRegion bounds the subtasks of a region: one entry assigns all of them.
+// MaxRegion is the most subtasks in a region, since one log entry assigns all of them.
 const MaxRegion = 512
 
-// ChainHeads groups the operators of a job, which are listed after their inputs: by uid, the first operator of the chain that each
-// is in.
+// ChainHeads maps the uid of each operator to the first operator of its chain. Operators must be listed after their inputs.
 func ChainHeads(operators []*holdfastv1.Operator) map[string]string {
 	heads := make(map[string]string, len(operators))
 	parallelism := make(map[string]uint32, len(operators))
@@ -165,7 +164,7 @@ type EdgeSubtask struct {
 	KeyGroupStart, KeyGroupEnd uint32
 }
 
-// EdgesOf returns the edges of a subtask's vertex, as the newest Assign of its region has it.
+// EdgesOf returns the edges of a subtask's vertex, according to the newest Assign of its region.
 func (m *Machine) EdgesOf(subtask uint64) (inputs, outputs []EdgeView) {
 	ref, ok := m.bySubtask[subtask]
 	if !ok {

@@ -12,8 +12,7 @@ import (
 // Bounds of what one subtask names in one checkpoint.
 const (
 	MaxHandles = 4096
-	// MaxInlineBytes bounds the bytes that its handles have inline, as Flink's
-	// jobmanager storage does.
+	// MaxInlineBytes is the most bytes that the handles of a snapshot may hold inline, as in Flink's jobmanager storage.
 	MaxInlineBytes = 5 << 20
 	// maxJobInline bounds the bytes that all checkpoints of a job have inline, so that
 	// its record fits a snapshot of the log; maxCheckpointInline those of one.
@@ -25,16 +24,15 @@ const (
 	hashBytes     = 32
 )
 
-// SharedDir has the files that several checkpoints of a job may name.
+// SharedDir is the directory of the files that several checkpoints of a job may share.
 const SharedDir = "shared/"
 
-// CheckpointDir has the files of one checkpoint alone.
+// CheckpointDir returns the directory of the files that belong to one checkpoint alone.
 func CheckpointDir(id uint64) string { return fmt.Sprintf("chk-%d/", id) }
 
-// FilePrefix begins the last element of the name of each file that an attempt
-// writes for a checkpoint, 0 being the end of a subtask. With it no two attempts
-// write one file, and whoever lists a directory knows what a file was for. The
-// subtask is in it because one Assign gives several subtasks one token.
+// FilePrefix returns the prefix of the base name of every file that an attempt writes for a checkpoint; checkpoint 0 stands for a subtask's
+// final state. The prefix keeps attempts from writing the same file, and shows in a listing what each file was for. It includes the subtask
+// because one Assign gives several subtasks the same token.
 func FilePrefix(token, checkpoint, subtask uint64) string {
 	return fmt.Sprintf("%d-%d-%d-", token, checkpoint, subtask)
 }

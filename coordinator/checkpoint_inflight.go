@@ -11,22 +11,22 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// InFlightFormat is the format, and the name, of the part of a snapshot that has what was on its way from other subtasks to one at
-// an early cut (rule X7 of docs/exchange.md). No state backend may use it.
+// InFlightFormat is the format and name of the snapshot part that holds a subtask's in-flight records in an unaligned checkpoint (rule X7 of
+// docs/exchange.md). No state backend may use it.
 const InFlightFormat = "in-flight"
 
-// InFlightNoLimit is PendingView.InFlight of a job whose parts may be files.
+// InFlightNoLimit is the value of PendingView.InFlight for a job that can write its parts to files.
 const InFlightNoLimit = math.MaxInt
 
 // maxInFlightInLog is what the entry of the memory backend that acks has room for, together with the operator state.
 const maxInFlightInLog = 224 << 10
 
-// InFlightPart finds the part of a subtask's snapshot that has what was on its way to it, nil if there is none.
+// InFlightPart returns the part of a subtask's snapshot that holds its in-flight records, or nil.
 func InFlightPart(handles []*holdfastv1.StateHandle) *holdfastv1.StateHandle {
 	return partOfFormat(handles, InFlightFormat)
 }
 
-// InlineInFlight is that part inline.
+// InlineInFlight returns a snapshot part that holds in-flight records inline.
 func InlineInFlight(packed []byte) *holdfastv1.StateHandle {
 	return &holdfastv1.StateHandle{Name: InFlightFormat, Format: InFlightFormat, Size: uint64(len(packed)), Inline: packed}
 }
@@ -59,8 +59,8 @@ func (m *Machine) goesOnInFlight(j jobState) bool {
 	return next.GetRescales() && !EventTime(j.Spec) && len(lostEdges(next.Spec, next.Vertices, j.Vertices, m.ClusterVersion())) == 0
 }
 
-// InputFor finds the input of an operator that takes what was on its way to it in an earlier version: the one from the same sender, or else
-// the one at the same place, whose sender is new.
+// InputFor finds the input of an operator that receives the in-flight records of an earlier version. That is the input from the same sender
+// or, failing that, the input at the same position if its sender is new.
 func InputFor(spec *holdfastv1.JobSpec, uid string, input uint32, from string) (uint32, string, bool) {
 	at := slices.IndexFunc(spec.Operators, func(o *holdfastv1.Operator) bool { return o.Uid == uid })
 	if at < 0 {
@@ -118,8 +118,7 @@ func withChains(spec *holdfastv1.JobSpec, uids []string, version uint32) *holdfa
 	return out
 }
 
-// KeepEdges lets the operators of a specification begin chains into which records are in flight in the snapshot that its job is to
-// begin from.
+// KeepEdges makes operators start a chain if the snapshot that the job restores has in-flight records for them.
 func KeepEdges(spec *holdfastv1.JobSpec, flying []*holdfastv1.InFlightRecords, version uint32) {
 	edges := &internalv1.Vertex{}
 	for _, r := range flying {
@@ -171,8 +170,8 @@ func (m *Machine) keepFlyingEdges(j jobState, r *internalv1.Restore) {
 	m.index(j)
 }
 
-// StreamsOf is how many streams a job needs. A candidate may need one more for each subtask behind an edge that the job before it
-// has: nobody knows yet what is in flight when it takes over.
+// StreamsOf returns how many streams a job needs. A candidate may need one more for each subtask after an edge of the running job, because the
+// records in flight at the take-over are not known yet.
 func (m *Machine) StreamsOf(jobID string) int {
 	j := m.byID[jobID]
 	if j == nil {

@@ -269,10 +269,8 @@ func (m *Machine) endRetention(j jobState, c *holdfastv1.Checkpoint) {
 	m.dropVersion(j, c.Id)
 }
 
-// Orphans are those of the files in a job's directory, by their names relative to
-// that, which belong to nothing: nobody writes them any more, and nothing that is
-// retained names them. Any node may ask and delete, however far behind it is; age only
-// spares uploads that are about to fail.
+// Orphans selects, from the files in a job's directory, those that nobody is writing and no retained checkpoint names. Names are relative to
+// that directory. Any node may delete the result, however far behind its log is; the age only spares uploads that are about to fail.
 func (m *Machine) Orphans(jobID string, files []string) []string {
 	j := m.byID[jobID]
 	if j == nil || Ended(j.Status) && !j.DeleteDirectory {
@@ -306,9 +304,8 @@ func (m *Machine) orphan(j jobState, file string, needed map[string]bool) bool {
 	return !needed[file]
 }
 
-// OrphansOfEnded is Orphans for a job that has ended and whose checkpoints stay. What
-// these need stands in their manifests and is not remembered here: named has it.
-// Nobody writes for the job any more, whatever the name of a file says.
+// OrphansOfEnded is like Orphans for a job that has ended and keeps its checkpoints. The machine no longer knows their files, so the caller
+// reads the manifests and passes them in named. No file is still being written, whatever its name says.
 func (m *Machine) OrphansOfEnded(jobID string, files []string, named map[string]bool) []string {
 	j := m.byID[jobID]
 	if j == nil || !keepsDirectory(j) {
@@ -365,8 +362,7 @@ type JobDirectory struct {
 	Kept []uint64
 }
 
-// JobDirectories lists them for the jobs that have not ended, and for those that have
-// and keep checkpoints.
+// JobDirectories lists the directories of running jobs, and of ended jobs that keep checkpoints.
 func (m *Machine) JobDirectories() []JobDirectory {
 	var out []JobDirectory
 	for _, j := range m.jobs {

@@ -9,8 +9,8 @@ import (
 // A subtask without a process begins again from the newest completed checkpoint. So its part of that one can stand for it in those
 // that the rest of the job makes meanwhile: no record moves between regions, and within one all are gone.
 
-// StandIns are those parts by the ids of the subtasks that have no process; none where the others cannot have a checkpoint without
-// them.
+// StandIns returns, by subtask id, the earlier snapshot parts that stand in for subtasks without a process. It returns none if the other
+// subtasks cannot take a checkpoint without those.
 func StandIns(j jobState, version uint32) map[uint64]*holdfastv1.SubtaskAck {
 	newest := completedCheckpoint(j)
 	if !feature.StandIns.EnabledAt(version) || !CheckpointsEnabled(j) || j.Status != holdfastv1.JobStatus_JOB_STATUS_RESTARTING || newest == nil ||

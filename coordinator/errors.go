@@ -8,8 +8,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Failure builds the error record for a refusal that is decided: sending the
-// same thing again gives the same answer. kv are metadata pairs.
+// Failure builds the error record for a final refusal: sending the same request again gives the same answer. kv are metadata pairs.
 func Failure(reason holdfastv1.ErrorReason, message string, kv ...string) *holdfastv1.Error {
 	e := &holdfastv1.Error{Reason: reason, Message: message, Outcome: holdfastv1.Outcome_OUTCOME_FINAL}
 	if len(kv) > 0 {
@@ -35,7 +34,7 @@ func notApplied(reason holdfastv1.ErrorReason, message string, kv ...string) *ho
 // maxQuoted is above every name that a job, an operator or a state can have.
 const maxQuoted = 128
 
-// Quote repeats a client's own text, which may be of any length.
+// Quote quotes a client's text for a message, and shortens it if it is long.
 func Quote(s string) string {
 	if len(s) <= maxQuoted {
 		return strconv.Quote(s)

@@ -13,12 +13,12 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// EventTime tells whether time goes through a job: all of its sources say how they tell it, or none.
+// EventTime reports whether a job uses event time. Either all of its sources have a watermark strategy, or none has.
 func EventTime(s *holdfastv1.JobSpec) bool {
 	return slices.ContainsFunc(s.GetOperators(), func(o *holdfastv1.Operator) bool { return o.Watermarks != nil })
 }
 
-// WatermarksOf says how the source of a subtask's chain tells the time; nil: it has none, or its job has no event time.
+// WatermarksOf returns the watermark strategy of the source in a subtask's chain, or nil if there is no source or no event time.
 func (m *Machine) WatermarksOf(subtask uint64) *holdfastv1.WatermarkStrategy {
 	ref, ok := m.bySubtask[subtask]
 	if !ok {
@@ -32,7 +32,7 @@ func (m *Machine) WatermarksOf(subtask uint64) *holdfastv1.WatermarkStrategy {
 	return nil
 }
 
-// RestoredTime is how far event time had come in what an attempt begins from. math.MinInt64 stands for what is not known.
+// RestoredTime is the event time in the snapshot that an attempt restores. Unknown times are math.MinInt64.
 type RestoredTime struct {
 	Watermark, DataTime int64
 	// Newest has the highest timestamp of each split, in the order of Assign.splits.
@@ -42,7 +42,7 @@ type RestoredTime struct {
 	Settles    bool
 }
 
-// RestoredTimeOf is that of the current attempt of a subtask.
+// RestoredTimeOf returns the restored time of a subtask's current attempt.
 func (m *Machine) RestoredTimeOf(subtask uint64) RestoredTime {
 	out := RestoredTime{Watermark: math.MinInt64, DataTime: math.MinInt64}
 	ref, ok := m.bySubtask[subtask]
@@ -129,8 +129,8 @@ func DataTimeOf(c *holdfastv1.Checkpoint, head string, source bool) *int64 {
 	return &data
 }
 
-// LeastWatermark is how far event time had come in the slowest subtask of a chain at a checkpoint; nil: none says it. One that had
-// finished says nothing: it was at the end of time.
+// LeastWatermark returns the watermark of a chain's slowest subtask at a checkpoint, or nil if no subtask reported one. Finished subtasks
+// report none, since they were at the end of time.
 func LeastWatermark(c *holdfastv1.Checkpoint, head string) (least *int64) {
 	for _, a := range c.GetAcks() {
 		if t := a.GetTimes(); a.OperatorUid == head && t != nil && t.WatermarkMs != nil && (least == nil || *t.WatermarkMs < *least) {
@@ -140,8 +140,8 @@ func LeastWatermark(c *holdfastv1.Checkpoint, head string) (least *int64) {
 	return least
 }
 
-// ReachedBy returns how far time had certainly come for an operator of a chain at a checkpoint; nil: as far as for the chain. A watermark
-// counts for a cut as soon as the chain has it, but reaches an operator only when the timers before that have fired.
+// ReachedBy returns the event time that an operator had certainly reached at a checkpoint, or nil if that equals its chain's. The two can
+// differ, because a watermark counts for the chain on arrival, but reaches an operator only after the timers upstream have fired.
 func ReachedBy(c *holdfastv1.Checkpoint, spec *holdfastv1.JobSpec, chain []string, uid string) *holdfastv1.ReachedTime {
 	before := chain[:max(slices.Index(chain, uid), 0)]
 	if !slices.ContainsFunc(spec.Operators, func(o *holdfastv1.Operator) bool { return hasTimers(o) && slices.Contains(before, o.Uid) }) {
@@ -189,12 +189,13 @@ func forgetTime(c *holdfastv1.Checkpoint) {
 	}
 }
 
-// FollowsSinks tells whether a source of a job has the time of one of its sinks. Then acks say which watermark was passed on.
+// FollowsSinks reports whether a source of a job takes its event time from one of the job's sinks. Acknowledgements then carry the watermark
+// that was passed on.
 func (m *Machine) FollowsSinks(jobID string) bool {
 	return slices.ContainsFunc(m.byID[jobID].GetSpec().GetOperators(), func(o *holdfastv1.Operator) bool { return o.Watermarks.GetFollowsSink() != "" })
 }
 
-// SinkTime is how far event time has come for what one subtask of a sink has written.
+// SinkTime is the event time up to which one subtask of a sink has written.
 type SinkTime struct {
 	// Ms is math.MinInt64 where nothing is known, and math.MaxInt64 at the end.
 	Ms int64
@@ -203,8 +204,8 @@ type SinkTime struct {
 	Idle, Settled bool
 }
 
-// WrittenTimes has one for each subtask of a sink: the watermark that it had passed on at the cut of the newest completed checkpoint
-// whose output is in its topics. What is written after that is not older, unless it is late. nil: there is no such checkpoint.
+// WrittenTimes returns, for each subtask of a sink, the watermark that it had passed on at the newest completed checkpoint whose output is
+// published. Later output is not older, unless it is late. The result is nil if there is no such checkpoint.
 func (m *Machine) WrittenTimes(jobID, sinkUID string) (times []SinkTime) {
 	j := m.byID[jobID]
 	if j == nil {

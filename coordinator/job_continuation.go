@@ -47,8 +47,8 @@ func (m *Machine) restoreOfJob(j jobState, checkpoint uint64) (*internalv1.Resto
 	return r, nil
 }
 
-// ToContinue is what a job has to fit that continues another one: that one's checkpoint, 0 being the newest, or if it has none
-// its specification, which names the states that it may have by then; and the checkpoint that it began from itself.
+// ToContinue returns what a job must be compatible with to continue an ended one: that job's checkpoint (0 means the newest) or, if it has
+// none, its specification; and the checkpoint that the ended job itself started from.
 func (m *Machine) ToContinue(jobID string, checkpoint uint64) ([]*Snapshot, *holdfastv1.Error) {
 	j := m.byID[jobID]
 	if j == nil {

@@ -17,7 +17,7 @@ import (
 // MaxGenerations is how many earlier generations of a job that is alive are remembered.
 const MaxGenerations = 10
 
-// GenerationOf is the generation that a job is. Those of cluster versions below 4 have no number.
+// GenerationOf returns the generation of a job. Jobs from cluster versions below 4 have no number.
 func GenerationOf(j jobState) uint32 { return max(j.GetGeneration(), 1) }
 
 // IsWaitingCandidate tells whether a job is a candidate that may still take over.
@@ -382,8 +382,7 @@ func gaveWay(j jobState) bool {
 	return j.ReplacedByJobId != "" && j.Reason != nil && j.Reason.Reason != holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED
 }
 
-// FailsTrial tells whether a new version has failed so often before it had a checkpoint that the one before it continues, if
-// it can.
+// FailsTrial reports whether a new version has failed so often before its first checkpoint that the previous version should continue.
 func FailsTrial(j jobState) bool {
 	return j.OnTrial && !Ended(j.Status) && (j.TrialFailures >= trialFailures || j.Status == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED)
 }

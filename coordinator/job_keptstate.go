@@ -112,8 +112,8 @@ func (m *Machine) worthOfState(j jobState) int {
 	return 1
 }
 
-// KeepsUntilNextRun tells whether the state of an ended job stays until the next run of its program, which may be a day later:
-// the job came to its own end, or failed on the way there.
+// KeepsUntilNextRun reports whether the state of an ended job stays until the next run of its program, which may be a day later. That holds
+// for a bounded job that finished or failed.
 func (m *Machine) KeepsUntilNextRun(j jobState) bool {
 	if ranOut(j) || j.Status == holdfastv1.JobStatus_JOB_STATUS_FAILED && hasEnd(j) {
 		return true
@@ -171,7 +171,7 @@ func (m *Machine) dropEarlierRuns(newest jobState) {
 	}
 }
 
-// KeptState tells when a job ended, and whether its state is still there for others.
+// KeptState returns when a job ended, and whether its state is still available to other jobs.
 func (m *Machine) KeptState(jobID string) (endedMs int64, kept bool) {
 	j := m.byID[jobID]
 	return j.GetEndedMs(), j.GetStateKept()

@@ -48,7 +48,7 @@ func Declared(spec *holdfastv1.JobSpec, overrides []*holdfastv1.ParallelismOverr
 	return out
 }
 
-// ScaledSpec is a declared specification with overrides.
+// ScaledSpec returns a declared specification with parallelism overrides applied.
 func ScaledSpec(spec *holdfastv1.JobSpec, overrides []*holdfastv1.ParallelismOverride) *holdfastv1.JobSpec {
 	out := proto.CloneOf(spec)
 	for _, o := range out.Operators {
@@ -59,8 +59,8 @@ func ScaledSpec(spec *holdfastv1.JobSpec, overrides []*holdfastv1.ParallelismOve
 	return out
 }
 
-// ScaleGroups tells which operators have one parallelism, as records stay in their subtask between them: by uid, the first
-// operator of each group.
+// ScaleGroups groups the operators that must share one parallelism, because records stay in their subtask between them. It maps each uid to
+// the first operator of its group.
 func ScaleGroups(operators []*holdfastv1.Operator) map[string]string {
 	first := map[string]string{}
 	for _, o := range operators {

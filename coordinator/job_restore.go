@@ -43,9 +43,9 @@ func (m *Machine) checkRestore(r *internalv1.Restore) *holdfastv1.Error {
 	return m.checkOutputMode(r)
 }
 
-// SnapshotNeeded tells why a snapshot in a directory may not be deleted, nil if it may:
-// the job that wrote it goes on (owner, of a checkpoint), or one that was restored from
-// it owns it, or has no checkpoint of its own yet, or has yet to publish output of it.
+// SnapshotNeeded returns the reason why a snapshot in a directory may not be deleted, or nil. A checkpoint is needed while the job that wrote
+// it (owner) runs. Any snapshot is needed while a job restored from it owns it, has no checkpoint of its own yet, or has yet to publish its
+// output.
 func (m *Machine) SnapshotNeeded(path, owner string) *holdfastv1.Error {
 	for _, j := range m.jobs {
 		why := ""

@@ -81,7 +81,8 @@ func (m *Machine) continuesLast(c *internalv1.SubmitJob, last jobState) bool {
 	return m.Has(feature.KeptState) && last.GetStateKept() && !c.Fresh && !named
 }
 
-// WouldContinue names the ended job whose state a submission continues, "" for none: it has to fit.
+// WouldContinue names the ended job whose state a submission would continue, and must therefore be compatible with. It returns "" if there is
+// none.
 func (m *Machine) WouldContinue(c *internalv1.SubmitJob) string {
 	last := m.lastOf(c.Spec.GetName())
 	if last == nil || !m.continuesLast(c, last) || m.judgeEnded(c, endedName(last), last) != nil {
@@ -98,7 +99,7 @@ func (m *Machine) withoutGroups(c *internalv1.SubmitJob, spec *holdfastv1.JobSpe
 	return m.Has(feature.KeptState) && (c.Fresh || before && hasAnyState(spec))
 }
 
-// WithoutGroups tells whether the sources of a job are to begin where they would without a consumer group.
+// WithoutGroups reports whether the sources of a job must ignore the offsets of their consumer group when they start.
 func (m *Machine) WithoutGroups(jobID string) bool { return m.byID[jobID].GetWithoutGroups() }
 
 func hasAnyState(s *holdfastv1.JobSpec) bool {
@@ -110,7 +111,7 @@ func hasAnyState(s *holdfastv1.JobSpec) bool {
 	return false
 }
 
-// BeginningOf says with which state and positions a job begins, for the log of its program; "" where there is nothing to say.
+// BeginningOf describes the state and positions that a job starts with, for the log of its program. It returns "" if there is nothing to say.
 func (m *Machine) BeginningOf(jobID string) string {
 	j := m.byID[jobID]
 	from := m.byID[j.GetRestore().GetJobId()]

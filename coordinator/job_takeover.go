@@ -177,8 +177,8 @@ func correctSinks(j jobState, missing map[string]bool) {
 	}
 }
 
-// OutputFirst tells whether a job waits until output that it took over is published: a sink that writes by itself would put
-// newer records before it.
+// OutputFirst reports whether a job must wait until the output that it took over is published. Otherwise a sink that the program writes itself
+// would put newer records ahead of that output.
 func OutputFirst(j jobState) bool {
 	return slices.ContainsFunc(j.Sinks, func(s sinkState) bool {
 		return IsTakenOver(s) && len(s.Units) > 0 && slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool {

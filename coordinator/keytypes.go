@@ -14,7 +14,7 @@ import (
 // A program may give a stream keys of which its specification does not say the type. So its processes say in each checkpoint what
 // they were. The next attempt is told, and refuses keys of another type: by them it would find no state, and begin new values.
 
-// KeyTypes are those that the keys of an operator can have.
+// KeyTypes lists the types that the keys of an operator can have.
 var KeyTypes = []string{"bytes", "string", "int64", "float64", "bool", "json"}
 
 // DeclaredKeyType is the type of an operator's keys as a specification has it, "" where the program does not know it.
@@ -27,8 +27,7 @@ func DeclaredKeyType(o *holdfastv1.Operator) string {
 	return ""
 }
 
-// SeenKeyTypes are the types that keys had at a checkpoint, by operator. Subtasks of some programs have keys of several types:
-// then there is none.
+// SeenKeyTypes returns the key type that each operator was seen to have at a checkpoint. It omits an operator whose keys had several types.
 func SeenKeyTypes(c *holdfastv1.Checkpoint) map[string]string {
 	out := map[string]string{}
 	for _, a := range c.GetAcks() {
@@ -44,8 +43,8 @@ func SeenKeyTypes(c *holdfastv1.Checkpoint) map[string]string {
 	return out
 }
 
-// RestoredKeyTypes are the types of the keys by which the operators of a job have the state that they restore from the operators
-// was: those that were seen there, else declared.
+// RestoredKeyTypes returns the key types of the state that a job's operators restore from the operators in was. A type that was seen counts
+// before a declared one.
 func RestoredKeyTypes(was, now []*holdfastv1.Operator, seen map[string]string) (out []*holdfastv1.KeyType) {
 	for _, o := range now {
 		i := slices.IndexFunc(was, func(x *holdfastv1.Operator) bool { return x.Uid == o.Uid })
@@ -79,7 +78,7 @@ func (m *Machine) continueKeyTypes(j, from jobState) {
 	}
 }
 
-// KeyTypesOf are the types of the keys by which the operators of a job have state, as far as they are known.
+// KeyTypesOf returns the key types of the state of a job's operators, as far as they are known.
 func (m *Machine) KeyTypesOf(jobID string) []*holdfastv1.KeyType {
 	j := m.byID[jobID]
 	if j == nil {

@@ -12,16 +12,14 @@ import (
 const (
 	// MaxRequests is how many results of admin calls are kept.
 	MaxRequests = 1024
-	// MaxEndedJobs is how many ended jobs are kept for display; as many again
-	// while files of theirs are to be written or deleted.
+	// MaxEndedJobs is how many ended jobs are kept for display. As many again are kept while their files wait to be written or deleted.
 	MaxEndedJobs = 256
 	// MaxEndedNames is how many names of other ended jobs are kept for
 	// JOB_TERMINATED, some 100 bytes each.
 	MaxEndedNames = 1 << 16
 	// MaxSavepoints is how many savepoints of a job may wait to be written.
 	MaxSavepoints = 8
-	// MaxDeletions is how many files of a job may wait for their deletion. Beyond it
-	// they are left to those who look for orphans.
+	// MaxDeletions is how many files of a job may wait for deletion. Any more are left to the search for orphans.
 	MaxDeletions = 1 << 16
 	// MaxHistory is how many decided checkpoints of a job are kept beyond the
 	// retained ones (Flink's web.checkpoints.history).
@@ -30,9 +28,8 @@ const (
 	MaxExceptions = 16
 )
 
-// KeyedState is the replicated state of the memory backend, as far as the
-// machine steers it. It is called in the order of the log and must be as
-// deterministic as the machine itself.
+// KeyedState is the part of the memory backend's replicated state that the machine controls. Its methods are called in log order, and must be
+// as deterministic as the machine.
 type KeyedState interface {
 	// Create makes the empty state of a subtask.
 	Create(subtask uint64, space Space)
@@ -232,8 +229,7 @@ func (m *Machine) apply(index uint64, cmd *internalv1.Command) (*internalv1.Comm
 	}
 }
 
-// TakeTouched returns the ids of the jobs that changed since the last call,
-// flushes apart. Order is of no meaning.
+// TakeTouched returns, in no particular order, the ids of the jobs that changed since the last call. Flushes do not count as changes.
 func (m *Machine) TakeTouched() []string {
 	if len(m.touched) == 0 {
 		return nil

@@ -109,7 +109,7 @@ func (m *Machine) continueTopics(j, from jobState) {
 	}))
 }
 
-// TopicDeletion is the managed topics of a job that are to be deleted. Whoever does it says so with FilesDeleted.
+// TopicDeletion lists the managed topics of a job that are to be deleted. The node that deletes them reports that with FilesDeleted.
 type TopicDeletion struct {
 	JobID string
 	Sinks []*holdfastv1.SinkSpec

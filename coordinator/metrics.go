@@ -77,7 +77,7 @@ func NewMetrics() *Metrics {
 	return m
 }
 
-// Collectors are what a registry takes.
+// Collectors returns the collectors to register.
 func (m *Metrics) Collectors() []prometheus.Collector { return m.all }
 
 // countApplied counts a command and the error of its result, if there is one.
@@ -102,7 +102,7 @@ func fieldNumber(cmd *internalv1.Command) protoreflect.FieldNumber {
 	return 0
 }
 
-// CommandName is how logs and metrics name a command: begin_checkpoint.
+// CommandName returns a command's name in logs and metrics, such as begin_checkpoint.
 func CommandName(cmd *internalv1.Command) string {
 	if f := cmd.ProtoReflect().WhichOneof(commandField); f != nil {
 		return string(f.Name())
@@ -114,7 +114,7 @@ func (m *Metrics) countUnchanged(command, reason string) {
 	m.refused.WithLabelValues(command, reason).Inc()
 }
 
-// ReasonName is how logs and metrics name a reason: FENCED.
+// ReasonName returns a reason's name in logs and metrics, such as FENCED.
 func ReasonName(r holdfastv1.ErrorReason) string {
 	return strings.TrimPrefix(r.String(), "ERROR_REASON_")
 }

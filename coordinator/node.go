@@ -81,8 +81,8 @@ func (m *Machine) NodeName(id string) string {
 	return ""
 }
 
-// ClientAddresses returns the client addresses of the registered nodes but agents: those are for who is beside them, and
-// often no other machine reaches them.
+// ClientAddresses returns the client addresses of the registered nodes. It omits agents, which serve their own machine and often cannot be
+// reached from others.
 func (m *Machine) ClientAddresses() []string {
 	var out []string
 	for _, n := range m.SortedNodes() {
@@ -159,12 +159,9 @@ func describeBackends(names []string) string {
 // id is used once (invariant 3). At one checkpoint in 10 ms it lasts a year.
 const CheckpointIDStep = 1 << 32
 
-// Refound makes the state of a lost cluster that of a new one, whose log goes on
-// after index. Nobody who had anything to do with the lost one may go on where
-// he was: what he did after the snapshot is not here. So every attempt ends with
-// a token that nobody has, every pending checkpoint is aborted, and the members
-// of the lost cluster are forgotten. Jobs, their keyed state, completed
-// checkpoints and results of requests stay.
+// Refound turns the state of a lost cluster into that of a new one, whose log continues after index. Whatever happened after the snapshot is
+// missing, so no process may continue where it was: every attempt is ended with a token that nobody holds, every pending checkpoint is
+// aborted, and the old members are forgotten. Jobs, their keyed state, completed checkpoints and results of requests stay.
 func (m *Machine) Refound(index uint64) {
 	m.nodes = nil
 	for _, j := range m.jobs {

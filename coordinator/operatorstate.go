@@ -9,10 +9,10 @@ import (
 
 // Bounds of the contents of all operator states of a subtask.
 const (
-	// MaxOperatorStateInLog is that of the memory backend, whose operator state is in
-	// the entry that acks.
+	// MaxOperatorStateInLog is the limit on a subtask's operator state with the memory backend, where that state is part of the acknowledging log
+	// entry.
 	MaxOperatorStateInLog = 128 << 10
-	// MaxOperatorState is that of backends on hosts: half of a message.
+	// MaxOperatorState is the limit on a subtask's operator state with other backends: half of a message.
 	MaxOperatorState = 2 << 20
 )
 
@@ -74,7 +74,7 @@ func partOfFormat(handles []*holdfastv1.StateHandle, format string) *holdfastv1.
 	return nil
 }
 
-// BackendParts are the other parts, those of the state backend.
+// BackendParts returns the parts of a subtask's snapshot that the state backend wrote.
 func BackendParts(handles []*holdfastv1.StateHandle) []*holdfastv1.StateHandle {
 	if OperatorStatePart(handles) == nil && InFlightPart(handles) == nil {
 		return handles
@@ -110,18 +110,18 @@ func checkInLog(ref SubtaskRef, handles []*holdfastv1.StateHandle) *holdfastv1.E
 
 // Bounds of what attempts begin with of the operator state.
 const (
-	// MaxRestoredOperatorState is that of one attempt, and so of all parts of a chain
-	// with UNION state together: each attempt is given the elements of all.
+	// MaxRestoredOperatorState is the limit on the operator state that one attempt starts with. With UNION state every attempt gets all elements,
+	// so it limits the sum over the chain's subtasks.
 	MaxRestoredOperatorState = 64 << 20
-	// MaxDealtOperatorState is that of the parts of an operator which are dealt out to
-	// another parallelism: each attempt reads all of them to know which elements are its.
+	// MaxDealtOperatorState is the limit on an operator's total operator state when its parallelism changes. Each attempt then reads all parts to
+	// find its own elements.
 	MaxDealtOperatorState = 256 << 20
-	// MaxOperatorStatePart is more than the part of a subtask has with names and types.
+	// MaxOperatorStatePart is an upper bound on the size of a subtask's operator state part, including names and types.
 	MaxOperatorStatePart = 8 * MaxOperatorState
 )
 
-// UnionState is the first one of mode UNION, nil if there is none. Without any, a
-// subtask of the same parallelism begins with its own part alone.
+// UnionState returns the first operator state of mode UNION, or nil. Without one, a subtask restored at the same parallelism needs only its
+// own part.
 func UnionState(declared []DeclaredOperatorState) *DeclaredOperatorState {
 	i := slices.IndexFunc(declared, func(d DeclaredOperatorState) bool {
 		return d.Descriptor.GetMode() == holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_UNION
@@ -168,9 +168,8 @@ func unionTooLarge(union DeclaredOperatorState, total uint64) string {
 	return fmt.Sprintf("the %s is UNION, so that each attempt begins with what all subtasks have: %d bytes with the other operator state of theirs, at most %d are allowed", union, total, MaxRestoredOperatorState)
 }
 
-// CheckRestoredOperatorState judges by its size whether attempts at a parallelism can
-// begin with the operator state that was subtasks had, total bytes in all. It errs on
-// the side of those who restore; what is exact is known when an attempt has read it.
+// CheckRestoredOperatorState estimates whether attempts at a parallelism can start with the operator state of was subtasks, which has total
+// bytes. In doubt it allows the restore; the exact size is known only when an attempt has read the state.
 func CheckRestoredOperatorState(declared []DeclaredOperatorState, total uint64, was, parallelism uint32) *holdfastv1.Error {
 	if len(declared) == 0 {
 		return nil
@@ -199,7 +198,7 @@ func dealtTooLarge(d DeclaredOperatorState, n uint64) string {
 	return fmt.Sprintf("each subtask would begin with %d bytes of the operator state of operator %q, at most %d are allowed; restore it at a higher parallelism", n, d.OperatorUID, MaxRestoredOperatorState)
 }
 
-// CheckBeginsWith judges what an attempt was dealt.
+// CheckBeginsWith refuses the operator state that an attempt was given if it is too large.
 func CheckBeginsWith(declared []DeclaredOperatorState, states []*holdfastv1.OperatorState) *holdfastv1.Error {
 	n := uint64(OperatorStateBytes(states))
 	if n <= MaxRestoredOperatorState {

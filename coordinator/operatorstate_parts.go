@@ -124,8 +124,8 @@ func copies(old [][]byte, parallelism int) [][]byte {
 	return out
 }
 
-// CheckOperatorStateContent tells what is wrong with the content of an operator state:
-// it must be a list, or of BROADCAST a map, of values of its type.
+// CheckOperatorStateContent returns an error unless the content of an operator state is a list of values of its type, or for BROADCAST a map
+// of them.
 func CheckOperatorStateContent(d *holdfastv1.OperatorStateDescriptor, content []byte) error {
 	_, err := countOperatorState(d, content)
 	return err
@@ -154,9 +154,8 @@ func countOperatorState(d *holdfastv1.OperatorStateDescriptor, content []byte) (
 	return statevalue.CheckList(content, false, size)
 }
 
-// PackOperatorStates makes the part of a snapshot of what a client sent: the content
-// of each declared operator state once, in the order of the declarations. The text
-// says what is wrong, "" for nothing.
+// PackOperatorStates builds a snapshot part from the operator states that a client sent: the content of each declared state once, in the order
+// of declaration. It returns the reason for a refusal, or "".
 func PackOperatorStates(declared []DeclaredOperatorState, states []*holdfastv1.OperatorState) (packed []byte, problem string) {
 	type name struct{ uid, state string }
 	sent := map[name]*holdfastv1.OperatorState{}
@@ -214,8 +213,7 @@ func OperatorStateBytes(states []*holdfastv1.OperatorState) (n int) {
 	return n
 }
 
-// OperatorStateTooLarge is why a subtask with an operator state of n bytes cannot take
-// part in a checkpoint.
+// OperatorStateTooLarge returns the error for a subtask whose operator state of n bytes is too large for a checkpoint.
 func OperatorStateTooLarge(n, limit int) *holdfastv1.Error {
 	remedy := "keep less, or what grows in keyed state"
 	if limit < MaxOperatorState {

@@ -39,7 +39,7 @@ var defaultQuotas = []*holdfastv1.Quota{
 	{Subject: JobSubject + eachName, LogBytes: proto.Uint64(256 << 20)},
 }
 
-// CheckSubject refuses what cannot be the subject of a quota.
+// CheckSubject refuses an invalid subject of a quota.
 func CheckSubject(subject string) error {
 	kind, name, _ := strings.Cut(subject, ":")
 	named := (kind+":" == JobSubject || kind+":" == UserSubject) && name != ""
@@ -110,7 +110,7 @@ func (m *Machine) grantWhatIsInUse() {
 	grant(ClusterSubject, all)
 }
 
-// Quotas lists what administrators have set, and the defaults that they have left. The caller must not change them.
+// Quotas lists the quotas that administrators have set, and the defaults that they have not replaced. The caller must not change them.
 func (m *Machine) Quotas() []*holdfastv1.Quota {
 	all := defaultQuotas
 	for _, q := range defaultQuotas {

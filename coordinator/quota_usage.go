@@ -86,7 +86,7 @@ func (m *Machine) Usage() []*holdfastv1.Usage {
 	return all
 }
 
-// UsageOf lists what a job uses, and of its owner and the cluster what has a quota. Resources that the job does not use are left out.
+// UsageOf lists the resources that a job uses, and the usage of its owner and of the cluster wherever those have a quota.
 func (m *Machine) UsageOf(jobID string) (all []*holdfastv1.Usage) {
 	j := m.byID[jobID]
 	if j == nil || Ended(j.Status) || j.Candidate {

@@ -28,8 +28,8 @@ func ForRegion(j jobState, v vertexState, f func(vertexState, subtaskState)) {
 	}
 }
 
-// FinishedForGood tells of the subtasks of a job whether they have finished and are not assigned again: in a region that is so
-// once all have.
+// FinishedForGood reports which subtasks of a job have finished and will not be assigned again. In a region that holds only once all its
+// subtasks have finished.
 func FinishedForGood(j jobState) func(vertexState, subtaskState) bool {
 	goesOn := map[uint32]bool{}
 	ForSubtasks(j, func(v vertexState, st subtaskState) {

@@ -158,8 +158,7 @@ func (m *Machine) stopFailed(index uint64, j jobState) {
 	m.settleStatus(j)
 }
 
-// OperationOf tells how far what somebody asked for is: a savepoint is done when it
-// is written.
+// OperationOf returns the status of a requested checkpoint or savepoint. A savepoint is done when it is written.
 func OperationOf(c *holdfastv1.Checkpoint) (holdfastv1.OperationStatus, *holdfastv1.Error) {
 	savepoint := c.Kind == holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT
 	switch {
@@ -205,8 +204,8 @@ func stands(j jobState) (found bool) {
 	return found
 }
 
-// FilesOf says where hosts write what a checkpoint of a job has: a job without checkpoints has no directory of its own, and
-// uses that of the savepoint.
+// FilesOf returns the directory to which hosts write a checkpoint of a job. A job without checkpoints has none of its own, and uses the
+// savepoint's.
 func FilesOf(job *holdfastv1.CheckpointConfig, c *holdfastv1.Checkpoint) *holdfastv1.CheckpointConfig {
 	if job.GetIntervalMs() > 0 || c.GetSavepointDirectory() == "" {
 		return job

@@ -20,16 +20,16 @@ import (
 // checkpoint begins.
 const MaxUnits = 1024
 
-// OutputFormat is StateHandle.format of output.
+// OutputFormat is the value of StateHandle.format for sink output.
 const OutputFormat = "sink-output"
 
-// KafkaConnector is the only one whose output hosts publish.
+// KafkaConnector is the only connector whose output the hosts publish.
 const KafkaConnector = "kafka"
 
 type sinkState = *internalv1.Sink
 
-// SinkID names a subtask of a sink: its transactional.id, and the group of its marker.
-// The job's id makes it one that was never there before.
+// SinkID returns the id of a sink's subtask, which is its transactional.id and the group of its marker. It contains the job's id, so it is
+// never reused.
 func SinkID(jobID, operatorUID string, index uint32) string {
 	return fmt.Sprintf("%s/%s/%d", jobID, operatorUID, index)
 }
@@ -52,8 +52,8 @@ func sinksOf(j jobState, v vertexState) (out []*holdfastv1.Operator) {
 // hasOutput tells whether a subtask puts out what hosts publish.
 func hasOutput(ref SubtaskRef) bool { return len(sinksOf(ref.Job, ref.Vertex)) > 0 }
 
-// Resumable tells whether another stream may go on with an attempt: what belongs to the
-// stream itself, a working state or a spool (rule E5), is not there, nor records of other subtasks.
+// Resumable reports whether another stream may continue an attempt. That requires an attempt with nothing tied to its stream: no working state
+// on the host, no spool (rule E5) and no exchange of records.
 func Resumable(ref SubtaskRef) bool {
 	return !OnHost(ref.Job) && !hasOutput(ref) && ref.Vertex.Region == 0
 }
@@ -79,8 +79,7 @@ func sinkOf(j jobState, id string) sinkState {
 	return nil
 }
 
-// IsTakenOver tells whether a sink belongs to a job that this one was restored from: it
-// has that job's specification of it.
+// IsTakenOver reports whether a sink came from a job that this one was restored from. Such a sink keeps that job's specification.
 func IsTakenOver(s sinkState) bool { return s.Spec != nil }
 
 // sinkSpec is what a sink publishes with.
@@ -121,10 +120,9 @@ func newestHash(s sinkState) []byte {
 	return s.PublishedSequenceSha256
 }
 
-// Publishes tells whether there is something for a publisher to do: of a job that goes on
-// to mark the beginning at least, of one that has ended only what is left. A sink that was
-// taken over stays as long as it is in the record, but one that stands after others has no
-// publisher yet: its marker may be ahead of what would be handed out.
+// Publishes reports whether a sink needs a publisher. The sink of a running job always does, at least to write its first marker; that of an
+// ended job only while output remains. A sink that was taken over needs one as long as it is recorded. A sink that waits for others has none
+// yet, because its marker may be ahead of the units that it would be given.
 func Publishes(j jobState, s sinkState) bool {
 	if IsTakenOver(s) {
 		return handedOut(j, s)

@@ -162,8 +162,7 @@ func checkOutput(ref SubtaskRef, checkpoint uint64, number int, uid string, o *i
 	return ""
 }
 
-// OutputName is what an attempt calls the output of a checkpoint for the sink that has this
-// number in frames.
+// OutputName returns the name of a checkpoint's output for the sink that has this number in frames.
 func OutputName(sink uint32) string { return "output-" + strconv.FormatUint(uint64(sink), 10) }
 
 // OutputFile names the file of a unit, relative to the job's directory.

@@ -68,11 +68,11 @@ func outputFiles(j jobState, needed map[string]bool) {
 	}
 }
 
-// IsURL tells a path that is a file of another directory from one below the job's own.
+// IsURL reports whether a path is a full URL, and not relative to the job's directory.
 func IsURL(path string) bool { return strings.Contains(path, "://") }
 
-// UnitURL is where the contents of a unit are: below the directory of its job, or of the
-// savepoint that has them, unless the manifest of a later job named them in full.
+// UnitURL returns the URL of a unit's content. It lies below the directory of its job or savepoint, unless the manifest of a later job gave a
+// full URL.
 func UnitURL(base, path string) string {
 	if IsURL(path) {
 		return path

@@ -22,7 +22,7 @@ func (m *Machine) SinksOf(subtask uint64) []*holdfastv1.SinkId {
 	return out
 }
 
-// OutputBounds is what a subtask may put into the log of its output for one checkpoint.
+// OutputBounds limits how much output a subtask may put into the log for one checkpoint.
 type OutputBounds struct {
 	// Inline bounds the bytes of all its sinks together.
 	Inline int
@@ -179,7 +179,7 @@ func absolute(base string, u *holdfastv1.OutputUnit) *holdfastv1.OutputUnit {
 	}
 }
 
-// SinkSpecOf is what a sink of a job publishes with now; nil: there is none that is not finished.
+// SinkSpecOf returns the current specification of a job's sink, or nil if there is no such unfinished sink.
 func (m *Machine) SinkSpecOf(jobID, sinkID string) *holdfastv1.SinkSpec {
 	j := m.byID[jobID]
 	if s := sinkOf(j, sinkID); s != nil {
@@ -217,6 +217,6 @@ func held(j jobState) sinkState {
 	return nil
 }
 
-// OutputBacklog tells whether a sink has so many units that wait for Kafka that no more
-// should come: spools fill up instead, and clients wait.
+// OutputBacklog reports whether so many units of a sink wait for Kafka that no more should be made. Output then collects in the spools, and
+// clients wait.
 func OutputBacklog(j jobState) bool { return held(j) != nil }

@@ -45,7 +45,7 @@ func (o *origins) short(topic string, topicID []byte, cluster string) ([]byte, s
 	return topicID, cluster
 }
 
-// ShortenPositions prepares positions of a client for the log. Below version 3 they name no topic or cluster there.
+// ShortenPositions prepares a client's positions for the log. Below cluster version 3 it removes the ids of topic and cluster.
 func ShortenPositions(ps []*holdfastv1.Position, clusterVersion uint32) {
 	var o origins
 	for _, p := range ps {
@@ -73,7 +73,7 @@ func ShortenSplits(splits []*holdfastv1.Split, clusterVersion uint32) {
 	}
 }
 
-// FullPositions are copies of positions as the log has them, each with its ids.
+// FullPositions returns copies of positions from the log, with the ids of topic and cluster filled in.
 func FullPositions(ps []*holdfastv1.Position) []*holdfastv1.Position {
 	var o origins
 	out := make([]*holdfastv1.Position, len(ps))

@@ -224,8 +224,7 @@ func forgetGap(j jobState, p *holdfastv1.Position) {
 	j.AcceptedGaps = kept
 }
 
-// PositionsOf are those from which a source of a job would continue after a restart, by its newest state, and the checkpoint
-// that has them.
+// PositionsOf returns the positions from which a source would continue after a restart, and the checkpoint that has them.
 func (m *Machine) PositionsOf(jobID, uid string) (positions []*holdfastv1.Position, checkpoint uint64) {
 	j := m.byID[jobID]
 	if j == nil {

@@ -142,9 +142,8 @@ func anyFinished(v vertexState) bool {
 	})
 }
 
-// KnownSplits are the splits whose positions are known to a source that is asked for its
-// splits: those that are recorded, and before the first answer those of the snapshot that
-// the job was submitted with.
+// KnownSplits returns the splits whose positions are already known when a source is asked to discover its splits. These are the recorded
+// splits or, before the first answer, those of the snapshot that the job was submitted with.
 func (m *Machine) KnownSplits(jobID, uid string) (out []*holdfastv1.Split) {
 	j := m.byID[jobID]
 	if j == nil {
@@ -166,7 +165,7 @@ func (m *Machine) KnownSplits(jobID, uid string) (out []*holdfastv1.Split) {
 	return out
 }
 
-// SplitsOf tells what the stream of a subtask must know of its splits beyond Assign.
+// SplitsOf holds what a subtask's stream needs to know about splits in addition to its Assign.
 type SplitsOf struct {
 	// First counts those of the subtask that were recorded first; Added came later, in
 	// their order, with their stored starts.

@@ -12,7 +12,7 @@ import (
 // makes it. Nothing but the end of that process, or that nobody hears of it, ends it,
 // and then the job is suspended: it must never go on from less than it had.
 
-// HasHome tells whether the subtasks of a job have homes.
+// HasHome reports whether the subtasks of a job are tied to the nodes that hold their state, because it has no checkpoints.
 func HasHome(j jobState) bool { return OnHost(j) && !CheckpointsEnabled(j) }
 
 // checkHome refuses an assignment to a process that is gone, or to another one than
@@ -114,9 +114,8 @@ type Home struct {
 	Lost   bool
 }
 
-// HomeElsewhere returns the client address of the node that alone may run a subtask
-// which waits for a stream like this one: a stream of the job on another node
-// that has nothing to do should go there.
+// HomeElsewhere returns the client address of another node if a waiting subtask, which this stream could run, has its only state there. An
+// idle stream of the job should go to that node.
 func (m *Machine) HomeElsewhere(jobID, nodeID string, operatorUIDs []string) (address string, ok bool) {
 	j := m.byID[jobID]
 	if j == nil || !HasHome(j) || !Assignable(j.Status) {
@@ -140,8 +139,8 @@ func (m *Machine) leadsAway(to *internalv1.Node, from string) bool {
 	return to.NodeId != from && (own == nil || own.ClientAddress != to.ClientAddress)
 }
 
-// HomesOfRegions tells where the state is of subtasks that only begin together: how many of those that wait have it on a node, and
-// the client addresses of the other ones' nodes, each as often as a stream is needed there.
+// HomesOfRegions locates the state of waiting subtasks that must start together. It returns how many have their state on the given node, and
+// the client addresses of the other nodes, each once for every stream that is needed there.
 func (m *Machine) HomesOfRegions(jobID, nodeID string) (here int, elsewhere []string) {
 	j := m.byID[jobID]
 	if j == nil || !HasHome(j) || !Assignable(j.Status) {
@@ -163,8 +162,8 @@ func (m *Machine) HomesOfRegions(jobID, nodeID string) (here int, elsewhere []st
 	return here, elsewhere
 }
 
-// IsHome tells whether a process may run a subtask without checkpoints: the one
-// that has its state, or any if there is none yet.
+// IsHome reports whether a process may run a subtask without checkpoints. Only the process with its state may, or any process if there is no
+// state yet.
 func IsHome(st subtaskState, node, incarnation string) bool {
 	return st.HomeNodeId == "" || !st.HomeLost && st.HomeNodeId == node && st.HomeIncarnation == incarnation
 }

@@ -36,8 +36,8 @@ func (v Versions) String() string {
 	return fmt.Sprintf("versions %d to %d", v.Min, v.Max)
 }
 
-// Check tells whether a node with this range may work at a cluster version. The
-// error matches ErrClusterVersion, names both and says what to do.
+// Check returns an error unless a node with this range may work at a cluster version. The error matches ErrClusterVersion, names both and says
+// what to do.
 func (v Versions) Check(cluster uint32) error {
 	switch {
 	case cluster > v.Max:
@@ -89,9 +89,8 @@ func requiredVersion(c *internalv1.Command) uint32 {
 	}
 }
 
-// Admit tells whether a command may be put into the log at a cluster version. A
-// leader asks it of what other nodes propose, whose build may be newer than its
-// own: what does not pass must not reach the log, where it would halt nodes.
+// Admit checks whether a command may enter the log at a cluster version. The leader calls it for the proposals of other nodes, whose build may
+// be newer, because an unknown command in the log would halt nodes.
 func Admit(c *internalv1.Command, cluster uint32) *holdfastv1.Error {
 	switch v := requiredVersion(c); {
 	case v == 0:
@@ -103,8 +102,7 @@ func Admit(c *internalv1.Command, cluster uint32) *holdfastv1.Error {
 	return nil
 }
 
-// ClusterVersionDue returns the command that raises the cluster version: when
-// every member has registered that it supports the new one. nil: none is due.
+// ClusterVersionDue returns the command that raises the cluster version once every member has registered that it supports the new one, or nil.
 func (m *Machine) ClusterVersionDue(members []string) *internalv1.Command {
 	to := MaxVersion
 	for _, id := range members {

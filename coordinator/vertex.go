@@ -33,8 +33,8 @@ func BuildVertices(s *holdfastv1.JobSpec, version uint32) []vertexState {
 	return vs
 }
 
-// CheckGraph refuses a specification that the machine cannot make vertices of. What else a job may ask for was judged
-// where the submission was taken.
+// CheckGraph refuses a specification from which the machine cannot build vertices. All other checks were made by the node that received the
+// submission.
 func CheckGraph(s *holdfastv1.JobSpec, version uint32) *holdfastv1.Error {
 	if s.GetName() == "" || s.Checkpoint == nil || s.StateBackend == nil || s.RestartStrategy == nil || len(s.Operators) > MaxOperators {
 		return invalid("spec", "the job specification is not normalized")

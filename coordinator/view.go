@@ -225,8 +225,8 @@ func (m *Machine) StateOf(sel *holdfastv1.StateSelector) (StateView, *holdfastv1
 		fmt.Sprintf("job %q has no state %s of operator %s; it has: %s", j.Spec.Name, Quote(sel.StateName), Quote(sel.OperatorUid), stateNames(j)))
 }
 
-// OperatorStateOf finds the operator state that a selector names, and its job; nil if
-// the operator has none of this name. It is there of retained checkpoints only.
+// OperatorStateOf finds the operator state that a selector names, and its job. It returns nil if the operator has no such state. Operator
+// state can be read only from retained checkpoints.
 func (m *Machine) OperatorStateOf(sel *holdfastv1.StateSelector) (jobID string, d *holdfastv1.OperatorStateDescriptor, e *holdfastv1.Error) {
 	id, e := m.JobID(sel.GetJob())
 	if e != nil {

@@ -43,8 +43,7 @@ func summary(j jobState) *holdfastv1.JobSummary {
 	return s
 }
 
-// Describe tells all about a job but the sizes of its states, which the keyed
-// state knows, and its standby slots, which the leader knows.
+// Describe describes a job, except for the sizes of its states, which the keyed state knows, and its standby slots, which the leader knows.
 func (m *Machine) Describe(id string) *holdfastv1.JobDescription {
 	j := m.byID[id]
 	if j == nil {
@@ -254,8 +253,8 @@ func generationStatus(j jobState, works bool) holdfastv1.GenerationStatus {
 	return holdfastv1.GenerationStatus_GENERATION_STATUS_CURRENT
 }
 
-// StandsBy tells the stream of a version that another one has replaced that its process stands by, or how the job has ended
-// under that one; nil and 0 for any other job.
+// StandsBy is for the streams of a version that was replaced. It returns the error that makes their process stand by, or how the job has ended
+// under the newer version. For any other job it returns nil and 0.
 func (m *Machine) StandsBy(jobID string) (e *holdfastv1.Error, status holdfastv1.JobStatus, reason *holdfastv1.Error) {
 	j := m.byID[jobID]
 	if j == nil || !Ended(j.Status) || j.ReplacedByJobId == "" && !j.Candidate {
@@ -274,8 +273,8 @@ func (m *Machine) StandsBy(jobID string) (e *holdfastv1.Error, status holdfastv1
 	return superseded(by, j), 0, nil
 }
 
-// GenerationOf numbers a job among the versions of its program, and the one that works until a candidate takes over; 0: it is
-// none.
+// GenerationOf returns a job's generation among the versions of its program. For a candidate it also returns the generation that runs until
+// the take-over, and otherwise 0.
 func (m *Machine) GenerationOf(jobID string) (number, replaces uint32) {
 	j := m.byID[jobID]
 	if j == nil {

@@ -10,7 +10,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// RestorePoint is what an attempt begins from.
+// RestorePoint is the snapshot that an attempt starts from.
 type RestorePoint struct {
 	// CheckpointID is 0 where it begins from empty.
 	CheckpointID uint64
@@ -29,9 +29,8 @@ type RestorePoint struct {
 	From *internalv1.Restore
 }
 
-// RestorePointOf returns what the current attempt of a subtask begins from; false
-// if that has ended and is forgotten. A home that has state of its origin keeps that
-// instead. Handles are shared with the machine and must not be changed.
+// RestorePointOf returns the snapshot that a subtask's current attempt starts from, or false if that attempt has ended and is forgotten. A
+// node that still has the subtask's state keeps that instead. The handles are shared with the machine and must not be changed.
 func (m *Machine) RestorePointOf(subtask uint64) (RestorePoint, bool) {
 	ref, ok := m.bySubtask[subtask]
 	if !ok || ref.Subtask.Attempt == 0 {
@@ -95,8 +94,7 @@ func (m *Machine) SpaceOf(subtask uint64) (Space, bool) {
 	return spaceOf(ref.Job, ref.Vertex, ref.Subtask), true
 }
 
-// Deletion is what of a job's files is decided to go. Whoever deletes it says so
-// with FilesDeleted.
+// Deletion lists the files of a job that are to be deleted. The node that deletes them reports that with FilesDeleted.
 type Deletion struct {
 	JobID string
 	// Directory is the checkpoint directory of the job's specification; below it the
@@ -131,8 +129,7 @@ func (m *Machine) Deletions() []Deletion {
 	return out
 }
 
-// NewestFiles are those that hosts have written for the newest completed checkpoint of a
-// job, relative to the job's directory.
+// NewestFiles returns the files that hosts wrote for a job's newest completed checkpoint, relative to the job's directory.
 func (m *Machine) NewestFiles(jobID string) []string {
 	if j := m.byID[jobID]; j != nil {
 		return WrittenFiles(completedCheckpoint(j))
@@ -140,8 +137,7 @@ func (m *Machine) NewestFiles(jobID string) []string {
 	return nil
 }
 
-// WrittenFiles are those that hosts have written for a checkpoint itself: it may share
-// others with checkpoints before it.
+// WrittenFiles returns the files that hosts wrote for a checkpoint itself, without those that it shares with earlier ones.
 func WrittenFiles(c *holdfastv1.Checkpoint) (files []string) {
 	for _, a := range c.GetAcks() {
 		own := FilePrefix(a.FencingToken, c.Id, a.SubtaskId)
@@ -166,8 +162,8 @@ type Export struct {
 	Backend, Directory string
 }
 
-// Exports lists what is to be written, the newest of a job first: of what is
-// retained only, so an export that is not listed any more is given up.
+// Exports lists the checkpoints that wait to be written, each job's newest first. Only retained checkpoints are listed, so an export that
+// disappears from the list is abandoned.
 func (m *Machine) Exports() []Export {
 	var out []Export
 	for _, j := range m.jobs {
@@ -189,9 +185,8 @@ func (m *Machine) Exports() []Export {
 	return out
 }
 
-// SavepointOutcome is where the savepoint of a checkpoint is written, "" if it has
-// failed. known is false until one of the two stands in the log, and for what is not
-// remembered any more. earlier are savepoints that were made of the same checkpoint before.
+// SavepointOutcome returns where the savepoint of a checkpoint was written, or "" if it failed. known is false until the log has either
+// result, and once it is forgotten. earlier lists previous savepoints of the same checkpoint.
 func (m *Machine) SavepointOutcome(jobID string, checkpoint uint64) (path string, earlier []string, known bool) {
 	j := m.byID[jobID]
 	if j == nil {

@@ -4,11 +4,9 @@ import (
 	"fmt"
 )
 
-// Batch checks a batch of changes before a backend applies it: what it has checked
-// cannot fail on application but for size. It is used again for the next batch, so that
-// a steady state allocates nothing. What a list or a map may grow by is checked where it
-// is combined (StateConfig.Combine, ValueTooLargeError). The zero Batch is ready; it is
-// for one goroutine at a time.
+// Batch validates a batch of changes before a backend applies it, after which only a size limit can still refuse it. The growth of a list or
+// map is checked when it is combined (StateConfig.Combine, ValueTooLargeError). Reuse a Batch to avoid allocations. The zero Batch is ready to
+// use, by one goroutine at a time.
 type Batch struct {
 	hashes []uint64 // of every key, over all sections
 	states []int    // index in SpaceConfig.States, a section each
@@ -74,8 +72,7 @@ func (b *Batch) StateOf(section int) int { return b.states[section] }
 // -1 where the hash of each key decides (SpaceConfig.GroupOf).
 func (b *Batch) GroupOf(section int) int { return b.groups[section] }
 
-// Bound returns more bytes than the batch can add to the state at an index, 0 if
-// it does not touch it.
+// Bound returns an upper bound on the bytes that the batch can add to the state at an index, or 0 if it does not touch that state.
 func (b *Batch) Bound(state int) int64 { return b.bound[state] }
 
 // Grown returns the most bytes by which all operands of the batch for the state at an

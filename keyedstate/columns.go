@@ -71,8 +71,7 @@ func (v *Values) Add(value []byte, found bool, from int) bool {
 	return true
 }
 
-// Add appends an entry unless it would pass maxBytes, and tells whether there was
-// room. The first entry always has.
+// Add appends an entry unless the page would exceed maxBytes, and reports whether it did. The first entry is always accepted.
 func (p *Page) Add(group uint32, key, value []byte, maxBytes int) bool {
 	if len(p.KeyLengths) > 0 && len(p.Keys)+len(p.Values)+len(key)+len(value) > maxBytes {
 		return false

@@ -21,8 +21,8 @@ func (c *StateConfig) rules() statevalue.State {
 	return statevalue.State{Kind: c.Kind, Type: c.Type, TTLMs: c.TTLMs}
 }
 
-// CheckOperand checks an operand by itself. What passes can be combined with any
-// value that a state holds. Errors: ErrMalformed, ErrTypeMismatch.
+// CheckOperand validates an operand by itself. An operand that passes can be combined with any value of the state. Errors: ErrMalformed,
+// ErrTypeMismatch.
 func (c *StateConfig) CheckOperand(op Op, operand []byte) error {
 	_, err := c.checkOperand(op, operand)
 	return err
@@ -50,12 +50,8 @@ func (c *StateConfig) CheckStored(stored []byte) error {
 	return nil
 }
 
-// Combine appends to dst the stored value that an op makes of old, and returns the
-// longer slice. found tells that the key has old; kept is false where the key is
-// absent afterwards. nowMs is the time of the op: what has a TTL and is over acts as
-// absent, and what is written carries it. dst must not share memory with old or
-// operand. The operand has passed CheckOperand; old is what the state holds, and
-// ErrMalformed says that it is not of its kind.
+// Combine applies an op to the stored value old, appends the result to dst, and returns the longer slice. See [statevalue.State.Combine] for
+// the arguments.
 func (c *StateConfig) Combine(dst []byte, op Op, old []byte, found bool, operand []byte, nowMs int64) (value []byte, kept bool, err error) {
 	if value, kept, err = c.rules().Combine(dst, op, old, found, operand, nowMs); err != nil {
 		return value, false, wrapf(ErrMalformed, "state %d: %v", c.ID, err)
@@ -63,19 +59,12 @@ func (c *StateConfig) Combine(dst []byte, op Op, old []byte, found bool, operand
 	return value, kept, nil
 }
 
-// Fold makes one op of two on the same key, the first one first, where one can say
-// both: combining with it is combining with one after the other. The operand is
-// appended to dst, which shares no memory with the others, and the longer slice
-// returned. ok is false where there is no such op: with a TTL each carries its own
-// time, sums of float64 depend on their order, and no op both puts and removes
-// entries. Both operands have passed CheckOperand.
+// Fold merges two successive ops on the same key into one with the same effect, if there is one. See [statevalue.State.Fold].
 func (c *StateConfig) Fold(dst []byte, op1 Op, first []byte, op2 Op, second []byte) (op Op, operand []byte, ok bool) {
 	return c.rules().Fold(dst, op1, first, op2, second)
 }
 
-// Live returns what of a stored value is not over at nowMs: stored itself where all
-// of it is, else what is left, appended to dst. found is false where nothing is.
-// What is malformed is not over.
+// Live returns the part of a stored value that has not expired at nowMs. See [statevalue.State.Live].
 func (c *StateConfig) Live(dst, stored []byte, nowMs int64) (value []byte, found bool) {
 	return c.rules().Live(dst, stored, nowMs)
 }
@@ -85,8 +74,7 @@ func (c *StateConfig) AnyExpired(stored []byte, nowMs int64) bool {
 	return c.rules().AnyExpired(stored, nowMs)
 }
 
-// Visible is Live for a reader: with ReturnExpired it sees what is over until it is
-// cleaned up.
+// Visible is like Live for a reader. With ReturnExpired the reader also sees expired data until it is cleaned up.
 func (c *StateConfig) Visible(dst, stored []byte, nowMs int64) (value []byte, found bool) {
 	if c.ReturnExpired {
 		return stored, true
@@ -101,9 +89,8 @@ func (c *StateConfig) Plain() bool { return c.Kind == KindValue && c.TTLMs == 0 
 // Grows reports whether the length of a value after an op depends on the one before.
 func Grows(op Op) bool { return op == OpAppend || op == OpMapPut }
 
-// Merge is StateConfig.Combine for states of one value without a TTL: it appends to
-// dst what a key holds after one checked op, and reports whether it is there then.
-// old is its value before, if it was found.
+// Merge is like StateConfig.Combine for a plain value without a TTL. It appends the key's new value to dst, and reports whether the key still
+// has a value. old is the previous value, if one was found.
 func Merge(typ Type, op Op, dst, old []byte, found bool, operand []byte) (value []byte, exists bool) {
 	switch {
 	case op == OpDelete:

@@ -24,7 +24,7 @@ const (
 	// RowEntry is a row with entries of a map, or elements of a list.
 	RowEntry byte = 1
 
-	// MaxRowSuffix is what the key of a row has beside that of its list or map, in bytes, at most.
+	// MaxRowSuffix is the most bytes that the key of a row adds to the key of its list or map.
 	MaxRowSuffix = 1 << 10
 )
 
@@ -58,7 +58,7 @@ func IsRow(key []byte) bool {
 // BeforeRows is a key that comes right before all rows in the order of keys.
 func BeforeRows() []byte { return []byte(entryMagic) }
 
-// BehindRows tells whether a key that is no row's comes behind all rows in the order of keys.
+// BehindRows reports whether an ordinary key sorts after all rows.
 func BehindRows(key []byte) bool { return string(key) > entryMagic }
 
 // HasRowPrefix tells whether a key is that of a row of the list or map with this RowPrefix.

@@ -71,8 +71,7 @@ func wrapf(sentinel error, format string, args ...any) error {
 	return fmt.Errorf("%w: %s", sentinel, fmt.Sprintf(format, args...))
 }
 
-// Refusal tells whether an error of Apply is one of those that say "not applied": the
-// state is as it was, and the batch is to blame.
+// Refusal reports whether an error of Apply means that the batch was invalid and the state is unchanged.
 func Refusal(err error) bool {
 	for _, e := range []error{ErrUnknownState, ErrMalformed, ErrTypeMismatch, ErrKeyTooLarge, ErrValueTooLarge, ErrStateTooLarge, ErrTableFull} {
 		if errors.Is(err, e) {
@@ -85,7 +84,7 @@ func Refusal(err error) bool {
 // shownKey is how much of a key people are shown.
 const shownKey = 64
 
-// ShowKey is an encoded key for people: text as it is, else its bytes in hex. Of a timer it is the key that it is for.
+// ShowKey formats an encoded key for messages: text as it is, and other bytes in hex. For a timer it shows the timer's own key.
 func ShowKey(key []byte) string {
 	if t, ok := SplitTimer(key); ok {
 		key = t.Key

@@ -1,9 +1,7 @@
 package keyedstate
 
-// Index is the slots of a hash table with linear probing, for this package and for
-// backends with tables of their own. A slot is 0, which is free, or the low 32 bits
-// of the key's hash << 32 | what stands for the entry, which is not 0. The length is
-// a power of two.
+// Index is the slot array of a hash table with linear probing, which backends may use for their own tables. A free slot is 0. A used one has
+// the low 32 bits of the key's hash in its upper half, and a non-zero reference to the entry in its lower half. The length is a power of two.
 type Index []uint64
 
 // MinIndex is the least length of an Index.

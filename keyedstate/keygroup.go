@@ -20,8 +20,7 @@ func groupOf(hash uint64, numGroups uint32) uint32 {
 // HashKey returns the hash that Batch.Hashes has for a key.
 func HashKey(key []byte) uint64 { return hashKey(key) }
 
-// GroupOf returns the key group of a key by the hash of Batch or HashKey, relative
-// to Start. It is below 0 or beyond the last for a key of another subtask.
+// GroupOf returns the key group for a hash from Batch or HashKey, relative to Start. The result is out of range for a key of another subtask.
 func (c *SpaceConfig) GroupOf(hash uint64) int {
 	return int(groupOf(hash, c.NumGroups)) - int(c.Start)
 }

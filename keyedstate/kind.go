@@ -23,5 +23,5 @@ const (
 	TypeFloat64 = statevalue.Float64 // IEEE 754 bits, little endian
 )
 
-// MaxTTLMs is the longest TTL, in ms: longer ones mean it.
+// MaxTTLMs is the longest TTL, in ms. Longer ones are treated as this one.
 const MaxTTLMs = 10 * 365 * 24 * 3_600_000

@@ -18,6 +18,6 @@ const (
 	OpAppend    = statevalue.OpAppend
 	OpMapPut    = statevalue.OpMapPut
 	OpMapDelete = statevalue.OpMapDelete
-	// OpStored sets a list or map as it was stored, with its times. It comes from this process alone.
+	// OpStored sets a list or map in its stored form, with timestamps. It never comes from a client.
 	OpStored = statevalue.OpStored
 )

@@ -15,14 +15,14 @@ import (
 // So their order by bytes is that of their times. The key group is that of the key in it.
 const (
 	timerMagic = "\xff\xfeHFT\xcb\x2e\x91"
-	// TimerTimeEnd is where the time ends.
+	// TimerTimeEnd is the offset in a timer's key at which its time ends.
 	TimerTimeEnd = len(timerMagic) + 8
 	timerKeyAt   = TimerTimeEnd + 2
 )
 
 var timerMagicWord = binary.LittleEndian.Uint64([]byte(timerMagic))
 
-// Timer is what the key of a timer says.
+// Timer is the decoded key of a timer.
 type Timer struct {
 	TimeMs int64 // since 1970
 	// Key is the key for which the timer is set, as it is encoded in the other states.
@@ -38,7 +38,7 @@ func TimerKey(dst []byte, t Timer) []byte {
 	return append(append(dst, t.Key...), t.Name...)
 }
 
-// TimerFrom appends what is before the keys of all timers of a time, and behind those of earlier ones.
+// TimerFrom appends a key that sorts before all timers of a time, and after those of earlier times.
 func TimerFrom(dst []byte, timeMs int64) []byte {
 	return binary.BigEndian.AppendUint64(append(dst, timerMagic...), uint64(timeMs)^1<<63)
 }

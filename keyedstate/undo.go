@@ -1,8 +1,7 @@
 package keyedstate
 
-// Undo is what one batch overwrote, for a batch that may turn out too large; also for
-// backends with tables of their own. It is cheaper than setting table pointers back,
-// which would first copy every table that the batch touches.
+// Undo records the values that one batch overwrote, so that a batch that turns out too large can be rolled back. Backends may use it for their
+// own tables. It is cheaper than resetting table pointers, which would first copy every table that the batch touches.
 type Undo struct {
 	records []undoRecord
 	old     []byte // values before, one after the other
@@ -38,8 +37,7 @@ func (u *Undo) Reset() {
 	u.records, u.old = u.records[:0], u.old[:0]
 }
 
-// Has tells whether a key has a record already, and remembers it as one that gets
-// its only record next. state and group are what Rollback is to be told.
+// Has reports whether a key already has a record. If not, the caller must record it next. state and group are passed on to Rollback.
 func (u *Undo) Has(state, group int, hash uint64, key []byte) bool {
 	k := undoKey{state, hash}
 	if i, ok := u.newest[k]; ok && u.records[i].group == group && string(u.records[i].key) == string(key) {

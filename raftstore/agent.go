@@ -35,8 +35,7 @@ func (n *Node) IsAgent() bool { return n.cfg.Agent }
 // isAgent tells whether a node was started as one.
 func (h hello) isAgent() bool { return h.List == agentList }
 
-// DialMember opens a connection of kind rpc to the member that answers at a peer address, for an agent that is
-// none yet.
+// DialMember opens an rpc connection to the member that answers at a peer address. It is for an agent that is not a member yet.
 //
 // # Errors
 //
@@ -59,9 +58,9 @@ func (n *Node) DialMember(ctx context.Context, address string) (net.Conn, error)
 	return conn, err
 }
 
-// AddAgent adds a node that was started as an agent, without a vote. A member that has its name or its address and is
-// not there any more is removed before: an agent may begin with an empty data directory each time. names are those
-// that members have registered, by their ids. Leader only.
+// AddAgent adds a node that was started as an agent, without a vote. If a member with the same name or address no longer answers, it is
+// removed first, because an agent may start with an empty data directory each time. names maps the ids of members to their registered names.
+// Leader only.
 //
 // # Errors
 //
@@ -104,7 +103,7 @@ func (n *Node) forgetStrangers() {
 	n.transport.forget(listed)
 }
 
-// Strangers counts the nodes that this one keeps something of and that are no members. It is for tests.
+// Strangers counts the non-members for which this node still holds resources. It is for tests.
 func (n *Node) Strangers() int {
 	strangers := map[string]bool{}
 	note := func(id string) {

@@ -10,8 +10,7 @@ import (
 // heartbeats behind one write; they go in numbered parts or by storage.
 const MaxPayload = 256 << 10
 
-// MaxRarePayload bounds that of a command that is as rare as a restore, and may delay
-// heartbeats behind one write.
+// MaxRarePayload bounds the payload of a rare command, such as a restore, which is allowed to delay heartbeats by one write.
 const MaxRarePayload = 4 << 20
 
 // The envelope around a command in the log:

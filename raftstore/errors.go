@@ -90,9 +90,9 @@ var (
 	ErrPeerUnreachable = errors.New("raftstore: no node answers at this peer address")
 	// ErrDirNotEmpty: a snapshot is restored into a new directory only.
 	ErrDirNotEmpty = errors.New("raftstore: data directory is not empty")
-	// ErrRole: a node with a vote and an agent are not made of each other.
+	// ErrRole: a voter cannot become an agent, nor an agent a voter.
 	ErrRole = errors.New("raftstore: an agent never has a vote")
-	// ErrNameTaken: a member that is there has the name, the address or the id of an agent.
+	// ErrNameTaken: a running member has the name, the address or the id of a new agent.
 	ErrNameTaken = errors.New("raftstore: another member has this place")
 	// ErrUnknownMember: no member has this id.
 	ErrUnknownMember = errors.New("raftstore: no such member")
@@ -102,7 +102,7 @@ var (
 	ErrBadCommand = errors.New("raftstore: log entry is damaged")
 	// ErrHandshake: a peer connection did not begin as it must.
 	ErrHandshake = errors.New("raftstore: bad handshake")
-	// ErrWrongCertificate: a certificate is not that of the node that shows it.
+	// ErrWrongCertificate: a node presents a certificate that is not its own.
 	ErrWrongCertificate = errors.New("raftstore: wrong certificate")
 )
 

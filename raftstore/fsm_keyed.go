@@ -43,8 +43,7 @@ func SpaceConfig(sp coordinator.Space) keyedstate.SpaceConfig {
 	return cfg
 }
 
-// KeyedState is the keyed state's view of a descriptor. maxBytes bounds its keys and
-// values, 0 is no bound.
+// KeyedState converts a state descriptor to the configuration of keyed state. maxBytes limits its keys and values; 0 means no limit.
 func KeyedState(id uint32, d *holdfastv1.StateDescriptor, maxBytes int64) keyedstate.StateConfig {
 	c := keyedstate.StateConfig{
 		ID: id, Type: keyedType(d), MaxBytes: maxBytes,
@@ -121,8 +120,7 @@ func (k *keyedState) columns(sections []*holdfastv1.FlushSection) []keyedstate.S
 	return k.sections
 }
 
-// KeyedSection is the keyed state's view of a section of a frame. It shares the
-// frame's memory.
+// KeyedSection converts a section of a frame for the keyed state. The result shares the frame's memory.
 func KeyedSection(s *holdfastv1.FlushSection) keyedstate.Section {
 	out := keyedstate.Section{
 		StateID: s.StateId, KeyGroup: keyedstate.ByHash, Ops: s.Ops,
@@ -134,8 +132,7 @@ func KeyedSection(s *holdfastv1.FlushSection) keyedstate.Section {
 	return out
 }
 
-// FlushRefusal is the table from the keyed state's errors to the reasons that
-// clients see.
+// FlushRefusal converts an error of the keyed state to the reason that clients see.
 func FlushRefusal(err error) *holdfastv1.Error {
 	var large *keyedstate.StateTooLargeError
 	var value *keyedstate.ValueTooLargeError

@@ -157,9 +157,8 @@ func (n *Node) Close() error {
 	return n.stopErr
 }
 
-// HandOff gives leadership away if this node has it and there is somebody to take
-// it, as [Node.Close] does. A node that first has other things to stop calls it
-// before them, so that nothing waits for a leader that is going.
+// HandOff hands over leadership, as [Node.Close] does, if this node leads and another voter can take it. Call it before stopping other
+// components, so that nothing waits for a leader that is about to go.
 func (n *Node) HandOff(ctx context.Context) {
 	voters := 0
 	for _, m := range n.Members() {

@@ -69,8 +69,8 @@ func listenPeers(cfg Config, self *identity, applied func() uint64, unfit func(r
 	return p, nil
 }
 
-// BoundAddress is where others reach a port that listens at an address: with the host as it
-// was written, because a certificate is for the name and not for the address behind it.
+// BoundAddress returns the address at which others reach a listening port. It keeps the host as it was written, because a certificate is
+// issued for the name and not for the IP address.
 func BoundAddress(listen string, bound net.Addr) string {
 	host, _, err := net.SplitHostPort(listen)
 	_, port, boundErr := net.SplitHostPort(bound.String())

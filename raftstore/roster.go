@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Membership is what a node is to its cluster, as it knows itself.
+// Membership is a node's own view of whether it belongs to its cluster.
 type Membership int
 
 // The kinds of Membership.
@@ -23,7 +23,7 @@ const (
 	WasRemoved
 )
 
-// Membership tells what this node is to its cluster.
+// Membership returns whether this node is a member, waits to be added, or was removed.
 func (n *Node) Membership() Membership {
 	if n.self.record().Removed {
 		return WasRemoved
@@ -34,7 +34,7 @@ func (n *Node) Membership() Membership {
 	return IsMember
 }
 
-// MarkAdmitted writes down that this node was wholly a member at some time.
+// MarkAdmitted records on disk that this node has been a full member.
 func (n *Node) MarkAdmitted() error {
 	if n.Admitted() {
 		return nil
@@ -45,9 +45,8 @@ func (n *Node) MarkAdmitted() error {
 // Admitted tells whether [Node.MarkAdmitted] was called, ever.
 func (n *Node) Admitted() bool { return n.self.record().Admitted }
 
-// MarkRemoved writes down that this node is no member any more. The caller has
-// it from a leader that proved that it leads. There is no way back: the node
-// refuses every peer, and its data directory serves no cluster again.
+// MarkRemoved records on disk that this node is no longer a member. The caller must have learned that from a leader that proved its
+// leadership. This is final: the node refuses every peer, and its data directory cannot be used again.
 func (n *Node) MarkRemoved() error {
 	return n.self.update(func(r *identityRecord) { r.Removed = true })
 }
@@ -132,8 +131,7 @@ func quorumOf(members []Member, up map[string]bool) Quorum {
 	return q
 }
 
-// QuorumWithout tells what would be left of the voters without one member, and
-// whether that member answers now.
+// QuorumWithout returns the quorum that would remain without one member, and whether that member answers now.
 func (n *Node) QuorumWithout(ctx context.Context, id string) (left Quorum, answers bool) {
 	up := n.Responding(ctx)
 	others := slices.DeleteFunc(n.Members(), func(m Member) bool { return m.ID == id })

@@ -34,7 +34,7 @@ func OpenStore(ctx context.Context, cfg Config) (*Store, error) {
 // Pending is a command on its way into the log.
 type Pending struct{ future Future }
 
-// ShowAt tells the metrics of state what time it is on this node: they leave out what has expired by then.
+// ShowAt sets the clock for the metrics of state, which leave out expired entries.
 func (s *Store) ShowAt(now func() time.Time) { s.fsm.clock.Store(&now) }
 
 // Submit proposes a marshalled internalv1.Command. The order of calls is the
@@ -82,8 +82,7 @@ func (s *Store) Versions() coordinator.Versions { return s.cfg.Versions }
 // [Node.WaitApplied] and [Node.Barrier].
 func (s *Store) Read(fn func(m *coordinator.Machine, k *keyed.Store)) { s.fsm.read(fn) }
 
-// Watch returns a channel that gets a value after each change of a job, flushes
-// apart; of any job if the id is empty.
+// Watch returns a channel that receives a value after each change of a job, or of any job if the id is empty. Flushes do not count as changes.
 func (s *Store) Watch(jobID string) (changes <-chan struct{}, cancel func()) {
 	return s.fsm.hub.watch(jobID)
 }

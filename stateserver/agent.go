@@ -75,7 +75,7 @@ func (s *Server) join(ctx context.Context) string {
 	return strings.Join(tried, "; ")
 }
 
-// Leave takes this agent out of its cluster: its place is free at once, and its log need not be kept.
+// Leave removes this agent from its cluster, so that its place is free at once and its log need not be kept.
 func (s *Server) Leave(ctx context.Context) {
 	s.stopJoining()
 	if s.node.Membership() != raftstore.IsMember {

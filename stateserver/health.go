@@ -59,7 +59,7 @@ func (s *Server) silence() (time.Duration, bool) {
 	return time.Since(*since), true
 }
 
-// Alive tells why this process should be ended and started again, or nil.
+// Alive returns nil if the process is healthy, or the reason why it should be restarted.
 func (s *Server) Alive() error {
 	if s.node.Stats().Halted {
 		return errors.New("this node has stopped applying the log, because its state would differ from that of the other nodes; its log has the reason")
@@ -71,15 +71,14 @@ func (s *Server) Alive() error {
 // there.
 const startPatience = 5 * time.Second
 
-// AwaitsOthers tells whether this node has found no leader since it started, for so long that
-// the others must be down: it has done what it can alone.
+// AwaitsOthers reports whether this node has been without a leader since it started, for so long that the other nodes must be down.
 func (s *Server) AwaitsOthers() bool {
 	since, leaderless := s.silence()
 	return leaderless && !s.led.Load() && since > startPatience && s.Alive() == nil && s.ctx.Err() == nil && !s.sessions.IsDraining() && s.node.Membership() == raftstore.IsMember
 }
 
-// Ready tells why this node should not be given work, or nil: it belongs to a
-// cluster, knows its leader, and keeps up with it.
+// Ready returns nil if this node belongs to a cluster, knows its leader and keeps up with it. Otherwise it returns the reason why the node
+// should get no work.
 func (s *Server) Ready() error {
 	if err := s.Alive(); err != nil {
 		return err

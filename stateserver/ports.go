@@ -20,17 +20,17 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/output"
 )
 
-// Local is a connection to all public services of this node, within the process. Calls on it are judged like those on the port
-// for clients, by the credentials of access.WithCredentials.
+// Local returns an in-process connection to all public services of this node. Its calls are authorized like those on the client port, with the
+// credentials of access.WithCredentials.
 func (s *Server) Local() grpc.ClientConnInterface { return s.localConn }
 
-// Access judges the callers of this node.
+// Access returns the guard that authorizes the callers of this node.
 func (s *Server) Access() *access.Guard { return s.access }
 
 // Memory is the budget of this node, nil if it has none.
 func (s *Server) Memory() *budget.Budget { return s.cfg.Memory }
 
-// Gate is the room that this node has for requests.
+// Gate returns the gate that limits this node's memory for requests.
 func (s *Server) Gate() *intake.Gate { return s.gate }
 
 // ScreenREST returns an error unless the caller of a REST request is known. It counts a refusal as the services count theirs.

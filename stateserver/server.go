@@ -37,7 +37,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/tracing"
 )
 
-// Config holds what a node's edge can be told.
+// Config holds the settings of a Server.
 type Config struct {
 	// ClientAddress is the address told to clients, host:port.
 	ClientAddress string
@@ -104,7 +104,7 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// Server is the edge of one node: it makes the rooms and gives each what it needs of the others.
+// Server serves the clients and peers of one node. It creates the node's components and connects them.
 type Server struct {
 	cfg  Config
 	node *link.Node
@@ -157,8 +157,7 @@ type Server struct {
 	caughtUp chan struct{}
 }
 
-// New builds the edge over a store. Serve starts it. The error is of the registry
-// of the metrics, or of StateDir.
+// New builds a server over a store; Serve starts it. New fails if metrics cannot be registered or StateDir cannot be used.
 func New(store *raftstore.Store, cfg Config) (*Server, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &Server{
@@ -276,8 +275,8 @@ func (s *Server) serve(g *grpc.Server, lis net.Listener, port string) {
 // drainLeaderless is how long a node that stops waits for a checkpoint while it knows no leader.
 const drainLeaderless = 500 * time.Millisecond
 
-// MoveAtCheckpoints asks every operator stream to move to another node, and waits until they have: those whose attempts end with them
-// leave at a checkpoint, so that no record is processed again. It gives up when ctx ends, and without a leader.
+// MoveAtCheckpoints asks every operator stream to move to another node, and waits until all have. A stream whose attempt would end with it
+// leaves at a checkpoint, so that no record is processed again. The wait ends early when ctx ends or there is no leader.
 func (s *Server) MoveAtCheckpoints(ctx context.Context) {
 	s.sessions.Drain()
 	tick := time.NewTicker(10 * time.Millisecond)

@@ -14,8 +14,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/output"
 )
 
-// DialFor makes a connection for the stream of a program in the simple mode, whose context ctx is or comes from; it breaks when that
-// ends. Without an address it leads to this node, which judges each call as one of that stream's caller.
+// DialFor opens a connection for a program in the simple mode. ctx is the context of the program's stream or derives from it, and the
+// connection breaks when ctx ends. Without an address the connection leads to this node, which authorizes each call as one of that stream's
+// caller.
 //
 // With the client address of another node its streams go there, by the port for nodes. Nobody judges them: they are for a slot that this
 // node has admitted, and has sent to the state of a subtask.
@@ -52,8 +53,8 @@ func (s *Server) MayRun(ctx context.Context, job string) error {
 	return failure.Status(access.Require(ctx, access.RunJobs, job))
 }
 
-// Secrets fills the references in properties of Kafka, if the job of this name may have the secrets. These are the rules of exactly-once
-// sinks.
+// Secrets replaces the references to secrets in Kafka properties, if the named job may use those secrets. The rules are the same as for
+// exactly-once sinks.
 func (s *Server) Secrets(ctx context.Context, job string, properties map[string]string) (map[string]string, error) {
 	as := &holdfastv1.SinkSpec{DeliveryGuarantee: holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE, Properties: properties}
 	if e := access.RequireSecrets(ctx, job, as); e != nil {

@@ -15,8 +15,7 @@ import (
 // lookEvery is how often lost subtasks are looked for while no host reports anything: all that is left then are timers.
 const lookEvery = 100 * time.Millisecond
 
-// Config holds the leader's time limits. None of them decides who may
-// write (invariant 1), only when something is given to somebody else.
+// Config holds the leader's time limits. They decide only when work is reassigned, never who may write (invariant 1).
 type Config struct {
 	// SessionTimeout is how long a subtask waits for a process or a host of
 	// which nothing is heard.
@@ -46,10 +45,8 @@ func DefaultConfig() Config {
 		ScaleUp: 10 * time.Second, ScaleDown: time.Minute}
 }
 
-// Driver is the leader's half of the coordinator: from the machine, from what
-// hosts report and from the time it derives the commands to propose next. It
-// holds soft state only and is made again by each leader. Not safe for
-// concurrent use.
+// Driver is the leader's half of the coordinator. From the machine, the hosts' reports and the clock it derives the commands to propose next.
+// It holds only soft state, and each leader creates a new one. It is not safe for concurrent use.
 type Driver struct {
 	cfg   Config
 	since time.Time // start of this leadership

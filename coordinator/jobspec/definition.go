@@ -61,8 +61,8 @@ func dropDefinitions(s *holdfastv1.JobSpec) {
 	}
 }
 
-// KeepUndefined removes the definitions from a specification if it then equals that of the running job. So a process that reconnects after
-// the cluster was upgraded joins its job, instead of replacing it with a new version.
+// KeepUndefined removes the window and join definitions from a specification, if it then equals the running job's. A process that reconnects
+// after a cluster upgrade thus joins its job, instead of replacing it with a new version.
 func KeepUndefined(s, running *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 	undefined := proto.CloneOf(s)
 	if dropDefinitions(undefined); coordinator.SameShape(undefined, running) {
@@ -94,8 +94,8 @@ var kindNames = map[holdfastv1.OperatorKind]string{
 	holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF: "an as-of table join",
 }
 
-// CheckDefinition refuses an operator that cannot continue with the windows or the joined values of the one before it. State without a
-// definition is from a release that stored none, and adopts the first one.
+// CheckDefinition refuses an operator that cannot take over the windows or joined values of its predecessor. State without a definition comes
+// from a release that stored none, and adopts the first one.
 func CheckDefinition(was, now *holdfastv1.Operator) *holdfastv1.Error {
 	what := definitionChange(was.GetDefinition(), now.GetDefinition())
 	if what == "" && was.GetDefinition() != nil {

@@ -55,10 +55,9 @@ func normalizeStorage(c *holdfastv1.CheckpointConfig) *holdfastv1.Error {
 	return nil
 }
 
-// Directory brings the URL of a directory into the one form that it has:
-// scheme://authority/path without a slash at its end. s3a and s3p are s3, and hdfs:///path
-// is of the default name node of Hadoop's configuration. What could mean two things is
-// refused and not repaired. Whether a node may use it is the node's to say.
+// Directory normalizes the URL of a directory to scheme://authority/path without a trailing slash. s3a and s3p mean s3, and hdfs:///path uses
+// the default name node of Hadoop's configuration. An ambiguous URL is refused, not repaired. Each node checks separately whether it may use
+// the directory.
 func Directory(raw string) (string, *holdfastv1.Error) {
 	bad := func(why string) (string, *holdfastv1.Error) {
 		return "", coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, "the directory "+coordinator.Quote(raw)+" "+why, "field", "directory")

@@ -18,9 +18,8 @@ func dropKeyTypes(s *holdfastv1.JobSpec) {
 	}
 }
 
-// KeepKeyTypes gives a specification the types of keys that the running job has, where nothing else differs and none of
-// them contradicts what the job has, or what its keys were seen to be: not every client knows them, and programs of several may
-// run one job.
+// KeepKeyTypes copies the running job's key types into a specification, if nothing else differs and no declared type contradicts those that
+// the job declares or has seen. Not every client knows its key types, and programs with different clients may run the same job.
 func KeepKeyTypes(s, running *holdfastv1.JobSpec, seen []*holdfastv1.KeyType) {
 	a, b := proto.CloneOf(s), proto.CloneOf(running)
 	dropKeyTypes(a)
@@ -47,17 +46,17 @@ func KeepKeyTypes(s, running *holdfastv1.JobSpec, seen []*holdfastv1.KeyType) {
 	}
 }
 
-// KeyType is that of the keys of an operator, "" where it is not known.
+// KeyType returns the type of an operator's keys, or "" if it is not known.
 func KeyType(o *holdfastv1.Operator) string { return coordinator.DeclaredKeyType(o) }
 
-// SameKeys tells whether keys of one type find the state of keys of another. Text and its bytes are one key.
+// SameKeys reports whether keys of one type find the state stored under keys of another. A string and its bytes are the same key.
 func SameKeys(a, b string) bool {
 	text := func(t string) bool { return t == "string" || t == "bytes" }
 	return a == b || text(a) && text(b)
 }
 
-// CheckKeyType refuses a job whose keys would not find the state that a snapshot has by others. was is the type of those, "" if
-// nobody knows.
+// CheckKeyType refuses a job whose keys would not find their state in a snapshot. was is the key type in the snapshot, or "" if that is
+// unknown.
 func CheckKeyType(was string, job *holdfastv1.Operator) *holdfastv1.Error {
 	now := KeyType(job)
 	if was == "" || now == "" || SameKeys(was, now) {

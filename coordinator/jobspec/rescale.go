@@ -9,7 +9,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Running is what a rescale has to know of a job.
+// Running holds the facts about a running job that a rescale needs.
 type Running struct {
 	Spec      *holdfastv1.JobSpec
 	Overrides []*holdfastv1.ParallelismOverride
@@ -19,8 +19,8 @@ type Running struct {
 	Splits map[string]uint32
 }
 
-// Rescale gives an operator another parallelism, with those that records reach within a subtask, or all operators whose
-// parallelism is that of the program as a whole; 0 is what the program declares. It returns all overrides that the job has then.
+// Rescale sets the parallelism of an operator and of those chained to it or, without an operator, of all that use the program's default
+// parallelism. 0 restores the declared value. It returns all overrides that the job then has.
 func Rescale(j Running, uid string, parallelism uint32) ([]*holdfastv1.ParallelismOverride, *holdfastv1.Error) {
 	declared := coordinator.Declared(j.Spec, j.Overrides)
 	wanted, e := j.wanted(declared, uid)
@@ -90,7 +90,7 @@ func (j Running) mayHave(declared *holdfastv1.JobSpec, o *holdfastv1.Operator, p
 	return nil
 }
 
-// KeepMaxParallelism gives operators whose program says nothing of it the max parallelism that the state of the running job has.
+// KeepMaxParallelism gives each operator without a declared max parallelism the one that its state has in the running job.
 func KeepMaxParallelism(spec, submitted, running *holdfastv1.JobSpec) *holdfastv1.Error {
 	was := map[string]*holdfastv1.Operator{}
 	for _, o := range running.GetOperators() {

@@ -43,7 +43,7 @@ func CheckOperatorStateRestorable(operatorUID string, snapshot, job *holdfastv1.
 // rewrite is the way on where no declaration helps.
 const rewrite = "declare it as it was, or write a savepoint that converts it (docs/state.md)"
 
-// Typed is what the descriptors of all states have.
+// Typed has the type fields that the descriptors of all kinds of state share.
 type Typed interface {
 	GetType() string
 	GetTypeVersion() uint32
@@ -51,8 +51,7 @@ type Typed interface {
 	GetMigrates() []*holdfastv1.MigratedType
 }
 
-// Widens tells whether values of one type become those of another one by themselves: int64 becomes float64, beyond 2^53
-// the nearest one.
+// Widens reports whether values of one type are converted to another automatically. Only int64 is, to the nearest float64.
 func Widens(from, to string) bool { return from == "int64" && to == "float64" }
 
 // TypeOf is the type that values of a version have, "" for a version that the descriptor does not know.

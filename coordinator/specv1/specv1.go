@@ -62,8 +62,7 @@ var (
 	schemes  = []string{"file", "s3", "hdfs"}
 )
 
-// Normalize fills the defaults of a specification, which is not changed itself. refused names the field for which
-// there is no job of it, "" if there is one.
+// Normalize returns a copy of a specification with defaults filled in. refused names the field that makes it invalid, or is "".
 func Normalize(in *holdfastv1.JobSpec) (out *holdfastv1.JobSpec, refused string) {
 	if in == nil {
 		return nil, "spec"
@@ -157,7 +156,7 @@ func storage(c *holdfastv1.CheckpointConfig) string {
 	return ""
 }
 
-// Directory brings the URL of a directory into the one form that it has; false if it has none.
+// Directory normalizes the URL of a directory, and returns false if it is invalid.
 func Directory(raw string) (string, bool) {
 	scheme, rest, ok := strings.Cut(raw, ":")
 	scheme = strings.ToLower(scheme)

@@ -10,8 +10,7 @@ import (
 // every is the pause between two looks.
 const every = 2 * time.Millisecond
 
-// Until looks until ok holds, for at most the patience. Then the test ends, with what
-// was awaited and what there is instead.
+// Until polls until ok returns true, for at most patience. Otherwise it fails the test, and reports what was awaited and what was found.
 func Until(t testing.TB, patience time.Duration, what string, ok func() bool, instead ...func() string) {
 	t.Helper()
 	tick := time.NewTicker(every)

@@ -38,7 +38,7 @@ func (b *Budget) open(a *Account) *Account {
 	return a
 }
 
-// Set records how many bytes the holder has now. Those within the last answer of Room count as cache.
+// Set records how many bytes the holder has now. Bytes up to the last result of Room count as cache.
 func (a *Account) Set(bytes int64) {
 	if a == nil || a.closed {
 		return

@@ -86,7 +86,7 @@ type Holding struct {
 	Bytes int64
 }
 
-// Needed is how much of the budget cannot be given back.
+// Needed returns how much of the budget is held by memory that cannot be evicted.
 func (b *Budget) Needed() int64 { return b.needed.Load() }
 
 // Largest is the job that needs most, with its bytes.

@@ -23,12 +23,12 @@ func (e *Excess) Error() string {
 		"Nothing is lost. %s; or give the node more memory, then run `holdfast resume`", float64(e.Bytes)/(1<<20), e.Node, e.Use, float64(e.Limit)/(1<<20), remedy)
 }
 
-// Metadata describes the excess for programs. By the key "node" the cluster tells it from other states that are too large.
+// Metadata describes the excess for programs. Its key "node" distinguishes it from other cases of STATE_TOO_LARGE.
 func (e *Excess) Metadata() map[string]string {
 	return map[string]string{"node": e.Node, "use": string(e.Use), "bytes": fmt.Sprint(e.Bytes), "limit": fmt.Sprint(e.Limit)}
 }
 
-// Found has a value when Excesses has something new.
+// Found returns a channel that receives a value when Excesses has something new.
 func (b *Budget) Found() <-chan struct{} { return b.found }
 
 // Excesses returns the jobs that were told to stop since the last call. The caller suspends them.
@@ -40,9 +40,9 @@ func (b *Budget) Excesses() []*Excess {
 	return found
 }
 
-// Allowance is how much of a limit the running jobs may use together, while others are suspended and keep what they hold. The first of those
-// has filled the limit, and would otherwise stop every job with it. So each one raises the limit by half of what is left to five quarters of
-// it, and that much is left for the running jobs even if the suspended ones have overshot.
+// Allowance returns how much of a limit the running jobs may use together while suspended jobs keep what they hold. The first suspended job
+// has filled the limit, and would otherwise stop all others. So each suspended job raises the limit halfway to 125 %, and the running jobs get
+// that increase even if the suspended ones have overshot.
 func Allowance(limit, held int64, suspended int) int64 {
 	left := limit / 4 >> min(suspended, 62)
 	if suspended == 0 {

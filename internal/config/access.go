@@ -5,7 +5,7 @@ import (
 	"net/url"
 )
 
-// Access says by what a node knows its callers, see docs/security.md. The rules are in the log.
+// Access says how a node authenticates its callers; see docs/security.md. The access rules themselves are in the log.
 type Access struct {
 	Administrators string `key:"access.administrators" group:"Access" derived:"only the rules say who administers" about:"Users who administer through this node whatever the rules say, comma-separated. A group is group:NAME. If it is set, only what is granted is allowed, also before the first rule."`
 	TokensFile     string `key:"access.tokens.file" derived:"none" about:"File with the tokens that the node accepts. holdfast token create writes it. It is read again when it changes. If it is set, callers must present a token or a certificate."`
@@ -25,7 +25,7 @@ type OIDC struct {
 	CAFile       string `key:"access.oidc.ca-file" derived:"the authorities of the system" about:"Authorities for the certificate of the issuer, in PEM."`
 }
 
-// SafeURL tells whether what comes from a URL cannot be changed on its way: it is https, or http on loopback.
+// SafeURL reports whether content from a URL is safe from tampering: the URL is https, or http on loopback.
 func SafeURL(text string) bool {
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" {

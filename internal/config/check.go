@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/flinkunits"
 )
 
-// Conflict is what is wrong with a value, alone or beside another one.
+// Conflict describes a value that is invalid, by itself or together with another one.
 type Conflict struct {
 	Key string
 	// With is the other key, or empty.
@@ -25,7 +25,7 @@ type Conflict struct {
 // Error implements error.
 func (c Conflict) Error() string { return c.Key + ": " + c.Message }
 
-// CheckNode tells what cannot work, before anything is opened.
+// CheckNode returns the conflicts in a node's settings. It opens no file or port.
 func CheckNode(n Node) []Conflict {
 	var out []Conflict
 	if n.Name == "" {
@@ -77,7 +77,7 @@ func CheckNode(n Node) []Conflict {
 // Joins tells whether the node is to become a member of a cluster that runs.
 func (n Node) Joins() bool { return n.Join != "" && n.Join != "false" }
 
-// JoinAddresses are the peer addresses where an agent asks for that.
+// JoinAddresses returns the peer addresses at which an agent asks to join.
 func (n Node) JoinAddresses() []string {
 	if !n.Joins() || n.Join == "true" {
 		return nil

@@ -35,8 +35,7 @@ type Config struct {
 	Job  Job
 }
 
-// Node configures one holdfastd. What a node is told when it starts holds until it ends,
-// but for the files of TLS, which are read again when they change.
+// Node configures one holdfastd. Its settings hold until the node stops, except for TLS files, which are read again when they change.
 type Node struct {
 	Name              string        `key:"name" group:"Identity and membership" default:"n1" own:"true" about:"Name of the node, unique in the cluster. Of an agent the default is the host name, up to its first dot."`
 	DataDir           string        `key:"data-dir" default:"holdfast-data" own:"true" about:"Directory for the node's identity, log and snapshots. Each node needs its own."`
@@ -122,8 +121,8 @@ type Storage struct {
 	AllowedRoots string `key:"storage.allowed-roots" derived:"execution.checkpointing.dir, savepoint-dir and backup.directory, if set" about:"Directories that may contain checkpoints and savepoints, comma-separated. For example file:///mnt/ckpt,s3://bucket/path,hdfs://host:8020/path. Every other directory is refused. Those of file:// must exist and be the same on every node."`
 }
 
-// AllowedRoots are the URLs of the directories below which others may be named: those
-// of storage.allowed-roots, else those of execution.checkpointing.* and of backups.
+// AllowedRoots returns the URLs below which jobs may name directories: storage.allowed-roots or, if that is not set, the directories of
+// execution.checkpointing.* and of backups.
 func (c Config) AllowedRoots() []string {
 	list := c.Node.Storage.AllowedRoots
 	if strings.TrimSpace(list) == "" {
@@ -156,15 +155,13 @@ type S3 struct {
 	HostStyle bool `key:""`
 }
 
-// Sink is what the node does with output that it publishes for jobs, see
-// docs/exactly-once.md.
+// Sink configures how the node publishes the output of jobs; see docs/exactly-once.md.
 type Sink struct {
 	SecretsDirectory string          `key:"sink.secrets.directory" derived:"none" about:"Directory of secrets for Kafka. A property of an exactly-once sink, of a source on the nodes or of the simple mode names one as ${file:NAME}. Rules say which jobs may use which file; without any, all may use all."`
 	SpoolMaxSize     flinkunits.Size `key:"sink.spool.max-size" default:"64 mb" min:"1 mb" max:"64 gb" about:"Exactly-once output that a subtask may write between checkpoints. It is buffered on the host's disk, in state.directory. At half of this size a checkpoint starts early; at the full size the subtask waits."`
 }
 
-// Raft configures the replicated log of a node. A zero field that is derived
-// takes what its tag says.
+// Raft configures the replicated log of a node. A derived field that is zero gets the value that its tag describes.
 type Raft struct {
 	HeartbeatTimeout  time.Duration `key:"raft.heartbeat-timeout" default:"300 ms" min:"1 ms" about:"Silence of the leader after which a follower starts an election."`
 	ElectionTimeout   time.Duration `key:"raft.election-timeout" derived:"300 ms, or raft.heartbeat-timeout if that is longer" min:"1 ms" about:"Time that a candidate waits for votes. At least raft.heartbeat-timeout."`
@@ -182,7 +179,7 @@ type Log struct {
 	Format string `key:"log.format" default:"text" values:"text,json" about:"Format of log lines."`
 }
 
-// Debug configures what helps to look into a node, and to test and measure it.
+// Debug holds settings for inspecting, testing and measuring a node.
 type Debug struct {
 	Pprof   bool `key:"debug.pprof" default:"false" about:"Serve /debug/pprof/ on the port of metrics-listen."`
 	NoFsync bool `key:"debug.no-fsync" default:"false" about:"Never wait for the disk, only for tests and benchmarks. Acknowledged data is lost if the machine crashes before writing it."`
@@ -223,8 +220,8 @@ type Checkpointing struct {
 	InlineThreshold flinkunits.Size `key:"execution.checkpointing.data-inline-threshold" old:"state.storage.fs.memory-threshold,state.backend.fs.memory-threshold" default:"20 kb" min:"1 bytes" max:"1 mb" nearest:"true" about:"Largest state of a subtask that is kept in the log with the checkpoint. Larger state goes into a file."`
 }
 
-// Recovery is Flink's execution.state-recovery.*: what a job begins from that is
-// made, and not joined.
+// Recovery is Flink's execution.state-recovery.*. It names the snapshot that a new job starts from, and has no effect on a process that joins
+// a job.
 type Recovery struct {
 	Path            string `key:"execution.state-recovery.path" group:"Starting from a savepoint" old:"execution.savepoint.path" derived:"empty state" syntax:"directory" about:"Savepoint or retained checkpoint that a new job starts from. Like holdfast run --from-savepoint."`
 	IgnoreUnclaimed bool   `key:"execution.state-recovery.ignore-unclaimed-state" old:"execution.savepoint.ignore-unclaimed-state" default:"false" about:"Start although the savepoint, or the last job of this name, has state that the job does not declare, and discard that state. Like --allow-non-restored-state."`

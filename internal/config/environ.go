@@ -12,8 +12,7 @@ const variablePrefix = "HOLDFAST_"
 // FileVariable names the configuration file.
 const FileVariable = variablePrefix + "CONFIG"
 
-// SecretPrefix begins the names of the variables of a node that properties of sinks may
-// refer to, as ${env:NAME}: package stateserver hands out no others.
+// SecretPrefix starts the names of the environment variables that sink properties may refer to as ${env:NAME}. A node reveals no others.
 const SecretPrefix = variablePrefix + "SECRET_"
 
 // reserved are the variables that are no keys. Those without About are for developers of

@@ -20,7 +20,7 @@ const (
 	ScopeJob  Scope = "job"
 )
 
-// Key is one thing that can be configured, as the tags of its field say.
+// Key describes one configuration key, as the tags of its field define it.
 type Key struct {
 	// Name is the key; Old are former names of the same.
 	Name string
@@ -113,9 +113,8 @@ func (k *Key) IsDirectory() bool { return k.syntax == "directory" }
 // MayBeBare tells whether the flag of the key means true without a value.
 func (k *Key) MayBeBare() bool { return k.Type == "bool" || k.syntax == "join" }
 
-// Flag is the name of the key's flag, without the dashes, or empty: the flags
-// are holdfastd's, so a job's key has none, and a secret has none, because others
-// see the command line.
+// Flag returns the name of the key's flag without dashes, or "". Only keys of holdfastd have flags, and secrets have none, because other users
+// can see the command line.
 func (k *Key) Flag() string {
 	if k.Scope != ScopeNode || k.Secret {
 		return ""

@@ -15,12 +15,10 @@ type Reader int
 const (
 	// ForNode is holdfastd: everything is checked.
 	ForNode Reader = iota
-	// ForProgram is an operator process: of the environment only the keys of
-	// jobs count, and a variable that is no key is told and does no harm, because
-	// the process may belong to somebody who knows nothing of the cluster.
+	// ForProgram reads the configuration for an operator process. Only job keys are taken from the environment. An unknown variable is only a
+	// warning, because the process may belong to somebody who knows nothing about the cluster.
 	ForProgram
-	// ForCheck is a file alone, which may leave to flags what each node has for
-	// itself.
+	// ForCheck checks a file by itself, which may leave each node's own settings to flags.
 	ForCheck
 )
 
@@ -53,8 +51,7 @@ type Setting struct {
 	Source Source
 }
 
-// Shown is what may be shown to a person: words for what is derived, and no
-// secrets.
+// Shown returns the value for display. Derived values are described in words, and secrets are hidden.
 func (s Setting) Shown() string {
 	switch {
 	case s.Source.Kind == SourceDefault && s.Key.Derived != "":
@@ -65,8 +62,7 @@ func (s Setting) Shown() string {
 	return s.Value
 }
 
-// Result is a configuration and where it came from. With Problems, Config has
-// what could be read.
+// Result is a configuration and the source of each value. If there are Problems, Config has the values that could be read.
 type Result struct {
 	Config   Config
 	Problems Problems
@@ -83,8 +79,7 @@ func Default() Config {
 	return Load(Sources{Reader: ForProgram}).Config
 }
 
-// Load reads the sources in the order of their weight: defaults, file,
-// environment, flags.
+// Load reads the sources in rising precedence: defaults, file, environment, flags.
 func Load(from Sources) *Result {
 	r := &Result{settings: map[string]Setting{}, unread: map[string]bool{}}
 	for _, k := range Keys() {

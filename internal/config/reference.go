@@ -91,8 +91,8 @@ type clientKey struct {
 	Secret   bool   `json:"secret,omitempty"`
 }
 
-// ClientKeys is what a client in another language needs to judge a configuration as this
-// package does, in JSON: clients/python/holdfast/keys.json.
+// ClientKeys returns, as JSON, the table with which a client in another language validates a configuration as this package does. It is checked
+// in as clients/python/holdfast/keys.json.
 func ClientKeys() []byte {
 	data := struct {
 		About     string               `json:"about"`
@@ -155,7 +155,7 @@ func (k *Key) ValuesText() string {
 	return text + "."
 }
 
-// BoundsText is the bounds that somebody could meet.
+// BoundsText describes those bounds of the key that a user could realistically hit.
 func (k *Key) BoundsText() string {
 	var parts []string
 	if k.Min != "" && k.Min != "1 ms" && k.Min != "1 bytes" && k.Min != "1" {

@@ -13,8 +13,8 @@ import (
 	"syscall"
 )
 
-// EnvDir names the variable with the directory through which a test and the processes of
-// a build with crash points speak. Without it no point does anything.
+// EnvDir names the environment variable with the directory through which a test controls the crash points of its processes. Without it, crash
+// points do nothing.
 const EnvDir = "HOLDFAST_TEST_CRASHPOINT_DIR"
 
 // Action is what a process does at a point.
@@ -43,7 +43,7 @@ type Order struct {
 	Pid int `json:"pid"`
 }
 
-// Meeting is a process at a point.
+// Meeting records that a process has reached a point.
 type Meeting struct {
 	Point Point
 	Pid   int
@@ -51,11 +51,10 @@ type Meeting struct {
 	Action Action
 }
 
-// Control is the side of the test. It is safe for concurrent use, and processes may begin
-// and end at any time.
+// Control is the test's side of the crash points. It is safe for concurrent use, and processes may start and end at any time.
 type Control struct{ dir string }
 
-// NewControl speaks through a directory, which it makes.
+// NewControl creates a directory, and returns a Control that works through it.
 func NewControl(dir string) (*Control, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("make the directory of the crash points: %w", err)
@@ -66,14 +65,13 @@ func NewControl(dir string) (*Control, error) {
 // Env is what a process needs in its environment to be reached.
 func (c *Control) Env() string { return EnvDir + "=" + c.dir }
 
-// Arm gives an order to the processes that run and to those that will. It takes the place
-// of one for the same point that nobody has followed yet.
+// Arm gives an order to current and future processes. It replaces an order for the same point that no process has followed yet.
 func (c *Control) Arm(o Order) error {
 	o.Nth = max(o.Nth, 1)
 	return c.locked(func() error { return c.write(o) })
 }
 
-// Disarm takes back the order for a point; false: there is none, it may have been followed.
+// Disarm withdraws the order for a point. It returns false if there is none, perhaps because it was followed.
 func (c *Control) Disarm(p Point) (was bool, err error) {
 	err = c.locked(func() error {
 		err := os.Remove(c.orderFile(p))
@@ -86,7 +84,7 @@ func (c *Control) Disarm(p Point) (was bool, err error) {
 	return was, err
 }
 
-// Release lets go who is held at a point. Stop needs SIGCONT afterwards.
+// Release releases the process that is held at a point. After Stop, the process also needs SIGCONT.
 func (c *Control) Release(m Meeting) error { return os.Remove(c.holdFile(m)) }
 
 // Meetings are all meetings so far, in their order.

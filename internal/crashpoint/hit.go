@@ -20,8 +20,7 @@ var directory = sync.OnceValue(func() string { return os.Getenv(EnvDir) })
 // is stopped must not have the lock of the directory, or all others would stand still too.
 var entrance sync.Mutex
 
-// Hit tells that the process is at a point, and does there what the test has ordered: it
-// may never return.
+// Hit marks that the process has reached a point, and does there what the test has ordered. It may never return.
 func Hit(p Point) {
 	if directory() == "" {
 		return

@@ -5,5 +5,5 @@ package crashpoint
 // Enabled tells that this build has crash points.
 const Enabled = false
 
-// Hit tells that the process is at a point. It is nothing in this build.
+// Hit marks that the process has reached a point. It does nothing in this build.
 func Hit(Point) {}

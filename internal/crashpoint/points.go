@@ -2,8 +2,8 @@ package crashpoint
 
 import "slices"
 
-// Point is a named place. The first word of its name is who is there: leader, host,
-// operator, or the host as the publisher of a sink.
+// Point is a named place in the code. The first word of its name is the role of the process: leader, host, operator, or the host as the
+// publisher of a sink.
 type Point string
 
 // The points of a checkpoint, in the order in which it meets them.
@@ -18,8 +18,8 @@ const (
 	Sealed Point = "operator-sealed"
 	// BarrierPassed: the host knows of the cut.
 	BarrierPassed Point = "host-barrier-passed"
-	// OutputSafe: the sinks have confirmed all output before the cut, and there is no
-	// CheckpointReady. Who dies here puts it out again, unless the guarantee forbids it.
+	// OutputSafe: the sinks have confirmed all output before the cut, and CheckpointReady is not sent. After a crash here the output is written
+	// again, unless the guarantee forbids it.
 	OutputSafe Point = "operator-output-safe"
 	// ReadySent: CheckpointReady is on its way to the host.
 	ReadySent Point = "operator-ready-sent"
@@ -50,7 +50,7 @@ const (
 	OutputUploaded Point = "host-output-uploaded"
 	// OutputAcked: the ack of the output is taken.
 	OutputAcked Point = "host-output-acked"
-	// UnitCompleted: the publisher sees COMPLETED with a unit of its, and has done nothing.
+	// UnitCompleted: the publisher has seen that a checkpoint with one of its units is completed, and has done nothing yet.
 	UnitCompleted Point = "publisher-unit-completed"
 	// ProducerInitialized: InitProducerId is answered, the marker is not read (E8).
 	ProducerInitialized Point = "publisher-producer-initialized"

@@ -22,8 +22,7 @@ const (
 	ServerNameVariable = "HOLDFAST_TLS_SERVER_NAME"
 )
 
-// Settings say how a client's connections are secured: not at all where all of
-// them are empty.
+// Settings say how a client's connections are secured. If all fields are empty, TLS is off.
 type Settings struct {
 	// Files: CA is what turns TLS on; certificate and key are for nodes that
 	// demand one.
@@ -60,8 +59,8 @@ func (s Settings) Environment() []string {
 	return out
 }
 
-// Override are variables for a process that is to use these settings whatever its
-// environment has: all of them, empty where they are not set.
+// Override returns environment variables that make a process use exactly these settings, whatever it inherits. Unset ones are included as
+// empty.
 func (s Settings) Override() []string {
 	return []string{
 		CAVariable + "=" + s.Files.CA.Name, CertVariable + "=" + s.Files.Cert.Name, KeyVariable + "=" + s.Files.Key.Name,
@@ -87,7 +86,7 @@ func (s Settings) check() error {
 	return nil
 }
 
-// Client secures a client's connections. The zero value does not.
+// Client secures a client's connections. The zero value uses no TLS.
 type Client struct {
 	files      *tlsfiles.Source
 	serverName string
@@ -116,7 +115,7 @@ func (c *Client) Bearer() *Bearer {
 	return c.bearer
 }
 
-// Credentials are those of one connection to an address.
+// Credentials returns the credentials for one connection to an address.
 func (c *Client) Credentials() *Credentials {
 	if c == nil || c.files == nil {
 		return &Credentials{TransportCredentials: insecure.NewCredentials()}
@@ -126,9 +125,8 @@ func (c *Client) Credentials() *Credentials {
 	return &Credentials{TransportCredentials: insecure.NewCredentials(), client: c, info: &info, refusal: &atomic.Pointer[error]{}}
 }
 
-// For are the credentials of one connection to an address. By a Unix socket (unix:PATH) a node needs no TLS, which would
-// compare its certificate with a host that there is none of; with a server name it is used there too, as nodes of the
-// first release demand.
+// For returns the credentials for one connection to an address. A Unix socket (unix:PATH) needs no TLS, and has no host name to verify. If a
+// server name is set, TLS is used there too, as nodes of the first release demand.
 func (c *Client) For(address string) *Credentials {
 	if c != nil && c.serverName == "" && strings.HasPrefix(address, "unix:") {
 		return (&Client{}).Credentials()

@@ -25,7 +25,7 @@ const (
 // maxTokenBytes is half of what a node takes of headers.
 const maxTokenBytes = 32 << 10
 
-// Token says by which token nodes know a client: by none where Value and File are empty.
+// Token says where a client's token comes from. If Value and File are empty, the client has none.
 type Token struct {
 	Value, File string
 	// ValueSetting and FileSetting are where they came from, for errors.
@@ -92,7 +92,7 @@ func (t Token) Open() (*Bearer, error) {
 	return b, nil
 }
 
-// For is the option of a connection to an address. Its calls fail rather than send the token in plaintext beyond this machine.
+// For returns the dial option that presents the token at an address. Calls fail rather than send the token in plaintext beyond this machine.
 func (b *Bearer) For(address string) grpc.DialOption {
 	if b == nil {
 		return grpc.EmptyDialOption{}

@@ -10,9 +10,8 @@ import (
 	"strings"
 )
 
-// DefaultNameNode is the authority of hdfs:///path: that of fs.defaultFS in core-site.xml
-// of HADOOP_CONF_DIR, or else of HADOOP_HOME. "" where there is none, or the default file
-// system is another one.
+// DefaultNameNode returns the name node for hdfs:///path: the authority of fs.defaultFS in core-site.xml of HADOOP_CONF_DIR, or else of
+// HADOOP_HOME. It returns "" if there is none, or if the default file system is not HDFS.
 func DefaultNameNode() string {
 	for _, dir := range []string{os.Getenv("HADOOP_CONF_DIR"), below("HADOOP_HOME", "etc/hadoop"), below("HADOOP_HOME", "conf")} {
 		if dir == "" {

@@ -70,7 +70,7 @@ type steps struct {
 // counted.
 const rounds, counted = 5, 2
 
-// Meter tells where the work begins and ends whose cost is wanted.
+// Meter marks the start and the end of the work that is measured.
 type Meter struct {
 	child       bool
 	begun       int
@@ -82,8 +82,7 @@ type Meter struct {
 // More tells whether another batch is wanted.
 func (m *Meter) More() bool { return m.begun < rounds }
 
-// Begin is called right before a batch, and End right behind it, in the same goroutine.
-// Batches that nobody wants do no harm.
+// Begin is called right before a batch, and End right after it, in the same goroutine. Extra batches do no harm.
 func (m *Meter) Begin() {
 	if !m.More() {
 		return
@@ -141,9 +140,8 @@ func mallocs() uint64 {
 	return s.Mallocs
 }
 
-// Check fails the test if what run does between Begin and End, with so many records a
-// batch, costs more than the package's limits for this test say. run is called here and in
-// a child process, so the test must do nothing else of consequence.
+// Check fails the test if the work that run does between Begin and End, with the given records per batch, exceeds the package's limits for
+// this test. run is called both here and in a child process, so the test must have no other effects.
 //
 // Where instructions cannot be counted only allocations are compared, and the test is
 // skipped with the reason; in CI (CI=true) it fails, because a gate that is open

@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/version"
 )
 
-// Connection is what the properties of any client say of its connections. Its setters write
-// into it: it is not to be copied between [Connection.Setters] and [Table.Parse].
+// Connection holds the connection settings from a client's properties. Its setters write into it, so it must not be copied between
+// [Connection.Setters] and [Table.Parse].
 type Connection struct {
 	servers   []string
 	port      string // of servers that name none; empty: each has to name one
@@ -40,7 +40,7 @@ type Connection struct {
 	ReadFile func(name string) ([]byte, error)
 }
 
-// NewConnection is the one without any properties.
+// NewConnection returns a Connection with the default settings.
 func NewConnection() Connection {
 	return Connection{
 		clientID: "holdfast", protocol: "PLAINTEXT", hostCheck: "https", material: map[string]string{}, RequestTimeout: 30 * time.Second,
@@ -63,8 +63,8 @@ func (c *Connection) Setters() map[string]Setter {
 	return setters
 }
 
-// JavaSetters are the properties that only Java's clients have, or that have another meaning
-// there: a store is in PEM, where librdkafka has PKCS#12.
+// JavaSetters returns the properties that only Java clients have, or that mean something else there: a store is in PEM, where librdkafka has
+// PKCS#12.
 func (c *Connection) JavaSetters() map[string]Setter {
 	pem := Only("PEM", "only PEM is read; export the store with keytool and openssl")
 	setters := map[string]Setter{
@@ -110,8 +110,7 @@ func (c *Connection) setServers(value string) error {
 	return nil
 }
 
-// Options are those of a client with these connections. They are made once: files are read
-// now, and not again.
+// Options returns the client options for these settings. It reads the files that they name once, now.
 func (c *Connection) Options() ([]kgo.Opt, error) {
 	security, err := c.security()
 	if err != nil {

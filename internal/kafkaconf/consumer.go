@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Fetch is what a consumer's properties say of Fetch requests. What is 0 was not given.
+// Fetch holds a consumer's settings for Fetch requests. A field is 0 if its property was not given.
 type Fetch struct {
 	// ReadCommitted is isolation.level; true if it was not given, as with librdkafka.
 	ReadCommitted bool
@@ -42,10 +42,8 @@ func newConsumer() *consumer {
 	return &consumer{Connection: NewConnection(), isolation: "read_committed"}
 }
 
-// Consumer makes options of franz-go, and settings of Fetch requests, of the properties of a
-// Kafka source, which are librdkafka's. Those that the source looks at itself may be among
-// them. Files are read now, and by this process. No error has the value of a property in it, but
-// for the names of files.
+// Consumer converts the librdkafka properties of a Kafka source to franz-go options and Fetch settings. Properties that the source reads
+// itself may be included. Files are read now, by this process. Errors contain no property values apart from file names.
 //
 // # Errors
 //

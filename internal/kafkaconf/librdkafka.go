@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// ErrNotUnderstood is of properties that are not understood here. librdkafka may understand them.
+// ErrNotUnderstood means that this package does not understand a property, although librdkafka may.
 var ErrNotUnderstood = errors.New("the properties are not understood")
 
 // notUnderstood tells apart what librdkafka could not do either: read a file that is not there.
@@ -22,7 +22,8 @@ func notUnderstood(err error) error {
 	return fmt.Errorf("%w: %w", ErrNotUnderstood, err)
 }
 
-// Confined is a property of clients that a node makes for a program. They read no file, and have no ticket or role of the machine.
+// Confined is a property that marks clients which a node creates for a program. Such clients read no file, and use no ticket or role of the
+// machine.
 const Confined = "security.confined"
 
 // likeLibrdkafka makes options of the properties of one of its clients. Those of without have no

@@ -51,7 +51,7 @@ func (l *oauthLogin) setExtensions(value string) error {
 	return nil
 }
 
-// Tokens returns where the tokens for OAUTHBEARER are that a client of librdkafka needs, nil if it logs in by itself.
+// Tokens returns the source of OAUTHBEARER tokens for a librdkafka client, or nil if that client logs in by itself.
 func Tokens(properties map[string]string, change ...func(*Connection)) (func(context.Context) (Token, error), error) {
 	c := newConsumer()
 	for _, f := range change {

@@ -16,13 +16,13 @@ const LibrdkafkaPartitioner = "consistent_random"
 // partitioners are those of librdkafka.
 var partitioners = []string{"consistent_random", "consistent", "murmur2_random", "murmur2", "fnv1a_random", "fnv1a", "random"}
 
-// Placing says where the records of a topic go that name no partition.
+// Placing chooses the partition for records that name none.
 type Placing struct {
 	hash     func(key []byte, partitions int) int
 	anywhere func(key []byte) bool // a record with the key may go anywhere
 }
 
-// PlacingOf is what librdkafka does with a partitioner of that name. Nobody else's name comes here.
+// PlacingOf returns the Placing of the librdkafka partitioner with that name. The name must be one of librdkafka's.
 func PlacingOf(name string) Placing {
 	var (
 		never = func([]byte) bool { return false }
@@ -46,7 +46,7 @@ func PlacingOf(name string) Placing {
 	return Placing{byMurmur2, null}
 }
 
-// Partition is that of a key, which is nil for none. free: any will do.
+// Partition returns the partition for a key, which is nil if the record has none. free is true if any partition will do.
 func (p Placing) Partition(key []byte, partitions int) (partition int, free bool) {
 	if p.anywhere(key) {
 		return 0, true

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Produce is what a producer's properties say of records that wait for an answer.
+// Produce holds a producer's limits on records that wait for an acknowledgement.
 type Produce struct {
 	// Queue is queue.buffering.max.messages, and queue.buffering.max.kbytes in bytes.
 	Queue Queue
@@ -71,9 +71,8 @@ const (
 // most is the largest value of librdkafka's whole numbers.
 const most = 1<<31 - 1
 
-// Producer makes options of franz-go of the properties of a producer, which are librdkafka's.
-// Records whose Partition is not negative go there. Files are read now, and by this process.
-// No error has the value of a property in it, but for the names of files.
+// Producer converts the librdkafka properties of a producer to franz-go options. A record whose Partition is not negative goes to that
+// partition. Files are read now, by this process. Errors contain no property values apart from file names.
 //
 // # Errors
 //
@@ -182,7 +181,7 @@ func (p *producer) table() Table {
 	return t
 }
 
-// TuningOnly tells whether a property of a producer changes no result, and nothing that franz-go would leave to it.
+// TuningOnly reports whether a producer property only tunes librdkafka, so that it changes no result and franz-go can ignore it.
 func TuningOnly(name string) bool { return slices.Contains(producerWithoutEffect, name) }
 
 // producerWithoutEffect are names that are accepted, whatever their values are.
@@ -197,7 +196,7 @@ var producerWithoutEffect = append([]string{
 	"transaction.timeout.ms", "receive.message.max.bytes",
 }, withoutEffect...)
 
-// Partitioner takes the name of one of librdkafka's.
+// Partitioner returns a setter that accepts the name of a librdkafka partitioner.
 func Partitioner(field *string) Setter { return OneOf(field, partitioners...) }
 
 // JavaOnly are properties of Java's producer that cannot work here, with what to write instead.
@@ -209,7 +208,7 @@ var JavaOnly = map[string]string{
 	"ssl.truststore.password": "only PEM is read, which has no password; write ssl.ca.pem",
 }
 
-// Codec takes the name of a compression.
+// Codec returns a setter that accepts the name of a compression codec.
 func Codec(field *kgo.CompressionCodec) Setter {
 	codecs := map[string]kgo.CompressionCodec{
 		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),

@@ -63,7 +63,7 @@ func (l *login) setters() map[string]Setter {
 	}
 }
 
-// Surroundings are what a client may have beside its properties.
+// Surroundings are the files and credentials of the machine that a client may use in addition to its properties.
 type Surroundings struct {
 	// Tokens are for OAUTHBEARER.
 	Tokens bool
@@ -135,8 +135,8 @@ func (c *Connection) sasl() (sasl.Mechanism, error) {
 	return plain.Auth{User: l.user, Pass: l.password}.AsMechanism(), nil
 }
 
-// RefusedLogin tells that who connects is refused, by the brokers or by who gives out tokens and tickets. Asking
-// again helps only where a secret is being replaced.
+// RefusedLogin reports whether the brokers, or the issuer of tokens or tickets, refused the login. A retry helps only if a secret is being
+// replaced.
 func RefusedLogin(err error) bool {
 	var refused *refusedError
 	return errors.Is(err, kerr.SaslAuthenticationFailed) || errors.Is(err, kerr.UnsupportedSaslMechanism) || errors.Is(err, kerr.IllegalSaslState) ||

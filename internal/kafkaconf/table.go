@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/config"
 )
 
-// Setter takes the value of a property; what it returns must not have the value in it.
+// Setter applies the value of a property. Its error must not contain the value.
 type Setter func(value string) error
 
 // Table is the properties that a client understands.
@@ -27,12 +27,11 @@ type Table struct {
 	Refused map[string]string
 }
 
-// Check says what is wrong with the names and values of properties as somebody wrote them, all of it.
-// Values in which a reference (${env:NAME}, ${file:PATH}) is left are not looked at, and those
-// of secrets not shown.
+// Check validates the names and values of properties as the user wrote them, and reports all problems. It skips values that still contain a
+// reference (${env:NAME}, ${file:PATH}), and never shows a secret.
 func (t Table) Check(given map[string]string) error { return t.set(given, true) }
 
-// Parse is [Table.Check] of values that may have been secrets: no error has one in it.
+// Parse is like [Table.Check] for values that may come from secrets: errors contain no value.
 func (t Table) Parse(resolved map[string]string) error { return t.set(resolved, false) }
 
 func (t Table) set(given map[string]string, asWritten bool) error {

@@ -9,12 +9,12 @@ import (
 	"time"
 )
 
-// Text takes any value.
+// Text returns a setter that accepts any value.
 func Text(field *string) Setter {
 	return func(value string) error { *field = value; return nil }
 }
 
-// OneOf takes one of the values, in any case; the field gets it as it stands here.
+// OneOf returns a setter that accepts one of the values in any case, and stores it as it is spelled here.
 func OneOf(field *string, values ...string) Setter {
 	return func(value string) error {
 		i := slices.IndexFunc(values, func(v string) bool { return strings.EqualFold(v, value) })
@@ -26,7 +26,7 @@ func OneOf(field *string, values ...string) Setter {
 	}
 }
 
-// Only is a property that has only one value, which may be written in other ways, too.
+// Only returns a setter for a property with a single allowed value, which may have several spellings.
 func Only(value, why string, same ...string) Setter {
 	return func(given string) error {
 		if strings.EqualFold(given, value) || slices.Contains(same, given) {
@@ -36,7 +36,7 @@ func Only(value, why string, same ...string) Setter {
 	}
 }
 
-// Milliseconds takes at least one.
+// Milliseconds returns a setter that accepts a duration of at least 1 ms.
 func Milliseconds(field *time.Duration) Setter {
 	return func(value string) error {
 		n, err := strconv.ParseInt(value, 10, 32)
@@ -48,7 +48,7 @@ func Milliseconds(field *time.Duration) Setter {
 	}
 }
 
-// Number takes one between two others; of is its unit.
+// Number returns a setter that accepts a number between two bounds; of names its unit.
 func Number[T int | int32](field *T, of string, least, most T) Setter {
 	return func(value string) error {
 		n, err := strconv.ParseInt(value, 10, 32)

@@ -8,14 +8,14 @@ import (
 	"slices"
 )
 
-// Place stands for one key.
+// Place refers to one key in the result of Order.
 type Place struct {
 	word uint64
 	// Index is the number of the key.
 	Index uint32
 }
 
-// Room is memory that one Order after the other uses. The zero Room is ready.
+// Room is memory that successive calls of Order reuse. The zero Room is ready to use.
 type Room struct{ places []Place }
 
 // few words are compared one with another.

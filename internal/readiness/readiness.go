@@ -33,8 +33,8 @@ type Probe struct {
 	running sync.WaitGroup
 }
 
-// Open answers for ready: by the file, if it is named, and at the address (host:port), if
-// that is. A file that an earlier process has left is removed.
+// Open starts a probe that reports the result of ready: through a file if one is named, and over HTTP if an address (host:port) is given. It
+// removes a file that an earlier process has left.
 func Open(file, address string, ready func() bool) (*Probe, error) {
 	p := &Probe{ready: ready, file: file, closing: make(chan struct{})}
 	if file != "" {

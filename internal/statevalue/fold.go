@@ -1,11 +1,8 @@
 package statevalue
 
-// Fold makes one op of two on the same key, the first one first, where one can say
-// both: combining with it is combining with one after the other. The operand is
-// appended to dst, which shares no memory with the others, and the longer slice
-// returned. ok is false where there is no such op: with a TTL each carries its own
-// time, sums of float64 depend on their order, and no op both puts and removes
-// entries. Both operands have passed CheckOperand.
+// Fold merges two successive ops on the same key into one with the same effect. The operand is appended to dst, which must share no memory
+// with the others, and the longer slice is returned. ok is false if no single op will do: with a TTL each op has its own time, sums of float64
+// depend on their order, and no op both puts and removes entries. Both operands must have passed CheckOperand.
 func (s State) Fold(dst []byte, op1 Op, first []byte, op2 Op, second []byte) (op Op, operand []byte, ok bool) {
 	switch {
 	case op2 == OpPut || op2 == OpDelete || op2 == OpStored:

@@ -7,7 +7,7 @@ import (
 	"math"
 )
 
-// ErrMalformed says that bytes are no list, map or keys.
+// ErrMalformed means that bytes are not a valid list, map or column of keys.
 var ErrMalformed = errors.New("malformed")
 
 const (
@@ -66,7 +66,7 @@ func CheckList(list []byte, timed bool, size int) (n int, err error) {
 // ErrSize says that an element or a value does not have the size of its type.
 var ErrSize = errors.New("wrong size")
 
-// Time takes the time off the front.
+// Time splits the timestamp off the front of a stored value.
 func Time(b []byte) (timeMs int64, rest []byte, err error) {
 	if len(b) < TimeBytes {
 		return 0, nil, fmt.Errorf("%w: %d bytes where a time should be", ErrMalformed, len(b))
@@ -79,8 +79,8 @@ func AppendTime(dst []byte, timeMs int64) []byte {
 	return binary.LittleEndian.AppendUint64(dst, uint64(timeMs))
 }
 
-// Expired reports whether what was last updated at timeMs is over at nowMs, as
-// Flink counts: at timeMs + ttlMs. A ttlMs of 0 is none.
+// Expired reports whether a value last updated at timeMs has expired at nowMs. As in Flink, it expires at timeMs + ttlMs. A ttlMs of 0 means
+// no TTL.
 func Expired(timeMs, ttlMs, nowMs int64) bool {
 	return ttlMs > 0 && timeMs <= math.MaxInt64-ttlMs && timeMs+ttlMs <= nowMs
 }

@@ -63,9 +63,8 @@ func LiveList(dst, list []byte, t TTL) ([]byte, error) {
 // LiveMap appends the entries of a stored map that are not over.
 func LiveMap(dst, m []byte, t TTL) ([]byte, error) { return MergeMap(dst, m, nil, t) }
 
-// AppendList appends a stored list and, behind it, elements without times. Where
-// the first element of the old list is over, all that are over are left out: the
-// oldest one is the first, unless a clock went back.
+// AppendList appends a stored list to dst, followed by new elements that have no timestamps yet. If the old list's first element has expired,
+// all expired elements are dropped; the first is the oldest, unless a clock went back.
 func AppendList(dst, old, elements []byte, t TTL) ([]byte, error) {
 	if HeadExpired(old, t) {
 		var err error
@@ -78,8 +77,7 @@ func AppendList(dst, old, elements []byte, t TTL) ([]byte, error) {
 	return StampList(dst, elements, t)
 }
 
-// MergeMap appends a stored map with the entries of another one, which has no
-// times, put into it. What is over is left out.
+// MergeMap appends to dst a stored map merged with the entries of another map that has no timestamps. Expired entries are dropped.
 func MergeMap(dst, old, entries []byte, t TTL) ([]byte, error) {
 	a, b := readEntries(old, t.timed()), readEntries(entries, false)
 	for a.ok || b.ok {

@@ -61,7 +61,7 @@ const (
 // ErrType says that the kind and type of a state do not have an op.
 var ErrType = errors.New("wrong kind or type")
 
-// State is what a stored value must be known by.
+// State holds the kind, type and TTL that are needed to interpret a stored value.
 //
 // A stored value is as Get returns it: with a TTL, a time stands before the value,
 // or before each element of a list or entry of a map. An empty list or map is no
@@ -73,9 +73,8 @@ type State struct {
 	TTLMs int64
 }
 
-// CheckOperand checks an operand by itself, and tells how many bytes it can add to a
-// stored value: its own, and the times where there is a TTL. What passes can be
-// combined with any value that a state holds. Errors: ErrMalformed, ErrType, ErrSize.
+// CheckOperand validates an operand by itself, and returns how many bytes it can add to a stored value, including timestamps. An operand that
+// passes can be combined with any value of the state. Errors: ErrMalformed, ErrType, ErrSize.
 func (s State) CheckOperand(op Op, operand []byte) (size int, err error) {
 	size = len(operand)
 	switch {
@@ -158,12 +157,10 @@ func (s State) CheckStored(stored []byte) error {
 	return nil
 }
 
-// Combine appends to dst the stored value that an op makes of old, and returns the
-// longer slice. found tells that the key has old; kept is false where the key is
-// absent afterwards. nowMs is the time of the op: what has a TTL and is over acts as
-// absent, and what is written carries it. dst must not share memory with old or
-// operand. The operand has passed CheckOperand; old is what the state holds, and
-// ErrMalformed says that it is not of its kind.
+// Combine applies an op to the stored value old, appends the result to dst, and returns the longer slice. found says whether the key had a
+// value; kept is false if it has none afterwards. nowMs is the time of the op: expired data counts as absent, and new data gets this
+// timestamp. dst must not share memory with old or operand, and the operand must have passed CheckOperand. ErrMalformed means that old is not
+// of the state's kind.
 func (s State) Combine(dst []byte, op Op, old []byte, found bool, operand []byte, nowMs int64) (value []byte, kept bool, err error) {
 	if op == OpDelete {
 		return dst, false, nil
@@ -224,9 +221,8 @@ func (s State) combineValue(dst []byte, op Op, old []byte, found bool, operand [
 	return dst, nil
 }
 
-// Live returns what of a stored value is not over at nowMs: stored itself where all
-// of it is, else what is left, appended to dst. found is false where nothing is.
-// What is malformed is not over.
+// Live returns the part of a stored value that has not expired at nowMs: stored itself if nothing has expired, or else the remainder appended
+// to dst. found is false if nothing remains. Malformed data never expires.
 func (s State) Live(dst, stored []byte, nowMs int64) (value []byte, found bool) {
 	if s.TTLMs == 0 || !s.AnyExpired(stored, nowMs) {
 		return stored, true

@@ -29,8 +29,7 @@ var (
 	held = map[int]net.PacketConn{}
 )
 
-// Free returns n loopback addresses that nobody listens on and that no test process
-// has been given, this one or another.
+// Free returns n loopback addresses on which nobody listens, and which no test process has been given before.
 func Free(t testing.TB, n int) []string {
 	t.Helper()
 	mu.Lock()

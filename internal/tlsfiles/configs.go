@@ -2,10 +2,8 @@ package tlsfiles
 
 import "crypto/tls"
 
-// Server is the configuration of the accepting end: TLS 1.3, and where there is a
-// file of authorities, a certificate of one of them is demanded. Nothing is
-// resumed, so that every connection is judged by the files as they are when it
-// begins.
+// Server returns the configuration for accepting connections: TLS 1.3, with a client certificate required if a CA file is set. Sessions are
+// never resumed, so each connection is checked against the files as they are when it starts.
 func (s *Source) Server(protocols ...string) *tls.Config {
 	c := s.server(protocols)
 	c.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return s.server(protocols), nil }

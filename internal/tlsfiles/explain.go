@@ -104,9 +104,8 @@ func names(c *x509.Certificate) string {
 
 func day(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-// Linger sees to it that an alert reaches the other end: what that has sent
-// meanwhile would make closing a reset, which may overtake it. It waits at most
-// until limit for the other end to close.
+// Linger makes sure that an alert reaches the other end. Closing with unread data would send a reset, which may overtake the alert, so Linger
+// waits at most until limit for the other end to close.
 func Linger(conn net.Conn, limit time.Time) {
 	half, ok := conn.(interface{ CloseWrite() error })
 	if !ok || half.CloseWrite() != nil || conn.SetReadDeadline(limit) != nil {

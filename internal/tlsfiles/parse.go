@@ -110,8 +110,7 @@ func (f File) errorf(format string, args ...any) error {
 // Errorf is an error about the file, which it names with its setting.
 func (f File) Errorf(format string, args ...any) error { return f.errorf(format, args...) }
 
-// VerifiedBy checks that the certificate is accepted by those who have the same
-// authorities, for each of the uses.
+// VerifiedBy checks that peers with the same CAs accept the certificate for each of the uses.
 func (f Files) VerifiedBy(m *Material, uses ...x509.ExtKeyUsage) error {
 	intermediates := x509.NewCertPool()
 	for _, der := range m.Cert.Certificate[1:] {

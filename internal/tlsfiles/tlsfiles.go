@@ -47,8 +47,7 @@ type Missing struct {
 // Error implements error.
 func (m *Missing) Error() string { return m.Setting + ": it is not set, and " + m.Because }
 
-// Incomplete tells what is missing of a certificate and its key, nil if nothing
-// is.
+// Incomplete reports a certificate without its key, or a key without its certificate. It returns nil if nothing is missing.
 func (f Files) Incomplete() *Missing {
 	switch {
 	case f.Cert.Name != "" && f.Key.Name == "":
@@ -79,9 +78,8 @@ type Source struct {
 	warned string
 }
 
-// Open reads the files, all that are set. check, which may be nil, says what else
-// the material must be, at the beginning and whenever it has changed. The
-// logger, which may be nil, is told of changes.
+// Open reads all files that are set. If check is not nil, it validates the material now and after every change. If the logger is not nil, it
+// logs changes.
 func Open(files Files, check func(*Material) error, log *slog.Logger) (*Source, error) {
 	if m := files.Incomplete(); m != nil {
 		return nil, m
@@ -107,9 +105,8 @@ func Open(files Files, check func(*Material) error, log *slog.Logger) (*Source, 
 // Files are those that the source reads.
 func (s *Source) Files() Files { return s.files }
 
-// Current is what the files hold. Where that cannot be used (one file is
-// replaced and the other one not yet, say) it is what they held before, and the
-// log says why.
+// Current returns the current content of the files. If that is unusable, for example while only one of two files has been replaced, it returns
+// the previous content and logs why.
 func (s *Source) Current() *Material {
 	s.mu.Lock()
 	defer s.mu.Unlock()

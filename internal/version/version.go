@@ -1,5 +1,5 @@
 // Package version names this build.
 package version
 
-// Version is what every binary and the protocol's Welcome tell.
+// Version is the version that every binary and the protocol's Welcome report.
 const Version = "0.2.0"

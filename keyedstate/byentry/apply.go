@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// Apply applies the sections as one change, those of divided lists and maps to their rows. With divide it divides
-// what would otherwise be too large for one value. Errors: those of the store.
+// Apply applies the sections as one change; changes of a divided list or map go to its rows. If divide is set, a list or map that would become
+// too large for one value is divided. It returns the errors of the store.
 func (s *State) Apply(sections []keyedstate.Section, nowMs int64, divide bool) error {
 	if s.values {
 		if err := s.divideValues(sections, nowMs); err != nil {

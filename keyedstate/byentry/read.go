@@ -11,10 +11,10 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// Divided is what Values.Found has for a key whose list or map is read by entry: it has no value there.
+// Divided is the entry of Values.Found for a key whose list or map must be read by entry. No value is returned for that key.
 const Divided byte = 2
 
-// Get is the Get of the store, and tells what is divided.
+// Get is like the store's Get, but marks divided lists and maps with Divided.
 func (s *State) Get(stateID uint32, keyGroup int64, keyLengths []uint32, keys []byte, dst *keyedstate.Values, nowMs int64) error {
 	from := len(dst.Found)
 	if err := s.store.Get(stateID, keyGroup, keyLengths, keys, dst, nowMs); err != nil {
@@ -48,8 +48,7 @@ func (s *State) Get(stateID uint32, keyGroup int64, keyLengths []uint32, keys []
 	return nil
 }
 
-// GetDividing is Get for a client that knows what is divided: a list or map that is longer than WholeBytes is divided
-// first.
+// GetDividing is like Get, for a client that can read by entry. It first divides any list or map that is longer than WholeBytes.
 func (s *State) GetDividing(stateID uint32, keyGroup int64, keyLengths []uint32, keys []byte, dst *keyedstate.Values, nowMs int64) error {
 	before := *dst
 	if err := s.Get(stateID, keyGroup, keyLengths, keys, dst, nowMs); err != nil {
@@ -89,7 +88,7 @@ func (s *State) DivideRead(stateID uint32, keyGroup int64, keyLengths []uint32, 
 	return err
 }
 
-// Entry is one entry of a map as a map of its own, whether the map is divided or not; found is false where there is none.
+// Entry returns one entry of a map, encoded as a map of its own, whether or not the map is divided. found is false if there is no such entry.
 func (s *State) Entry(stateID uint32, keyGroup int64, key, which []byte, nowMs int64) (value []byte, found bool, err error) {
 	state, err := s.cfg.StateIndex(stateID)
 	if err != nil {
@@ -118,8 +117,8 @@ func (s *State) Entry(stateID uint32, keyGroup int64, key, which []byte, nowMs i
 	return nil, false, nil
 }
 
-// Page is a part of a list or map: its elements or entries, as in a value, and where the next page begins, nil behind
-// the last one. after is nil for the first page.
+// Page returns a page of a list or map, encoded like a whole value, and where the next page starts; that is nil after the last one. after is
+// nil for the first page.
 func (s *State) Page(stateID uint32, keyGroup int64, key, after []byte, maxBytes int, nowMs int64) (part, next []byte, err error) {
 	state, err := s.cfg.StateIndex(stateID)
 	if err != nil {
@@ -196,7 +195,7 @@ func stopped(more bool) error {
 	return errStopped
 }
 
-// ErrTooLong is a divided list or map that does not fit into an answer as a whole.
+// ErrTooLong means that a divided list or map does not fit into one answer.
 var ErrTooLong = errors.New("the list or map is too large to be read as one value")
 
 // Whole is a divided list or map as one value of at most limit bytes. Errors: ErrTooLong.
@@ -243,7 +242,7 @@ func (s *State) inOrder(stateID uint32, value []byte) ([]byte, error) {
 	return out, nil
 }
 
-// PageValue is a page as an answer has it: the length of next, next, and the part.
+// PageValue encodes a page for an answer: the length of next, next, and the content.
 func PageValue(part, next []byte) []byte {
 	out := binary.LittleEndian.AppendUint32(make([]byte, 0, 4+len(next)+len(part)), uint32(len(next)))
 	return append(append(out, next...), part...)

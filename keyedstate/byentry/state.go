@@ -13,8 +13,7 @@ import (
 )
 
 const (
-	// WholeBytes is how long a list or map is kept as one value where a client reads it that knows the other way: a
-	// longer one is divided.
+	// WholeBytes is the size up to which a list or map stays one value. A longer one is divided when a client that can read by entry reads it.
 	WholeBytes = 64 << 10
 	// listRowBytes is how far a row of a list grows.
 	listRowBytes = 4 << 10
@@ -30,8 +29,7 @@ type Store interface {
 	Scan(stateID uint32, after keyedstate.Cursor, limit, maxBytes int) (page keyedstate.Page, next keyedstate.Cursor, done bool, err error)
 }
 
-// State is a store of which lists and maps may be divided. It is for one goroutine at a time, but for its reads, where
-// the store allows that.
+// State wraps a store so that its lists and maps may be divided into rows. Only reads may be concurrent, and only if the store allows that.
 type State struct {
 	store Store
 	cfg   *keyedstate.SpaceConfig
@@ -44,8 +42,8 @@ type State struct {
 // New makes a State of a store with a normalized configuration.
 func New(store Store, cfg *keyedstate.SpaceConfig) *State { return &State{store: store, cfg: cfg} }
 
-// WithValues lets values come in pieces: APPEND puts bytes behind the value of a key. Not all of it is there before its last
-// piece, so clients may do that only where nothing but checkpoints survives them.
+// WithValues lets values arrive in pieces: APPEND adds bytes to the value of a key. A value is incomplete until its last piece, so clients may
+// do this only if nothing but checkpoints outlives them.
 func (s *State) WithValues() *State {
 	s.values = true
 	return s

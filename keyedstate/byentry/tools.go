@@ -17,8 +17,7 @@ func (s *State) Any() bool {
 	return false
 }
 
-// Shown is the key of the list or map that a stored value belongs to: a divided one has several, each a part of it.
-// ok is false for what is no part of any.
+// Shown returns the key of the list or map to which a stored row belongs. ok is false for a row that holds no content.
 func Shown(key []byte) (shown []byte, ok bool) {
 	of, kind, _, row := keyedstate.SplitRow(key)
 	if !row {
@@ -27,13 +26,13 @@ func Shown(key []byte) (shown []byte, ok bool) {
 	return of, kind == keyedstate.RowEntry
 }
 
-// IsHead tells whether a key is that of a head, whose value is no part of a list or map.
+// IsHead reports whether a key belongs to the head row of a divided list or map, which holds no content.
 func IsHead(key []byte) bool {
 	_, kind, _, row := keyedstate.SplitRow(key)
 	return row && kind == keyedstate.RowHead
 }
 
-// HeadAs is the value of a head where its state gets a TTL, or loses it.
+// HeadAs converts the value of a head row when its state gains or loses a TTL.
 func HeadAs(value []byte, was, now bool) []byte {
 	if was && len(value) >= statevalue.TimeBytes {
 		value = value[statevalue.TimeBytes:]

@@ -9,12 +9,13 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// Store is where the timers are: a state backend, or what the log has of a subtask.
+// Store is the storage of timers: a state backend, or a subtask's state in the log.
 type Store interface {
 	Scan(stateID uint32, after keyedstate.Cursor, limit, maxBytes int) (page keyedstate.Page, next keyedstate.Cursor, done bool, err error)
 }
 
-// Table is a Store without an order: a page costs a look at all timers of its key group. So an Index reads more of them at a time.
+// Table is an unordered Store, in which reading a page means looking at all timers of its key group. An Index therefore reads more timers from
+// it at a time.
 type Table interface {
 	Store
 	// Entries is how many timers a state has.
@@ -32,9 +33,9 @@ const (
 	everything = "\xff\xff"
 )
 
-// Index has the next timers of one state in their order. It reads them from the store, key group by key group, when somebody
-// asks, and is told what changes. So a question costs what it finds, however many timers wait, and wherever they are: in a
-// backend with an order or in one without. It is for several goroutines.
+// Index keeps the next timers of one state in order. It reads them from the store on demand, key group by key group, and is told of every
+// change. The cost of a query thus depends on its result, not on how many timers wait or whether the backend is ordered. It is safe for
+// concurrent use.
 type Index struct {
 	cfg     *keyedstate.SpaceConfig
 	stateID uint32
@@ -135,7 +136,7 @@ func (x *Index) take(t timer) {
 	}
 }
 
-// Apply tells of a section that was applied to the state. A section of another state changes nothing.
+// Apply notifies the index of a section that was applied to the state. It ignores sections of other states.
 func (x *Index) Apply(sec *keyedstate.Section) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

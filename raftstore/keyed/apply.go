@@ -20,13 +20,10 @@ func (f *flush) begin(nowMs int64, stored bool) {
 	f.nowMs, f.stored = nowMs, stored
 }
 
-// Apply applies the sections in order, as one change: on an error nothing has
-// happened, but that entries that were over may be gone. Input is copied. nowMs is
-// the time by which entries with a TTL are over, in ms since 1970; it comes with the
-// command. Errors: ErrUnknownSpace, ErrUnknownState, ErrMalformed, ErrTypeMismatch,
-// ErrKeyTooLarge, ErrValueTooLarge, ErrStateTooLarge (*StateTooLargeError; the state
-// as it would be after the last section counts, not what it passes through),
-// ErrTableFull.
+// Apply applies the sections in order, as one change. After an error nothing has changed, except that expired entries may be gone. Input is
+// copied. nowMs, which comes with the command, is the time for TTLs in ms since 1970. Errors: ErrUnknownSpace, ErrUnknownState, ErrMalformed,
+// ErrTypeMismatch, ErrKeyTooLarge, ErrValueTooLarge, ErrTableFull, and ErrStateTooLarge (*StateTooLargeError), for which only the size after
+// the last section counts.
 //
 // Apply is a write.
 func (s *Store) Apply(id uint64, sections []keyedstate.Section, nowMs int64) error {
@@ -43,9 +40,8 @@ func (s *Store) Apply(id uint64, sections []keyedstate.Section, nowMs int64) err
 	return nil
 }
 
-// Load is Apply of stored values, as Get and Scan return them: every op is a PUT,
-// and with a TTL its value has the times. Nothing is stamped and nothing is over.
-// Errors: those of Apply.
+// Load is like Apply for stored values, as Get and Scan return them. Every op is a PUT, and values with a TTL already have their timestamps.
+// Nothing is stamped, and nothing expires. It returns the errors of Apply.
 func (s *Store) Load(id uint64, sections []keyedstate.Section) error {
 	sp, err := s.space(id)
 	if err != nil {

@@ -25,17 +25,17 @@ func (s *Store) Frozen(id, version uint64) (*Frozen, error) {
 	return &Frozen{cfg: sp.cfg, states: sp.versions[i].states}, nil
 }
 
-// Get is Store.Get on this keyedstate.
+// Get is like Store.Get, on this frozen version.
 func (f *Frozen) Get(stateID uint32, keyGroup int64, keyLengths []uint32, keys []byte, dst *keyedstate.Values) error {
 	return getColumns(&f.cfg, f.states, stateID, keyGroup, keyLengths, keys, dst)
 }
 
-// Scan is Store.Scan on this keyedstate.
+// Scan is like Store.Scan, on this frozen version.
 func (f *Frozen) Scan(stateID uint32, after keyedstate.Cursor, limit, maxBytes int) (page keyedstate.Page, next keyedstate.Cursor, done bool, err error) {
 	return scanPage(&f.cfg, f.states, stateID, after, limit, maxBytes)
 }
 
-// Bytes is Store.Bytes on this keyedstate.
+// Bytes is like Store.Bytes, on this frozen version.
 func (f *Frozen) Bytes(stateID uint32) (bytes, entries int64, err error) {
 	i, err := f.cfg.StateIndex(stateID)
 	if err != nil {

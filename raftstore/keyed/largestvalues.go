@@ -4,7 +4,7 @@ import "github.com/holdfast-io/holdfast/keyedstate"
 
 // What is near a limit. These walk through a state, which is bounded, and are for people: nothing that is replicated uses them.
 
-// LiveBytes is Bytes without what has expired by nowMs and was not removed yet: without flushes nothing is.
+// LiveBytes is like Bytes, but leaves out entries that have expired by nowMs. Such entries are removed only by flushes.
 func (s *Store) LiveBytes(id uint64, stateID uint32, nowMs int64) (bytes, entries int64, err error) {
 	sp, err := s.space(id)
 	if err != nil {
@@ -30,7 +30,7 @@ func (s *Store) LiveBytes(id uint64, stateID uint32, nowMs int64) (bytes, entrie
 	return bytes, entries, nil
 }
 
-// Largest returns the key that has most of a state, with the rows of its list or map, and its bytes.
+// Largest returns the key that takes most space in a state, counting the rows of its list or map, and its size.
 func (s *Store) Largest(id uint64, stateID uint32) (key []byte, bytes int64) {
 	sp, err := s.space(id)
 	if err != nil {

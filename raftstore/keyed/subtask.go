@@ -2,8 +2,8 @@ package keyed
 
 import "github.com/holdfast-io/holdfast/keyedstate"
 
-// Subtask is what the Store has of one subtask, with the methods of a state backend. It is valid as long as its space is
-// there, and its methods are reads and writes as those of the Store are.
+// Subtask is the state of one subtask in the Store, with the methods of a state backend. It is valid while its space exists, and follows the
+// Store's rules for concurrent reads and writes.
 type Subtask struct {
 	store   *Store
 	id      uint64
@@ -34,7 +34,7 @@ func (t Subtask) Apply(sections []keyedstate.Section, nowMs int64) error {
 	return t.store.Apply(t.id, sections, nowMs)
 }
 
-// Get is Store.Get by the time nowMs, 0 for what is over too.
+// Get is like Store.Get at the time nowMs. With 0 it also returns expired entries.
 func (t Subtask) Get(stateID uint32, keyGroup int64, keyLengths []uint32, keys []byte, dst *keyedstate.Values, nowMs int64) error {
 	dst.NowMs = nowMs
 	return t.store.Get(t.id, t.version, stateID, keyGroup, keyLengths, keys, dst)

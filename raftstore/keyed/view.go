@@ -64,8 +64,7 @@ func (v *View) Frozen(id, version uint64) (*Frozen, error) {
 	return nil, wrapf(ErrUnknownSpace, "%d", id)
 }
 
-// Release lets go of the captured memory. Afterwards Write and Frozen return
-// ErrReleased, and Hash is that of an empty Store.
+// Release frees the captured memory. Afterwards Write and Frozen return ErrReleased, and Hash returns the hash of an empty Store.
 func (v *View) Release() {
 	v.spaces, v.released = nil, true
 }

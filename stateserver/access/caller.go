@@ -50,8 +50,8 @@ func callerOf(ctx context.Context) *caller {
 	return c
 }
 
-// Require refuses the call of ctx unless its caller has a role for the job of this name. It is for what only a handler
-// finds out, such as whose savepoint lies at a path. What a node does by itself needs no role.
+// Require refuses the call of ctx unless its caller has a role for the named job. Handlers use it for permissions that only they can work out,
+// such as who owns the savepoint at a path. A node's own calls need no role.
 func Require(ctx context.Context, role Role, job string) *holdfastv1.Error {
 	if c := callerOf(ctx); c != nil {
 		return c.require(ctx, need{role: role, job: job})
@@ -75,7 +75,8 @@ func User(ctx context.Context) string {
 	return ""
 }
 
-// NoTakeOver is what the caller of ctx is told if a submission turns out to be a new version of the job; nil if that is allowed.
+// NoTakeOver returns the error to give the caller of ctx if a submission turns out to be a new version of the job, or nil if the caller may
+// replace the job.
 func NoTakeOver(ctx context.Context, job string) *holdfastv1.Error {
 	c := callerOf(ctx)
 	if c == nil {

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/peer"
 )
 
-// Credentials is what a caller presented.
+// Credentials holds the token and certificate that a caller presented.
 type Credentials struct {
 	// Token is one of the file of tokens, or a JWT of the OIDC issuer. It weighs more than a certificate.
 	Token string
@@ -35,10 +35,10 @@ const (
 	BySocket      = "socket"
 )
 
-// SocketUser is who comes by the Unix socket and presents nothing.
+// SocketUser is the user name of a caller who connects through the Unix socket without credentials.
 const SocketUser = "unix-socket"
 
-// Identity is who a caller is.
+// Identity describes an authenticated caller.
 type Identity struct {
 	Name   string
 	Groups []string
@@ -80,7 +80,7 @@ func ofCertificate(c *x509.Certificate) Identity {
 
 type credentialsKey struct{}
 
-// WithCredentials says for whom calls on a Local connection are made. No other connection looks at it.
+// WithCredentials returns a context whose calls on a Local connection are made with the given credentials. Other connections ignore them.
 func WithCredentials(ctx context.Context, c Credentials) context.Context {
 	return context.WithValue(ctx, credentialsKey{}, c)
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
 
-// Config holds what a Guard needs beside the log.
+// Config holds the settings of a Guard.
 type Config struct {
 	// Settings are the keys access.*.
 	Settings config.Access
@@ -33,7 +33,7 @@ type Config struct {
 	Logger    *slog.Logger
 }
 
-// Guard judges the calls of one node. It is safe for concurrent use.
+// Guard authenticates and authorizes the calls to one node. It is safe for concurrent use.
 type Guard struct {
 	cfg  Config
 	node *link.Node
@@ -73,8 +73,8 @@ func (g *Guard) OIDC() (OIDC, bool) {
 	return OIDC{Issuer: c.Issuer, ClientID: c.ClientID, ClientSecret: c.ClientSecret, Scopes: words(c.Scopes), Client: g.issuer.client}, true
 }
 
-// Identify finds out who has presented c. The error has a sentence for the caller, and the code Unauthenticated; or Unavailable,
-// where the OIDC issuer is needed and does not answer.
+// Identify authenticates the credentials c. The error has a message for the caller and the code Unauthenticated, or Unavailable if the OIDC
+// issuer is needed and does not answer.
 func (g *Guard) Identify(ctx context.Context, c Credentials) (Identity, error) {
 	id, e := g.identify(ctx, c)
 	return id, failure.Status(e)
@@ -134,7 +134,8 @@ func hasExpired(at time.Time) *holdfastv1.Error {
 	return unauthenticated("the token expired at %s; get a new one", at.UTC().Format(time.RFC3339))
 }
 
-// Allows tells whether id has a role for the job of this name, by what this node has applied. Without a name: for some job.
+// Allows reports whether id has a role for the named job, according to the rules that this node has applied. With an empty name, a role for
+// any job will do.
 func (g *Guard) Allows(id Identity, role Role, job string) bool {
 	own := g.grantsOf(id)
 	return job == "" && rules.GiveSome(own, role) || rules.Give(own, role, job)

@@ -33,7 +33,7 @@ type Local struct {
 	Listener *bufconn.Listener
 }
 
-// NewLocal makes both ends. It connects when it is used.
+// NewLocal creates both ends of a Local connection, which connects on first use.
 func NewLocal() (*Local, error) {
 	lis := bufconn.Listen(localBuffer)
 	conn, err := grpc.NewClient("passthrough:///local", grpc.WithTransportCredentials(insecure.NewCredentials()),
@@ -51,8 +51,8 @@ func NewLocal() (*Local, error) {
 	return &Local{ClientConn: conn, Listener: lis}, nil
 }
 
-// DialFor makes another connection. Its calls are made for the caller of a stream, as whom that was known when it began: a worker outlives
-// the expiry of its token. The connection breaks when ctx, which is that of the stream or comes from it, ends.
+// DialFor opens another connection, whose calls are made for the caller of a stream. The caller is identified once, when the stream starts, so
+// a worker outlives the expiry of its token. The connection breaks when ctx ends; ctx is the stream's context or derives from it.
 func (l *Local) DialFor(ctx context.Context, opts ...grpc.DialOption) (*grpc.ClientConn, error) {
 	c := callerOf(ctx)
 	if c == nil {

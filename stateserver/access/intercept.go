@@ -14,7 +14,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// Intercept judges all calls of a server for clients. credentials reads those of a call: FromConnection or FromLocal.
+// Intercept returns the server options that authorize every call of a client. The function credentials, FromConnection or FromLocal, reads the
+// credentials of a call.
 func (g *Guard) Intercept(credentials func(context.Context) Credentials) []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.ChainUnaryInterceptor(func(ctx context.Context, request any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
@@ -111,8 +112,8 @@ type forwarded struct {
 	Administers bool `json:"administers,omitempty"`
 }
 
-// Forwarded judges calls on the port for nodes again that another node passes on for a client: the leader has the newest rules. Calls
-// without a caller are a node's own.
+// Forwarded authorizes again the calls that another node forwards for a client, because the leader has the newest rules. A call without a
+// caller is the node's own.
 func (g *Guard) Forwarded(ctx context.Context, request any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
 	m, public := methods[info.FullMethod]
 	if !public {

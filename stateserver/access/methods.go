@@ -146,8 +146,8 @@ func submission(ctx context.Context, c *caller, request any) *holdfastv1.Error {
 	return RequireRestore(ctx, name, from, r.Restore.OutputMode != holdfastv1.OutputMode_OUTPUT_MODE_FORK)
 }
 
-// RequireRestore refuses the call of ctx unless its caller may begin a job with the state of another, each by name. takes says
-// that the other one loses something by it: files, or its sinks.
+// RequireRestore refuses the call of ctx unless its caller may start one named job with the state of another. Set takes if the other job loses
+// its files or its sinks as a result.
 func RequireRestore(ctx context.Context, job, from string, takes bool) *holdfastv1.Error {
 	if e := Require(ctx, ReadState, from); e != nil || !takes || from == job {
 		return e

@@ -24,7 +24,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// OIDC is the issuer whose ID tokens are valid tokens.
+// OIDC is an OpenID Connect issuer whose ID tokens the cluster accepts.
 type OIDC struct {
 	Issuer, ClientID, ClientSecret string
 	Scopes                         []string
@@ -32,7 +32,7 @@ type OIDC struct {
 	Client *http.Client
 }
 
-// OIDCPrefix begins the names of the issuer's users and groups, so that nobody there can pass for the holder of a certificate.
+// OIDCPrefix starts the names of the issuer's users and groups, so that none of them can pass for the holder of a certificate.
 const OIDCPrefix = "oidc:"
 
 const (

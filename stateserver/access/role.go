@@ -2,7 +2,7 @@ package access
 
 import holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 
-// Role is what a rule gives.
+// Role is a set of permissions that a rule grants.
 type Role = holdfastv1.Role
 
 // The roles.
@@ -15,6 +15,6 @@ const (
 	RunJobs = holdfastv1.Role_ROLE_RUN_JOBS
 	// Operate changes jobs that run.
 	Operate = holdfastv1.Role_ROLE_OPERATE
-	// Administer includes all others, and changes the cluster and the rules.
+	// Administer includes all other roles, and allows changes to the cluster and its rules.
 	Administer = holdfastv1.Role_ROLE_ADMINISTER
 )

@@ -141,7 +141,7 @@ func (s *Services) unusable(where, url, problem string, forGood bool) *holdfastv
 		"the checkpoint directory cannot be used"+where+": "+problem, "field", "checkpoint.directory", "path", url)
 }
 
-// CheckDirectory says to another node whether this one sees a file there.
+// CheckDirectory tells another node whether this node can see a given file in a checkpoint directory.
 func (s *Services) CheckDirectory(ctx context.Context, r *internalv1.CheckDirectoryRequest) (*internalv1.CheckDirectoryResponse, error) {
 	if s.cfg.Storages == nil {
 		return &internalv1.CheckDirectoryResponse{Problem: "this node has no checkpoint storage", NodeName: s.node.Name()}, nil

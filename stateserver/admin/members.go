@@ -247,8 +247,7 @@ func (c *clusterService) memberOf(id string) *holdfastv1.Member {
 // forgetEvery is how often the leader looks for records of nodes that are no members.
 const forgetEvery = time.Second
 
-// ForgetStrangers drops, while this node leads, the records of nodes that are no
-// members, and removes agents that are gone.
+// ForgetStrangers runs while this node leads. It drops the records of nodes that are no longer members, and removes agents that are gone.
 func (s *Services) ForgetStrangers(ctx context.Context) {
 	tick := time.NewTicker(forgetEvery)
 	defer tick.Stop()

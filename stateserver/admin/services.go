@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Config holds what the services need beside the log.
+// Config holds the settings and dependencies of the services.
 type Config struct {
 	// States are the working states of this node.
 	States *hosting.States
@@ -49,7 +49,7 @@ type Config struct {
 	Logger        *slog.Logger
 }
 
-// Services answer on any node; link.Node.ToLeader takes the calls to the leader that only that one may answer.
+// Services answer calls on any node. link.Node.ToLeader forwards the calls that only the leader may answer.
 type Services struct {
 	cfg    Config
 	node   *link.Node
@@ -69,10 +69,10 @@ func (s *Services) Register(g grpc.ServiceRegistrar) {
 	holdfastv1.RegisterClusterServiceServer(g, &clusterService{s: s})
 }
 
-// Jobs is the service for jobs, for what the leader does by itself.
+// Jobs returns the job service, for calls that the leader makes itself.
 func (s *Services) Jobs() holdfastv1.JobServiceServer { return &jobService{s: s} }
 
-// FindJob resolves a job's name, or says that there is none. The leader is asked.
+// FindJob asks the leader for the job with a name, and returns an error if there is none.
 func (s *Services) FindJob(ctx context.Context, job string) (string, error) {
 	return (&jobService{s: s}).find(ctx, job)
 }

@@ -13,8 +13,8 @@ import (
 // raised.
 const versionPatience = 3 * time.Second
 
-// SettledVersion is the cluster version. A node that has just started may not know it yet, and a cluster that was just made begins
-// at the lowest one: at either a job might be refused for good.
+// SettledVersion returns the cluster version once it has settled. A node that has just started may not know the version yet, and a new cluster
+// starts at the lowest one; either could make a valid job be refused for good.
 func (s *Services) SettledVersion(ctx context.Context) (uint32, *holdfastv1.Error) {
 	if v := s.node.ClusterVersion(); v == coordinator.MaxVersion {
 		return v, nil

@@ -10,7 +10,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Env is what a node gives to the backend that it makes.
+// Env holds the resources that a node gives to a backend.
 type Env struct {
 	// Dir is an empty directory of this backend alone on the node's disk. The next
 	// process of the node finds it empty again: working state is rebuilt from a
@@ -64,9 +64,8 @@ type Spec struct {
 	Room func(n int) error
 }
 
-// State is the working state of one attempt of a subtask, or of a subtask without
-// checkpoints. Its owner calls one method at a time, Bytes apart, which may come
-// from anyone. What Cut returned is used by another goroutine meanwhile.
+// State is the working state of one attempt of a subtask, or of a subtask without checkpoints. Its owner calls one method at a time; only
+// Bytes may be called from any goroutine. Meanwhile another goroutine may use the snapshot that Cut returned.
 type State interface {
 	// Apply applies the sections in order, as one change: on an error nothing has
 	// happened. Input is only borrowed. Errors: those of keyed.Store.Apply; any
@@ -109,7 +108,7 @@ type InMemory interface {
 	OnResize(resized func(bytes int64) error)
 }
 
-// Snapshot is a state at a cut.
+// Snapshot is the content of a state at the moment of a checkpoint's cut.
 type Snapshot interface {
 	// Write writes what restores the snapshot and returns its parts in the order in
 	// which Restore needs them. After an error it may be called again, until Release,
@@ -131,7 +130,7 @@ type MeasuredSnapshot interface {
 	Bytes() int64
 }
 
-// Base is a completed checkpoint of the same subtask.
+// Base is an earlier completed checkpoint of the same subtask, on which an incremental snapshot may build.
 type Base struct {
 	ID      uint64
 	Handles []*holdfastv1.StateHandle
@@ -158,7 +157,7 @@ type Writer interface {
 	Abort()
 }
 
-// ErrDamaged says that a part of a snapshot is not what its writer wrote.
+// ErrDamaged means that a part of a snapshot differs from what was written.
 var ErrDamaged = errors.New("the snapshot is damaged")
 
 // Entries yields entries in the order of state number, key group and key (as

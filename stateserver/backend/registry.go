@@ -9,8 +9,7 @@ import (
 	"sync"
 )
 
-// Memory is the backend whose state is in the log: the one name that no factory
-// can have.
+// Memory is the name of the built-in backend that keeps state in the Raft log. No factory may have this name.
 const Memory = "memory"
 
 // nameRE is what a job's specification can name.
@@ -29,8 +28,8 @@ func NewRegistry() *Registry {
 	return &Registry{factories: map[string]Factory{}, aliases: map[string]string{}}
 }
 
-// Register adds a factory under a name that jobs use as state.backend. A name that
-// is taken is refused, Memory and its old name jobmanager too.
+// Register adds a factory under a name that jobs use as state.backend. It refuses names that are taken, including Memory and its old name
+// jobmanager.
 func (r *Registry) Register(name string, f Factory) error {
 	if f == nil {
 		return fmt.Errorf("register state backend %q: the factory is nil", name)

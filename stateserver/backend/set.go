@@ -11,7 +11,7 @@ import (
 	"sync"
 )
 
-// Set is the backends of one node: each is made when it is first asked for.
+// Set holds the backends of one node, and creates each on first use.
 type Set struct {
 	registry *Registry
 	env      Env
@@ -21,9 +21,8 @@ type Set struct {
 	closed bool
 }
 
-// NewSet makes the set of a node. Each backend gets a directory of its own in env.Dir, and
-// the rest of env as it is. NewSet removes these directories, because what an earlier
-// process left there is of no use. It leaves anything else in env.Dir alone.
+// NewSet creates the set of a node. Each backend gets its own directory in env.Dir, and the rest of env unchanged. NewSet removes these
+// directories, because files left by an earlier process are of no use. It leaves anything else in env.Dir alone.
 func NewSet(registry *Registry, env Env) (*Set, error) {
 	if env.Option == nil {
 		env.Option = func(string) string { return "" }
@@ -40,7 +39,7 @@ func NewSet(registry *Registry, env Env) (*Set, error) {
 	return &Set{registry: registry, env: env, made: map[string]Backend{}}, nil
 }
 
-// Names lists the backends that a job can name here, Memory apart.
+// Names lists the backends that a job can use on this node, apart from Memory.
 func (s *Set) Names() []string { return s.registry.Names() }
 
 // Get returns a backend and makes it, and its directory, if it is not there yet.
@@ -72,7 +71,7 @@ func (s *Set) Get(name string) (Backend, error) {
 	return b, nil
 }
 
-// Scratch is a directory on the node's disk for files that their maker removes.
+// Scratch returns a directory on the node's disk for temporary files. The caller removes the files that it creates.
 func (s *Set) Scratch() (string, error) {
 	if err := os.MkdirAll(s.env.Dir, 0o700); err != nil {
 		return "", fmt.Errorf("make the directory for working state: %w", err)

@@ -25,13 +25,13 @@ const (
 	firstRetry, lastRetry = time.Second, 5 * time.Minute
 )
 
-// Jobs takes savepoints, as the service of that name does.
+// Jobs is the part of the job service that takes savepoints.
 type Jobs interface {
 	TriggerSavepoint(context.Context, *holdfastv1.TriggerSavepointRequest) (*holdfastv1.TriggerSavepointResponse, error)
 	GetOperation(context.Context, *holdfastv1.GetOperationRequest) (*holdfastv1.GetOperationResponse, error)
 }
 
-// Config holds what a Schedule needs beside the log.
+// Config holds the settings and dependencies of a Schedule.
 type Config struct {
 	Settings config.Backup
 	// Storages opens the directory; nil: the node has no checkpoint storage.
@@ -59,7 +59,7 @@ type status struct {
 	problem string
 }
 
-// New makes the schedule of a node. Run keeps it.
+// New creates the backup schedule of a node. Call Run to start it.
 func New(node *link.Node, cfg Config) *Schedule { return &Schedule{cfg: cfg, node: node} }
 
 // after is the first time of the schedule that is later than t.

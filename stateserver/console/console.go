@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/access"
 )
 
-// Guard knows callers. [access.Guard] is one.
+// Guard identifies and authorizes callers. [access.Guard] implements it.
 type Guard interface {
 	// Identify finds out who has presented c. The error has the code Unauthenticated if that is nobody.
 	Identify(ctx context.Context, c access.Credentials) (access.Identity, error)
@@ -26,7 +26,7 @@ type Guard interface {
 	OIDC() (access.OIDC, bool)
 }
 
-// Config is what a console needs of its node.
+// Config holds the settings and dependencies of a console.
 type Config struct {
 	// Conn reaches the public services of the node, for the caller of [access.WithCredentials].
 	Conn grpc.ClientConnInterface

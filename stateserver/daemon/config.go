@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/output"
 )
 
-// Config is everything a node can be told.
+// Config holds all settings of a node.
 type Config struct {
 	// DataDir holds the node's identity, log and snapshots. One node a
 	// directory.
@@ -131,16 +131,14 @@ type Config struct {
 // defaults are those of docs/configuration.md.
 func DefaultConfig() Config { return FromSettings(config.Default().Node) }
 
-// FromConfig makes a Config of what a node was told in its file, its environment
-// and its flags.
+// FromConfig builds a Config from a node's configuration file, environment and flags.
 func FromConfig(c config.Config) Config {
 	cfg := FromSettings(c.Node)
 	cfg.AllowedRoots = c.AllowedRoots()
 	return cfg
 }
 
-// FromSettings is FromConfig without what the configuration says of jobs: no
-// directory is allowed.
+// FromSettings is like FromConfig but ignores the settings for jobs, so no checkpoint directory is allowed.
 func FromSettings(n config.Node) Config {
 	rc := raftstore.DefaultConfig()
 	rc.HeartbeatTimeout = n.Raft.HeartbeatTimeout

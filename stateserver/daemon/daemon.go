@@ -57,9 +57,8 @@ type nodeFile struct {
 	ConsoleAddress string `json:"console_address,omitempty"`
 }
 
-// Start brings a node up: its ports are bound first, so that a taken one is told
-// before the log is touched. It returns when the node belongs to a cluster
-// and answers; a leader need not be known yet.
+// Start starts a node. It binds the ports first, so that a port in use is reported before the log is touched. It returns when the node belongs
+// to a cluster and answers calls; a leader need not be known yet.
 func Start(ctx context.Context, cfg Config) (*Daemon, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
@@ -154,10 +153,10 @@ func (d *Daemon) ClientAddress() string {
 	return reachable(raftstore.BoundAddress(d.cfg.Listen, d.client), d.PeerAddress)
 }
 
-// PeerAddress is the address told to other nodes.
+// PeerAddress returns the address that this node advertises to other nodes.
 func (d *Daemon) PeerAddress() string { return d.store.Address() }
 
-// MetricsAddress is where metrics and health are served; empty: nowhere.
+// MetricsAddress returns the address that serves metrics and health, or "" if there is none.
 func (d *Daemon) MetricsAddress() string { return reachable(d.metrics.address(), d.PeerAddress) }
 
 // NodeID is the node's identity.
@@ -169,9 +168,8 @@ func (d *Daemon) IsLeader() bool { return d.store.IsLeader() }
 // Snapshot takes a snapshot of the log now.
 func (d *Daemon) Snapshot() error { return d.store.Snapshot() }
 
-// Close drains the node: leadership moves, then the operators do, then it stops.
-// In this order the proposals of other nodes go to the next leader while this
-// node still answers, and operators resume with a leader that stays.
+// Close drains the node: it hands over leadership, moves the operators away, and then stops. In this order other nodes can reach the next
+// leader while this node still answers, and operators resume under a leader that stays.
 func (d *Daemon) Close() error {
 	within := func(limit time.Duration, step func(context.Context)) {
 		ctx, cancel := context.WithTimeout(context.Background(), limit)

@@ -2,8 +2,7 @@ package daemon
 
 import "github.com/spf13/cobra"
 
-// Tree is holdfastd with its flags, for what is written from them: its man page and completion scripts. It is not for
-// running; Main is.
+// Tree returns the command holdfastd with its flags, for generating the man page and completion scripts. To run a node, use Main.
 func Tree() *cobra.Command {
 	cmd, _ := command(nil)
 	return cmd

@@ -72,10 +72,10 @@ func (w *webPorts) close() {
 	w.console.close()
 }
 
-// RESTAddress is where the REST API is served, host:port; empty: nowhere.
+// RESTAddress returns the host:port of the REST API, or "" if it is off.
 func (d *Daemon) RESTAddress() string { return reachable(d.web.rest.address(), d.ClientAddress) }
 
-// ConsoleAddress is where the web console is served, host:port; empty: nowhere.
+// ConsoleAddress returns the host:port of the web console, or "" if it is off.
 func (d *Daemon) ConsoleAddress() string { return reachable(d.web.console.address(), d.ClientAddress) }
 
 // tellWeb logs where the ports are.

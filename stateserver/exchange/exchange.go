@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
-// Config holds what an Exchange is made of.
+// Config holds the settings and dependencies of an Exchange.
 type Config struct {
 	// Context ends all links.
 	Context context.Context
@@ -27,7 +27,7 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// Assignment is an attempt of a subtask with edges.
+// Assignment describes an attempt of a subtask that exchanges records with other subtasks.
 type Assignment struct {
 	JobID string
 	// Epoch is the fencing token of the attempt, and of all others of the region.
@@ -41,8 +41,8 @@ type Assignment struct {
 	MaxIdleLag time.Duration
 }
 
-// Client takes what comes for the client of an attempt. Calls come one at a time, without locks of this package; they must
-// not wait.
+// Client receives the records and events for the client of an attempt. Its methods are called one at a time, with no lock of this package
+// held, and must not block.
 type Client interface {
 	// Input has its fencing token, and may not be changed.
 	Input(m *holdfastv1.Input)
@@ -56,7 +56,7 @@ type Client interface {
 	Failed(e *holdfastv1.Error)
 }
 
-// Exchange is the exchange of one node.
+// Exchange moves records between the subtasks on one node and all other subtasks.
 type Exchange struct {
 	cfg    Config
 	limits limits // of its queues
@@ -102,7 +102,8 @@ func New(c Config) *Exchange {
 	return &Exchange{cfg: c, limits: defaultLimits, open: map[*Port]bool{}, ports: map[uint64]*Port{}, early: map[uint64]*early{}, ended: map[uint64]ended{}, lingering: map[*sender]bool{}, links: map[string]*nodeLink{}}
 }
 
-// Open opens the port of an attempt (rule X3): for an entry that names this process and a stream that is there, once.
+// Open opens the port of an attempt (rule X3). Call it once for a log entry that assigns the attempt to this process and to a stream that
+// still exists.
 func (x *Exchange) Open(a Assignment, c Client) *Port {
 	p := &Port{x: x, Assignment: a, client: c, pokes: make(chan struct{}, 1), done: make(chan struct{})}
 	p.out = newSender(x, p, &a)
@@ -202,9 +203,9 @@ func (x *Exchange) keep(w way, f *frame, from origin) (p *Port, through uint64) 
 	return nil, 0
 }
 
-// Sweep drops what belongs to epochs that are over; it is for once a second. epochOf tells the epoch of the newest entry that this
-// node has applied for a subtask, also for one that has finished. If the job has ended, or the log does not have it, that is the
-// index that this node has applied: an entry that is still to come has a higher one.
+// Sweep drops the data of epochs that have ended. Call it once a second. epochOf returns the epoch of the newest entry that this node has
+// applied for a subtask, even a finished one. If the job has ended or is not in the log, epochOf returns the index that this node has applied,
+// since any later entry has a higher one.
 func (x *Exchange) Sweep(epochOf func(subtask uint64) uint64) {
 	x.mu.RLock()
 	now := map[uint64]uint64{}

@@ -10,7 +10,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// InFlight is what is on its way to a subtask at an early cut.
+// InFlight holds the records that are on their way to a subtask when it cuts an unaligned checkpoint.
 type InFlight struct {
 	checkpoint uint64
 	content    *holdfastv1.InFlight
@@ -19,8 +19,8 @@ type InFlight struct {
 	over bool
 }
 
-// Wait waits for the barriers of all senders, and returns what has come before them. Where these were there at the cut it does
-// not wait. An error is that of ctx, which has to end when the checkpoint is decided.
+// Wait waits for the barriers of all senders, and returns the records that came before them. It returns at once if the barriers had arrived by
+// the cut. The only error is that of ctx, which the caller must end when the checkpoint is decided.
 func (f *InFlight) Wait(ctx context.Context) (*holdfastv1.InFlight, error) {
 	select {
 	case <-f.done:
@@ -73,8 +73,8 @@ func (p *Port) InFlight(checkpoint uint64) *InFlight {
 	return nil
 }
 
-// Restore puts what was in flight in the checkpoint that an attempt begins from before everything else that comes (rule X12). old is
-// that of all subtasks, one after the other. It is called before Begin.
+// Restore queues the in-flight records of the restored checkpoint ahead of all new input (rule X12). old has the records of all subtasks, in
+// order. Call it before Begin.
 func (p *Port) Restore(old []*holdfastv1.InFlight) {
 	if p.in == nil {
 		return

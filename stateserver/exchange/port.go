@@ -7,8 +7,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Port is what an attempt has of the exchange. Its methods never wait, and call no Client: a goroutine of the port does. Emit, Passed,
-// Processed and End are called in the order of the stream.
+// Port connects one attempt to the exchange. Its methods never block and never call the Client; a goroutine of the port does that. Emit,
+// Passed, Processed and End must be called in the order of the stream.
 type Port struct {
 	x *Exchange
 	Assignment
@@ -20,7 +20,7 @@ type Port struct {
 	once   sync.Once // closes it
 }
 
-// Counters are what a port has done since it was opened.
+// Counters count the records and bytes that a port has moved since it was opened.
 type Counters struct {
 	RecordsIn, BytesIn, RecordsOut, BytesOut uint64
 	// WithoutRoom is how long the client had as many messages without an answer as it may.
@@ -29,19 +29,19 @@ type Counters struct {
 	Queued int
 }
 
-// Begin tells that the client has its Assign: inputs may go.
+// Begin starts delivering input, once the client has received its Assign.
 func (p *Port) Begin() {
 	if p.in != nil {
 		p.in.begin()
 	}
 }
 
-// Emit takes output of the client for an edge. An error ends the attempt.
+// Emit sends output of the client along an edge. An error ends the attempt.
 func (p *Port) Emit(outputSeq uint64, edge uint32, b *holdfastv1.OutputBatch) *holdfastv1.Error {
 	return p.out.emit(outputSeq, edge, b)
 }
 
-// Passed takes BarrierPassed. The record is the first one after the cut; 0 and 0 of a source.
+// Passed handles BarrierPassed. The arguments name the first input record after the cut; for a source both are 0.
 func (p *Port) Passed(checkpoint, inputSeq uint64, record uint32) *holdfastv1.Error {
 	if p.in != nil {
 		if e := p.in.passed(checkpoint, inputSeq, record); e != nil {
@@ -52,7 +52,7 @@ func (p *Port) Passed(checkpoint, inputSeq uint64, record uint32) *holdfastv1.Er
 	return nil
 }
 
-// Processed takes InputProcessed.
+// Processed handles InputProcessed.
 func (p *Port) Processed(throughInputSeq uint64) *holdfastv1.Error {
 	if p.in == nil {
 		return nil
@@ -60,15 +60,15 @@ func (p *Port) Processed(throughInputSeq uint64) *holdfastv1.Error {
 	return p.in.done(throughInputSeq)
 }
 
-// Pending tells that this node sees a checkpoint pending, and how many bytes may be in flight at its cut: 0 where that has to be
-// aligned (rule X10). Where all senders have finished, CutDue comes for it.
+// Pending notifies the port that a checkpoint is pending, and how many bytes may be in flight at its cut; 0 means that the cut must be aligned
+// (rule X10). If all senders have finished, CutDue follows.
 func (p *Port) Pending(checkpoint uint64, mayFly int) {
 	if p.in != nil {
 		p.in.isPending(checkpoint, mayFly)
 	}
 }
 
-// FirstBarrier is when the first barrier of a checkpoint came, zero if none has.
+// FirstBarrier returns when the first barrier of a checkpoint arrived, or zero if none has.
 func (p *Port) FirstBarrier(checkpoint uint64) time.Time {
 	if p.in == nil {
 		return time.Time{}
@@ -91,21 +91,21 @@ func (p *Port) HotKeys() []*holdfastv1.HotKey {
 	return p.in.keys.take()
 }
 
-// Decided tells the newest checkpoint that is completed or aborted here.
+// Decided notifies the port of the newest checkpoint that is completed or aborted.
 func (p *Port) Decided(checkpoint uint64) {
 	if p.in != nil {
 		p.in.decided(checkpoint)
 	}
 }
 
-// End tells that no more output comes: the client said EndOfInput, or Finished without it.
+// End notifies the port that no more output comes, because the client sent EndOfInput or Finished.
 func (p *Port) End() { p.out.end() }
 
-// Finished tells that the log has the end of the subtask.
+// Finished notifies the port that the log has recorded the end of the subtask.
 func (p *Port) Finished() { p.out.finish() }
 
-// Close ends the port: the attempt is over, and nobody is told. After Finished what it has sent still arrives. A call of the Client
-// that is under way may end after it.
+// Close closes the port when its attempt has ended, without notifying other subtasks. After Finished, records that were already sent still
+// arrive. A call of the Client that is in progress may return after Close.
 func (p *Port) Close() {
 	p.once.Do(func() {
 		close(p.done)
@@ -117,7 +117,7 @@ func (p *Port) Close() {
 	})
 }
 
-// Counters returns what the port has done.
+// Counters returns the port's counters.
 func (p *Port) Counters() Counters {
 	c := p.out.counters()
 	if p.in != nil {
@@ -127,7 +127,7 @@ func (p *Port) Counters() Counters {
 	return c
 }
 
-// QueueFill tells how full the queue is, from 0 to 1. From 1 on senders get no answers.
+// QueueFill returns how full the input queue is, from 0 to 1. While it is full, senders get no acknowledgements.
 func (p *Port) QueueFill() float64 {
 	if p.in == nil {
 		return 0

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// OutputsInFlight is U of rule X5: how many messages with an edge_id a client may have without an answer.
+	// OutputsInFlight is the most messages with an edge_id that a client may have unacknowledged (U in rule X5).
 	OutputsInFlight = 8
 	// maxUnanswered bounds the bytes of an attempt without an answer. One record may put out more than the window has.
 	maxUnanswered = 256 << 20

@@ -100,7 +100,7 @@ func (s *sender) watermark(m watermark.Mark) {
 	}
 }
 
-// TimeFrom tells how far time had come in the restore point. It is called before Begin.
+// TimeFrom sets the event time of the restored checkpoint. Call it before Begin.
 func (p *Port) TimeFrom(from watermark.Mark) {
 	if p.in != nil && p.in.time != nil {
 		p.in.mu.Lock()
@@ -110,7 +110,7 @@ func (p *Port) TimeFrom(from watermark.Mark) {
 	}
 }
 
-// WatermarkPassed takes that everything that was due is done, and what that put out was emitted.
+// WatermarkPassed notifies the port that the client has fired the timers that a watermark made due, and has emitted their output.
 func (p *Port) WatermarkPassed(m watermark.Mark) {
 	if p.in != nil {
 		p.in.timePassed()
@@ -118,8 +118,8 @@ func (p *Port) WatermarkPassed(m watermark.Mark) {
 	p.out.watermark(m)
 }
 
-// TimeAt is how far time has come at a cut before a record of an input: the newest watermark before which the client has processed
-// everything, whether what is due by it is done or not.
+// TimeAt returns the event time at a cut before a given input record. That is the newest watermark before which the client has processed every
+// record, whether or not its timers have fired.
 func (p *Port) TimeAt(inputSeq uint64) watermark.Mark {
 	if p.in == nil || p.in.time == nil {
 		return watermark.Start
@@ -140,7 +140,7 @@ func (q *queue) timeAt(seq uint64) watermark.Mark {
 	return at
 }
 
-// HeldBackBy names the subtask that time waits for, as uid (index); "": none.
+// HeldBackBy names the subtask that holds back the watermark, as "uid (index)", or returns "".
 func (p *Port) HeldBackBy() string {
 	if p.in == nil || p.in.time == nil {
 		return ""

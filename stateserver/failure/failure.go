@@ -118,13 +118,13 @@ func Status(e *holdfastv1.Error) error {
 // repeats a client's own input may be of any length.
 const maxStatusText = 2 << 10
 
-// MaxShownBytes bounds what a message repeats of a client's input.
+// MaxShownBytes is the most bytes of a client's input that an error message quotes.
 const MaxShownBytes = 256
 
 // overloadedDelay is when a client may ask the same node again.
 const overloadedDelay = time.Second
 
-// Cut shortens a text, not within a character.
+// Cut shortens a text without splitting a character.
 func Cut(s string, n int) string {
 	if len(s) <= n {
 		return s
@@ -172,7 +172,7 @@ func FromStore(err error) *holdfastv1.Error {
 	return out
 }
 
-// NoLeader is the answer while nobody leads.
+// NoLeader returns the error for a cluster without a leader.
 func NoLeader() *holdfastv1.Error {
 	return &holdfastv1.Error{
 		Reason: holdfastv1.ErrorReason_ERROR_REASON_NO_LEADER, Outcome: holdfastv1.Outcome_OUTCOME_NOT_APPLIED,
@@ -180,25 +180,25 @@ func NoLeader() *holdfastv1.Error {
 	}
 }
 
-// Violation names the rule of docs/protocol.md that a frame breaks.
+// Violation returns the error for a frame that breaks a rule of docs/protocol.md.
 func Violation(rule, message string) *holdfastv1.Error {
 	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_PROTOCOL_VIOLATION,
 		message+"; see rule "+rule+" of docs/protocol.md", "rule", rule)
 }
 
-// TooLarge is a frame, a key or a value above a limit of Welcome.
+// TooLarge returns the error for a frame, key or value that exceeds a limit announced in Welcome.
 func TooLarge(message string) *holdfastv1.Error {
 	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_VALUE_TOO_LARGE, message)
 }
 
-// Overloaded is a bound of this node that is reached. Nothing was applied.
+// Overloaded returns the error for a request that this node has no capacity for. Nothing was applied.
 func Overloaded(message string) *holdfastv1.Error {
 	e := coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_OVERLOADED, message)
 	e.Outcome = holdfastv1.Outcome_OUTCOME_NOT_APPLIED
 	return e
 }
 
-// Clip bounds an error that a client wrote, since it is kept in the log.
+// Clip shortens an error that a client sent, since the log keeps it.
 func Clip(e *holdfastv1.Error) *holdfastv1.Error {
 	const maxText, maxValue, maxName, maxPairs = 8 << 10, 16 << 10, 64, 32
 	if e == nil {
@@ -216,10 +216,10 @@ func Clip(e *holdfastv1.Error) *holdfastv1.Error {
 	return out
 }
 
-// InvalidRequest is invalid as a status.
+// InvalidRequest returns the error of Invalid as a gRPC status.
 func InvalidRequest(field, message string) error { return Status(Invalid(field, message)) }
 
-// Invalid is a field of a request that will not do.
+// Invalid returns the error for an invalid field of a request.
 func Invalid(field, message string) *holdfastv1.Error {
 	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, message, "field", field)
 }

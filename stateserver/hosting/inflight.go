@@ -17,8 +17,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/snapshots"
 )
 
-// InFlight reads what was on its way to subtasks in the restore point of an attempt: of a checkpoint of the job itself that of the same
-// subtask, else that of all. What may heal by itself is tried again until ctx ends.
+// InFlight reads the in-flight records of the snapshot that an attempt restores. From the job's own checkpoint it reads those of the same
+// subtask, and from any other snapshot those of all subtasks. Temporary errors are retried until ctx ends.
 func (m *States) InFlight(ctx context.Context, log *slog.Logger, subtask, token uint64) ([]*holdfastv1.InFlight, error) {
 	sub, err := m.subjectOf(subtask, token)
 	if err != nil {

@@ -23,9 +23,8 @@ type refused struct{ e *holdfastv1.Error }
 // Error implements error.
 func (r refused) Error() string { return r.e.Message }
 
-// FillLog fills the state of a memory job that begins from a snapshot, through the
-// log. The same entries make the same chunks, so that it can be begun again: chunks
-// that were taken change nothing.
+// FillLog loads a snapshot into the log, for a job with the memory backend. The same entries always form the same chunks, and a repeated chunk
+// changes nothing, so a load can safely start again.
 func (m *States) FillLog(ctx context.Context, log *slog.Logger, subtask, token uint64) error {
 	sub, err := m.subjectOf(subtask, token)
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/snapshots"
 )
 
-// OperatorState reads what an attempt begins with of the operator state: its share of
-// what all subtasks of its operators had in the restore point. What may heal by itself is tried again until ctx ends.
+// OperatorState reads the operator state that an attempt starts with: its share of the state that all subtasks of its operators had in the
+// restored snapshot. Temporary errors are retried until ctx ends.
 func (m *States) OperatorState(ctx context.Context, log *slog.Logger, subtask, token uint64) ([]*holdfastv1.OperatorState, error) {
 	sub, err := m.subjectOf(subtask, token)
 	if err != nil {
@@ -166,7 +166,7 @@ type OperatorStatePart struct {
 	Declined *holdfastv1.Error
 }
 
-// Size is that of the packed state.
+// Size returns the size of the packed state.
 func (p OperatorStatePart) Size() uint64 { return uint64(len(p.Packed)) }
 
 // write writes the part, nil for none.

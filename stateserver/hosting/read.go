@@ -13,10 +13,10 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// WholeBytes is the largest list or map that tools get as one value; a larger one they scan.
+// WholeBytes is the size of the largest list or map that tools can get as one value. Larger ones must be scanned.
 const WholeBytes = 2 << 20
 
-// NoStateNow is the answer to who asks for a state that no node has at the moment.
+// NoStateNow returns the error for a read of state that no node holds at the moment.
 func NoStateNow() error {
 	return failure.Status(coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST,
 		"no node has the working state of the subtask now: it waits for its operator, is being restored or has finished; try again, or read from a checkpoint"))

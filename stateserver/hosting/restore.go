@@ -219,7 +219,7 @@ func (m *States) OpenSnapshot(ctx context.Context, url string) (*snapshots.Reade
 	return snapshots.Open(ctx, m.directories.Registry, own, url)
 }
 
-// FailureOf is why an attempt cannot begin, nil if it is over.
+// FailureOf converts the error of opening a state into the failure of the attempt. It returns nil if the attempt has already ended.
 func FailureOf(err error) *holdfastv1.Error {
 	var r errRestore
 	var no refused

@@ -24,7 +24,7 @@ const (
 	askWait = time.Second
 )
 
-// Elsewhere is an attempt that this node cannot begin, and another one can.
+// Elsewhere is the error for an attempt that this node cannot start but another node can.
 type Elsewhere struct {
 	// Address is the client address of that node.
 	Address string
@@ -36,7 +36,7 @@ func (e Elsewhere) Error() string {
 	return fmt.Sprintf("this node cannot read the snapshot, but the node at %s can: %s", e.Address, e.Err)
 }
 
-// Unwrap returns why this node cannot.
+// Unwrap returns the reason why this node cannot start the attempt.
 func (e Elsewhere) Unwrap() error { return e.Err }
 
 // seenBy finds a node with a vote that sees the files that an attempt begins with, "" for none. A job

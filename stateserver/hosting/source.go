@@ -23,7 +23,7 @@ type checkpointSource struct {
 	snap *coordinator.Snapshot
 }
 
-// Source is what a completed checkpoint of a job has, of every backend.
+// Source returns a source for the state in a completed checkpoint of a job, whichever backend wrote it.
 func (m *States) Source(snap *coordinator.Snapshot) snapshots.Source {
 	return checkpointSource{m, snap}
 }
@@ -79,7 +79,7 @@ func (x checkpointSource) Output(ctx context.Context, u *holdfastv1.OutputUnit) 
 	return snapshots.OpenOutput(ctx, stores.Registry, job, u)
 }
 
-// SnapshotEntries reads what one subtask has in a completed checkpoint.
+// SnapshotEntries reads the entries of one subtask in a completed checkpoint.
 func (m *States) SnapshotEntries(ctx context.Context, snap *coordinator.Snapshot, subtask uint64) (backend.Entries, error) {
 	space, ok := spaceIn(snap, subtask)
 	if !ok || m.backends == nil {

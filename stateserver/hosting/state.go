@@ -22,9 +22,8 @@ import (
 // never waits for the state.
 const queueSize = 256
 
-// State is the working state of one attempt, or of a subtask without checkpoints
-// for all its attempts. One goroutine does what the owner's stream asks for, in the
-// order of the stream; a task of anyone else than the owner is not begun (rule H3).
+// State is the working state of one attempt or, without checkpoints, of all attempts of a subtask. One goroutine runs the tasks of the owner's
+// stream in order; tasks of any other attempt are not started (rule H3).
 type State struct {
 	m           *States
 	log         *slog.Logger
@@ -177,7 +176,7 @@ func (h *State) close() {
 	<-h.ended
 }
 
-// Apply applies a flush; divide lets large lists and maps be kept by entry. The error is what the client is told; it ends the attempt.
+// Apply applies a flush. If divide is set, large lists and maps may be stored by entry. An error is sent to the client and ends the attempt.
 func (h *State) Apply(sections []keyedstate.Section, nowMs int64, divide bool) *holdfastv1.Error {
 	if e := noMemory(h.memory.Err()); e != nil {
 		return e
@@ -208,7 +207,7 @@ func (h *State) Apply(sections []keyedstate.Section, nowMs int64, divide bool) *
 	return h.Failed(err)
 }
 
-// Failed is the error of a state that can not be used any more.
+// Failed returns the error that made the state unusable, or nil.
 func (h *State) Failed(err error) *holdfastv1.Error {
 	reason := holdfastv1.ErrorReason_ERROR_REASON_INTERNAL
 	if !h.checkpoints {

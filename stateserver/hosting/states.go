@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/jobfiles"
 )
 
-// Node is what working state needs of this node.
+// Node is the part of a node that working state depends on.
 type Node interface {
 	ID() string
 	// Read and WaitApplied are of what the log has made here so far.
@@ -38,9 +38,8 @@ type Node interface {
 	Go(f func())
 }
 
-// States are the working states that this process has: of subtasks whose
-// backend is on hosts and whose streams are here, and of those without checkpoints
-// that have their home here. docs/model has the rules by letter and number.
+// States holds the working states of this process: those of subtasks whose streams are connected here, and those of subtasks without
+// checkpoints whose home is this node. The rules that comments cite are in docs/model.
 type States struct {
 	node        Node
 	log         *slog.Logger
@@ -65,14 +64,14 @@ type slot struct {
 	h  *State // nil: none
 }
 
-// New makes the states of a process. backends may be nil: then this node has none but memory.
+// New creates the working states of a process. If backends is nil, the node has only the memory backend.
 func New(node Node, incarnation string, backends *backend.Set, directories *jobfiles.Directories, disk *diskspace.Guard, log *slog.Logger) *States {
 	return &States{
 		node: node, log: log, backends: backends, directories: directories, disk: disk, incarnation: incarnation, bySubtask: map[uint64]*slot{},
 	}
 }
 
-// Names lists the backends that jobs can name on this node, memory apart.
+// Names lists the backends that jobs can use on this node, apart from memory.
 func (m *States) Names() []string {
 	if m.backends == nil {
 		return nil
@@ -80,7 +79,7 @@ func (m *States) Names() []string {
 	return m.backends.Names()
 }
 
-// Scratch is a directory for files that their maker removes; "": that for temporary files.
+// Scratch returns a directory for temporary files, or "" for the system's default. The caller removes the files that it creates.
 func (m *States) Scratch() (string, error) {
 	if m.backends == nil {
 		return "", nil
@@ -102,7 +101,7 @@ func (m *States) slot(subtask uint64) *slot {
 	return sl
 }
 
-// ErrGone says that the attempt that asked is over.
+// ErrGone means that the attempt that made the request has ended.
 var ErrGone = errors.New("the attempt has ended")
 
 // subject is an attempt of a subtask that gets its working state here.
@@ -126,7 +125,7 @@ type subject struct {
 	account *budget.Account
 }
 
-// Open gives an attempt its state. What may heal by itself is tried again until ctx ends.
+// Open opens the working state of an attempt. Temporary errors are retried until ctx ends.
 func (m *States) Open(ctx context.Context, subtask, token uint64) (*State, error) {
 	sub, err := m.subjectOf(subtask, token)
 	if err != nil {
@@ -191,8 +190,8 @@ func (m *States) tellLoaded(ctx context.Context, sub *subject) error {
 	return (&loader{m: m, ctx: ctx, sub: sub}).send(true)
 }
 
-// LetGo is told that a stream no longer has an attempt. State with checkpoints is
-// closed, a home keeps it for the next attempt.
+// LetGo releases the state of an attempt that a stream no longer holds. With checkpoints the state is closed; without them this node keeps it
+// for the next attempt.
 func (m *States) LetGo(h *State, token uint64) {
 	h.owner.CompareAndSwap(token, 0)
 	if h.checkpoints {
@@ -219,8 +218,7 @@ func (m *States) drop(h *State) {
 // sweepEvery is how often homes are compared with the state of this node.
 const sweepEvery = time.Second
 
-// Sweep closes the homes of jobs that are gone, of which the log says that they are
-// lost, or that they are elsewhere.
+// Sweep closes the states that this node keeps between attempts, if their job is gone or the log says that they are lost or on another node.
 func (m *States) Sweep(ctx context.Context) {
 	tick := time.NewTicker(sweepEvery)
 	defer tick.Stop()

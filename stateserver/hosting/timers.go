@@ -5,7 +5,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// Due finds the timers of a state that are due. It is for tasks.
+// Due returns the timers of a state that are due. Only a task may call it.
 func (h *State) Due(st backend.State, stateID uint32, q timers.Query) (*timers.Due, error) {
 	x := h.timers[stateID]
 	if x == nil {

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Ready is a CheckpointReady that was taken.
+// Ready is a CheckpointReady message that the node has accepted.
 type Ready struct {
 	Token, Checkpoint uint64
 	Positions         []*holdfastv1.Position
@@ -32,9 +32,8 @@ type Ready struct {
 	divided bool
 }
 
-// Cut makes the snapshot of a checkpoint, if that still waits for it, and begins to
-// write it (rule C4). An upload of an older checkpoint, which is decided by then, is
-// given up first. The error is why the attempt cannot continue.
+// Cut takes the snapshot for a checkpoint that still waits for it, and starts the upload (rule C4). Any upload of an older checkpoint is
+// cancelled first. An error ends the attempt.
 func (h *State) Cut(st backend.State, r *Ready) *holdfastv1.Error {
 	ended := h.uploads.EndSoon()
 	if !h.pending(r.Checkpoint) {
@@ -242,9 +241,8 @@ func (h *State) proposeParts(ctx context.Context, token, checkpoint uint64, part
 	return nil
 }
 
-// Finish writes the last state of a subtask and ends it in the log. The state
-// stands for the subtask in every later checkpoint; without checkpoints nothing does.
-// The error is why the attempt cannot finish; FENCED if it is over.
+// Finish writes the final state of a subtask and records in the log that it has finished. Every later checkpoint uses this state; without
+// checkpoints none is kept. An error says why the attempt cannot finish, and is FENCED if the attempt has already ended.
 func (h *State) Finish(ctx context.Context, st backend.State, token uint64, end *holdfastv1.Finished, state OperatorStatePart) *holdfastv1.Error {
 	h.uploads.End()
 	f := &internalv1.Finish{SubtaskId: h.subtask, FencingToken: token, Positions: end.GetPositions(), Totals: end.GetTotals()}
@@ -292,5 +290,5 @@ func (h *State) writeLast(ctx context.Context, sn backend.Snapshot, token uint64
 // Upload returns the checkpoint that is being uploaded and its progress; the meter is nil if there is none.
 func (h *State) Upload() (checkpoint uint64, meter *storage.Meter) { return h.uploads.Running() }
 
-// Decided gives up an upload whose checkpoint no longer waits for the subtask.
+// Decided cancels an upload whose checkpoint no longer waits for the subtask.
 func (h *State) Decided(v coordinator.SubtaskView) { h.uploads.Decided(pendingID(v)) }

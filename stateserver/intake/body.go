@@ -38,7 +38,7 @@ func (g *Gate) NewBody(w http.ResponseWriter, r *http.Request) *Body {
 	return &Body{claim: claim{gate: g}, request: r, raw: r.Body, control: http.NewResponseController(w)}
 }
 
-// ElementBytes returns the most that one JSON object takes in memory as an element of a list within m.
+// ElementBytes returns the most memory that one JSON object takes once it is decoded into a list element of m.
 func ElementBytes(m proto.Message) int64 {
 	return shapeOf(m.ProtoReflect().Descriptor()).largestElement
 }

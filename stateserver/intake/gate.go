@@ -33,7 +33,7 @@ const (
 	largeHeap = 2 << 30
 )
 
-// Gate holds the room that a node has for requests. It is safe for concurrent use.
+// Gate limits the memory that a node spends on reading requests. It is safe for concurrent use.
 type Gate struct {
 	// bodies is room for the bytes of messages: the node's budget. expansions is room for what their decoded form needs beyond these
 	// bytes, up to maxExpansion. A request always takes from bodies first, so two requests never wait for each other.

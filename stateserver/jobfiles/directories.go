@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Directories keeps the checkpoint directories that jobs of this node use open.
+// Directories keeps open the checkpoint directories that the jobs of this node use.
 type Directories struct {
 	Registry *storage.Registry // nil: this node has no directories
 
@@ -30,7 +30,7 @@ type directory struct {
 	err    error
 }
 
-// NewDirectories keeps directories of a registry open; nil: this node has none.
+// NewDirectories returns a cache of the directories of a registry. The registry is nil on a node without checkpoint storage.
 func NewDirectories(r *storage.Registry) *Directories {
 	return &Directories{Registry: r, opened: map[string]*directory{}}
 }
@@ -43,7 +43,7 @@ func (s *Directories) Open(ctx context.Context, url string) (storage.Storage, er
 	return s.Registry.Open(ctx, url)
 }
 
-// Get opens a directory by its URL, for all that use it.
+// Get returns the shared, open storage for a directory URL.
 func (s *Directories) Get(ctx context.Context, url string) (storage.Storage, error) {
 	if s.Registry == nil {
 		return nil, fmt.Errorf("%w: this node has no checkpoint storage configured, and the job has %s", storage.ErrRefused, url)
@@ -80,7 +80,7 @@ func (s *Directories) connect(ctx context.Context, url string, o *directory) {
 	close(o.opened)
 }
 
-// Close closes all. Nothing may be opened after it.
+// Close closes all directories. None may be opened afterwards.
 func (s *Directories) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -94,8 +94,7 @@ func (s *Directories) Close() {
 	clear(s.opened)
 }
 
-// Files gives the checkpoint storage of a job as one subtask sees it in one
-// checkpoint, 0 being the end of the subtask.
+// Files returns the checkpoint storage of a job for one subtask and one checkpoint. Checkpoint 0 stands for the subtask's final state.
 func (s *Directories) Files(ctx context.Context, jobID string, subtask uint64, c *holdfastv1.CheckpointConfig, token, checkpoint uint64) (*Files, error) {
 	f := &Files{prefix: coordinator.FilePrefix(token, checkpoint, subtask), checkpoint: checkpoint, Threshold: int64(c.GetInlineThreshold())}
 	if c.GetStorage() != holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM {
@@ -134,17 +133,15 @@ func (f *Files) Create(ctx context.Context, name, format string, shared bool) (b
 	return &handleWriter{ctx: ctx, f: f, w: storage.CreateHandle(ctx, f.s, path, f.Threshold), h: &holdfastv1.StateHandle{Name: name, Format: format}}, nil
 }
 
-// Begin begins to write the files of the checkpoint, also again: those that were written
-// before count for nothing.
+// Begin starts writing the files of the checkpoint. If it is called again, the files written so far are forgotten.
 func (f *Files) Begin() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.first = ""
 }
 
-// Sees tells whether the files of an older checkpoint are to be seen, so that a new one can
-// share them. A mount that came since hides them; one file tells of all. One that does not
-// answer hides none: the writing will meet it.
+// Sees reports whether the files of an older checkpoint are visible, so that a new one can share them. A new mount would hide them all, so one
+// file is checked. If the storage does not answer, Sees returns true and leaves the error to the upload.
 func (f *Files) Sees(ctx context.Context, handles []*holdfastv1.StateHandle) bool {
 	for _, h := range handles {
 		if h.GetFile() != "" {

@@ -14,8 +14,7 @@ const partBytes = raftstore.MaxPayload / 2
 // handleOverheadBytes is more than the tag and length of a handle in its list take.
 const handleOverheadBytes = 8
 
-// SplitHandles deals handles out to as many commands as they need, at least one. What
-// is inline and does not fit continues in the next one.
+// SplitHandles divides handles among as many commands as they need, at least one. Inline bytes that do not fit continue in the next command.
 func SplitHandles(handles []*holdfastv1.StateHandle) [][]*holdfastv1.StateHandle {
 	parts := [][]*holdfastv1.StateHandle{nil}
 	room := partBytes

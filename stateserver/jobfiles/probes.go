@@ -15,8 +15,7 @@ const (
 	probeAge  = time.Hour
 )
 
-// DeleteProbes deletes what nodes have left that were killed while they tried a
-// directory.
+// DeleteProbes deletes the test files left by nodes that were killed while they checked a directory.
 func DeleteProbes(ctx context.Context, dir storage.Storage, now time.Time) error {
 	before := now.Add(-probeAge)
 	probes := storage.Sub(dir, ProbesDir)

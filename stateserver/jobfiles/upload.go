@@ -38,14 +38,13 @@ func (u *upload) giveUp() {
 	}
 }
 
-// Uploads are those of one attempt: of its working state, or of its output. One is under
-// way at a time.
+// Uploads runs the uploads of one attempt's working state or output, one at a time.
 type Uploads struct {
 	mu      sync.Mutex
 	current *upload // nil: none is under way
 }
 
-// Begin begins one. The one before was ended.
+// Begin starts an upload. The previous one must have ended.
 func (p *Uploads) Begin(ctx context.Context, checkpoint uint64, write func(ctx context.Context)) {
 	meter := storage.NewMeter()
 	ctx, cancel := context.WithCancel(storage.WithMeter(ctx, meter))
@@ -76,8 +75,7 @@ func (p *Uploads) Running() (checkpoint uint64, meter *storage.Meter) {
 	}
 }
 
-// Decided gives the upload up if its checkpoint no longer waits for it. waits is the one
-// that does, 0 for none.
+// Decided cancels the upload if its checkpoint no longer waits for it. waits is the checkpoint that is waiting, or 0.
 func (p *Uploads) Decided(waits uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -98,8 +96,8 @@ func (p *Uploads) End() {
 // affair.
 const endPatience = time.Second
 
-// EndSoon ends the upload that is under way, where records wait. false: it is not done
-// yet, and no other may begin.
+// EndSoon cancels the current upload, but waits only briefly because records are waiting too. It returns false if the upload is still running;
+// no other may start then.
 func (p *Uploads) EndSoon() bool {
 	u := p.giveUp()
 	if u == nil {
@@ -127,9 +125,8 @@ func (p *Uploads) giveUp() *upload {
 	return p.current
 }
 
-// WriteAgain takes one step after the other, each again for uploadPatience from when the
-// storage first did not answer: however long the writing took before counts for nothing.
-// What a step has written is not written again.
+// WriteAgain runs the steps in order. It retries each step for uploadPatience, counted from the first time that the storage did not answer.
+// Files that a step has written are not written again.
 func WriteAgain(ctx context.Context, steps ...func() ([]*holdfastv1.StateHandle, error)) (all []*holdfastv1.StateHandle, err error) {
 	for _, step := range steps {
 		var failing time.Time // since when the storage does not answer; zero: it does
@@ -154,7 +151,7 @@ func WriteAgain(ctx context.Context, steps ...func() ([]*holdfastv1.StateHandle,
 	return all, nil
 }
 
-// HandleOf is what a step gives that writes one part, nil for none.
+// HandleOf returns the result of a step that writes one part, or nil if it wrote none.
 func HandleOf(h *holdfastv1.StateHandle, err error) ([]*holdfastv1.StateHandle, error) {
 	if h == nil || err != nil {
 		return nil, err

@@ -36,7 +36,7 @@ const (
 	exportRetryMax   = time.Minute
 )
 
-// Node is what the exporter needs of this node.
+// Node is the part of a node that the exporter depends on.
 type Node interface {
 	ClusterID() string
 	// Read is of what the log has made here so far.
@@ -46,7 +46,8 @@ type Node interface {
 	Go(f func())
 }
 
-// Exporter runs on every node and works on the leader.
+// Exporter writes savepoints and checkpoint metadata, and deletes files that are no longer needed. It runs on every node, but works only on
+// the leader.
 type Exporter struct {
 	node        Node
 	leads       *Leadership
@@ -120,11 +121,11 @@ func newPauses() *backoff.ExponentialBackOff {
 	return &backoff.ExponentialBackOff{InitialInterval: exportRetryFirst, MaxInterval: exportRetryMax, Multiplier: 2, RandomizationFactor: 0.5}
 }
 
-// DeleteTopicsFunc deletes those topics of a sink that are among created. stays says why a topic is left for good; after err the
-// deletion is tried again.
+// DeleteTopicsFunc deletes those topics of a sink that are among created. stays explains why a topic will never be deleted; after err, the
+// deletion is retried.
 type DeleteTopicsFunc func(ctx context.Context, sink *holdfastv1.SinkSpec, created []*holdfastv1.CreatedTopic) (stays, err error)
 
-// NewExporter makes the exporter of a node. source is what a completed checkpoint has.
+// NewExporter creates the exporter of a node. source reads the state of a completed checkpoint.
 func NewExporter(node Node, leads *Leadership, directories *jobfiles.Directories, source func(*coordinator.Snapshot) snapshots.Source, topics DeleteTopicsFunc, log *slog.Logger) *Exporter {
 	return &Exporter{
 		node: node, leads: leads, directories: directories, source: source, topics: topics, log: log,

@@ -50,7 +50,7 @@ func NewLeadership(store *raftstore.Store, cfg driver.Config, log *slog.Logger, 
 	return &Leadership{store: store, cfg: cfg, log: log, now: now, wakeup: make(chan struct{}, 1)}
 }
 
-// Observe takes a host's report, and returns what it is told of its streams; false if this node does not lead.
+// Observe accepts a host's report and returns the instructions for its streams. The result is false if this node does not lead.
 func (l *Leadership) Observe(r *internalv1.ReportStreamsRequest) (answer *internalv1.ReportStreamsResponse, leads bool) {
 	answer = &internalv1.ReportStreamsResponse{}
 	l.store.Read(func(m *coordinator.Machine, _ *keyed.Store) {
@@ -70,7 +70,7 @@ func (l *Leadership) Observe(r *internalv1.ReportStreamsRequest) (answer *intern
 	return answer, leads
 }
 
-// SilentAgents returns those of which nothing was heard for the agent timeout; none if this node does not lead.
+// SilentAgents returns the agents that have been silent for the agent timeout, or none if this node does not lead.
 func (l *Leadership) SilentAgents(members []string) []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -80,7 +80,7 @@ func (l *Leadership) SilentAgents(members []string) []string {
 	return l.driver.SilentAgents(l.now(), members)
 }
 
-// Silence is since when nothing was heard of an agent; 0 if this node does not lead.
+// Silence returns how long an agent has been silent, or 0 if this node does not lead.
 func (l *Leadership) Silence(id string) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -90,8 +90,7 @@ func (l *Leadership) Silence(id string) time.Duration {
 	return l.driver.Silence(l.now(), id)
 }
 
-// Refused looks at what this leader answers to a proposal: who was refused because a
-// checkpoint is pending gets the next turn.
+// Refused looks at this leader's answer to a proposal. A request that was refused because a checkpoint is pending gets the next turn.
 func (l *Leadership) Refused(e *holdfastv1.Error) {
 	if e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_PENDING {
 		return
@@ -103,8 +102,7 @@ func (l *Leadership) Refused(e *holdfastv1.Error) {
 	}
 }
 
-// Leads tells whether the driver runs: everything that earlier leaders committed
-// is applied.
+// Leads reports whether the driver runs, which it does once this node has applied everything that earlier leaders committed.
 func (l *Leadership) Leads() bool { return l.leadsIn() != 0 }
 
 // leadsIn is the term in which this node leads, as leads tells it, 0 if it does not.
@@ -129,7 +127,7 @@ func (l *Leadership) StandbySlots(m *coordinator.Machine, job string) int {
 	return l.driver.StandbySlots(l.now(), m, job)
 }
 
-// Missing says what a job waits for that its programs have to bring; "" for nothing, and if this node does not lead.
+// Missing describes the processes or slots that a job is waiting for. It returns "" if there are none, or if this node does not lead.
 func (l *Leadership) Missing(m *coordinator.Machine, job string) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -139,8 +137,8 @@ func (l *Leadership) Missing(m *coordinator.Machine, job string) string {
 	return l.driver.Missing(l.now(), m, job)
 }
 
-// ShortOf counts the slots that the processes of a job lack for other overrides of its parallelism, and those that it needs; none
-// if this node does not lead.
+// ShortOf returns how many slots a job's processes lack for a new parallelism, and how many the job needs. Both are 0 if this node does not
+// lead.
 func (l *Leadership) ShortOf(m *coordinator.Machine, job string, overrides []*holdfastv1.ParallelismOverride) (missing, subtasks int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -159,7 +157,8 @@ func (l *Leadership) DescribeFlow(m *coordinator.Machine, d *holdfastv1.JobDescr
 	}
 }
 
-// Totals returns those of the jobs that have not ended, by name. Only the leader knows more than the newest checkpoint.
+// Totals returns the totals of the jobs that have not ended, by job name. Nodes other than the leader know only the totals of the newest
+// checkpoint.
 func (l *Leadership) Totals(m *coordinator.Machine) map[string][]*holdfastv1.OperatorTotals {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -20,8 +20,7 @@ import (
 // again.
 const retryDelay = 20 * time.Millisecond
 
-// Answer is what became of a proposal: a result at an index, or the reason why
-// nobody knows of one.
+// Answer is the outcome of a proposal: its result and log index, or the reason why no result is known.
 type Answer struct {
 	Result *internalv1.CommandResult
 	Index  uint64

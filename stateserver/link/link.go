@@ -117,7 +117,7 @@ func (l *remoteLink) receive(settle func(uint64, Answer)) {
 func (l *remoteLink) broken() <-chan struct{} { return l.done }
 func (l *remoteLink) close()                  { l.once.Do(l.cancel) }
 
-// PeerService answers what other nodes ask about the log.
+// PeerService answers other nodes' requests about the log.
 type PeerService struct {
 	internalv1.UnimplementedPeerServiceServer
 	Node *Node

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore"
 )
 
-// Config holds what a Node is made of.
+// Config holds the settings and dependencies of a Node.
 type Config struct {
 	// Clock is read once, as the wall clock. nil: time.Now.
 	Clock func() time.Time
@@ -28,9 +28,9 @@ type Config struct {
 	Refused func(e *holdfastv1.Error)
 }
 
-// Node is this node as the rooms of the server see it. Of the store they have what the log has made here so far
-// (Read, Watch, WaitApplied). Do, Begin and Submit put commands into the log through whichever node leads; those of
-// the store itself, which Node hides, would only do where this node leads. Now is the time that goes into commands.
+// Node is the view of this node that the server's other packages use. Read, Watch and WaitApplied show the state that this node has applied.
+// Do, Begin and Submit put commands into the log through the current leader; Node hides the store's own methods for that, which work only on
+// the leader. Now is the time that goes into commands.
 type Node struct {
 	*raftstore.Store
 	fwd     *forwarder
@@ -52,13 +52,13 @@ func NewNode(ctx context.Context, store *raftstore.Store, cfg Config) *Node {
 	return n
 }
 
-// Forward puts what is proposed on this node before the leader, until the node's context ends.
+// Forward forwards this node's proposals to the leader, until the node's context ends.
 func (n *Node) Forward() { n.fwd.run(n.ctx) }
 
 // forgetEvery is how often a node looks for connections to others that are members no more.
 const forgetEvery = 5 * time.Second
 
-// ForgetStrangers closes connections to nodes that are members no more, until the node's context ends.
+// ForgetStrangers closes connections to nodes that are no longer members, until the node's context ends.
 func (n *Node) ForgetStrangers() {
 	tick := time.NewTicker(forgetEvery)
 	defer tick.Stop()
@@ -91,8 +91,7 @@ func (n *Node) Go(f func()) {
 	}()
 }
 
-// Close ends the connections to other nodes and waits for everything that Go runs. The store stays open: it is its
-// owner's.
+// Close closes the connections to other nodes and waits for every goroutine that Go started. It leaves the store open for its owner to close.
 func (n *Node) Close() {
 	n.peers.close()
 	n.records.close()
@@ -120,8 +119,8 @@ func (n *Node) Peer(id string) (internalv1.PeerServiceClient, error) {
 	return internalv1.NewPeerServiceClient(conn), nil
 }
 
-// RecordsConn is a connection to another node for the records between subtasks alone, so that proposals and reads of the log
-// never wait for them. It connects when it is used.
+// RecordsConn returns a connection to another node that carries only records between subtasks, so that proposals and log reads never queue
+// behind them. It connects on first use.
 func (n *Node) RecordsConn(id string) (grpc.ClientConnInterface, error) { return n.records.conn(id) }
 
 // Do proposes a command and waits for its answer.
@@ -134,8 +133,8 @@ func (n *Node) Begin(ctx context.Context, c *internalv1.Command) (wait func() (*
 	return n.fwd.begin(ctx, c)
 }
 
-// Submit queues a marshalled command after all that was proposed before on this node. done is called once, from any
-// goroutine: with the log's answer, or, when ctx ends first, with an error of outcome unknown.
+// Submit queues a marshalled command after this node's earlier proposals. done is called once, from any goroutine, with the log's answer. If
+// ctx ends first, it gets an error that says that the outcome is unknown.
 func (n *Node) Submit(ctx context.Context, command []byte, done func(Answer)) {
 	n.fwd.submit(ctx, command, done)
 }
@@ -173,7 +172,7 @@ func RandomID() string {
 	return hex.EncodeToString(b[:])
 }
 
-// Jitter is what a restart strategy spreads restarts by, in [-1, 1).
+// Jitter returns a random factor in [-1, 1) by which a restart strategy spreads restarts.
 func Jitter() float64 { return 2*mathrand.Float64() - 1 }
 
 // NotMember is the answer of a node that belongs to no cluster; nil for a member.
@@ -197,15 +196,15 @@ func (n *Node) NotMember() *holdfastv1.Error {
 const (
 	// MaxMessageBytes bounds a gRPC message in both directions.
 	MaxMessageBytes = 4 << 20
-	// WindowBytes is how far a gRPC stream may be ahead of its reader. Without a fixed window gRPC pings after a message to
-	// estimate one, which doubles the packets of streams that say little.
+	// WindowBytes is how far a gRPC stream may be ahead of its reader. Without a fixed window, gRPC pings after a message to estimate one, which
+	// doubles the packets on quiet streams.
 	WindowBytes = 4 << 20
 	// WriteBytes is the most that one system call sends. With gRPC's 32 KiB a batch of records wakes its reader many times. A connection
 	// has such a buffer only while it writes.
 	WriteBytes = 256 << 10
-	// OpOverheadBytes is what an operation counts beside its key and value.
+	// OpOverheadBytes is the size that an operation counts in addition to its key and value.
 	OpOverheadBytes = 6
-	// CommandOverheadBytes is room for what a command holds beside a client's part.
+	// CommandOverheadBytes is the room that a command needs in addition to the client's part.
 	CommandOverheadBytes = 1 << 10
 	// MaxIDBytes bounds the ids that clients choose.
 	MaxIDBytes = 64

@@ -60,8 +60,8 @@ var leaderMethods = map[string]time.Duration{
 	internalv1.PeerService_RemoveAgent_FullMethodName: agentTimeout,
 }
 
-// ToLeader answers the leader's calls here if this node leads and has applied
-// all that is committed; else, on the public port, it asks the leader.
+// ToLeader routes the calls that only the leader may answer. It answers them here if this node leads and has applied all committed entries;
+// otherwise it forwards calls from the public port to the leader.
 func (n *Node) ToLeader(public bool) grpc.UnaryServerInterceptor {
 	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
 		if leaderMethods[info.FullMethod] == 0 {
@@ -152,8 +152,7 @@ func (n *Node) whileLeads(leader string, cancel func()) (stop func()) {
 
 func retryable(err error) bool { return status.Code(err) == codes.Unavailable }
 
-// AwaitLeader waits a little before the next try; the error says that the time
-// is over.
+// AwaitLeader waits a little before the next try to reach a leader. It returns an error when the time is up.
 func (n *Node) AwaitLeader(ctx context.Context, attempt int) error {
 	deadline, bounded := ctx.Deadline()
 	if time.Duration(attempt)*retryDelay > leaderWait || bounded && time.Until(deadline) < deadlineReserve {
@@ -220,8 +219,8 @@ func (n *Node) ReadIndex(ctx context.Context) (uint64, error) {
 	}
 }
 
-// WithReserve bounds a call by limit, and by its own deadline less a reserve in
-// which it can still be told why.
+// WithReserve returns a context that ends after limit, or shortly before the call's own deadline, which leaves time to tell the caller why it
+// failed.
 func WithReserve(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	if d, ok := ctx.Deadline(); ok {
 		limit = min(limit, time.Until(d)-deadlineReserve)
@@ -229,7 +228,7 @@ func WithReserve(ctx context.Context, limit time.Duration) (context.Context, con
 	return context.WithTimeout(ctx, limit)
 }
 
-// AskLeader asks whoever leads, this node too, until somebody answers. here answers on this node.
+// AskLeader sends a request to the current leader, and retries until a leader answers. If this node leads, it calls here instead.
 func (n *Node) AskLeader(ctx context.Context, method string, in proto.Message, here grpc.UnaryHandler) (any, error) {
 	return n.ToLeader(true)(ctx, in, &grpc.UnaryServerInfo{FullMethod: method}, here)
 }

@@ -27,9 +27,8 @@ const (
 	outputTick = time.Second
 )
 
-// Attempt is what an attempt has put out for the sinks whose output the host
-// publishes. One goroutine does what the stream asks for, in the order of the stream. It
-// belongs to one attempt on one stream, as its spool does (rule E5).
+// Attempt holds the output of one attempt for the sinks that the host publishes. One goroutine runs the stream's requests in order. Like its
+// spool, it belongs to one attempt on one stream (rule E5).
 type Attempt struct {
 	spools         *Spools
 	JobID          string
@@ -60,8 +59,7 @@ type Attempt struct {
 	room    chan struct{} // sent to when waiting went down
 }
 
-// Begin begins the output of an attempt with an empty spool, until ctx ends. Of o are set: who
-// it is for and whom it tells.
+// Begin starts the output of an attempt with an empty spool, and runs it until ctx ends. The caller sets the exported fields of o.
 func (p *Spools) Begin(ctx context.Context, o *Attempt) {
 	o.spools, o.log = p, p.log.With("job", o.JobID, "subtask", o.Subtask, "token", o.Token)
 	o.spool = o.newSpool()
@@ -139,8 +137,7 @@ func poke(c chan struct{}) {
 	}
 }
 
-// AwaitRoom waits while too much waits for the disk: then the stream is not read, and the
-// client stops.
+// AwaitRoom blocks while too much output waits for the disk. The stream is not read meanwhile, which slows the client down.
 func (o *Attempt) AwaitRoom(ctx context.Context) {
 	for {
 		o.mu.Lock()
@@ -179,7 +176,7 @@ func (o *Attempt) Append(seq uint64, sink, bytes int, b *holdfastv1.OutputBatch)
 	})
 }
 
-// Cut notes that everything before it is output of a checkpoint.
+// Cut notes that all output so far belongs to a checkpoint.
 func (o *Attempt) Cut(checkpoint uint64) {
 	o.submit(0, func() {
 		if err := o.spool.Cut(checkpoint); err != nil && !o.broken {
@@ -188,7 +185,7 @@ func (o *Attempt) Cut(checkpoint uint64) {
 	})
 }
 
-// Completed drops what a completed checkpoint has.
+// Completed drops the output that a completed checkpoint contains.
 func (o *Attempt) Completed(checkpoint uint64) {
 	o.submit(0, func() {
 		o.uploads.End() // it reads what goes now

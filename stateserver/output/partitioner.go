@@ -13,10 +13,10 @@ import (
 // partitionerProperty names how a sink chooses partitions.
 const partitionerProperty = "partitioner"
 
-// SinksOf finds the sink of an operator in a specification that there was before; nil: it had none.
+// SinksOf finds the sink of an operator in an earlier specification, and returns nil if the operator had none.
 type SinksOf func(uid string) *holdfastv1.SinkSpec
 
-// SinksIn are those of operators.
+// SinksIn returns a SinksOf that looks in a list of operators.
 func SinksIn(operators []*holdfastv1.Operator) SinksOf {
 	return func(uid string) *holdfastv1.SinkSpec {
 		for _, o := range operators {
@@ -28,9 +28,9 @@ func SinksIn(operators []*holdfastv1.Operator) SinksOf {
 	}
 }
 
-// SettlePartitioners writes into a specification by which hash the keys of each sink go to partitions, where its program
-// does not say. A sink keeps the one that it has in the first of before; a new one has Kafka's own. takes: the client writes
-// by what it is told. What is kept against the default is in the warnings.
+// SettlePartitioners writes a partitioner into each sink of a specification whose program sets none. A sink keeps the partitioner that it has
+// in the first of before, and a new sink gets Kafka's default. takes is set if the client follows this setting. The warnings name the sinks
+// that keep a partitioner other than the default.
 //
 // A job of an earlier release has no such property: the clients of that time wrote by librdkafka's default, and the
 // hosts, for the guarantee EXACTLY_ONCE, by Kafka's. The property stays absent where that says the same, so that

@@ -32,7 +32,7 @@ type resolver struct {
 	directory string // of the files; empty: there are none
 }
 
-// Resolve fills the references in properties, with the files of a directory. No error has a value in it.
+// Resolve replaces the references to secrets in properties, reading files from a directory. Errors never contain a value.
 func Resolve(properties map[string]string, directory string) (map[string]string, error) {
 	return resolver{directory}.properties(properties)
 }
@@ -126,8 +126,8 @@ func SecretsOf(k *holdfastv1.SinkSpec, directory string) (secrets []string) {
 	return secrets
 }
 
-// CheckProperties refuses properties that no host could publish with, and takes those out of the specification that have
-// no effect: the warnings name them. version is that of the cluster, whose hosts of earlier builds know fewer.
+// CheckProperties refuses properties with which no host could publish. It removes those without effect from the specification, and names them
+// in the warnings. version is the cluster version, since hosts of earlier builds know fewer properties.
 func CheckProperties(spec *holdfastv1.JobSpec, version uint32) (warnings []string, e *holdfastv1.Error) {
 	var wrong []string
 	for _, o := range spec.GetOperators() {

@@ -36,13 +36,14 @@ const (
 	openUnits = 8
 )
 
-// PublishFunc publishes what a sink has, as [publish.Run] does.
+// PublishFunc publishes the output of a sink, as [publish.Run] does.
 type PublishFunc func(ctx context.Context, id string, topics []string, client *publish.Client, s publish.Sink, log *slog.Logger) error
 
-// CommittedFunc learns that a unit is in the topics of its sink, and since when this node knew of it. It does not block.
+// CommittedFunc is called when a unit has reached the topics of its sink, with the time when this node first knew of the unit. It must not
+// block.
 type CommittedFunc func(sinkID string, topics []string, u *holdfastv1.OutputUnit, seen, committed time.Time)
 
-// Publishers run on every node.
+// Publishers runs the publishers that the log assigns to this node.
 type Publishers struct {
 	node        Node
 	directories *jobfiles.Directories
@@ -74,8 +75,8 @@ type kafkaClient struct {
 	open chan struct{}
 }
 
-// NewPublishers makes the publishers of a process. do may be nil: into Kafka. secrets is the directory of files
-// that properties of sinks may name; empty: none.
+// NewPublishers creates the publishers of a process. If do is nil they publish to Kafka. secrets is the directory of the files that sink
+// properties may refer to, or "" for none.
 func NewPublishers(node Node, incarnation string, directories *jobfiles.Directories, log *slog.Logger, do PublishFunc, secrets string, committed CommittedFunc) *Publishers {
 	if do == nil {
 		do = publish.Run
@@ -93,7 +94,7 @@ func NewPublishers(node Node, incarnation string, directories *jobfiles.Director
 // Collectors are the metrics of the publishers.
 func (p *Publishers) Collectors() []prometheus.Collector { return p.metrics.all() }
 
-// Run compares what runs with what the log says, until ctx ends.
+// Run starts and stops publishers to match the assignments in the log, until ctx ends.
 func (p *Publishers) Run(ctx context.Context) {
 	changes, stop := p.node.Watch("")
 	defer stop()
@@ -151,7 +152,7 @@ func (p *Publishers) begin(ctx context.Context, k publicationKey, d coordinator.
 	return w
 }
 
-// Usage is what the log has for the publishers of this node to do.
+// Usage returns how much output the publishers of this node have yet to publish.
 func (p *Publishers) Usage() (units, bytes, problems int) {
 	p.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
 		for _, d := range m.Publications(p.node.ID(), p.incarnation) {
@@ -206,7 +207,7 @@ func (p *Publishers) client(spec *holdfastv1.SinkSpec) (client *kafkaClient, key
 	return client, key, release, err
 }
 
-// DeleteTopics deletes those topics of a sink that are among created. stays says why a topic is left for good; after err, try again.
+// DeleteTopics deletes those topics of a sink that are among created. stays explains why a topic will never be deleted; after err, try again.
 func (p *Publishers) DeleteTopics(ctx context.Context, spec *holdfastv1.SinkSpec, created []*holdfastv1.CreatedTopic) (stays, err error) {
 	client, _, release, err := p.client(spec)
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/jobfiles"
 )
 
-// Node is what output needs of this node.
+// Node is the part of a node that this package depends on.
 type Node interface {
 	ID() string
 	Name() string
@@ -32,7 +32,7 @@ type Node interface {
 	Go(f func())
 }
 
-// SpoolConfig is where spools are, and how large they may be.
+// SpoolConfig sets the directory and the size limits of spools.
 type SpoolConfig struct {
 	// StateDir is the directory for working state. No state backend there can have a name with a dot.
 	StateDir string
@@ -44,7 +44,7 @@ type SpoolConfig struct {
 	Disk *diskspace.Guard
 }
 
-// Spools are the spools of this node.
+// Spools holds the spools of this node, where output waits for its checkpoint.
 type Spools struct {
 	node        Node
 	directories *jobfiles.Directories
@@ -58,7 +58,7 @@ type Spools struct {
 	all map[*Attempt]bool
 }
 
-// NewSpools removes what an earlier process left.
+// NewSpools creates the spools of a node, and removes the files that an earlier process left.
 func NewSpools(node Node, directories *jobfiles.Directories, log *slog.Logger, cfg SpoolConfig) (*Spools, error) {
 	p := &Spools{
 		node: node, directories: directories, log: log, dir: filepath.Join(cfg.StateDir, "sink.spool"), limit: cfg.Bytes, changed: cfg.Changed, disk: cfg.Disk,
@@ -85,7 +85,7 @@ func (p *Spools) remove(o *Attempt) {
 	delete(p.all, o)
 }
 
-// Usage is how many spools there are, and their bytes.
+// Usage returns the number of spools and their total size.
 func (p *Spools) Usage() (n int, bytes int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -95,8 +95,7 @@ func (p *Spools) Usage() (n int, bytes int64) {
 	return len(p.all), bytes
 }
 
-// FullJobs are the jobs of which a spool is half full: one checkpoint early would
-// empty it.
+// FullJobs returns the jobs that have a spool that is half full, which an early checkpoint would empty.
 func (p *Spools) FullJobs() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -16,8 +16,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Ready begins to write the units of a checkpoint that was cut, if that still waits for
-// them. An upload of an older one, which is decided by then, is given up first.
+// Ready starts uploading the units of a checkpoint that was cut and still waits for them. Any upload of an older checkpoint is cancelled
+// first.
 func (o *Attempt) Ready(checkpoint uint64) {
 	o.submit(0, func() {
 		o.uploads.End()
@@ -173,8 +173,8 @@ func splitOutputs(outputs []*internalv1.SinkOutputHandle) []outputPart {
 	return parts
 }
 
-// Decided gives up an upload whose checkpoint is not the one that waits for output of the subtask, 0 for none. The log
-// may have room again, too.
+// Decided is given the checkpoint that waits for the subtask's output, or 0, and cancels the upload of any other. It also checks whether the
+// log has room again.
 func (o *Attempt) Decided(waits uint64) {
 	o.uploads.Decided(waits)
 	o.nudge()

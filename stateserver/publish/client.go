@@ -16,8 +16,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/crashpoint"
 )
 
-// Client is connections to one Kafka, under one principal. It may be shared by any number
-// of sinks with the same properties, and is safe for concurrent use.
+// Client holds the connections to one Kafka cluster under one principal. Any number of sinks with the same properties may share it, and it is
+// safe for concurrent use.
 type Client struct {
 	kafka    *kgo.Client
 	settings settings
@@ -30,8 +30,8 @@ type Client struct {
 	throttled sync.Map
 }
 
-// Hook is told of each crash point of the sinks that a client meets. An error ends [Run] with
-// it at once, as if the process had died there. It is for tests in one process.
+// Hook is called at each crash point that a client's sinks reach. If it returns an error, [Run] ends with that error at once, as if the
+// process had died there. It is for tests within one process.
 type Hook func(context.Context, crashpoint.Point) error
 
 // Option changes a client.
@@ -40,15 +40,15 @@ type Option func(*Client)
 // WithHook is for tests: see [Hook].
 func WithHook(h Hook) Option { return func(c *Client) { c.hook = h } }
 
-// From names the node that publishes, for those who read what is wrong.
+// From sets the name of the publishing node, which appears in error messages.
 func From(node string) Option { return func(c *Client) { c.node = node } }
 
 // OnFenced calls f whenever a broker refuses a request because its epoch is over: another
 // publisher has a newer one (E8), or the transaction has expired. f may be called concurrently.
 func OnFenced(f func()) Option { return func(c *Client) { c.fenced = f } }
 
-// NewClient makes a client of a producer's properties, in which no reference is left. It
-// does not wait for a connection. The error never has a value of a secret in it.
+// NewClient creates a client from a producer's properties, whose references to secrets must be resolved. It does not wait for a connection.
+// Errors never contain a secret.
 func NewClient(resolved map[string]string, opts ...Option) (*Client, error) {
 	c := &Client{settings: defaultSettings(), fenced: func() {}, node: "a node"}
 	resolved = maps.Clone(resolved)
@@ -76,7 +76,7 @@ func NewClient(resolved map[string]string, opts ...Option) (*Client, error) {
 	return c, nil
 }
 
-// Close ends the connections. What still runs fails.
+// Close closes the connections. Calls that are still running fail.
 func (c *Client) Close() { c.kafka.Close() }
 
 // The keys of the requests whose versions are pinned: see DESIGN.md.

@@ -95,8 +95,8 @@ var files = map[string]string{
 	"ssl.truststore.location": "ssl.truststore.certificates", "ssl.keystore.location": "ssl.keystore.certificate.chain and ssl.keystore.key",
 }
 
-// CheckProperties says what is wrong with the names and values of a sink's properties, all of it at once, and which of them
-// have no effect and are to be left out. Values in which a reference (${env:NAME}, ${file:PATH}) is left are not looked at.
+// CheckProperties validates the names and values of a sink's properties, and reports all problems at once. It also returns the properties that
+// have no effect and should be left out. Values that still contain a reference (${env:NAME}, ${file:PATH}) are not checked.
 func CheckProperties(given map[string]string) (without []string, err error) {
 	given = maps.Clone(given)
 	for _, name := range slices.Sorted(maps.Keys(given)) {

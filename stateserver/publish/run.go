@@ -24,10 +24,8 @@ const (
 	patient = 3 * time.Second
 )
 
-// Run publishes what a sink has, as it comes, until the context ends, the assignment is
-// over, or the sink is finished. topics are those of its specification; the marker is on
-// partition 0 of the first. The error is that of the context; nil is an assignment that
-// is over.
+// Run publishes the output of a sink as it arrives, until the context ends, the assignment ends or the sink is finished. topics are the sink's
+// topics; the marker is on partition 0 of the first. Run returns the context's error, or nil if the assignment has ended.
 //
 // Any number of calls with the same id may run at once, anywhere: they do no harm to each
 // other, but cost time.

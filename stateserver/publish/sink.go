@@ -9,8 +9,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// ErrNotCurrent is what the proposals of a [Sink] return when the log knows another
-// assignment: this publisher is over.
+// ErrNotCurrent is returned by the proposals of a [Sink] when the log has a newer assignment. The publisher must then stop.
 var ErrNotCurrent = errors.New("the sink is assigned to another publisher, or has ended")
 
 // Unit is the output of one completed checkpoint for one sink id.
@@ -24,7 +23,7 @@ type Unit struct {
 	SequenceHash [32]byte
 }
 
-// Sequence is what the log knows of a sink id, as far as it may be published.
+// Sequence lists the units of a sink id that may be published, as the log records them.
 type Sequence struct {
 	// Opened: the marker of the beginning was written once.
 	Opened bool
@@ -85,9 +84,8 @@ func (s Sequence) unit(id uint64) (Unit, bool) {
 	return Unit{}, false
 }
 
-// Sink is one assignment of one sink id: what there is to publish, and where is recorded
-// what came of it. The proposals name the token of the assignment; they return when the
-// entry is applied, and ErrNotCurrent when it was refused because of the token.
+// Sink is one assignment of one sink id: it supplies the output to publish, and records the results. Its proposals carry the assignment's
+// token. They return when the entry is applied, or with ErrNotCurrent if the token was refused.
 type Sink interface {
 	// Sequence is what this node has applied; false: the assignment is over.
 	Sequence() (Sequence, bool)

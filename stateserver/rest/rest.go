@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/rest/flink"
 )
 
-// Node is what the port needs of its node.
+// Node is the part of a node that the REST port depends on.
 type Node interface {
 	// Local must make its calls for the caller of [access.WithCredentials].
 	Local() grpc.ClientConnInterface

@@ -16,9 +16,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
 
-// CheckFits tells why a job cannot begin from the snapshot, nil if it can. allow lets
-// it go on although the snapshot has state that the job has not. The specification is
-// normalized for the cluster version.
+// CheckFits returns an error if a job cannot start from the snapshot. With allow set, the snapshot may have state that the job lacks. The
+// specification must be normalized for the cluster version.
 func (r *Reader) CheckFits(spec *holdfastv1.JobSpec, allow bool, cluster uint32) *holdfastv1.Error {
 	for _, o := range spec.Operators {
 		if e := r.CheckDefinition(o); e != nil && !allow {
@@ -157,8 +156,8 @@ func checkKeyGroups(old, now *holdfastv1.Operator, wasByPartition, isByPartition
 	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE, fmt.Sprintf("operator %q %s", now.Uid, what), "operator_uid", now.Uid)
 }
 
-// Partitions is how many partitions a source had whose co-partitioned state a job restores and keeps by partition; 0: it
-// restores none.
+// Partitions returns how many partitions a source had in the snapshot, if the job restores its co-partitioned state and keeps it by partition.
+// Otherwise it returns 0.
 func (r *Reader) Partitions(spec *holdfastv1.JobSpec, source string) (n uint32) {
 	heads := coordinator.ChainHeads(spec.Operators)
 	for _, o := range spec.Operators {
@@ -173,8 +172,7 @@ func (r *Reader) Partitions(spec *holdfastv1.JobSpec, source string) (n uint32) 
 	return n
 }
 
-// CheckFiles looks whether every file is there with its size. What is in them shows
-// when they are read.
+// CheckFiles checks that every file exists and has the right size. Contents are checked only when they are read.
 func (r *Reader) CheckFiles(ctx context.Context) error {
 	return checkFiles(ctx, r.files, r.snap.Metadata)
 }
@@ -199,8 +197,7 @@ func checkFiles(ctx context.Context, s storage.Storage, m *holdfastv1.Checkpoint
 	return g.Wait()
 }
 
-// CheckFormats refuses a snapshot in the format of a state backend that is none of
-// known.
+// CheckFormats refuses a snapshot that is in the format of a state backend that is not in known.
 func (r *Reader) CheckFormats(known []string) error {
 	for _, o := range r.snap.Metadata.Operators {
 		for _, s := range o.Subtasks {

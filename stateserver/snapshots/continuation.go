@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
 
-// CheckContinues tells why a new version of a program cannot continue with what the one that runs has, nil if it can. What a
-// state may have counts as there. dropped are states that it may leave behind: UID/NAME, or UID/* for all that an operator has.
+// CheckContinues returns an error if a new version of a program cannot take over the state of the running one. Every declared state counts,
+// even if it is empty. dropped lists the states that may be left behind: UID/NAME, or UID/* for all states of an operator.
 func CheckContinues(running, submitted *holdfastv1.JobSpec, dropped []string, cluster uint32) *holdfastv1.Error {
 	m := &holdfastv1.CheckpointMetadata{}
 	var operators []*holdfastv1.Operator

@@ -13,17 +13,14 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
 
-// Delete deletes a checkpoint or savepoint by its directory, and counts its files. One
-// that is gone is no error. Of a checkpoint the files that others beside it name stay.
-// The manifest goes last, behind everything that is found by it: whoever is killed in
-// the middle leaves a snapshot that the next deletion finds and finishes, and that no
-// job begins from, because a file that it names is missing (CheckFiles). Files that
-// somebody else has put into the directory stay.
+// Delete deletes a checkpoint or savepoint by its directory, and returns the number of deleted files. A snapshot that is already gone is no
+// error. Files that neighbouring checkpoints share, and files that Holdfast did not write, stay. The manifest is deleted last, so an
+// interrupted deletion can be finished later; meanwhile no job can start from the snapshot, because CheckFiles finds files missing.
 func Delete(ctx context.Context, registry *storage.Registry, url string) (files int, err error) {
 	return DeleteClaimed(ctx, registry, url, nil)
 }
 
-// ErrReplaced says that a directory has another snapshot than the one that was to be deleted.
+// ErrReplaced means that a directory now holds another snapshot than the one that was to be deleted.
 var ErrReplaced = errors.New("the directory has another snapshot now")
 
 // DeleteClaimed is [Delete] for the snapshot whose manifest has the given SHA-256, if that is not empty. Errors: [ErrReplaced].

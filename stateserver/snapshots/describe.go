@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
 
-// Describe tells what is in the snapshot. Of files it reads headers only.
+// Describe lists the contents of the snapshot. It reads only the headers of its files.
 func (r *Reader) Describe(ctx context.Context) (*holdfastv1.SnapshotDescription, error) {
 	m := r.snap.Metadata
 	d := &holdfastv1.SnapshotDescription{
@@ -186,7 +186,7 @@ func (r *Reader) Verify(ctx context.Context) (metadata.Report, error) {
 	return metadata.Verify(ctx, r.snap.Files, r.snap.Dir, r.snap.Metadata)
 }
 
-// StateNames lists the states, for people.
+// StateNames lists the states, for use in messages.
 func (r *Reader) StateNames() string {
 	var names []string
 	for _, o := range r.snap.Metadata.Operators {

@@ -24,8 +24,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
 
-// Draft is a savepoint that a program writes: another snapshot with changes, or only what it sends. Entries are sorted
-// in files, so that it takes little memory whatever its size. It is for one goroutine.
+// Draft is a savepoint that a program is writing, either from scratch or by changing another snapshot. Entries are sorted in files, so a draft
+// of any size takes little memory. It is not safe for concurrent use.
 type Draft struct {
 	cfg       DraftConfig
 	m         *holdfastv1.CheckpointMetadata
@@ -37,7 +37,7 @@ type Draft struct {
 	moved bool
 }
 
-// DraftConfig is what a draft needs of its node.
+// DraftConfig holds what a draft needs from its node.
 type DraftConfig struct {
 	// Base is what it begins with, nil for nothing.
 	Base *Reader
@@ -119,7 +119,7 @@ func (d *Draft) add(o *holdfastv1.OperatorSnapshot) *draftOperator {
 	return x
 }
 
-// Close lets go of what was sorted. Whoever gives a draft up calls it alone.
+// Close removes the draft's temporary files. To abandon a draft, call Close without Write.
 func (d *Draft) Close() error { return d.sorted.close() }
 
 func (d *Draft) find(uid string) *draftOperator {
@@ -131,8 +131,8 @@ func (d *Draft) find(uid string) *draftOperator {
 	return nil
 }
 
-// Change takes what an operator has in the savepoint. Its descriptors have been checked. The text says what is wrong, ""
-// for nothing.
+// Change sets the description of an operator in the savepoint; the caller has validated its descriptors. It returns the reason for a refusal,
+// or "".
 func (d *Draft) Change(c *holdfastv1.OperatorChange) string {
 	o := d.find(c.OperatorUid)
 	if c.Removed {
@@ -222,7 +222,7 @@ func (o *draftOperator) place(name string) int {
 	return slices.IndexFunc(o.sent, func(s *draftState) bool { return s.name() == name && name != "" })
 }
 
-// ErrEntry is an entry that no job could have. It is a storage.ErrContent, so that nobody writes it again.
+// ErrEntry means that an entry is invalid for any job. It wraps storage.ErrContent, so the write is not retried.
 var ErrEntry error = entryError{}
 
 type entryError struct{}
@@ -233,7 +233,7 @@ func (entryError) Error() string { return "the entry cannot be kept" }
 // Is tells the kind to errors.Is.
 func (entryError) Is(kind error) bool { return kind == storage.ErrContent }
 
-// Add takes some entries of a state. Errors: ErrEntry, and those of the files in which they are sorted.
+// Add adds entries to a state. It returns ErrEntry for an invalid one, or an error of the temporary files.
 func (d *Draft) Add(uid, state string, entries []*holdfastv1.StateEntry) error {
 	o := d.find(uid)
 	place := -1
@@ -285,7 +285,7 @@ func (d *Draft) byPartition(o *draftOperator) bool {
 	return o.base != nil && d.cfg.Base.byPartition(o.Operator.Uid)
 }
 
-// Write writes the savepoint and tells its directory. After an error nothing of it is left, if the storage lets it go.
+// Write writes the savepoint and returns its directory. After an error it deletes what it has written, as far as the storage allows.
 func (d *Draft) Write(ctx context.Context) (url string, err error) {
 	suffix := newJobID()[:12]
 	to := Target{

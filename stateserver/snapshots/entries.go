@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/canonical"
 )
 
-// Wanted is a state that is asked for.
+// Wanted names a state to be read from a snapshot.
 type Wanted struct {
 	OperatorUID, StateName string
 	// Number is what its entries have as their StateID.
@@ -24,10 +24,8 @@ type Wanted struct {
 	NowMs int64
 }
 
-// Entries yields what the snapshot has of some states in the key groups [start, end),
-// whichever subtasks had them, in the order of wanted, key group and key. A state
-// that the snapshot does not have has no entries. Everything is read as it is asked
-// for. Errors: those of files, and backend.ErrDamaged; both name the file.
+// Entries returns the entries of the wanted states in the key groups [start, end), whichever subtasks had them. They are ordered by state, key
+// group and key, and read lazily. A state that the snapshot lacks has no entries. Errors of files and backend.ErrDamaged both name the file.
 func (r *Reader) Entries(ctx context.Context, wanted []Wanted, start, end uint32) backend.Entries {
 	m := &merged{ctx: ctx, r: r, start: start, end: end, natives: map[nativeKey]*native{}}
 	for _, w := range wanted {

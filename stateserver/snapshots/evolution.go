@@ -14,9 +14,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// Evolution makes of the values of a state in a snapshot what a job declares the state to be: it gives and takes the
-// times of a TTL, widens int64 to float64, and puts the version before values that a migration may have to convert.
-// [jobspec.CheckRestorable] has admitted the two descriptors. It is for one goroutine.
+// Evolution converts the values of a state in a snapshot to the form that a job declares. It adds or removes the timestamps of a TTL, widens
+// int64 to float64, and prefixes the type version to values that a migration may have to convert. [jobspec.CheckRestorable] must have accepted
+// the two descriptors. It is not safe for concurrent use.
 type Evolution struct {
 	was, now layout
 	takenMs  int64 // when the snapshot was taken
@@ -45,8 +45,8 @@ func layoutOf(d *holdfastv1.StateDescriptor) layout {
 	return l
 }
 
-// NewEvolution is nil where stored values are the same in both. takenMs is when the snapshot was taken, and nowMs the
-// time that values get which had none.
+// NewEvolution returns the conversion between two descriptors, or nil if they store values alike. takenMs is when the snapshot was taken, and
+// nowMs is the timestamp for values that had none.
 func NewEvolution(was, now *holdfastv1.StateDescriptor, takenMs, nowMs int64) *Evolution {
 	return newEvolution(layoutOf(was), layoutOf(now), takenMs, nowMs)
 }
@@ -72,8 +72,8 @@ func (e *Evolution) widens(version uint32) bool {
 	return jobspec.Widens(jobspec.TypeOf(e.was.types, version), to)
 }
 
-// Stored makes one stored value of another, valid until the next call. found is false where nothing is left: it had
-// expired when the snapshot was taken, and the job has no TTL by which that would show. Errors: backend.ErrDamaged.
+// Stored converts one stored value; the result is valid until the next call. found is false if the value had expired when the snapshot was
+// taken and the job has no TTL that would hide it. A malformed value yields backend.ErrDamaged.
 func (e *Evolution) Stored(stored []byte) (value []byte, found bool, err error) {
 	out := e.scratch[:0]
 	for rest := stored; ; {
@@ -212,8 +212,8 @@ func (e *evolved) Err() error {
 	return e.Entries.Err()
 }
 
-// EvolveOperatorStates makes of what subtasks had what a job declares. Operator states that the job does not have, or
-// has as they were, stay.
+// EvolveOperatorStates converts the operator states of subtasks to the form that a job declares. States that the job lacks, or declares
+// unchanged, stay as they are.
 func EvolveOperatorStates(all []*holdfastv1.OperatorStates, declared []coordinator.DeclaredOperatorState) error {
 	for _, one := range all {
 		for _, s := range one.GetStates() {

@@ -10,7 +10,7 @@ import (
 // pageBytes is how much of a frozen version is copied at a time.
 const pageBytes = 1 << 20
 
-// Frozen yields a frozen version of the memory backend.
+// Frozen returns the entries of a frozen version of the memory backend.
 func Frozen(f *keyed.Frozen, space coordinator.Space) backend.Entries {
 	e := &frozen{f: f}
 	for _, s := range space.States {

@@ -46,8 +46,7 @@ func forInFlight(snap *coordinator.Snapshot, do func(st coordinator.SubtaskRange
 	return nil
 }
 
-// InFlight is what was on its way to each subtask, in the order of the operators and of the indexes. Errors: those of files, and
-// backend.ErrDamaged.
+// InFlight returns the in-flight records of each subtask, ordered by operator and index. It returns errors of files, and backend.ErrDamaged.
 func (r *Reader) InFlight(ctx context.Context) (out []*holdfastv1.InFlight, err error) {
 	if r.job != nil {
 		err = forInFlight(r.job.snap, func(st coordinator.SubtaskRange, _ *holdfastv1.StateHandle) error {
@@ -75,7 +74,7 @@ func (r *Reader) InFlight(ctx context.Context) (out []*holdfastv1.InFlight, err 
 	return out, nil
 }
 
-// ReadInFlight reads a part that has what was on its way to a subtask, and closes it.
+// ReadInFlight reads and closes a part that holds the in-flight records of a subtask.
 func ReadInFlight(in io.ReadCloser) (*holdfastv1.InFlight, error) {
 	defer in.Close()
 	packed, err := io.ReadAll(in)

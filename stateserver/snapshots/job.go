@@ -20,8 +20,8 @@ type job struct {
 	src  Source
 }
 
-// OfJob reads a completed checkpoint of a job of this cluster, where it is: in the log, and in the files of its hosts. src
-// may be nil for who asks for the manifest alone.
+// OfJob opens a completed checkpoint of a job of this cluster in place, from the log and from the files that its hosts wrote. src may be nil
+// if only the manifest is needed.
 func OfJob(snap *coordinator.Snapshot, src Source) *Reader {
 	heads := map[string]string{}
 	for _, v := range snap.Vertices {

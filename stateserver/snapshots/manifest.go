@@ -105,8 +105,8 @@ func statesOf(v *coordinator.SnapshotVertex, uid string) []*holdfastv1.StateId {
 	return out
 }
 
-// WriteNative writes the manifest of a checkpoint whose files the state backend wrote:
-// it names them. The only files of its own are of output that is copied.
+// WriteNative writes the manifest of a checkpoint whose files the state backend wrote. It refers to those files, and copies only output that
+// is not yet published.
 func WriteNative(ctx context.Context, to Target, snap *coordinator.Snapshot, src Source) error {
 	return writeManifest(ctx, to, snap, src, nativeManifest(snap, to))
 }

@@ -79,8 +79,8 @@ func nativeOperatorState(h *holdfastv1.StateHandle, uid string) *holdfastv1.Cont
 	return &holdfastv1.Content{Handle: &holdfastv1.Content_Inline{Inline: packed}}
 }
 
-// OperatorStates are what the subtasks of an operator had, in the order of their
-// indexes, nil for one without any. Errors: those of files, and backend.ErrDamaged.
+// OperatorStates returns the operator states of each subtask of an operator, by index, with nil for a subtask that has none. It returns errors
+// of files, and backend.ErrDamaged.
 func (r *Reader) OperatorStates(ctx context.Context, uid string) ([]*holdfastv1.OperatorStates, error) {
 	o := r.Operator(uid)
 	if o == nil {
@@ -89,7 +89,7 @@ func (r *Reader) OperatorStates(ctx context.Context, uid string) ([]*holdfastv1.
 	return r.operatorStates(ctx, o, func(*holdfastv1.SubtaskSnapshot) bool { return true })
 }
 
-// OperatorStatesOf are OperatorStates with that of one subtask alone.
+// OperatorStatesOf is like OperatorStates, but reads the states of one subtask only.
 func (r *Reader) OperatorStatesOf(ctx context.Context, uid string, subtask uint32) ([]*holdfastv1.OperatorStates, error) {
 	o := r.Operator(uid)
 	if o == nil {

@@ -105,8 +105,8 @@ func unitName(sink string, unit uint64) string {
 	return fmt.Sprintf("%s/%x-%d", outputDir, sum[:6], unit)
 }
 
-// OpenOutput opens the content of a unit, whose file is one of the directory dir, or a
-// URL. It must be read to io.EOF, and is checked by then.
+// OpenOutput opens the content of a unit, whose file is in the directory dir or named by a URL. The content is verified only once it has been
+// read to io.EOF.
 func OpenOutput(ctx context.Context, registry *storage.Registry, dir storage.Storage, u *holdfastv1.OutputUnit) (io.ReadCloser, error) {
 	c := u.GetContent()
 	if f := c.GetFile(); f != nil && coordinator.IsURL(f.Path) {

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
 
-// CanonicalFormat is what StateSnapshot.format says of files of package canonical.
+// CanonicalFormat is the value of StateSnapshot.format for files of package canonical.
 const CanonicalFormat = "canonical"
 
 // Backends finds the state backends of a node, for snapshots in their own formats.
@@ -35,9 +35,8 @@ type Reader struct {
 	job      *job              // nil: the state is in files
 }
 
-// Open reads the manifest in a directory. backends may be nil: only files of the
-// canonical format can be read then. The caller closes the Reader, after what it has
-// given.
+// Open reads the manifest in a directory. If backends is nil, only files in the canonical format can be read. The caller closes the Reader
+// after everything that it has opened through it.
 func Open(ctx context.Context, registry *storage.Registry, backends Backends, url string) (*Reader, error) {
 	snap, err := metadata.Load(ctx, registry, url)
 	if err != nil {
@@ -76,7 +75,7 @@ func (r *Reader) URL() string { return storage.JoinURL(r.snap.Files.URL(), r.sna
 // BaseURL is the directory that the paths of the manifest are relative to.
 func (r *Reader) BaseURL() string { return r.snap.Files.URL() }
 
-// Close lets go of the directory.
+// Close closes the directory.
 func (r *Reader) Close() error { return r.snap.Close() }
 
 // Operator is an operator of the snapshot, nil if it has none with this uid.

@@ -11,12 +11,12 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// ErrKeySpread says that a co-partitioned job had a key in two partitions, so that its state has two values of it.
+// ErrKeySpread means that a co-partitioned job had the same key in two partitions, so that its state has two values for that key.
 var ErrKeySpread = errors.New("the snapshot has two values of one key")
 
-// EntriesFor is [Reader.Entries] for the key groups of a subtask, as its job declares the states. What was kept by the partition of the source it
-// yields by the hash of the key, where the subtask goes by that; it is sorted anew then, in scratch if it is too large
-// for memory ("": the directory for temporary files). Errors: also [ErrKeySpread].
+// EntriesFor is like [Reader.Entries] for the key groups of a subtask, with states converted as its job declares them. If the snapshot is
+// partitioned by source partition and the subtask by key hash, the entries are sorted again, in the directory scratch if they do not fit into
+// memory ("" means the system's default). It may also return [ErrKeySpread].
 func (r *Reader) EntriesFor(ctx context.Context, wanted []Wanted, space *keyedstate.SpaceConfig, scratch string) (backend.Entries, error) {
 	moved := map[uint32]bool{}
 	for _, w := range wanted {
@@ -36,7 +36,7 @@ func (r *Reader) EntriesFor(ctx context.Context, wanted []Wanted, space *keyedst
 	return k, nil
 }
 
-// EntriesAs is [Reader.Entries] as Wanted.As has each state.
+// EntriesAs is like [Reader.Entries], but converts each state to its Wanted.As.
 func (r *Reader) EntriesAs(ctx context.Context, wanted []Wanted, start, end uint32) backend.Entries {
 	return Evolve(r.Entries(ctx, wanted, start, end), r.evolutions(wanted))
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Savepoint is what the leader of one term makes of a savepoint. Its directory is
-// written by this leader alone; which of several is the savepoint, the log says.
+// Savepoint is one leader's try at writing a savepoint. Each term writes its own directory, and the log records which directory is the
+// savepoint.
 type Savepoint struct {
 	// Base is the directory for savepoints.
 	Base    storage.Storage
@@ -30,9 +30,8 @@ func (s Savepoint) target() Target {
 	}
 }
 
-// Write writes the savepoint and tells its directory. One that this leader has written
-// whole, and was not told of, is not written again. What an earlier try has left
-// unfinished goes first: nobody else writes there.
+// Write writes the savepoint and returns its directory. If this leader has already written it completely, it is not written again. The remains
+// of an earlier, unfinished try are deleted first.
 func (s Savepoint) Write(ctx context.Context, src Source) (url string, err error) {
 	to := s.target()
 	whole, err := Whole(ctx, to, s.Snap)
@@ -49,7 +48,7 @@ func (s Savepoint) Write(ctx context.Context, src Source) (url string, err error
 	return to.Files.URL(), err
 }
 
-// Outcome is what stands in the log of a savepoint.
+// Outcome is the result of a savepoint as the log records it.
 type Outcome struct {
 	Known bool   // it is written, or has failed
 	Path  string // where it is written; "" if it has failed
@@ -57,11 +56,10 @@ type Outcome struct {
 	Earlier []string
 }
 
-// Tidy deletes what is not the savepoint: of this leader, and of those of so many terms
-// before in the same cluster, who were killed or lost the leadership in the middle.
-// Nothing is deleted before the log says what the savepoint is: until then the directory
-// of any of them may become it. What another cluster wrote is never deleted: the log of
-// one made from a backup does not say what the cluster before recorded later. The manifest goes first, so that what is left is no savepoint.
+// Tidy deletes the directories that did not become the savepoint: this leader's, and those of leaders of recent terms who were interrupted. It
+// deletes nothing before the log names the savepoint, since any of them may still become it. It never deletes what another cluster wrote,
+// because a cluster restored from a backup does not know what its predecessor recorded later. Each manifest is deleted first, so that no
+// remainder looks like a savepoint.
 func (s Savepoint) Tidy(ctx context.Context, o Outcome, before uint64) error {
 	var errs []error
 	for term := s.Term - min(before, s.Term); term <= s.Term; term++ {

@@ -22,8 +22,7 @@ import (
 // writers is how many files of a snapshot are written at a time.
 const writers = 2
 
-// Source yields what a checkpoint has of one subtask. It may be asked several times for
-// the same one.
+// Source returns the entries of one subtask in a checkpoint. It may be called several times for the same subtask.
 type Source interface {
 	// Entries are those of all its keyed states.
 	Entries(ctx context.Context, subtask coordinator.SubtaskRange, space coordinator.Space) (backend.Entries, error)
@@ -50,10 +49,9 @@ type Target struct {
 	Retry  storage.RetryPolicy
 }
 
-// WriteCanonical writes the state of a completed checkpoint in the canonical format,
-// and then the manifest. It holds one block of each file that it has in hand. Whoever
-// writes the same checkpoint again, here or on another node, writes the same names and
-// bytes; only the manifest may name less output, as that is published.
+// WriteCanonical writes the state of a completed checkpoint in the canonical format, and then the manifest. It holds one block of each open
+// file in memory. Writing the same checkpoint again, on any node, yields the same names and bytes; only the manifest may list less output, as
+// more of it is published.
 func WriteCanonical(ctx context.Context, to Target, snap *coordinator.Snapshot, src Source) error {
 	m := manifestOf(snap, to)
 	g, gctx := errgroup.WithContext(ctx)

@@ -13,10 +13,10 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// ErrDamaged says that something is not frames as they were written.
+// ErrDamaged means that the frames differ from what was written.
 var ErrDamaged = errors.New("damaged output")
 
-// Reader reads frames. It never takes more memory than the frame in hand has bytes.
+// Reader reads frames, and holds only the current one in memory.
 type Reader struct {
 	r      io.Reader
 	frame  []byte // the frame in hand with its header, used again
@@ -26,8 +26,7 @@ type Reader struct {
 // NewReader reads frames from r, which should be buffered.
 func NewReader(r io.Reader) *Reader { return &Reader{r: r} }
 
-// Next reads a batch. Behind the last one it returns io.EOF, and ErrDamaged for what
-// is no frame.
+// Next reads a batch. It returns io.EOF after the last one, and ErrDamaged for an invalid frame.
 func (r *Reader) Next() (*holdfastv1.OutputBatch, error) {
 	frame, err := r.raw()
 	if err != nil {

@@ -16,7 +16,7 @@ const (
 	// checkpoint has goes, but for less than this of each sink, and small checkpoints
 	// do not make a file each.
 	cutBytes = 1 << 20
-	// CutsKept is of how many checkpoints the cuts are kept, more than can be undecided.
+	// CutsKept is the number of checkpoints whose cuts a spool remembers. It is more than can be undecided at once.
 	CutsKept = 64
 )
 
@@ -39,8 +39,7 @@ type cut struct {
 	at         []place
 }
 
-// New makes a spool for so many sinks. Its directory is made with the first batch, and
-// must be that of this attempt alone.
+// New creates a spool for a number of sinks. Its directory is created with the first batch, and must belong to this attempt alone.
 func New(dir string, sinks int) *Spool {
 	s := &Spool{dir: dir, tracks: make([]track, sinks)}
 	for i := range s.tracks {
@@ -49,8 +48,7 @@ func New(dir string, sinks int) *Spool {
 	return s
 }
 
-// Append takes a batch that was checked, for the sink of an index. Behind an error every
-// further call fails: the attempt must end.
+// Append adds a validated batch for the sink with an index. After an error every further call fails, and the attempt must end.
 func (s *Spool) Append(sink int, b *holdfastv1.OutputBatch) error {
 	if s.err != nil {
 		return s.err
@@ -80,8 +78,7 @@ func (s *Spool) append(sink int, b *holdfastv1.OutputBatch) error {
 	return s.tracks[sink].write(frame, records, segmentBytes)
 }
 
-// Cut notes that a checkpoint has everything that was appended so far. Checkpoints come
-// by rising ids.
+// Cut notes that everything appended so far belongs to a checkpoint. Checkpoint ids must rise.
 func (s *Spool) Cut(checkpoint uint64) error {
 	if s.err != nil {
 		return s.err
@@ -102,8 +99,8 @@ func (s *Spool) Cut(checkpoint uint64) error {
 	return nil
 }
 
-// Units are what each sink has in a checkpoint: everything from the cut of the newest
-// completed one to its own. false: it has cut nothing here.
+// Units returns each sink's output in a checkpoint: everything between the cut of the newest completed checkpoint and this one's. The result
+// is false if the checkpoint was not cut here.
 func (s *Spool) Units(checkpoint uint64) ([]Unit, bool) {
 	for _, c := range s.cuts {
 		if c.checkpoint != checkpoint {
@@ -122,8 +119,7 @@ func (s *Spool) Units(checkpoint uint64) ([]Unit, bool) {
 	return nil, false
 }
 
-// Completed drops what a completed checkpoint has, and the cuts up to it. It tells
-// whether there was a cut of it.
+// Completed drops the output and the cuts that a completed checkpoint covers. It reports whether that checkpoint was cut here.
 func (s *Spool) Completed(checkpoint uint64) (bool, error) {
 	found := false
 	for len(s.cuts) > 0 && s.cuts[0].checkpoint <= checkpoint {

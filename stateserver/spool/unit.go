@@ -7,9 +7,8 @@ import (
 	"io"
 )
 
-// Unit is what one sink has in one checkpoint. It is read from the spool's files, which
-// go when a newer checkpoint is completed or the attempt ends: who reads then gets an
-// error.
+// Unit is the output of one sink in one checkpoint. It is read from the spool's files, so reads fail once a newer checkpoint has completed or
+// the attempt has ended.
 type Unit struct {
 	Records uint64
 	Size    int64
@@ -21,8 +20,7 @@ var errCut = fmt.Errorf("%w: a file of the spool has fewer bytes than were writt
 // readBuffer is what a unit is read by.
 const readBuffer = 256 << 10
 
-// WriteTo writes the frames of the unit as they are, and looks at each checksum: what
-// the disk has changed is not written on.
+// WriteTo copies the frames of the unit and verifies each checksum, so that a frame damaged on disk is never passed on.
 func (u Unit) WriteTo(w io.Writer) (n int64, err error) {
 	in := &partsReader{parts: u.parts}
 	defer in.Close()

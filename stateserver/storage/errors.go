@@ -19,7 +19,7 @@ var (
 	ErrUnavailable = errors.New("unavailable")
 	// ErrCorrupt: what is there is not what was written.
 	ErrCorrupt = errors.New("corrupt")
-	// ErrInvalidName: a name or URL that is none.
+	// ErrInvalidName: a name or URL is malformed.
 	ErrInvalidName = errors.New("invalid name")
 	// ErrRefused: a directory outside of the allowed roots.
 	ErrRefused = errors.New("refused")
@@ -27,11 +27,11 @@ var (
 	ErrUnknownScheme = errors.New("unknown scheme")
 	// ErrNoFiles: the jobmanager storage holds no files.
 	ErrNoFiles = errors.New("storage takes no files")
-	// ErrRejected: the server refuses what the settings of the node ask for.
+	// ErrRejected: the server refuses an option that the node's settings ask for.
 	ErrRejected = errors.New("rejected")
-	// ErrTooLarge: more than the jobmanager storage takes in one handle.
+	// ErrTooLarge: the content is more than the jobmanager storage takes in one handle.
 	ErrTooLarge = errors.New("too large")
-	// ErrContent: what was to be written is wrong by itself.
+	// ErrContent: the content to be written is itself invalid.
 	ErrContent = errors.New("wrong content")
 )
 
@@ -80,7 +80,7 @@ func (e *Error) Unwrap() []error {
 	return errs
 }
 
-// OSKind is the kind of an error of the operating system; nil: not classified.
+// OSKind classifies an error of the operating system, and returns nil if it fits no kind.
 func OSKind(err error) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):

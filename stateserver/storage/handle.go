@@ -18,7 +18,7 @@ const DefaultWorkers = 4
 // Flink's JobManagerCheckpointStorage does: 5 MiB.
 const DefaultMaxInline = 5 << 20
 
-// FileHandle refers to a committed file and tells what must be in it.
+// FileHandle refers to a committed file, and has the size and hashes that its content must match.
 type FileHandle struct {
 	Path   string // relative: to the job's directory, or to the savepoint's
 	Size   int64  // bytes
@@ -57,9 +57,8 @@ func (h Handle) Proto() *holdfastv1.Content {
 	}}}
 }
 
-// HandleOf reads what Proto wrote, and refuses a path that leads out of the
-// directory, a size that is none and a hash of the wrong length. It shares the
-// inline bytes.
+// HandleOf converts the result of Proto back to a handle. It refuses a path that leaves the directory, an invalid size and a hash of the wrong
+// length. The handle shares the inline bytes.
 func HandleOf(p *holdfastv1.Content) (Handle, error) {
 	switch h := p.GetHandle().(type) {
 	case *holdfastv1.Content_Inline:

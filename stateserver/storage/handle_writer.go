@@ -18,9 +18,8 @@ type HandleWriter struct {
 	file      *FileWriter
 }
 
-// CreateHandle begins a handle. The file, if there will be one, has the name.
-// Where the storage takes no files, everything stays inline up to its own limit
-// (ErrTooLarge beyond it).
+// CreateHandle starts writing a handle. If the content becomes a file, that file gets the given name. In a storage without files all content
+// stays inline, up to the storage's limit (ErrTooLarge).
 func CreateHandle(ctx context.Context, s Storage, name string, threshold int64) *HandleWriter {
 	return &HandleWriter{ctx: ctx, s: s, name: name, threshold: threshold, maxInline: maxInlineOf(s)}
 }
@@ -72,7 +71,7 @@ func (h *HandleWriter) Commit() (Handle, error) {
 	return Handle{File: &f}, nil
 }
 
-// Abort gives it up. After Commit it does nothing.
+// Abort discards the content. After Commit it does nothing.
 func (h *HandleWriter) Abort() error {
 	if h.file == nil {
 		return nil

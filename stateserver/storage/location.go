@@ -14,9 +14,8 @@ type Location struct {
 	Path      string // "" or beginning with a slash, never ending with one
 }
 
-// ParseLocation reads scheme://authority/path. s3a and s3p are s3, as Flink's plugins
-// call it, and hdfs:///path is of the default name node of Hadoop's configuration.
-// Nothing is repaired: what could mean two things is ErrInvalidName.
+// ParseLocation parses scheme://authority/path. As in Flink's plugins, s3a and s3p mean s3, and hdfs:///path uses the default name node of
+// Hadoop's configuration. An ambiguous URL is not repaired, but refused with ErrInvalidName.
 func ParseLocation(raw string) (Location, error) {
 	invalid := func(format string, args ...any) (Location, error) {
 		return Location{}, fmt.Errorf("%w: directory %q %s", ErrInvalidName, raw, fmt.Sprintf(format, args...))

@@ -23,8 +23,8 @@ const maxName = 768
 // has before its name.
 const maxElement = 220
 
-// CheckName refuses what is no name of a file: elements with slashes between, each
-// of 1 to 220 bytes of [A-Za-z0-9._=@+-] that do not begin with a dot.
+// CheckName refuses an invalid file name. A name consists of elements separated by slashes, each with 1 to 220 bytes of [A-Za-z0-9._=@+-] and
+// no leading dot.
 func CheckName(name string) error {
 	if len(name) > maxName {
 		return fmt.Errorf("%w: %q... has %d bytes, more than %d", ErrInvalidName, name[:32], len(name), maxName)
@@ -51,7 +51,7 @@ func nameByte(c byte) bool {
 	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || strings.IndexByte("._=@+-", c) >= 0
 }
 
-// CheckpointDir is the directory of a checkpoint in that of its job: chk-N.
+// CheckpointDir returns the directory of a checkpoint, chk-N, relative to its job's directory.
 func CheckpointDir(id uint64) string { return "chk-" + strconv.FormatUint(id, 10) }
 
 func randomHex(n int) string {

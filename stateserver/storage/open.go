@@ -10,9 +10,8 @@ import (
 	"io"
 )
 
-// Open reads the contents of a handle and checks them as they go. Nothing of them
-// may be trusted before the reader has returned io.EOF: where size or hash are not
-// those of the handle it returns an error of kind ErrCorrupt in its place.
+// Open returns a reader that verifies the content of a handle as it is read. Trust the content only once the reader has returned io.EOF: if
+// size or hash do not match, it returns an error of kind ErrCorrupt instead.
 func Open(ctx context.Context, s Storage, h Handle) (io.ReadCloser, error) {
 	if h.File == nil {
 		return io.NopCloser(bytes.NewReader(h.Inline)), nil

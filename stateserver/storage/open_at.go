@@ -29,8 +29,7 @@ type ReaderAt struct {
 	at     int64         // where stream is
 }
 
-// OpenAt opens the contents of a handle for random access. ErrCorrupt if the file
-// does not have the size of the handle, or does not end as it says.
+// OpenAt opens the content of a handle for random access. It returns ErrCorrupt if the file's size or last bytes do not match the handle.
 func OpenAt(ctx context.Context, s Storage, h Handle) (*ReaderAt, error) {
 	if h.File == nil {
 		return &ReaderAt{all: bytes.NewReader(h.Inline)}, nil
@@ -77,7 +76,7 @@ func (r *ReaderAt) Size() int64 {
 	return r.file.Size
 }
 
-// ReadAt is io.ReaderAt's.
+// ReadAt implements io.ReaderAt.
 func (r *ReaderAt) ReadAt(p []byte, off int64) (n int, err error) {
 	if r.all != nil {
 		return r.all.ReadAt(p, off)
@@ -153,7 +152,7 @@ func (r *ReaderAt) drop() {
 	}
 }
 
-// Close lets go of the stream.
+// Close closes the stream.
 func (r *ReaderAt) Close() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()

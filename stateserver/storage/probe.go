@@ -43,16 +43,14 @@ func IsProbe(name string) bool { return probeName.MatchString(name) }
 // markText is the contents of a mark.
 const markText = "Holdfast looks whether every node sees this directory. The file may be deleted when no job starts.\n"
 
-// PlantMark leaves a small file for CheckMark on other nodes. Who planted it
-// deletes it by its name.
+// PlantMark writes a small file that other nodes look for with CheckMark. The caller deletes it by its name.
 func PlantMark(ctx context.Context, s Storage) (name string, err error) {
 	name = "mark-" + randomHex(8)
 	_, err = write(ctx, s, name, []byte(markText))
 	return name, err
 }
 
-// CheckMark fails if the mark that another node planted is not to be seen: the
-// directory is then another one on this node.
+// CheckMark fails if the mark that another node planted is not visible, which means that the two nodes do not share the directory.
 func CheckMark(ctx context.Context, s Storage, name string) error {
 	_, err := s.Stat(ctx, name)
 	if errors.Is(err, ErrNotFound) {

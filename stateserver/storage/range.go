@@ -2,9 +2,8 @@ package storage
 
 import "fmt"
 
-// CheckRange is what an Open reads of a file with a size: length bytes from offset
-// on, to the end where length is negative. It returns the length. A range beyond the
-// end is an error of kind ErrCorrupt that names the URL.
+// CheckRange validates a read of length bytes at offset in a file of the given size, and returns the length; a negative length means up to the
+// end. A range beyond the end yields an error of kind ErrCorrupt that names the URL.
 func CheckRange(url string, size, offset, length int64) (int64, error) {
 	if length < 0 {
 		length = size - offset

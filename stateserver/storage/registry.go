@@ -32,9 +32,8 @@ func NewRegistry(roots Roots, schemes map[string]Scheme) *Registry {
 	return &Registry{roots: roots, schemes: maps.Clone(schemes), calls: map[string]*calls{}}
 }
 
-// Open gives the storage of a directory, if it lies below an allowed root:
-// ErrInvalidName, ErrUnknownScheme, ErrRefused, and what the scheme says. The
-// caller closes it. Every call of the storage has a deadline.
+// Open returns the storage of a directory that lies below an allowed root. It fails with ErrInvalidName, ErrUnknownScheme, ErrRefused or an
+// error of the scheme. The caller closes the storage, every call of which has a deadline.
 func (r *Registry) Open(ctx context.Context, url string) (Storage, error) {
 	root, dir, err := r.Check(url)
 	if err != nil {
@@ -69,8 +68,7 @@ func (r *Registry) callsTo(root string) *calls {
 	return all
 }
 
-// Check is what Open refuses without asking the storage: the form of the URL, its
-// scheme, the roots.
+// Check makes those checks of Open that need no access to the storage: the form of the URL, its scheme and the allowed roots.
 func (r *Registry) Check(url string) (root, dir Location, err error) {
 	dir, err = ParseLocation(url)
 	if err != nil {

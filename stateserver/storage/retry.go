@@ -10,16 +10,14 @@ import (
 	"github.com/cenkalti/backoff/v5"
 )
 
-// RetryPolicy says how long what failed is tried again. The zero value is
-// DefaultRetry.
+// RetryPolicy sets how long a failed call is retried. The zero value means DefaultRetry.
 type RetryPolicy struct {
 	Initial time.Duration // before the second try; it doubles, give or take a half
 	Max     time.Duration // the longest time between two tries
 	Elapsed time.Duration // no new try after this time since the first
 }
 
-// DefaultRetry outlasts a restart of a server, not an outage: a checkpoint that
-// waits longer had better fail and be followed by the next.
+// DefaultRetry outlasts the restart of a server, but not an outage: it is better for a checkpoint to fail and be followed by the next one.
 var DefaultRetry = RetryPolicy{Initial: 100 * time.Millisecond, Max: 5 * time.Second, Elapsed: 20 * time.Second}
 
 // NoRetry tries once.
@@ -85,8 +83,8 @@ type retrying struct {
 	p RetryPolicy
 }
 
-// WithRetry is s with every call tried again that can be: all but what a Writer
-// does, for its bytes are gone. A reader that breaks goes on where it was.
+// WithRetry wraps s so that failed calls are retried. Writes are the exception, because their bytes are not kept. A reader that breaks
+// continues where it was.
 func WithRetry(s Storage, p RetryPolicy) Storage { return &retrying{Storage: s, p: p} }
 
 func (r *retrying) Unwrap() Storage { return r.Storage }

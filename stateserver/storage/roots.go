@@ -58,8 +58,7 @@ func (r Roots) String() string {
 	return strings.Join(names, ", ")
 }
 
-// Below is the path from root to l with slashes between, "" for root itself; ok
-// says whether l is root or below it.
+// Below returns the slash-separated path from root to l, which is "" for root itself. ok reports whether l is root or below it.
 func (l Location) Below(root Location) (rel string, ok bool) {
 	if l.Scheme != root.Scheme || !strings.EqualFold(l.Authority, root.Authority) {
 		return "", false

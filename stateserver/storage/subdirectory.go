@@ -14,8 +14,7 @@ type sub struct {
 	dir string
 }
 
-// Sub is the directory dir of s as a storage of its own. It shares everything with
-// s and needs no Close.
+// Sub returns the directory dir of s as a storage of its own. It shares the resources of s, and needs no Close.
 func Sub(s Storage, dir string) Storage {
 	if dir == "" {
 		return s

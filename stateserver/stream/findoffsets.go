@@ -13,8 +13,8 @@ import (
 // firstSought is the first id of a question of this kind; those of discovery count from 1.
 const firstSought = 1 << 32
 
-// FindOffsets asks a process whose stream is here where a source continues that a person moves. It need not run the source:
-// one that stands by, or whose job is suspended, answers too.
+// FindOffsets asks a connected process for the offsets at which a source continues after `holdfast seek`. The process need not be running the
+// source: a standby, or a process of a suspended job, answers too.
 func (h *Sessions) FindOffsets(ctx context.Context, r *internalv1.FindOffsetsRequest) (*internalv1.FindOffsetsResponse, error) {
 	x := h.withSource(r.JobId, r.OperatorUid)
 	if x == nil {

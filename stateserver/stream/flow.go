@@ -99,7 +99,7 @@ func (x *session) takeFlow() *internalv1.StreamFlow {
 	return &internalv1.StreamFlow{SubtaskId: x.hold.subtask, FencingToken: x.hold.token, Flow: f}
 }
 
-// SubtaskFlow is what the newest attempt of a subtask on this host has done since it began.
+// SubtaskFlow holds the counters of the newest attempt of a subtask on this host.
 type SubtaskFlow struct {
 	JobID, Operator string
 	Index           uint32
@@ -119,7 +119,7 @@ type SubtaskFlow struct {
 	token uint64
 }
 
-// Flows lists the subtasks on this host whose clients have said how far they are, each once.
+// Flows lists, once each, the subtasks on this host whose clients have reported progress.
 func (h *Sessions) Flows() []SubtaskFlow {
 	h.mu.Lock()
 	all := slices.Collect(maps.Values(h.byID))

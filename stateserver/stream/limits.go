@@ -29,7 +29,7 @@ const maxGetsOpen, maxGetBytesOpen = 64, 16 << 20
 // maxShownIDs bounds how many ids a message repeats of a client's input.
 const maxShownIDs = 16
 
-// Limits of the memory backend, told in Welcome.
+// Limits returns the limits of the memory backend, which Welcome announces.
 func Limits() *holdfastv1.Limits {
 	return &holdfastv1.Limits{
 		MessageBytes: link.MaxMessageBytes, KeyBytes: 4 << 10, ValueBytes: 128 << 10, FlushBytes: 192 << 10,

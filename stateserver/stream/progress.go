@@ -72,7 +72,7 @@ func (h *Sessions) countRecords(of sourceKey, n recordCounts) {
 	h.records[of] = recordCounts{sum.records + n.records, sum.failed + n.failed}
 }
 
-// Source is how far the subtasks on this host have read a source of a job.
+// Source is the progress of this host's subtasks in one source of a job.
 type Source struct {
 	JobID, Operator string
 	// Records were processed while streams of it were on this host without a gap.
@@ -83,7 +83,7 @@ type Source struct {
 	Lag *uint64
 }
 
-// Sources lists the sources of which clients on this host have said something.
+// Sources lists the sources for which clients on this host have reported progress.
 func (h *Sessions) Sources() []Source {
 	h.mu.Lock()
 	all := slices.Collect(maps.Values(h.byID))

@@ -47,7 +47,7 @@ const lastWord = time.Second
 
 var errJobEnded = errors.New("the job ended")
 
-// Config holds what streams need beside the log.
+// Config holds the settings and dependencies of the stream service.
 type Config struct {
 	// HeartbeatInterval and SessionTimeout are told to operator processes.
 	HeartbeatInterval, SessionTimeout time.Duration

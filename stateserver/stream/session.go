@@ -26,7 +26,7 @@ const outgoingQueue = 1024
 // frames are told from invented ones.
 const tokensKept = 64
 
-// Node is what streams need of this node.
+// Node is the part of a node that streams depend on.
 type Node interface {
 	ID() string
 	ClusterID() string

@@ -127,7 +127,7 @@ func (h *Sessions) answered(s *session, operator string) bool {
 	return h.claims[claim{s.jobID, operator}] == s
 }
 
-// ProcessExited takes the report that a process is gone, for the leader.
+// ProcessExited notes that a process has exited, for the next report to the leader.
 func (h *Sessions) ProcessExited(id string) {
 	h.mu.Lock()
 	if len(h.exited) < maxExited {
@@ -150,10 +150,10 @@ func (h *Sessions) IsDraining() bool {
 	return draining(h.draining.Load()) != never
 }
 
-// Usage is what the streams of this host hold.
+// Usage counts the streams of this host and the requests that wait in them.
 type Usage struct{ Holding, Standby, InFlight, Bytes, Gets int }
 
-// Usage is what all streams hold now.
+// Usage returns the current counts over all streams.
 func (h *Sessions) Usage() (u Usage) {
 	h.mu.Lock()
 	all := slices.Collect(maps.Values(h.byID))
@@ -180,7 +180,7 @@ func (h *Sessions) Count() int {
 	return len(h.byID)
 }
 
-// Report is what the leader is told. A draining host offers no slots.
+// Report returns this host's report for the leader. A draining host offers no slots.
 func (h *Sessions) Report(node string) *internalv1.ReportStreamsRequest {
 	r := &internalv1.ReportStreamsRequest{NodeId: node}
 	leaving := h.IsDraining()
@@ -221,11 +221,11 @@ func recent(since map[string]time.Time) (ids []string) {
 	return ids
 }
 
-// Drain asks every stream, and every later one, to go to another node. One whose attempt would be lost with it is asked once the
-// leader has ended that at a checkpoint.
+// Drain asks every current and future stream to go to another node. If a stream's attempt would be lost with it, the stream is asked only
+// after the leader has ended that attempt at a checkpoint.
 func (h *Sessions) Drain() { h.drain(atCheckpoint) }
 
-// GoAway is Drain that waits for no checkpoint.
+// GoAway is like Drain, but waits for no checkpoint.
 func (h *Sessions) GoAway() { h.drain(atOnce) }
 
 // draining is when streams leave a node.
@@ -274,7 +274,7 @@ func (h *Sessions) Lately() (instances []string) {
 	return slices.Collect(maps.Keys(h.lately))
 }
 
-// Told takes what the leader says of streams: it asks them to go to other nodes, and notes which belong to agents.
+// Told applies the leader's instructions: it asks streams to go to other nodes, and notes which streams belong to agents.
 func (h *Sessions) Told(answer *internalv1.ReportStreamsResponse) {
 	find := func(id string) *session {
 		h.mu.Lock()

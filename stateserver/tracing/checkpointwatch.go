@@ -13,7 +13,7 @@ import (
 // lookEvery is how often the leader looks for checkpoints that were decided. A job remembers its last ten.
 const lookEvery = 100 * time.Millisecond
 
-// Node is what a tracer needs of its node.
+// Node is the part of a node that a tracer depends on.
 type Node interface {
 	IsLeader() bool
 	// Read is of what the log has made here so far.

@@ -120,8 +120,8 @@ func offsets(before, after []*holdfastv1.Position) (moved []string) {
 	return moved
 }
 
-// Committed adds to the trace of a checkpoint that its output for a sink is in the topics. sinkID is job id/uid/index, of
-// the job that made the output. From began on this node knew of it.
+// Committed adds a span to the trace of a checkpoint when its output for a sink has reached the topics. sinkID is job id/uid/index of the job
+// that made the output, and began is when this node first knew of that output.
 func (t *Tracer) Committed(sinkID string, topics []string, u *holdfastv1.OutputUnit, began, committed time.Time) {
 	if t == nil {
 		return

@@ -64,7 +64,7 @@ func newTracer(to sdktrace.SpanProcessor, ratio float64, nodeName string) *Trace
 	return &Tracer{provider: p, tracer: p.Tracer("github.com/holdfast-io/holdfast/stateserver/tracing")}
 }
 
-// Close sends what is left, for a moment.
+// Close sends the remaining spans, and waits only briefly for that.
 func (t *Tracer) Close() {
 	if t == nil {
 		return

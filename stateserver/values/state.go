@@ -83,7 +83,7 @@ func element(v any) string {
 // is one time for each element or entry, in their order.
 type Updated []time.Time
 
-// MarshalJSON makes a text, or with several an array.
+// MarshalJSON encodes a single time as a string, and several as an array.
 func (u Updated) MarshalJSON() ([]byte, error) {
 	if len(u) == 1 {
 		return json.Marshal(u[0])
@@ -91,9 +91,8 @@ func (u Updated) MarshalJSON() ([]byte, error) {
 	return json.Marshal([]time.Time(u))
 }
 
-// DecodeState gives what a stored value means by its state's descriptor: as Decode, or
-// a List or Map of such; and the times where the state has a TTL. Bytes that do not fit
-// are an error.
+// DecodeState decodes a stored value according to its state's descriptor: as Decode does, or into a List or Map of such values. For a state
+// with a TTL it also returns the update times. Bytes that do not fit the descriptor are an error.
 func DecodeState(d *holdfastv1.StateDescriptor, raw []byte) (any, Updated, error) {
 	timed := d.GetTtl().GetTtlMs() > 0
 	switch d.GetKind() {

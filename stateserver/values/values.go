@@ -81,9 +81,8 @@ func encodeBool(text string) ([]byte, error) {
 	return []byte{0}, nil
 }
 
-// Decode gives what raw means as typ: string, int64, float64 or NotFinite,
-// bool, json.RawMessage, or Hex for bytes and messages. Bytes that do not fit the
-// type are an error.
+// Decode decodes raw as typ, into a string, int64, float64 or NotFinite, bool, json.RawMessage, or Hex for bytes and messages. Bytes that do
+// not fit the type are an error.
 func Decode(typ string, raw []byte) (any, error) {
 	switch typ {
 	case String:
@@ -151,7 +150,7 @@ func Text(v any) string {
 	}
 }
 
-// Printable reports whether text stands in a table without harm.
+// Printable reports whether text can be shown in a table as it is.
 func Printable(s string) bool {
 	for _, r := range s {
 		if !unicode.IsPrint(r) {

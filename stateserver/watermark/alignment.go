@@ -20,15 +20,15 @@ type Member struct {
 	since time.Time
 }
 
-// NewMember makes one that may be ahead of the slowest by a drift.
+// NewMember returns a member that may be ahead of the slowest one by the given drift.
 func NewMember(drift time.Duration, now time.Time) *Member {
 	return &Member{drift: drift, mark: Start, since: now}
 }
 
-// Heard takes how far the slowest is; End: there is none.
+// Heard sets the event time of the group's slowest member; End means that there is none.
 func (m *Member) Heard(slowest int64, now time.Time) { m.slowest, m.heard = slowest, now }
 
-// Waits takes how far it has come itself, and tells whether it is to take no more records for now.
+// Waits is given the member's own event time, and reports whether the member must pause reading.
 func (m *Member) Waits(mark Mark, now time.Time) bool {
 	ahead := mark.Time != End && mark.Time > plus(m.slowest, m.drift.Milliseconds())
 	waits := ahead && !mark.Idle && now.Sub(m.heard) < believed
@@ -38,7 +38,7 @@ func (m *Member) Waits(mark Mark, now time.Time) bool {
 	return waits
 }
 
-// Time is what others are to wait for; End: nothing.
+// Time returns the event time that other members must wait for, or End if they need not wait.
 func (m *Member) Time(now time.Time) int64 {
 	if m.mark.Idle || now.Sub(m.since) >= stalled {
 		return End
@@ -57,7 +57,7 @@ type report struct {
 	slowest map[Group]int64
 }
 
-// Report takes the slowest members of a host, in place of those that it had before.
+// Report replaces the slowest members that a host has reported.
 func (g *Groups) Report(host string, slowest map[Group]int64, now time.Time) {
 	if g.hosts == nil {
 		g.hosts = map[string]report{}

@@ -18,10 +18,10 @@ type follower struct {
 // mostAheadMarks bounds follower.ahead, for a source that lags by very many checkpoints.
 const mostAheadMarks = 4096
 
-// Follow makes the time of a sink that of the source. Timestamps count no more.
+// Follow makes the source take its time from a sink, and ignore the timestamps of records.
 func (s *Source) Follow() { s.follows = &follower{} }
 
-// Written takes how far time has come for what each subtask of the sink has written.
+// Written sets the event time up to which each subtask of the followed sink has written.
 func (s *Source) Written(marks []Mark, now time.Time) {
 	f := s.follows
 	if f.written == nil {
@@ -40,7 +40,7 @@ func (s *Source) Written(marks []Mark, now time.Time) {
 	}
 }
 
-// Reached takes a time of AtEnd for which the source has read everything.
+// Reached notes that the source has read everything up to a time that AtEnd returned.
 func (s *Source) Reached(at int64) {
 	f := s.follows
 	s.least.raise(at)
@@ -52,7 +52,8 @@ func (s *Source) Reached(at int64) {
 	f.ahead = slices.DeleteFunc(f.ahead, func(m Mark) bool { return m.Time <= at })
 }
 
-// AtEnd is how far time has come once everything is read that the splits have now; None: no further than it is.
+// AtEnd returns the event time that the source reaches once it has read all that its splits have now, or None if that is no later than its
+// current time.
 func (s *Source) AtEnd() int64 {
 	if s.follows == nil || len(s.follows.ahead) == 0 {
 		return None

@@ -4,7 +4,7 @@ import (
 	"time"
 )
 
-// Strategy says how the records of a source tell the time.
+// Strategy says how watermarks are derived from the records of a source.
 type Strategy struct {
 	// Delay is by how much a record may be older than one before it.
 	Delay time.Duration
@@ -26,7 +26,7 @@ const mostAhead = 24 * time.Hour
 // pace is how often time is looked at that goes on with the clock.
 const pace = 500 * time.Millisecond
 
-// Source tells the time of the splits of a source subtask.
+// Source computes the watermark of a source subtask from the progress of its splits.
 type Source struct {
 	strategy Strategy
 	splits   []split
@@ -48,7 +48,7 @@ type split struct {
 	since           time.Time // when it was read to its end
 }
 
-// NewSource begins at the time that a restore point has; Start without one.
+// NewSource returns a source that starts at the time of the restored snapshot; without a snapshot, pass Start.
 func NewSource(s Strategy, from Mark) *Source {
 	least := NewLeast(from.Time, 0)
 	if s.MaxIdleLag > 0 {
@@ -63,8 +63,8 @@ func (s *Source) Add() {
 	s.least.Add(Input{})
 }
 
-// Restore adds a split whose newest record in the restore point had a timestamp; None: it had no record. Until the split delivers
-// again, it holds data time where that was restored.
+// Restore adds a split with the highest timestamp that it had in the restored snapshot, or None if it had no record. Until the split delivers
+// records again, it holds data time at the restored value.
 func (s *Source) Restore(newest int64, now time.Time) {
 	s.Add()
 	if newest == None || !s.strategy.Strict && newest > now.Add(mostAhead).UnixMilli() {
@@ -88,7 +88,7 @@ type Progress struct {
 	AtEnd bool
 }
 
-// Told takes the progress of a split.
+// Told sets the progress of a split.
 func (s *Source) Told(i int, p Progress, now time.Time) {
 	x := &s.splits[i]
 	if (p.Newest > x.newest || !p.AtEnd) && s.idle(now) {
@@ -121,13 +121,13 @@ func (s *Source) waits(now time.Time) time.Duration {
 	return max(s.woke.Add(s.strategy.Idle/2).Sub(now), 0)
 }
 
-// Raise moves both times at least as far as a mark.
+// Raise moves the watermark and data time forward to a mark, unless they are already past it.
 func (s *Source) Raise(to Mark) { s.least.Raise(to) }
 
-// Last tells that everything of a bounded source is processed.
+// Last notes that every record of a bounded source is processed.
 func (s *Source) Last() { s.last = true }
 
-// Mark tells how far time has come.
+// Mark returns the current event time.
 func (s *Source) Mark(now time.Time) Mark {
 	if s.last {
 		return Mark{Time: End}
@@ -164,10 +164,10 @@ func (s Strategy) latest(now time.Time) int64 {
 	return now.UnixMilli() - s.Delay.Milliseconds()
 }
 
-// HeldBackBy is the split that time waits for, as of the last Mark; -1: for none.
+// HeldBackBy returns the split that held back the watermark at the last call of Mark, or -1.
 func (s *Source) HeldBackBy() int { return s.least.HeldBackBy() }
 
-// Next is how long until the mark may be another one though nothing is told; 0: never.
+// Next returns how soon the mark may change without any new progress, or 0 if it will not.
 func (s *Source) Next(now time.Time) (wait time.Duration) {
 	if s.last {
 		return 0

@@ -8,13 +8,13 @@ import (
 )
 
 const (
-	// None is the time of an input that has not told any.
+	// None is the time of an input that has not reported one.
 	None int64 = math.MinInt64
 	// End is the end of time: no more records come.
 	End int64 = math.MaxInt64
 )
 
-// Mark is how far time has come, in ms since 1970.
+// Mark is a point in event time, in ms since 1970.
 type Mark struct {
 	Time int64
 	// Idle: nothing is at hand to be read, and so this holds back no other input.
@@ -109,7 +109,7 @@ type Least struct {
 	data *dataTime
 }
 
-// NewLeast begins at the time that a restore point has; None without one.
+// NewLeast returns a Least that starts at the time of the restored snapshot; without a snapshot, pass None.
 func NewLeast(from int64, inputs int) *Least {
 	l := &Least{now: Mark{Time: from}}
 	for range inputs {
@@ -155,7 +155,7 @@ func (l *Least) Delivered(input int, now time.Time) {
 	}
 }
 
-// Mark is how far time has come.
+// Mark returns the current event time.
 func (l *Least) Mark() Mark {
 	if l.data == nil {
 		return l.now
@@ -163,7 +163,7 @@ func (l *Least) Mark() Mark {
 	return l.now.WithDataTime(l.data.at)
 }
 
-// HeldBackBy is the input that time waits for; -1: for none.
+// HeldBackBy returns the input that holds back the watermark, or -1.
 func (l *Least) HeldBackBy() int {
 	if by := l.slowestBusy(); by >= 0 || !l.now.Settled {
 		return by
@@ -282,7 +282,7 @@ func (l *Least) goOn() {
 	l.raise(plus(l.stood, on))
 }
 
-// Raise moves both times at least as far as a mark.
+// Raise moves the watermark and data time forward to a mark, unless they are already past it.
 func (l *Least) Raise(to Mark) {
 	l.raise(to.Time)
 	if l.data != nil {

@@ -27,10 +27,9 @@ func NewAddresses(list []string) *Addresses {
 	return &Addresses{list: slices.Clone(list), given: len(list)}
 }
 
-// Turn is where the next slot of a process opens its first stream, and in which direction it goes through the list from
-// there. Processes begin anywhere, by a hash of their ids, slots take turns, and half of them go backwards: so neither the
-// streams of many jobs nor those of a node that is gone all come to the same node. A Unix socket that is named first leads
-// to the node beside the program: all begin there.
+// Turn returns the index of the address at which a process's next slot opens its first stream, and the direction in which it then tries the
+// others. Processes start at a hash of their id, slots take turns, and half of them go backwards. That spreads the streams of many jobs, and
+// those of a lost node, over all nodes. If the first address is a Unix socket, it leads to the local node, and every slot starts there.
 func (a *Addresses) Turn(process string) (first, step int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -56,8 +55,8 @@ func (a *Addresses) Home(process string) int {
 	return int(crc32.ChecksumIEEE([]byte(process)) % uint32(a.given))
 }
 
-// Meant is the address to go to, where the node at another one names it. A node elsewhere can mean by a loopback address only the agent
-// of this machine, and a program in a container reaches that by its socket alone.
+// Meant translates an address that a node has named into the one to dial. A loopback address from a remote node can only mean this machine's
+// agent, which a program in a container reaches only by its socket.
 func (a *Addresses) Meant(named, by string) string {
 	if socket := a.Socket(); socket != "" && isLoopback(named) && !isLoopback(by) && by != socket {
 		return socket
@@ -78,7 +77,7 @@ func isLoopback(address string) bool {
 	return err == nil && a.Addr().IsLoopback()
 }
 
-// At is address number i, counted round and round.
+// At returns address number i, wrapping around at the end of the list.
 func (a *Addresses) At(i int) string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -93,7 +92,7 @@ func (a *Addresses) Len() int {
 	return len(a.list)
 }
 
-// Add learns what a Welcome told.
+// Add adds the addresses that a Welcome has announced.
 func (a *Addresses) Add(list []string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

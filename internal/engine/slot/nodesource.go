@@ -24,8 +24,8 @@ const (
 	exitRefused = 78
 )
 
-// RunSources lets one node after the other run the sources of a plan (docs/simple-mode.md, S18), until ctx ends or the job has no more
-// use for them: the slots of the program hear that, too. Of cfg it takes Dial, Addresses, ProcessID and Logger.
+// RunSources has a node run the sources of a plan (docs/simple-mode.md, S18), and moves to the next node when one fails. It returns when ctx
+// ends or the job no longer needs the sources. Of cfg it uses only Dial, Addresses, ProcessID and Logger.
 //
 // # Errors
 //

@@ -9,7 +9,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Output is bytes on their way out: they are held back until they may be seen.
+// Output is a buffer of bytes that are held back until they may become visible.
 type Output struct {
 	W   io.Writer
 	Buf []byte
@@ -19,7 +19,7 @@ type Output struct {
 	Waits bool
 }
 
-// Sink is what an attempt asks of a writer that works beside it.
+// Sink is a writer that works in the background, as an attempt sees it.
 type Sink interface {
 	// Mark ends a generation of what was written and returns its number.
 	Mark() uint64

@@ -73,15 +73,15 @@ type Run struct {
 // Len is the number of records.
 func (r *Run) Len() int { return r.to - r.from }
 
-// Record is the i-th of them.
+// Record returns record i of the run.
 func (r *Run) Record(i int) source.Record {
 	return r.batch.Record(r.from+i, r.split(i))
 }
 
-// Partition is that of the i-th of them.
+// Partition returns the partition of record i.
 func (r *Run) Partition(i int) uint32 { return r.split(i).Partition }
 
-// TimestampMillis is the time of the i-th of them in ms since 1970, 0 if it has none.
+// TimestampMillis returns the timestamp of record i in ms since 1970, or 0 if it has none.
 func (r *Run) TimestampMillis(i int) int64 {
 	if r.times != nil && r.times[i] != noTime {
 		return r.times[i]
@@ -89,32 +89,32 @@ func (r *Run) TimestampMillis(i int) int64 {
 	return r.batch.TimestampMillis(r.from + i)
 }
 
-// Value is the value of the i-th of them, nil if it is null.
+// Value returns the value of record i, or nil if it is null.
 func (r *Run) Value(i int) []byte { return r.batch.Value(r.from + i) }
 
-// Key is the key of the i-th of them, nil if it is null.
+// Key returns the key of record i, or nil if it is null.
 func (r *Run) Key(i int) []byte { return r.batch.Key(r.from + i) }
 
-// Input is the index in Runtime.Inputs of the edge on which the i-th of them came.
+// Input returns the index in Runtime.Inputs of the edge on which record i came.
 func (r *Run) Input(i int) int { return r.batch.Split(r.from + i) }
 
 func (r *Run) split(i int) *source.Split { return &r.splits[r.batch.Split(r.from+i)] }
 
-// Runtime is what a task may use.
+// Runtime gives a task access to its attempt: state, time and output.
 type Runtime struct {
 	a *attempt
 }
 
-// Attention tells that somebody wants the goroutine that runs the task.
+// Attention reports whether the attempt needs the task's goroutine for other work.
 func (rt *Runtime) Attention() bool { return rt.a.slot.inbox.attention.Load() }
 
 // MayGoOn tells that the next record may be processed, with nothing to be done before it.
 func (rt *Runtime) MayGoOn() bool { return rt.a.mayGoOn() }
 
-// InUserCode tells a panic of user code from one of what it called here.
+// InUserCode reports whether user code is running, to tell its panics from those of this package.
 func (rt *Runtime) InUserCode() bool { return rt.a.userCode }
 
-// LooksAtSizes tells that lists and maps are to be known before they grow: one became too large in an attempt before this one.
+// LooksAtSizes reports whether lists and maps must be loaded before they grow, because one became too large in an earlier attempt.
 func (rt *Runtime) LooksAtSizes() bool { return rt.a.slot.cfg.LooksAtSizes.Load() }
 
 // Divides tells that a list or map may be larger than a value; an element or entry may not.
@@ -123,10 +123,10 @@ func (rt *Runtime) Divides() bool { return rt.a.slot.limits.divides }
 // CountFailed counts a record that failed without ending the attempt.
 func (rt *Runtime) CountFailed() { rt.a.slot.session.progress.failed.Add(1) }
 
-// CountLate counts a record that came after everything that it belongs to was closed.
+// CountLate counts a record that arrived after all its windows had closed.
 func (rt *Runtime) CountLate() { rt.a.slot.session.progress.late.Add(1) }
 
-// EndedAttempts tells whether attempts ended again and again with the i-th record in hand (rule 8.5).
+// EndedAttempts reports whether earlier attempts repeatedly ended while processing record i of the run (rule 8.5).
 func (rt *Runtime) EndedAttempts(i int) bool {
 	ended := rt.a.assign.GetFailedRecords()
 	if len(ended) == 0 {
@@ -154,7 +154,7 @@ func (rt *Runtime) SubtaskIndex() int { return int(rt.a.assign.GetSubtaskIndex()
 // Parallelism is the number of subtasks.
 func (rt *Runtime) Parallelism() int { return int(rt.a.assign.GetParallelism()) }
 
-// Attempt numbers the attempts of all subtasks, rising.
+// Attempt returns the number of the attempt. Numbers rise across all subtasks.
 func (rt *Runtime) Attempt() uint64 { return rt.a.id }
 
 // CoPartitioned tells that the key group of a record is its partition.
@@ -163,11 +163,11 @@ func (rt *Runtime) CoPartitioned() bool { return rt.a.assign.GetCoPartitioned() 
 // EventTime tells that event time goes through the job.
 func (rt *Runtime) EventTime() bool { return rt.a.assign.GetEventTime() }
 
-// Partitions is how many the source of a co-partitioned task has.
+// Partitions returns the number of partitions of a co-partitioned task's source.
 func (rt *Runtime) Partitions() uint32 { return rt.a.assign.GetMaxParallelism() }
 
-// KeyHashes are those that a co-partitioned task is to compare its records with; none where a person has accepted how
-// the source is partitioned, or nobody knows how it should be.
+// KeyHashes returns the hashes against which a co-partitioned task checks its records. There are none if the user has accepted the source's
+// partitioning, or if the source names no hash.
 func (rt *Runtime) KeyHashes() []source.KeyHash {
 	h, ok := rt.a.slot.cfg.Sources[rt.OperatorUID()].(source.KeyHasher)
 	if !ok || !rt.CoPartitioned() || rt.a.assign.GetPartitioningAccepted() {
@@ -214,7 +214,7 @@ func (rt *Runtime) Fetch() error {
 	return err
 }
 
-// Fail ends the attempt behind the record in hand, for an error that user code cannot be told.
+// Fail ends the attempt after the current record, for an error that cannot be returned to user code.
 func (rt *Runtime) Fail(err error) {
 	if rt.a.stopped == nil {
 		rt.a.stopped = internalFailure(err)
@@ -271,13 +271,13 @@ func (rt *Runtime) Notify() { rt.a.slot.inbox.poke() }
 // code ran.
 func (rt *Runtime) Err() error { return rt.a.stopped }
 
-// Checkpoints tells whether the job has any.
+// Checkpoints reports whether the job takes checkpoints.
 func (rt *Runtime) Checkpoints() bool { return rt.a.checkpoints() }
 
 // Restored tells that the attempt begins from a checkpoint or a savepoint.
 func (rt *Runtime) Restored() bool { return rt.a.assign.GetRestoredCheckpointId() != 0 }
 
-// JobID is that of the job, which no other job has.
+// JobID returns the unique id of the job.
 func (rt *Runtime) JobID() string { return rt.a.slot.cfg.JobID }
 
 // LatestCompleted is the checkpoint that the attempt began from, or a newer one that was completed then; 0 for none.

@@ -37,8 +37,8 @@ type RecordError struct {
 // moved is a record of another subtask, for people.
 type moved struct{ from, key, value string }
 
-// RecordError makes one of the i-th record in hand; below 0: nobody knows of which. Where the record is of another subtask it shows
-// what the function of ShowRecords returns.
+// RecordError wraps an error of user code with record i of the run; a negative i means that the record is unknown. A record from another
+// subtask is shown by the function given to ShowRecords.
 func (rt *Runtime) RecordError(i int, operator string, err error, stack string) *RecordError {
 	rt.a.noteCancellation()
 	e := &RecordError{Operator: operator, Err: err, Stack: stack}
@@ -58,8 +58,8 @@ func (rt *Runtime) RecordError(i int, operator string, err error, stack string) 
 	return e
 }
 
-// ShowRecords sets what makes key and value of a record of another subtask for people; nil: it has none. The partition of the record
-// is the number of the operator's input.
+// ShowRecords sets the function that decodes a record from another subtask for error messages. It returns nil for a missing key or value. The
+// record's partition is the number of the operator's input.
 func (rt *Runtime) ShowRecords(show func(source.Record) (key, value any)) { rt.a.show = show }
 
 // ShownValue returns the beginning of a key or a value, for people.
@@ -99,16 +99,17 @@ func (e *RecordError) Error() string {
 	return fmt.Sprintf("%s: operator %s: %s; value %s", where, e.Operator, e.Why(), value)
 }
 
-// Moved tells that the record is of another subtask: Record has what came from there, and Origin may name that of the source.
+// Moved reports whether the record came from another subtask. Record then has the bytes that were sent, and Origin may name the source's
+// record.
 func (e *RecordError) Moved() bool { return e.moved != nil && e.Unit == "" }
 
 // Unwrap returns the error of the user code.
 func (e *RecordError) Unwrap() error { return e.Err }
 
-// Why is the error of the user code, bounded.
+// Why returns the error text of the user code, shortened.
 func (e *RecordError) Why() string { return bounded(e.Err.Error(), maxWhyBytes) }
 
-// Metadata says the same for programs.
+// Metadata returns the place of the record as key-value pairs for programs.
 func (e *RecordError) Metadata() map[string]string {
 	m := map[string]string{"operator": e.Operator}
 	if p := e.Origin.Split; p != nil {

@@ -9,7 +9,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Origin is the record of a source that another one comes from.
+// Origin identifies the source record from which another record derives.
 type Origin struct {
 	// Split is nil where it comes from no single record, or nobody knows from which. Its own offset does not count.
 	Split  *holdfastv1.Origin
@@ -83,7 +83,7 @@ func (o *origins) split(i int) *holdfastv1.Origin {
 	return o.splits[o.of[i]]
 }
 
-// Origin is the record of a source that the i-th one is, or comes from.
+// Origin returns the source record that record i is, or derives from.
 func (r *Run) Origin(i int) Origin {
 	i += r.from
 	if !r.moved {

@@ -24,7 +24,7 @@ type originals struct {
 	batch source.Batch
 }
 
-// Original reads the record of a source again. false: it is not there any more. It is valid until the next call.
+// Original reads a record from its source again; found is false if the source no longer has it. The record is valid until the next call.
 func (rt *Runtime) Original(o Origin) (r source.Record, found bool, err error) {
 	if o.Split == nil {
 		return r, false, nil

@@ -17,8 +17,8 @@ const runTime = 100 * time.Millisecond
 // away would get its records one by one.
 const tripsShare, longestRun = 10, time.Second
 
-// TakesRuns is called where a function of the task takes all records of a run at once. There are few of them until it is known that
-// they are quick.
+// TakesRuns declares that a function of the task takes all records of a run at once. Runs then start short, and grow once they prove to be
+// quick.
 func (rt *Runtime) TakesRuns() { rt.a.runs.most = 1 }
 
 // TakesLongRuns is TakesRuns where each run costs round trips: runs are as long as their pace allows.

@@ -39,8 +39,7 @@ type SinkOutput struct {
 	origin Origin
 }
 
-// SinkOutput is that of a sink of the chain. Of the topics that its records may name the
-// first is that of records that name none.
+// SinkOutput returns the output of a sink of the chain. Records may name any of topics; those that name none go to the first.
 func (rt *Runtime) SinkOutput(operatorUID string, topics []string) (*SinkOutput, error) {
 	sinks := rt.a.assign.GetSinks()
 	i := slices.IndexFunc(sinks, func(s *holdfastv1.SinkId) bool { return s.GetOperatorUid() == operatorUID })
@@ -50,7 +49,7 @@ func (rt *Runtime) SinkOutput(operatorUID string, topics []string) (*SinkOutput,
 	return rt.publish(&SinkOutput{name: fmt.Sprintf("sink %q", operatorUID), topics: topics, output: &holdfastv1.SinkOutput{SinkId: sinks[i].GetId()}}), nil
 }
 
-// EdgeOutput is that of one of Outputs.
+// EdgeOutput returns the output for one of the edges in Outputs.
 func (rt *Runtime) EdgeOutput(e *holdfastv1.EdgeId) *SinkOutput {
 	return rt.publish(&SinkOutput{name: fmt.Sprintf("output of %q to %q", e.GetFromUid(), e.GetOperatorUid()), output: &holdfastv1.SinkOutput{EdgeId: e.GetId()}})
 }
@@ -66,8 +65,7 @@ func (rt *Runtime) publish(o *SinkOutput) *SinkOutput {
 	return o
 }
 
-// Put puts a record out. What it refers to is copied. The error is the program's, or why
-// the attempt is over.
+// Put emits a record, and copies its bytes. The error is either the program's fault or the reason why the attempt has ended.
 func (o *SinkOutput) Put(r *sink.Record) error {
 	if o.a.stopped != nil {
 		return o.a.stopped
@@ -85,7 +83,7 @@ func (o *SinkOutput) Put(r *sink.Record) error {
 	return o.added()
 }
 
-// ToSubtask is the subtask of a record for which the node finds one.
+// ToSubtask is passed to PutRow in place of a subtask index to let the node choose the subtask.
 const ToSubtask = byKey
 
 // PutRow is Put for other subtasks: of a record with a time in ms since 1970, to the subtask of this index or to ToSubtask.

@@ -24,7 +24,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Config is what a slot needs to know.
+// Config holds the settings and dependencies of a slot.
 type Config struct {
 	Dial         Dialer
 	Addresses    *Addresses
@@ -158,8 +158,8 @@ func RandomID() string {
 	return hex.EncodeToString(b[:])
 }
 
-// Run runs the slot until the job ends, an error that trying again cannot heal
-// (*FatalError), or ctx ends, which finishes the record in hand first (rule 8.3).
+// Run runs the slot until the job ends, a *FatalError occurs that retrying cannot fix, or ctx ends. In the last case the current record is
+// finished first (rule 8.3).
 //
 // # Errors
 //

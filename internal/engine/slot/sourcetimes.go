@@ -181,7 +181,7 @@ func (r *Run) forgetTimes() {
 	}
 }
 
-// SetTimestamp gives the i-th record another time than its own, in ms since 1970.
+// SetTimestamp sets the timestamp of record i, in ms since 1970.
 func (r *Run) SetTimestamp(i int, ms int64) { r.times[i] = ms }
 
 // time is TimestampMillis, or noTime. Where the program makes the timestamps, a record that failed or was left out before has none.

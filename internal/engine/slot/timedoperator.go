@@ -50,7 +50,7 @@ func (rt *Runtime) AddTimed(o *Timed) {
 	rt.a.time.operators = append(rt.a.time.operators, o)
 }
 
-// UseTimers gives it the timers in the states of an operator. Those of data time are missing in clusters before version 8.
+// UseTimers gives the operator the timers that are stored under its uid. Clusters before version 8 have no timers of data time.
 func (o *Timed) UseTimers(operatorUID string) error {
 	a := o.rt.a
 	for _, id := range a.assign.GetStateIds() {
@@ -125,7 +125,7 @@ func (rt *Runtime) StateNearLimit() { rt.a.time.nearLimit = true }
 // ProcessingTime is the clock of the host.
 func (rt *Runtime) ProcessingTime() int64 { return rt.a.store.Now() }
 
-// NewTimer makes one for a time in ms since 1970 and an encoded key.
+// NewTimer returns a timer for a time in ms since 1970 and an encoded key.
 func (rt *Runtime) NewTimer(group uint32, time int64, key []byte, name string) workingcopy.Timer {
 	return rt.a.store.NewTimer(group, time, key, name)
 }

@@ -20,7 +20,7 @@ type totals struct {
 	sharedAt time.Time
 }
 
-// CountWith sets what returns the totals of the chain between two records. It is called while the task is made.
+// CountWith sets the function that returns the chain's totals between two records. Call it while the task is being made.
 func (rt *Runtime) CountWith(count func() []*holdfastv1.OperatorTotals) { rt.a.totals.count = count }
 
 // Noticed reports whether an operator has had a notice of a kind in this attempt.

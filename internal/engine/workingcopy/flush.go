@@ -7,10 +7,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Seal makes everything that changed and is in no frame a generation of its
-// own: later changes are kept apart from it until all of it is in frames. It
-// takes time per table, not per entry, unless an older seal is unfinished; that
-// one is taken into the new one (rules 6.1 and 6.5).
+// Seal separates all unflushed changes from later ones, until the sealed ones are all in frames. Its cost is per table, not per entry, unless
+// an older seal is unfinished; that seal is then merged into the new one (rules 6.1 and 6.5).
 func (s *Store) Seal() {
 	for _, t := range s.tables {
 		if len(t.sealed) == 0 {
@@ -54,7 +52,7 @@ func (s *Store) dropOld() {
 	}
 }
 
-// SealDone tells that a seal has no change left that is in no frame.
+// SealDone reports whether all sealed changes are in frames.
 func (s *Store) SealDone() bool {
 	for _, t := range s.tables {
 		if len(t.sealed) > 0 {
@@ -64,14 +62,13 @@ func (s *Store) SealDone() bool {
 	return !slices.ContainsFunc(s.timers, func(t *Timers) bool { return t.framed < t.sealed })
 }
 
-// EndSeal lets newer changes be flushed; CheckpointReady has its place behind
-// the sealed ones.
+// EndSeal allows newer changes to be flushed, once CheckpointReady has been queued after the sealed ones.
 func (s *Store) EndSeal() { s.sealedGen = 0 }
 
-// Dirty tells whether there are changes that are in no frame.
+// Dirty reports whether any change is not yet in a frame.
 func (s *Store) Dirty() bool { return s.pendingCount > 0 }
 
-// Pending is how many changes are in no frame, some of them counted twice.
+// Pending returns about how many changes are not yet in a frame; some may be counted twice.
 func (s *Store) Pending() int { return s.pendingCount }
 
 // Frame is the content of one flush.

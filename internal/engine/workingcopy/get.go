@@ -24,8 +24,8 @@ type Request struct {
 	done   bool
 }
 
-// NextRequest takes up to maxKeys keys and maxBytes bytes of them from the list
-// of what is missing; nil if nothing is, or nothing can be asked for yet (Waiting).
+// NextRequest builds a request for up to maxKeys missing keys of at most maxBytes. It returns nil if no key is missing, or if none can be
+// asked for yet (see Waiting).
 func (s *Store) NextRequest(maxKeys, maxBytes int) *Request {
 	if !s.Waiting() {
 		return nil

@@ -41,7 +41,7 @@ func (e Entry) MapRange(first, last string) []string {
 	return d.order.keys[from:max(from, to)]
 }
 
-// MapWhole takes all that a divided map without a TTL has, with the changes of this process: from here on it is known.
+// MapWhole is given the whole content of a divided map without a TTL, and applies this process's changes to it. From then on the map is known.
 func (e Entry) MapWhole(entries map[string][]byte) {
 	d := e.detail()
 	d.known, d.divided = true, false

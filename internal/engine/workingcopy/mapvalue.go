@@ -44,7 +44,7 @@ func (e Entry) cellSize(key string, value []byte) int {
 	return n
 }
 
-// CellBytes is what a value takes with its key, as an entry of the map.
+// CellBytes returns the size of a key and its value as an entry of the map.
 func (e Entry) CellBytes(key string, value []byte) int { return e.cellSize(key, value) }
 
 func (e Entry) setCell(key string, value []byte, timeMs int64) {
@@ -68,8 +68,7 @@ func (e Entry) dropCell(key string) {
 	}
 }
 
-// MapKnows tells whether MapGet can answer: the map is known, or what happened to the
-// key in this process says it.
+// MapKnows reports whether MapGet can answer for a key, because the map is known or this process has changed that key.
 func (e Entry) MapKnows(key string) bool {
 	d := e.detail()
 	if d.divided {
@@ -101,8 +100,8 @@ func (e Entry) mapChange(key string) (value []byte, found, ok bool) {
 	return nil, false, false
 }
 
-// MapGet is the value of a key of a map where MapKnows it. It must not be changed.
-// What is over is removed, what is read may be refreshed.
+// MapGet returns the value of a map's key, for which MapKnows must be true. The caller must not change it. Expired entries are removed, and a
+// read may refresh the TTL.
 func (e Entry) MapGet(key string) (value []byte, found bool) {
 	if !e.Known() {
 		value, found, _ = e.mapChange(key)
@@ -142,8 +141,8 @@ func (e Entry) MapPut(key string, value []byte) {
 	e.settle()
 }
 
-// MapBytesWith is the size of the map after MapPut, with what is over; of one that is not
-// known that of all that happened to it.
+// MapBytesWith returns the size that the map would have after MapPut, including expired entries. For a map that is not known, it counts only
+// this process's changes.
 func (e Entry) MapBytesWith(key string, value []byte) int {
 	n := e.StoredBytes() + e.cellSize(key, value)
 	if old, ok := e.detail().cells[key]; e.detail().known && ok {

@@ -44,7 +44,7 @@ func (p *Part) collect() error {
 // WantCell asks for the value of a key of a divided map, unless MapKnows it. Once it is answered, Learn keeps it.
 func (e Entry) WantCell(key string) *Part { return e.wantPart([]byte(key), false) }
 
-// WantPage asks for the part of a divided list or map behind that of next, nil for the first.
+// WantPage asks for the page of a divided list or map that starts at next, or for the first page if next is nil.
 func (e Entry) WantPage(next []byte) *Part { return e.wantPart(next, true) }
 
 func (e Entry) wantPart(part []byte, page bool) *Part {
@@ -53,7 +53,7 @@ func (e Entry) wantPart(part []byte, page bool) *Part {
 	return p
 }
 
-// Page is the content of a page, and where the next begins, nil behind the last one.
+// Page returns the content of a page, and where the next page starts; that is nil after the last one.
 func (p *Part) Page() (part, next []byte, err error) {
 	if len(p.value) < 4 {
 		return nil, nil, fmt.Errorf("%w: a page of %d bytes", ErrMalformed, len(p.value))
@@ -182,7 +182,7 @@ func (r *Request) section(k sectionKey) int {
 	return len(r.sections) - 1
 }
 
-// Cells are a copy of what is known of a divided map: nil for a key that it does not have.
+// Cells returns a copy of the known entries of a divided map. The value is nil for a key that the map is known to lack.
 func (e Entry) Cells() map[string][]byte {
 	d, ttl := e.detail(), e.table.ttl()
 	out := make(map[string][]byte, len(d.cells))

@@ -58,7 +58,7 @@ type cell struct {
 // detailOverhead is what a detail costs beyond the bytes in it.
 const detailOverhead = 144
 
-// Known tells that the value of the entry can be read, if it is divided by parts.
+// Known reports whether the entry's value can be read, as a whole or, if it is divided, by parts.
 func (e Entry) Known() bool {
 	if d := e.detail(); d != nil {
 		return d.known || d.divided
@@ -76,11 +76,10 @@ func (e Entry) Want() {
 	}
 }
 
-// Waiting tells that keys are wanted that cannot be asked for yet: changes of theirs
-// are in flight, and an answer could be from before them or from after.
+// Waiting reports whether some wanted keys cannot be asked for yet. Their changes are in flight, so an answer might or might not include them.
 func (s *Store) Waiting() bool { return len(s.wants) > 0 || len(s.parts) > 0 }
 
-// SetTime tells the host's clock (docs/protocol.md, 5.10).
+// SetTime sets the store's idea of the host's clock (docs/protocol.md, 5.10).
 func (s *Store) SetTime(hostMs int64) {
 	if hostMs > 0 {
 		s.hostMs, s.hostAt = hostMs, time.Now()

@@ -70,7 +70,7 @@ func (s *Store) Table(id uint32) *Table {
 	return t
 }
 
-// Ack tells that every frame through seq is durable (rule 5.5).
+// Ack notes that every frame through seq is durable (rule 5.5).
 func (s *Store) Ack(seq uint64) {
 	if seq > s.acked {
 		s.acked = seq
@@ -98,9 +98,8 @@ func (s *Store) clean(c *line) bool {
 // hand is that of the clock, which goes over the lines of all tables.
 type hand struct{ table, line int }
 
-// Evict drops clean entries that were not used of late until the store is
-// within its bound again, or nothing more can go. The caller holds no Entry
-// over it.
+// Evict drops clean entries that were not used recently, until the store is within its limit or nothing more can go. The caller must not hold
+// an Entry across the call.
 func (s *Store) Evict() {
 	if s.bytes <= s.maxBytes {
 		return

@@ -46,8 +46,8 @@ func (t *Table) Entry(group uint32, key []byte) Entry {
 // warmKeys is how many keys Entries looks for at a time.
 const warmKeys = 64
 
-// Entries is Entry for many keys, which lie one after the other and end at ends: that of
-// the i-th is put into found[i*stride]. groups is nil unless the store is co-partitioned.
+// Entries is like Entry for many keys, which are concatenated and end at the offsets in ends. The entry of key i goes to found[i*stride].
+// groups is nil unless the store is co-partitioned.
 func (t *Table) Entries(groups []uint32, keys []byte, ends []int, found []Entry, stride int) {
 	for from, begin := 0, 0; from < len(ends); {
 		to, group := min(from+warmKeys, len(ends)), uint32(0)
@@ -110,8 +110,8 @@ func touch(lines []*line) (sum uint32) {
 	return sum
 }
 
-// Warm brings entries, which were found a while ago, into the processor's cache again. What
-// it returns means nothing, and has to be kept so that the reading is not left out.
+// Warm brings entries that were found a while ago back into the processor's cache. The result is meaningless, but the caller must keep it, or
+// the compiler removes the reads.
 func Warm(entries []Entry) (sum uint32) {
 	for _, e := range entries {
 		sum += e.gen
@@ -199,8 +199,8 @@ func (t *Table) find(x *index, hash uint32, key []byte) (Entry, bool) {
 // searched is how many key groups Elsewhere looks into for a key, about.
 const searched = 8
 
-// Elsewhere finds another key group of a co-partitioned table that has the key, too. Where there are many groups it
-// looks for some keys only, which are the same whatever their group, so that it costs no more.
+// Elsewhere looks for the same key in another key group of a co-partitioned table. With many groups it checks only a sample of keys, the same
+// in every group, to keep the cost constant.
 func (t *Table) Elsewhere(group uint32, key []byte) (other uint32, found bool) {
 	hash := hashOf(key)
 	if every := uint32(len(t.groups) / searched); every > 1 && hash%every != 0 {

@@ -13,7 +13,7 @@ const (
 	timerHead   = timerLength + 2
 )
 
-// Timer is one of a state of timers.
+// Timer is one entry of a timer state.
 type Timer struct {
 	// Group is the key group, of a co-partitioned store.
 	Group uint32
@@ -23,7 +23,7 @@ type Timer struct {
 // timerBlock is for how many bytes of timers memory is taken at a time.
 const timerBlock = 16 << 10
 
-// NewTimer makes one for a time in ms since 1970 and an encoded key.
+// NewTimer returns a timer for a time in ms since 1970 and an encoded key.
 func (s *Store) NewTimer(group uint32, time int64, key []byte, name string) Timer {
 	var head [timerHead]byte
 	copy(head[:], timerMagic)
@@ -47,7 +47,7 @@ func readTimer(group uint32, raw string) (t Timer, ok bool) {
 	return t, len(raw) >= timerHead && raw[:len(timerMagic)] == timerMagic && len(raw) >= timerHead+t.keyLength()
 }
 
-// Time is what it is set for, in ms since 1970.
+// Time returns the time for which the timer is set, in ms since 1970.
 func (t Timer) Time() int64 {
 	return int64(binary.BigEndian.Uint64([]byte(t.raw[len(timerMagic):timerLength])) ^ 1<<63)
 }

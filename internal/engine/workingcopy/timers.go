@@ -134,7 +134,7 @@ func (t *Timers) Ask() {
 // waits tells that the next timer may be one that the host has yet to name.
 func (t *Timers) waits() bool { return t.asks && len(t.page.left) == 0 }
 
-// Question is what the host has to be asked before the next timer can fire, nil for nothing.
+// Question returns the request that the host must answer before the next timer can fire, or nil.
 func (t *Timers) Question() *holdfastv1.KeySection {
 	if !t.waits() {
 		return nil
@@ -142,7 +142,7 @@ func (t *Timers) Question() *holdfastv1.KeySection {
 	return &holdfastv1.KeySection{StateId: t.id, Due: &holdfastv1.DueTimers{UntilMs: new(t.reached), After: []byte(t.after)}}
 }
 
-// Answer takes what the host named in answer to Question: timers up to a time, which is not before Reached.
+// Answer takes the host's answer to Question: the timers up to a time that is not before Reached.
 func (t *Timers) Answer(a *holdfastv1.Timers, until int64) error {
 	page, err := readTimers(a, t.store.coPartitioned)
 	if err != nil {
@@ -176,7 +176,8 @@ func (t *Timers) front() *timerRun {
 	return t.runs[0]
 }
 
-// Upcoming appends timers that are likely to fire next, at most so many, if the next one was not among those of an earlier call.
+// Upcoming appends up to the given number of timers that are likely to fire next. It appends none while the next timer is among those of an
+// earlier call.
 func (t *Timers) Upcoming(dst []Timer, most int) []Timer {
 	run := t.front()
 	if run == nil || run.known > 0 {
@@ -191,7 +192,7 @@ func (t *Timers) Upcoming(dst []Timer, most int) []Timer {
 	return dst
 }
 
-// PopDue deletes the first timer that is due and returns it. Where there is none it may be that there is a Question.
+// PopDue deletes the first timer that is due and returns it. If it finds none, the host may still have some: see Question.
 func (t *Timers) PopDue() (timer Timer, ok bool) { return t.PopDueExcept(nil) }
 
 // PopDueExcept is PopDue, unless the next timer may be of one of some keys.

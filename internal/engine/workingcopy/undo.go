@@ -26,7 +26,7 @@ type before struct {
 
 type span struct{ from, to int }
 
-// Begin lets Undo take back what changes from now on, until the next Begin. Whoever never calls it pays nothing.
+// Begin starts recording changes for Undo, until the next Begin. A store on which it is never called records nothing.
 func (s *Store) Begin() {
 	if s.journal == nil {
 		s.journal = &journal{}
@@ -46,8 +46,8 @@ func (s *Store) Mark() Mark { return Mark{len(s.journal.changes), len(s.journal.
 // Undo gives every entry the value that it had at Begin.
 func (s *Store) Undo() { s.UndoTo(Mark{}) }
 
-// UndoTo gives every entry the value that it had at a mark. Frames have nothing of what happened since: none may be taken
-// between the two. An entry that changed counts as changed, and the next flush has its value once more.
+// UndoTo gives every entry the value that it had at a mark. No frame may be taken between the mark and this call. An entry that was changed
+// stays dirty, so the next flush writes its value again.
 func (s *Store) UndoTo(m Mark) {
 	j := s.journal
 	s.journal = nil

@@ -89,9 +89,8 @@ func (e Entry) combine(op statevalue.Op, operand []byte) (err error) {
 	return nil
 }
 
-// Read is the value of a known entry of a table with a TTL or blind operations,
-// without its time. It is valid until the entry's next change. What is over is
-// removed by it; what is not may be refreshed.
+// Read returns the value of a known entry, without its timestamp, in a table with a TTL or blind operations. The value is valid until the
+// entry's next change. An expired value is removed, and a live one may be refreshed.
 func (e Entry) Read() (value []byte, found bool, err error) {
 	if !e.found {
 		return nil, false, nil
@@ -112,9 +111,8 @@ func (e Entry) Read() (value []byte, found bool, err error) {
 	return value, true, err
 }
 
-// Elements calls f with each element of a known list, in place. f must not change
-// the entry. A list that is over as a whole is removed, one that is read may be
-// refreshed.
+// Elements calls f with each element of a known list, without copying. f must not change the entry. A list that has expired completely is
+// removed, and a read may refresh the TTL.
 func (e Entry) Elements(f func(element []byte) error) error {
 	if !e.found {
 		return nil
@@ -148,8 +146,8 @@ func (e Entry) Elements(f func(element []byte) error) error {
 	return nil
 }
 
-// StoredBytes is the size of a known value with its times; of one that is not known
-// that of what is put to it.
+// StoredBytes returns the size of a known value with its timestamps. For a value that is not known, it counts only what this process has
+// added.
 func (e Entry) StoredBytes() int {
 	switch d := e.detail(); {
 	case !d.known:
@@ -160,8 +158,7 @@ func (e Entry) StoredBytes() int {
 	return len(e.valueBytes())
 }
 
-// DropExpired leaves out of a known list or map what is over, as the host does with the next
-// operation that makes it larger.
+// DropExpired removes the expired elements of a known list or map, as the host does with the next operation that makes it larger.
 func (e Entry) DropExpired() {
 	d, ttl := e.detail(), e.table.ttl()
 	isMap := e.table.rules.State.Kind == statevalue.Map

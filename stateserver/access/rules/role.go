@@ -7,10 +7,10 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// RoleNames lists the roles for people.
+// RoleNames lists the roles for use in messages.
 const RoleNames = "look, read-state, run-jobs, operate, administer"
 
-// RoleName is a role as people write it, "" if it is none.
+// RoleName returns the name of a role as users write it, or "" for an unknown role.
 func RoleName(r holdfastv1.Role) string {
 	name, ok := holdfastv1.Role_name[int32(r)]
 	if !ok || r == holdfastv1.Role_ROLE_UNSPECIFIED {
@@ -28,7 +28,7 @@ func ParseRole(name string) (holdfastv1.Role, error) {
 	return 0, fmt.Errorf("there is no role %.64q; the roles are %s", name, RoleNames)
 }
 
-// Includes tells whether who has one role may do what needs another.
+// Includes reports whether one role includes the permissions of another.
 func Includes(has, needs holdfastv1.Role) bool {
 	switch {
 	case has == needs, has == holdfastv1.Role_ROLE_ADMINISTER, needs == holdfastv1.Role_ROLE_LOOK:

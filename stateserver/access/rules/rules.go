@@ -20,7 +20,7 @@ const Any = "*"
 
 // Bounds of rules: all of them are one entry of the log.
 const (
-	// MaxGrants counts those of roles and of secrets together.
+	// MaxGrants is the most grants that a cluster keeps, counting roles and secrets together.
 	MaxGrants = 2000
 	// MaxNameBytes bounds a name or a pattern.
 	MaxNameBytes = 256
@@ -58,7 +58,7 @@ func Give(grants []*holdfastv1.Grant, role holdfastv1.Role, job string) bool {
 	return slices.ContainsFunc(grants, func(g *holdfastv1.Grant) bool { return Includes(g.Role, role) && Match(g.Jobs, job) })
 }
 
-// GiveSome tells whether one of the grants gives a role, for whichever jobs.
+// GiveSome reports whether one of the grants gives a role for at least one job.
 func GiveSome(grants []*holdfastv1.Grant, role holdfastv1.Role) bool {
 	return slices.ContainsFunc(grants, func(g *holdfastv1.Grant) bool { return Includes(g.Role, role) })
 }
@@ -66,7 +66,7 @@ func GiveSome(grants []*holdfastv1.Grant, role holdfastv1.Role) bool {
 // Empty tells whether there is no rule at all.
 func Empty(r *holdfastv1.Rules) bool { return len(r.GetGrants())+len(r.GetSecrets()) == 0 }
 
-// Administrators are the grants of a comma-separated list of users and of groups, the latter as group:NAME.
+// Administrators returns grants of the role administer for a comma-separated list of users and groups. A group is written group:NAME.
 func Administrators(list string) (grants []*holdfastv1.Grant, err error) {
 	for who := range strings.SplitSeq(list, ",") {
 		if who = strings.TrimSpace(who); who == "" {
@@ -130,7 +130,7 @@ func checkGrant(g *holdfastv1.Grant) error {
 	return nil
 }
 
-// CheckName says what is wrong with the name of a user or a group.
+// CheckName returns an error if a name is not valid for a user or a group.
 func CheckName(name string) error {
 	if name == "" || len(name) > MaxNameBytes || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) || name != strings.TrimSpace(name) {
 		return fmt.Errorf("the name %.64q is invalid: it must have 1 to %d bytes, no control characters, and no spaces at either end", name, MaxNameBytes)
@@ -147,7 +147,7 @@ func checkJobs(pattern string) error {
 	return nil
 }
 
-// Subject is for whom a grant is, for people.
+// Subject names the user or group of a grant, for use in messages.
 func Subject(g *holdfastv1.Grant) string {
 	if g.GetGroup() != "" {
 		return fmt.Sprintf("group %q", g.Group)
@@ -155,7 +155,7 @@ func Subject(g *holdfastv1.Grant) string {
 	return fmt.Sprintf("user %q", g.GetUser())
 }
 
-// Changes says in words what is granted and what is revoked where rules are replaced.
+// Changes describes the grants that are added and revoked when one set of rules replaces another.
 func Changes(before, after *holdfastv1.Rules) (out []string) {
 	was, is := lines(before), lines(after)
 	for _, l := range is {

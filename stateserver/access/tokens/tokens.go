@@ -37,7 +37,7 @@ type Entry struct {
 // New makes a token of 130 random bits.
 func New() string { return "hf_" + rand.Text() }
 
-// Hash is what the file has of a token.
+// Hash returns the hash of a token as the token file stores it.
 func Hash(token string) string {
 	sum := sha256.Sum256([]byte(token))
 	return hex.EncodeToString(sum[:])
@@ -46,7 +46,7 @@ func Hash(token string) string {
 // quoted is how the YAML library repeats a value, which may be a token.
 var quoted = regexp.MustCompile(" `[^`]*`")
 
-// Parse reads a file. Every entry that it returns has SHA256. No error has a token in it.
+// Parse reads a token file. Every entry that it returns has SHA256 set. Errors never contain a token.
 func Parse(file []byte) ([]Entry, error) {
 	var entries []Entry
 	d := yaml.NewDecoder(bytes.NewReader(file))
@@ -78,7 +78,7 @@ func Parse(file []byte) ([]Entry, error) {
 	return entries, nil
 }
 
-// Check says what is wrong with an entry.
+// Check returns an error if the entry is invalid.
 func (e Entry) Check() error {
 	err := rules.CheckName(e.Name)
 	for _, g := range e.Groups {

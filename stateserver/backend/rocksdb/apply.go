@@ -6,8 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// Apply implements backend.State. A section is checked as keyed checks it; what
-// passes is one batch, which Pebble applies as a whole.
+// Apply implements backend.State. Sections are validated as in package keyed, and then written as one batch, which Pebble applies atomically.
 func (s *State) Apply(sections []keyedstate.Section, nowMs int64) error {
 	if err := s.alive(); err != nil {
 		return err

@@ -18,15 +18,14 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// Name is what a job names as state.backend.
+// Name is the value of state.backend that selects this backend.
 const Name = "rocksdb"
 
 // DefaultCacheBytes is the memory for all states of a node where Env.CacheBytes
 // sets none.
 const DefaultCacheBytes = 64 << 20
 
-// TransferThreadsOption is how many files of one checkpoint are written or read
-// at a time. Flink's name.
+// TransferThreadsOption sets how many files of one checkpoint are written or read at a time. The option has Flink's name.
 const TransferThreadsOption = "state.backend.rocksdb.checkpoint.transfer.thread.num"
 
 // defaultTransferThreads is Flink's default for TransferThreadsOption.

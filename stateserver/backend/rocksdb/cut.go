@@ -22,10 +22,8 @@ type capture struct {
 	err        error
 }
 
-// Cut implements backend.State. It only turns the memtable over: from then on
-// changes go to another one. What the cut has is flushed and hard-linked beside the
-// stream. Until that is done the new memtable must not become full (makeRoom): then
-// the tables on the disk are exactly the cut.
+// Cut implements backend.State. It only switches to a new memtable. The old one is flushed and hard-linked in the background. Until that is
+// done the new memtable must not fill up (see makeRoom), so that the tables on disk hold exactly the state at the cut.
 func (s *State) Cut(checkpoint uint64) (backend.Snapshot, error) {
 	if err := s.alive(); err != nil {
 		return nil, err

@@ -19,8 +19,7 @@ import (
 // values.
 const loadTable = 64 << 20
 
-// Load implements backend.State. Entries come in the order of the tree, so whole
-// tables are built of them and handed over to it.
+// Load implements backend.State. Entries arrive sorted, so Load builds whole tables from them and hands those to Pebble.
 func (s *State) Load(ctx context.Context, from backend.Entries) error {
 	if err := s.alive(); err != nil {
 		return err

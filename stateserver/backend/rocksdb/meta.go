@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// Format is what handles of this backend have as their format.
+// Format is the format name in the handles that this backend writes.
 const Format = "rocksdb"
 
 // metaName is the part of a snapshot beside its tables: Pebble's small files, which

@@ -15,8 +15,7 @@ import (
 // readCacheBytes is the memory for blocks of a snapshot that is only read.
 const readCacheBytes = 8 << 20
 
-// ReadSnapshot implements backend.Backend: the files are downloaded into a
-// directory of their own, which goes with Close.
+// ReadSnapshot implements backend.Backend. It downloads the files into a directory of their own, which Close removes.
 func (b *Backend) ReadSnapshot(ctx context.Context, spec backend.Spec, files backend.Files, handles []*holdfastv1.StateHandle) (backend.Entries, error) {
 	b.mu.Lock()
 	dir := b.newDir("read")

@@ -10,8 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 )
 
-// Scan implements backend.State. The tree is in the order of a scan, so a page
-// costs what it has.
+// Scan implements backend.State. Pebble keeps entries in scan order, so the cost of a page depends only on its size.
 func (s *State) Scan(stateID uint32, after keyedstate.Cursor, limit, maxBytes int) (page keyedstate.Page, next keyedstate.Cursor, done bool, err error) {
 	if err := s.alive(); err != nil {
 		return page, next, false, err

@@ -16,7 +16,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// State is one tree: the working state of one attempt of a subtask.
+// State is the working state of one attempt of a subtask, kept in one Pebble database.
 type State struct {
 	b    *Backend
 	cfg  keyedstate.SpaceConfig

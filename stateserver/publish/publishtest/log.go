@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/spool"
 )
 
-// Log is what a cluster would know of one sink id. It is safe for concurrent use.
+// Log plays the cluster's record of one sink id. It is safe for concurrent use.
 type Log struct {
 	ID     string
 	Topics []string
@@ -36,7 +36,7 @@ type Log struct {
 	changed  chan struct{}
 }
 
-// NewLog makes one in which nothing has happened.
+// NewLog returns an empty log.
 func NewLog(id string, topics ...string) *Log {
 	return &Log{ID: id, Topics: topics, contents: map[uint64][]byte{}, changed: make(chan struct{})}
 }
@@ -85,8 +85,8 @@ func (l *Log) Damage(id uint64, f func([]byte) []byte) {
 	l.notify()
 }
 
-// Heir is the log of another job that has taken over the sink as it is now, up to its newest
-// unit. This log goes on without knowing of it.
+// Heir returns the log of another job that has taken over the sink as it is now, up to its newest unit. The original log continues and does
+// not know of the new one.
 func (l *Log) Heir(closes bool) *Log {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -107,21 +107,21 @@ func (l *Log) State() publish.Sequence {
 	return l.s
 }
 
-// Finished tells that a sink that was taken over is finished.
+// Finished reports whether a sink that was taken over is finished.
 func (l *Log) Finished() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.closed || l.s.Border > 0 && l.s.Published >= l.s.Border
 }
 
-// Recorded are the units up to which everything was recorded as published, in their order.
+// Recorded returns the units that were recorded as published, in order.
 func (l *Log) Recorded() []uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.recorded)
 }
 
-// Problems are all that were recorded, in their order; nil is none.
+// Problems returns all recorded problems in order; a nil entry means that a problem was cleared.
 func (l *Log) Problems() []*holdfastv1.Error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -154,7 +154,7 @@ func (l *Log) End() {
 	l.notify()
 }
 
-// Resolve is a person's answer. The sink has no publisher until the next Assign.
+// Resolve records a person's decision whether output was published. The sink has no publisher until the next Assign.
 func (l *Log) Resolve(published bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -202,7 +202,7 @@ func (a *Assignment) MuteProblems(n int) {
 	a.muted = n
 }
 
-// Deafen cuts it off from the log, or lets it hear again.
+// Deafen cuts the assignment off from the log, or connects it again.
 func (a *Assignment) Deafen(deaf bool) {
 	a.log.mu.Lock()
 	s := a.log.s
@@ -215,7 +215,7 @@ func (a *Assignment) Deafen(deaf bool) {
 	a.log.notify() // who hears again learns of what it has missed
 }
 
-// Lag lets Sequence say what it says now until the leader is asked.
+// Lag freezes the result of Sequence until the leader is asked.
 func (a *Assignment) Lag() {
 	a.log.mu.Lock()
 	s := a.log.s
@@ -228,7 +228,7 @@ func (a *Assignment) Lag() {
 // CatchUp ends Lag.
 func (a *Assignment) CatchUp() { a.asked() }
 
-// Trust lets the log take it for current, whatever other assignments there are.
+// Trust makes the log treat this assignment as current, even if there are newer ones.
 func (a *Assignment) Trust() {
 	a.mu.Lock()
 	defer a.mu.Unlock()

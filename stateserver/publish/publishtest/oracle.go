@@ -46,7 +46,7 @@ func (l *Log) AwaitPublished(t testing.TB, id uint64) {
 		func() string { s := l.State(); return fmt.Sprintf("published %d, problem %v", s.Published, s.Problem) })
 }
 
-// AwaitQuietly is AwaitPublished where no problem may be recorded meanwhile.
+// AwaitQuietly is like AwaitPublished, but fails if a problem is recorded meanwhile.
 func (l *Log) AwaitQuietly(t testing.TB, id uint64) {
 	t.Helper()
 	await.Until(t, Patience, fmt.Sprintf("PUBLISHED(%d)", id), func() bool { return l.State().Published >= id || len(l.Problems()) > 0 })

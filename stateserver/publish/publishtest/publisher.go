@@ -34,7 +34,7 @@ type Publisher struct {
 	goOn   chan struct{} // closed when a pause is over
 }
 
-// Order is what happens at a crash point: nothing, death, or a pause.
+// Order says what a publisher does at a crash point: continue, die or pause.
 type Order struct {
 	Point  crashpoint.Point
 	Nth    int // from 1; 0 is 1
@@ -117,7 +117,7 @@ func (p *Publisher) Met(at crashpoint.Point) int {
 // Fenced is how often a broker has refused it because of its epoch.
 func (p *Publisher) Fenced() int { return int(p.fenced.Load()) }
 
-// Ended tells whether Run has returned, and what.
+// Ended reports whether Run has returned, and its result.
 func (p *Publisher) Ended() (bool, error) {
 	select {
 	case <-p.done:
@@ -134,7 +134,7 @@ func (p *Publisher) Wait() error {
 	return p.err
 }
 
-// Stop ends it, also from a pause.
+// Stop ends the publisher, even if it is paused.
 func (p *Publisher) Stop() {
 	p.cancel()
 	p.mu.Lock()

@@ -16,8 +16,7 @@ import (
 // Patience bounds each wait of a test.
 var Patience = patience()
 
-// Committed reads what readers of committed records see of topics now, by partition, in
-// order.
+// Committed returns the records that a read_committed consumer sees in the topics now, by partition and in order.
 func Committed(t testing.TB, servers string, topics ...string) map[string][]*kgo.Record {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(servers, ",")...), kgo.FetchIsolationLevel(kgo.ReadCommitted()),

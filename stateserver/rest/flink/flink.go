@@ -146,7 +146,7 @@ func refuse(w http.ResponseWriter, httpStatus int, message string) {
 	httpstatus.Write(w, httpStatus, body)
 }
 
-// RefuseJAR answers a request that is about JARs or submits a job graph, and tells whether it was one.
+// RefuseJAR refuses a request that uploads JARs or submits a job graph, and reports whether the request was of that kind.
 func RefuseJAR(w http.ResponseWriter, r *http.Request) bool {
 	path := unversioned(r.URL.Path)
 	if path != "/jars" && !strings.HasPrefix(path, "/jars/") && (path != "/jobs" || r.Method != http.MethodPost) {

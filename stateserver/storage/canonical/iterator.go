@@ -121,13 +121,13 @@ func (it *Iterator) bad() bool {
 	return false
 }
 
-// KeyGroup is that of the entry.
+// KeyGroup returns the key group of the current entry.
 func (it *Iterator) KeyGroup() uint32 { return it.keyGroup }
 
-// Key is valid until the next call of Next.
+// Key returns the key of the current entry, which is valid until the next call of Next.
 func (it *Iterator) Key() []byte { return it.key }
 
-// Value is valid until the next call of Next.
+// Value returns the value of the current entry, which is valid until the next call of Next.
 func (it *Iterator) Value() []byte { return it.value }
 
 // Err is why Next ended early; nil at the end of the range.

@@ -12,8 +12,8 @@ type File struct {
 	at *storage.ReaderAt
 }
 
-// Open reads trailer, header and index of the contents of a handle. Errors name its
-// file. The caller closes it; iterators must be done.
+// Open reads the trailer, header and index of the file that a handle refers to. Errors name the file. The caller closes it when all its
+// iterators are done.
 func Open(ctx context.Context, s storage.Storage, h storage.Handle) (*File, error) {
 	at, err := storage.OpenAt(ctx, s, h)
 	if err != nil {
@@ -31,5 +31,5 @@ func Open(ctx context.Context, s storage.Storage, h storage.Handle) (*File, erro
 	return &File{Reader: r, at: at}, nil
 }
 
-// Close lets go of the contents.
+// Close closes the file.
 func (f *File) Close() error { return f.at.Close() }

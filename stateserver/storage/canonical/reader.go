@@ -22,8 +22,8 @@ type Reader struct {
 	index  []byte
 }
 
-// NewReader reads trailer, header and index of a file of this size. What is no such
-// file, or not a whole one, is an error of kind storage.ErrCorrupt.
+// NewReader reads the trailer, header and index of a file of the given size. An invalid or incomplete file yields an error of kind
+// storage.ErrCorrupt.
 func NewReader(r io.ReaderAt, size int64) (*Reader, error) {
 	return newReader(r, size, "the canonical snapshot")
 }
@@ -134,7 +134,7 @@ func (c *Reader) checkIndex(end uint64) error {
 	return nil
 }
 
-// Header tells of key groups and states. It is not to be changed.
+// Header returns the key groups and states of the file. The caller must not change the result.
 func (c *Reader) Header() *holdfastv1.SnapshotHeader { return c.header }
 
 // State is the index of the state with this name.

@@ -13,7 +13,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// ErrOrder is an entry that does not belong behind the one before.
+// ErrOrder means that an entry was added out of order.
 var ErrOrder = errors.New("entries out of order")
 
 // Writer writes one file. It holds one block and the index. It is used by one
@@ -144,8 +144,8 @@ func (c *Writer) write(p []byte) {
 	}
 }
 
-// Close writes what is open, the header, the index and the trailer. It does not
-// close the writer below. A file without Close is none.
+// Close writes the last block, the header, the index and the trailer; without them the file is invalid. It does not close the underlying
+// writer.
 func (c *Writer) Close() error {
 	c.flush()
 	header, err := proto.MarshalOptions{Deterministic: true}.Marshal(c.header)

@@ -22,8 +22,8 @@ type Scheme struct {
 	NoFsync bool
 }
 
-// Open gives the storage of dir. Every access goes through os.Root at the allowed
-// root, so a symbolic link leads nowhere outside, whenever it is made.
+// Open returns the storage of dir. Every access goes through os.Root at the allowed root, so no symbolic link can lead outside, even one
+// created later.
 func (s Scheme) Open(_ context.Context, root, dir storage.Location) (storage.Storage, error) {
 	if dir.Authority != "" {
 		return nil, fmt.Errorf("%w: directory %s names the host %q; a shared mount is written file://%s",

@@ -24,8 +24,8 @@ const (
 	dirMode, fileMode = 0o750, 0o644
 )
 
-// Scheme is hdfs://. A name without a port that HADOOP_CONF_DIR knows as a name
-// service means its name nodes; else the port is 8020. It may be used concurrently.
+// Scheme is hdfs://. A host without a port may be a name service from HADOOP_CONF_DIR, which stands for its name nodes; otherwise the port is
+// 8020. It is safe for concurrent use.
 type Scheme struct {
 	// User that the name node is told, else HADOOP_USER_NAME, else the one that the
 	// process runs as.

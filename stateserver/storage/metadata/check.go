@@ -10,16 +10,14 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// ErrNewer is a manifest of a format that this release does not know.
+// ErrNewer means that a manifest has a format that this release does not know.
 var ErrNewer = errors.New("newer format")
 
 // maxKeyGroups is the most that an operator can have.
 const maxKeyGroups = 32768
 
-// Check refuses metadata that cannot be of a checkpoint: an unknown kind, an
-// operator twice, key groups that are none or belong to two subtasks, output that does not
-// follow the output before it, a path that leads out of the directory or to files of
-// others.
+// Check refuses impossible metadata: an unknown kind, a repeated operator, invalid or overlapping key groups, a gap in the output, or a path
+// that leads out of the directory or to another snapshot's files.
 func Check(m *holdfastv1.CheckpointMetadata) error {
 	switch m.GetKind() {
 	case holdfastv1.SnapshotKind_SNAPSHOT_KIND_CHECKPOINT, holdfastv1.SnapshotKind_SNAPSHOT_KIND_SAVEPOINT:
@@ -145,8 +143,7 @@ func checkPlace(m *holdfastv1.CheckpointMetadata, file string, shared bool) erro
 	return nil
 }
 
-// Files yields every file that a manifest names, each once however often it is
-// named, with where it is named first.
+// Files yields each file that a manifest names once, together with the first place that names it.
 func Files(m *holdfastv1.CheckpointMetadata) []File {
 	var files []File
 	seen := map[string]bool{}
@@ -189,7 +186,7 @@ type File struct {
 	InFlight bool
 }
 
-// What says what the file has, for people.
+// What describes the content of the file, for use in messages.
 func (f File) What() string {
 	if f.InFlight {
 		return "records between subtasks"

@@ -27,7 +27,7 @@ const (
 	MaxSize = 1 << 30
 )
 
-// Encode makes the bytes of a manifest. What Check refuses is not written.
+// Encode returns the bytes of a manifest, or the error of Check.
 func Encode(m *holdfastv1.CheckpointMetadata) ([]byte, error) {
 	if err := Check(m); err != nil {
 		return nil, fmt.Errorf("manifest of checkpoint %d: %w", m.GetCheckpointId(), err)
@@ -74,8 +74,7 @@ func versionOf(m *holdfastv1.CheckpointMetadata) uint32 {
 	return 1
 }
 
-// Decode reads the bytes of a manifest. Errors are of kind storage.ErrCorrupt, but
-// for a newer format (ErrNewer).
+// Decode parses the bytes of a manifest. It returns ErrNewer for a newer format, and otherwise errors of kind storage.ErrCorrupt.
 func Decode(b []byte) (*holdfastv1.CheckpointMetadata, error) {
 	corrupt := func(format string, args ...any) (*holdfastv1.CheckpointMetadata, error) {
 		return nil, fmt.Errorf("%w: %s", storage.ErrCorrupt, fmt.Sprintf(format, args...))

@@ -20,7 +20,7 @@ type Snapshot struct {
 	SHA256 [sha256.Size]byte
 }
 
-// Close lets go of Files.
+// Close closes Files.
 func (s *Snapshot) Close() error { return s.Files.Close() }
 
 // Load reads the manifest of a checkpoint or savepoint by the URL of its directory,

@@ -53,8 +53,8 @@ func readSum(ctx context.Context, s storage.Storage, dir string) (m *holdfastv1.
 	return m, [sha256.Size]byte(b[len(b)-sha256.Size:]), nil
 }
 
-// Base is the directory that the paths of the manifest in dir of s are relative to.
-// dir is not "" for a checkpoint: its paths begin in the directory above.
+// Base returns the directory to which the paths of the manifest in dir of s are relative. A checkpoint's paths start in the parent directory,
+// so dir must not be "" for a checkpoint.
 func Base(s storage.Storage, dir string, m *holdfastv1.CheckpointMetadata) storage.Storage {
 	return storage.Sub(s, base(dir, m.GetKind()))
 }

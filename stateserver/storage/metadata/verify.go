@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Fault is what is wrong with a file.
+// Fault classifies a problem with a file.
 type Fault string
 
 // The faults.
@@ -56,10 +56,9 @@ type Report struct {
 	Problems []Problem // by path
 }
 
-// Verify reads every file that the manifest in dir of s names, a few at a time, and
-// looks for others beside the manifest. Files that several checkpoints may use
-// (shared, taskowned) are never foreign. An error means that it could not be
-// finished, for example because the storage did not answer.
+// Verify reads every file that the manifest in dir of s names, a few at a time, and looks for foreign files next to the manifest. Files that
+// several checkpoints may use (shared, taskowned) never count as foreign. An error means that the verification did not finish, for example
+// because the storage did not answer.
 func Verify(ctx context.Context, s storage.Storage, dir string, m *holdfastv1.CheckpointMetadata) (Report, error) {
 	var r Report
 	if err := Check(m); err != nil {

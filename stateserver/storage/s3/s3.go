@@ -21,8 +21,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// Config says where the server is and what it wants. The zero value is Amazon's, with
-// credentials from the environment.
+// Config holds the address, credentials and options for an S3 server. The zero value means Amazon S3 with credentials from the environment.
 type Config struct {
 	// Endpoint is host:port or a URL; http:// is plain, everything else TLS.
 	Endpoint string
@@ -134,8 +133,7 @@ type Scheme struct {
 	md5 atomic.Bool
 }
 
-// Open gives the storage of bucket and prefix. It asks nothing of the server: a
-// bucket that is not there is told by the first use.
+// Open returns the storage of a bucket and prefix. It sends no request, so a missing bucket shows only on first use.
 func (s *Scheme) Open(_ context.Context, _, dir storage.Location) (storage.Storage, error) {
 	if dir.Authority == "" {
 		return nil, fmt.Errorf("%w: directory %s names no bucket; it is written like s3://bucket/path", storage.ErrInvalidName, dir)

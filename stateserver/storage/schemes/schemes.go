@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/s3"
 )
 
-// Config is what the schemes can be told.
+// Config holds the settings of all storage schemes.
 type Config struct {
 	// AllowedRoots are URLs of the directories below which others may be named.
 	AllowedRoots []string
@@ -21,8 +21,7 @@ type Config struct {
 	NoFsync bool
 }
 
-// New makes the registry of a node. A root or an endpoint that is none is an error
-// that names the key. It connects to nothing.
+// New creates the registry of a node without connecting to anything. The error for an invalid root or endpoint names the configuration key.
 func New(c Config) (*storage.Registry, error) {
 	all, err := c.schemes()
 	if err != nil {

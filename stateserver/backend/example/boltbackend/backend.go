@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
-// Name is what a job names as state.backend.
+// Name is the value of state.backend that selects this backend.
 const Name = "bolt"
 
 // Register adds the backend to a daemon.
@@ -59,8 +59,7 @@ func (b *Backend) Open(_ context.Context, spec backend.Spec) (backend.State, err
 	return s, nil
 }
 
-// ReadSnapshot implements backend.Backend. A snapshot is its entries in their order,
-// so it is read as it comes.
+// ReadSnapshot implements backend.Backend. A snapshot is a sorted list of entries, so it is read as a stream.
 func (b *Backend) ReadSnapshot(ctx context.Context, _ backend.Spec, files backend.Files, handles []*holdfastv1.StateHandle) (backend.Entries, error) {
 	return openEntries(ctx, files, handles)
 }

@@ -21,8 +21,7 @@ const (
 	format   = "example-bolt"
 )
 
-// Cut implements backend.State. A read transaction sees the file as it is now,
-// whatever is written later, and costs nothing to begin.
+// Cut implements backend.State. It opens a read transaction, which is cheap and keeps seeing the file as it is now.
 func (s *State) Cut(uint64) (backend.Snapshot, error) {
 	tx, err := s.db.Begin(false)
 	if err != nil {

@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// Fault does something to a request. answered: it has been answered; else it is served.
+// Fault interferes with a request. It returns true if it has answered the request; otherwise the server does.
 type Fault func(s *Server, w http.ResponseWriter, r *http.Request) (answered bool)
 
-// Inject begins a fault and gives what lifts it.
+// Inject starts a fault, and returns a function that ends it.
 func (s *Server) Inject(f Fault) (lift func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

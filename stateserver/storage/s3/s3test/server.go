@@ -16,8 +16,7 @@ import (
 	"time"
 )
 
-// Server keeps objects in memory, in any bucket that is asked for. Requests must be
-// signed; with what is not looked at.
+// Server is an S3 server that keeps objects in memory and accepts any bucket. Requests must be signed, but the signature is not verified.
 type Server struct {
 	// URL is its endpoint, for s3.endpoint.
 	URL string
