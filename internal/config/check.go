@@ -54,7 +54,7 @@ func CheckNode(n Node) []Conflict {
 		out = append(out, *c)
 	}
 	if (n.S3.AccessKey == "") != (n.S3.SecretKey == "") {
-		out = append(out, Conflict{Key: "s3.access-key", With: "s3.secret-key", Message: "s3.access-key and s3.secret-key are set together or not at all"})
+		out = append(out, Conflict{Key: "s3.access-key", With: "s3.secret-key", Message: "s3.access-key and s3.secret-key must be set together or not at all"})
 	}
 	if n.S3.SessionToken != "" && n.S3.AccessKey == "" {
 		out = append(out, Conflict{Key: "s3.session-token", With: "s3.access-key", Message: "s3.session-token is set, and s3.access-key is not"})

@@ -28,7 +28,7 @@ func TestSetRules_LocksNobodyOutUnasked(t *testing.T) {
 	r := newRig(t, 1, func(_ harness.Node, cfg *daemon.Config) { cfg.Access.Administrators = administrators })
 	admin, lost := r.admin(), grant("who has left", access.Administer, "*")
 	admin.refused(t, codes.InvalidArgument, "these rules leave", setRules, change(0, true, grant("client", access.Operate, "*")))
-	admin.refused(t, codes.InvalidArgument, `user "client", who sets these rules, would not administer`, setRules, change(0, false, lost))
+	admin.refused(t, codes.InvalidArgument, `do not give user "client" the role administer`, setRules, change(0, false, lost))
 	admin.refused(t, codes.InvalidArgument, "for the whole cluster", setRules, change(0, false, grant("client", access.Administer, "orders")))
 	r.allow()
 	admin.refused(t, codes.InvalidArgument, "every client may do everything", setRules, change(1, false))
@@ -115,7 +115,7 @@ func TestTrialCluster_IsOpenUntilItsFirstRule(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "s")
 	c := harness.InProcess(t, harness.Options{Size: 1, Tune: func(_ harness.Node, cfg *daemon.Config) { cfg.ListenSocket = socket }})
 	c.MustSubmit(counter("orders"))
-	anybody := user{conn: c.Conn(0), token: "of another cluster"}
+	anybody := user{conn: c.Conn(0), token: "another cluster"}
 	if me := anybody.must(t, "AccessService.WhoAmI", &holdfastv1.WhoAmIRequest{}).(*holdfastv1.WhoAmIResponse); !me.Unrestricted || me.Source != "" {
 		t.Errorf("%v", me)
 	}
@@ -127,7 +127,7 @@ func TestTrialCluster_IsOpenUntilItsFirstRule(t *testing.T) {
 		t.Fatal(err)
 	}
 	bySocket := grant(access.SocketUser, access.Administer, "*")
-	anybody.refused(t, codes.InvalidArgument, "an anonymous callerthese rules", setRules, change(0, false, bySocket))
+	anybody.refused(t, codes.InvalidArgument, "do not give an anonymous caller the role administer", setRules, change(0, false, bySocket))
 	conn, err := harness.Dial("unix://" + socket)
 	if err != nil {
 		t.Fatal(err)

@@ -125,8 +125,8 @@ func TestCheckBatch(t *testing.T) {
 		spoil      func(*holdfastv1.OutputBatch)
 	}{
 		{"no value", "2 values of 3 records", func(b *holdfastv1.OutputBatch) { b.ValueLengths = b.ValueLengths[:2] }},
-		{"keys too long", "key lengths add up to 1, and there are 2", func(b *holdfastv1.OutputBatch) { b.Keys = []byte("kk") }},
-		{"values too short", "value lengths add up to 2, and there are 1", func(b *holdfastv1.OutputBatch) { b.Values = []byte("v") }},
+		{"keys too long", "key lengths add up to 1, but there are 2", func(b *holdfastv1.OutputBatch) { b.Keys = []byte("kk") }},
+		{"values too short", "value lengths add up to 2, but there are 1", func(b *holdfastv1.OutputBatch) { b.Values = []byte("v") }},
 		{"lengths that overflow", "value lengths add up to", func(b *holdfastv1.OutputBatch) { b.ValueLengths = []uint32{1<<32 - 1, 1<<32 - 1, 4} }},
 		{"no timestamp", "2 timestamps of 3", func(b *holdfastv1.OutputBatch) { b.TimestampsMs = b.TimestampsMs[1:] }},
 		{"before 1970", "the timestamp -1", func(b *holdfastv1.OutputBatch) { b.TimestampsMs[1] = -1 }},

@@ -28,7 +28,7 @@ func TestNormalize_NamesWhatIsWrong(t *testing.T) {
 		"no control characters": of(&holdfastv1.Grant{User: "a\n", Role: look, Jobs: "*"}),
 		"none of the roles":          of(&holdfastv1.Grant{User: "a", Role: 99, Jobs: "*"}),
 		`the job pattern ""`:  of(&holdfastv1.Grant{User: "a", Role: look}),
-		`like "a,b"`:                 of(&holdfastv1.Grant{User: "a", Role: look, Jobs: "a,b"}),
+		`pattern "a,b"`:                 of(&holdfastv1.Grant{User: "a", Role: look, Jobs: "a,b"}),
 		"write env:VARIABLE":         {Secrets: []*holdfastv1.SecretGrant{{Secret: "kafka", Jobs: "*"}}},
 		"at most 2000":               {Grants: make([]*holdfastv1.Grant, MaxGrants+1)},
 	} {

@@ -38,7 +38,7 @@ func TestCheck_Sinks(t *testing.T) {
 		"published already":     {func(m *holdfastv1.CheckpointMetadata) { m.Sinks[0].Published = 5 }, "checkpoint 5 follows"},
 		"a gap":                 {func(m *holdfastv1.CheckpointMetadata) { m.Sinks[0].Units[1].Prev = 4 }, "but should follow 5"},
 		"backwards":             {func(m *holdfastv1.CheckpointMetadata) { m.Sinks[0].Units[0].Prev = 5 }, "follows checkpoint 5"},
-		"a later checkpoint":    {func(m *holdfastv1.CheckpointMetadata) { m.Sinks[0].Units[2].CheckpointId = 8 }, "a later one"},
+		"a later checkpoint":    {func(m *holdfastv1.CheckpointMetadata) { m.Sinks[0].Units[2].CheckpointId = 8 }, "the later checkpoint"},
 		"another size":          {func(m *holdfastv1.CheckpointMetadata) { m.Sinks[0].Units[0].Size = 4 }, "has 5 bytes, but should have 4"},
 		"another hash":          {func(m *holdfastv1.CheckpointMetadata) { m.Sinks[0].Units[0].Sha256 = make([]byte, 32) }, "the wrong SHA-256"},
 		"a file's hash":         {func(m *holdfastv1.CheckpointMetadata) { m.Sinks[0].Units[1].Sha256 = make([]byte, 32) }, "the wrong SHA-256"},

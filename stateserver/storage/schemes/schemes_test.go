@@ -37,7 +37,7 @@ func TestSchemes_WrongSettings(t *testing.T) {
 		{schemes.Config{AllowedRoots: []string{"gs://bucket"}}, `storage.allowed-roots: unknown scheme: directory gs://bucket has the scheme "gs"; the schemes are file, hdfs, s3`},
 		{schemes.Config{S3: config.S3{Endpoint: "ftp://x"}}, `s3.endpoint "ftp://x" is neither host:port nor http(s)://host:port`},
 		{schemes.Config{S3: config.S3{Endpoint: "http://x/path"}}, `s3.endpoint "http://x/path" is neither`},
-		{schemes.Config{S3: config.S3{AccessKey: "a"}}, "s3.access-key and s3.secret-key are set together or not at all"},
+		{schemes.Config{S3: config.S3{AccessKey: "a"}}, "s3.access-key and s3.secret-key must be set together or not at all"},
 	} {
 		if _, err := schemes.New(c.cfg); err == nil || !strings.Contains(err.Error(), c.text) {
 			t.Errorf("error %v\nwant %s", err, c.text)
