@@ -66,7 +66,7 @@ func TestOpen_BadDirectories(t *testing.T) {
 			return errors.Join(os.RemoveAll(dir), os.WriteFile(dir, nil, 0o600))
 		}, format + "DIR is a file, not a directory: give another path", ErrDataDirFormat},
 		{"newer format", put("FORMAT", "99\n"), format + "DIR has format 99, this build reads up to 1: start a newer version", ErrDataDirFormat},
-		{"FORMAT of garbage", put("FORMAT", "garbage"), format + `DIR/FORMAT holds "garbage" and not a number: give another directory, or put back a copy of this one`, ErrDataDirFormat},
+		{"FORMAT of garbage", put("FORMAT", "garbage"), format + `DIR/FORMAT holds "garbage" instead of a number: give another directory, or restore a copy of this one`, ErrDataDirFormat},
 		{"no FORMAT", drop("FORMAT"), format + "DIR has no file FORMAT but is not empty (node.json): give an empty directory", ErrDataDirFormat},
 		{"node.json cut short", cutFile("node.json", 20), damage + "read DIR/node.json: unexpected end of JSON input: " + newMember, ErrDataDirCorrupt},
 		{"node.json empty", cutFile("node.json", 0), damage + "read DIR/node.json: unexpected end of JSON input: " + newMember, ErrDataDirCorrupt},

@@ -336,7 +336,7 @@ func TestBootstrap_DirectoryOfAnotherCluster(t *testing.T) {
 	list := []InitialMember{{Name: "stranger", Address: stranger.cfg.PeerListen}, {Name: "gone", Address: dead}, {Name: "home", Address: home.Address()}}
 	stranger.cfg.InitialCluster = list
 	err := stranger.tryStart(t.Context())
-	want := "raftstore: belongs to another cluster: the data directory " + stranger.cfg.DataDir + " belongs to cluster " + cluster + ", and home at " + home.Address() +
+	want := "raftstore: belongs to another cluster: the data directory " + stranger.cfg.DataDir + " belongs to cluster " + cluster + ", but home at " + home.Address() +
 		", which is in initial-cluster, belongs to cluster " + home.ClusterID() + ": give this node its own directory; to make it a member of that cluster, start it with --join on an empty one and add it"
 	if err == nil || err.Error() != want || !errors.Is(err, ErrWrongCluster) {
 		t.Fatalf("got  %v\nwant %s", err, want)

@@ -67,7 +67,7 @@ func TestNodes_WhichAreTried(t *testing.T) {
 		{name: "a local cluster", file: local, want: []string{"127.0.0.1:1", "127.0.0.1:2"}},
 		{name: "a variable", file: local, variable: "a:1, b:2", want: []string{"a:1", "b:2"}},
 		{name: "the program", file: local, variable: "a:1", options: []Option{WithAddresses("c:3")}, want: []string{"c:3"}},
-		{name: "another machine", file: `{"version":1,"dir":"/c","addresses":["192.0.2.1:7070"]}`, want: []string{DefaultAddress}, says: "not one of this machine"},
+		{name: "another machine", file: `{"version":1,"dir":"/c","addresses":["192.0.2.1:7070"]}`, want: []string{DefaultAddress}, says: "not a loopback address"},
 		{name: "a later version", file: `{"version":9}`, want: []string{DefaultAddress}, says: "version 9"},
 		{name: "no JSON", file: `{`, want: []string{DefaultAddress}, says: "is ignored"},
 	} {

@@ -17,7 +17,7 @@ const maxDifferences, maxShownValue = 8, 64
 
 // Difference names the properties in which a submitted specification differs
 // from that of the job that runs, each with both values: "checkpoint.interval_ms is
-// 1000, submitted is 5000". The order is that of the proto file, and of names in a
+// 1000, but in the submitted job it is 5000". The order is that of the proto file, and of names in a
 // map.
 func Difference(running, submitted *holdfastv1.JobSpec) string {
 	d := &differences{}
@@ -49,7 +49,7 @@ func (d *differences) add(path, running, submitted string) {
 		d.more++
 		return
 	}
-	d.found = append(d.found, fmt.Sprintf("%s is %s, but the submitted job has %s", path, running, submitted))
+	d.found = append(d.found, fmt.Sprintf("%s is %s, but in the submitted job it is %s", path, running, submitted))
 }
 
 // messages compares two messages of one type, field by field.

@@ -19,28 +19,28 @@ func TestDifference_NamesTheProperty(t *testing.T) {
 		want   string
 	}{
 		{"nothing", func(*holdfastv1.JobSpec) {}, ""},
-		{"a number", func(s *holdfastv1.JobSpec) { s.Checkpoint.IntervalMs = 5000 }, "checkpoint.interval_ms is 1000, but the submitted job has 5000"},
+		{"a number", func(s *holdfastv1.JobSpec) { s.Checkpoint.IntervalMs = 5000 }, "checkpoint.interval_ms is 1000, but in the submitted job it is 5000"},
 		{"an enum", func(s *holdfastv1.JobSpec) {
 			s.Checkpoint.Mode = holdfastv1.CheckpointMode_CHECKPOINT_MODE_AT_LEAST_ONCE
-		}, "checkpoint.mode is CHECKPOINT_MODE_EXACTLY_ONCE, but the submitted job has CHECKPOINT_MODE_AT_LEAST_ONCE"},
-		{"no checkpoints", func(s *holdfastv1.JobSpec) { s.Checkpoint = nil }, "checkpoint is set, but the submitted job has not set"},
+		}, "checkpoint.mode is CHECKPOINT_MODE_EXACTLY_ONCE, but in the submitted job it is CHECKPOINT_MODE_AT_LEAST_ONCE"},
+		{"no checkpoints", func(s *holdfastv1.JobSpec) { s.Checkpoint = nil }, "checkpoint is set, but in the submitted job it is not set"},
 		{"another restart strategy", func(s *holdfastv1.JobSpec) {
 			s.RestartStrategy = &holdfastv1.RestartStrategy{Strategy: &holdfastv1.RestartStrategy_None{None: &holdfastv1.NoRestart{}}}
-		}, "restart_strategy.none is not set, but the submitted job has set; restart_strategy.exponential_delay is set, submitted is not set"},
-		{"the limit of a state", func(s *holdfastv1.JobSpec) { s.StateBackend.MemoryMaxSize = 7 }, "state_backend.memory_max_size is #, but the submitted job has 7"},
+		}, "restart_strategy.none is not set, but in the submitted job it is set; restart_strategy.exponential_delay is set, but in the submitted job it is not set"},
+		{"the limit of a state", func(s *holdfastv1.JobSpec) { s.StateBackend.MemoryMaxSize = 7 }, "state_backend.memory_max_size is #, but in the submitted job it is 7"},
 		{"a property of a source", func(s *holdfastv1.JobSpec) {
 			s.Operators[0].Source.Properties = map[string]string{"b": "1", "a": strings.Repeat("x", 100)}
-		}, `operator "source": source.properties["a"] is not set, but the submitted job has "` + strings.Repeat("x", 64) + `…"; operator "source": source.properties["b"] is not set, but the submitted job has "1"`},
+		}, `operator "source": source.properties["a"] is not set, but in the submitted job it is "` + strings.Repeat("x", 64) + `…"; operator "source": source.properties["b"] is not set, but in the submitted job it is "1"`},
 		{"a topic", func(s *holdfastv1.JobSpec) { s.Operators[0].Source.Topics = []string{"other"} },
-			`operator "source": source.topics[0] is "in", but the submitted job has "other"`},
+			`operator "source": source.topics[0] is "in", but in the submitted job it is "other"`},
 		{"one topic more", func(s *holdfastv1.JobSpec) {
 			s.Operators[0].Source.Topics = append(s.Operators[0].Source.Topics, "more")
-		}, `the number of operator "source": source.topics is 1, but the submitted job has 2`},
+		}, `the number of operator "source": source.topics is 1, but in the submitted job it is 2`},
 		{"a type of a state", func(s *holdfastv1.JobSpec) { s.Operators[1].States[0].Type = "string" },
-			`operator "counter": states[0].type is "int64", but the submitted job has "string"`},
+			`operator "counter": states[0].type is "int64", but in the submitted job it is "string"`},
 		{"an operator more", func(s *holdfastv1.JobSpec) {
 			s.Operators = append(s.Operators, proto.CloneOf(s.Operators[1]))
-		}, "the number of operators is 2, but the submitted job has 3"},
+		}, "the number of operators is 2, but in the submitted job it is 3"},
 	} {
 		running, err := Normalize(differing(), coordinator.MaxVersion)
 		if err != nil {

@@ -18,7 +18,7 @@ func checkElsewhere(o *holdfastv1.Operator, field string) *holdfastv1.Error {
 	if o.Elsewhere == nil {
 		return nil
 	}
-	for _, t := range []struct{ what, name string }{{"takes", o.Elsewhere.InputType}, {"puts out", o.Elsewhere.OutputType}} {
+	for _, t := range []struct{ what, name string }{{"takes", o.Elsewhere.InputType}, {"emits", o.Elsewhere.OutputType}} {
 		if !typeRE.MatchString(t.name) {
 			return invalid(field+".elsewhere", fmt.Sprintf("operator %q runs in another program, and %s values of the unknown type %s; %s", o.Uid, t.what, coordinator.Quote(t.name), knownTypes))
 		}
@@ -88,7 +88,7 @@ func unlike(o *holdfastv1.Operator, w *holdfastv1.AttachedOperator) string {
 		differs := &differences{}
 		differs.messages("", was.ProtoReflect(), d.ProtoReflect())
 		if len(differs.found) > 0 {
-			return fmt.Sprintf("declares the state %q differently from the function of this program: its %s", d.Name, strings.ReplaceAll(differs.found[0], "submitted", "that of this program"))
+			return fmt.Sprintf("declares the state %q differently from the function of this program: its %s", d.Name, strings.ReplaceAll(differs.found[0], "the submitted job", "this program"))
 		}
 	}
 	return ""

@@ -25,7 +25,7 @@ func scored(change func(scorer *holdfastv1.Operator)) *holdfastv1.JobSpec {
 func TestElsewhere_Refused(t *testing.T) {
 	for want, change := range map[string]func(*holdfastv1.Operator){
 		`takes values of the unknown type "pickle"`:     func(o *holdfastv1.Operator) { o.Elsewhere.InputType = "pickle" },
-		`puts out values of the unknown type ""`:        func(o *holdfastv1.Operator) { o.Elsewhere.OutputType = "" },
+		`emits values of the unknown type ""`:        func(o *holdfastv1.Operator) { o.Elsewhere.OutputType = "" },
 		`its keys have the type "json"`:                 func(o *holdfastv1.Operator) { o.Inputs[0].KeyType = "json" },
 		`its keys have the type ""`:                     func(o *holdfastv1.Operator) { o.Inputs[0].KeyType = "" },
 		`its records leave the subtask that reads them`: func(o *holdfastv1.Operator) { o.Inputs[0].Partitioning = coPartitioned },
@@ -66,7 +66,7 @@ func TestAttach_ComparesTypesAndNothingElse(t *testing.T) {
 		`operator "scorer" of job "graph" has no state "other", which the function of this program uses: declare it where the job declares the operator`: func(o *holdfastv1.AttachedOperator) {
 			o.States[0].Name = "other"
 		},
-		`operator "scorer" of job "graph" declares the state "seen" differently from the function of this program: its type is "int64", that of this program is "string"`: func(o *holdfastv1.AttachedOperator) {
+		`operator "scorer" of job "graph" declares the state "seen" differently from the function of this program: its type is "int64", but in this program it is "string"`: func(o *holdfastv1.AttachedOperator) {
 			o.States[0].Type = "string"
 		},
 	} {

@@ -23,7 +23,7 @@ func SinkFork(t *testing.T, c *harness.Cluster, cfg harness.FlusherConfig, targe
 	forkCfg := old.Config
 	forkCfg.Sink = second.spec()
 	for mode, want := range map[holdfastv1.OutputMode]string{
-		holdfastv1.OutputMode_OUTPUT_MODE_UNSPECIFIED: "use --fork", holdfastv1.OutputMode_OUTPUT_MODE_TAKE_OVER: "say --fork",
+		holdfastv1.OutputMode_OUTPUT_MODE_UNSPECIFIED: "use --fork", holdfastv1.OutputMode_OUTPUT_MODE_TAKE_OVER: "use --fork",
 	} {
 		forkCfg.Job = harness.RandomName("refused")
 		_, err := c.SubmitFrom(forkCfg.Spec(), &holdfastv1.RestoreFrom{Path: path, OutputMode: mode})

@@ -77,7 +77,7 @@ func TestConsumer_Handshake(t *testing.T) {
 		"Revoked":     {right, list(ca, time.Hour, certs["127.0.0.1"]), "the broker's certificate was revoked by CN=brokers"},
 		"RevokedName": {misnamed, "ssl.endpoint.identification.algorithm=none;" + list(ca, time.Hour, certs["broker.example"]), "was revoked"},
 		"OldList":     {right, list(ca, -time.Minute), "expired on"},
-		"OthersList":  {right, list(other, time.Hour), "has no list of CN=brokers"},
+		"OthersList":  {right, list(other, time.Hour), "has no revocation list from CN=brokers"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := map[string]string{

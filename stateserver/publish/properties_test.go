@@ -20,7 +20,7 @@ func TestProperties_Table(t *testing.T) {
 		{"bootstrap.servers=a:1;partitioner=modulo", "one of consistent_random, consistent, murmur2_random"},
 		{"bootstrap.servers=a:1;security.protocol=SSL;ssl.ca.location=/etc/ca.pem", "nodes do not read a program's files; write the PEM itself, or ssl.ca.pem = ${file:PATH}"},
 		{"bootstrap.servers=a:1;security.protocol=SSL;ssl.keystore.location=/etc/x.pem", "ssl.keystore.certificate.chain and ssl.keystore.key = ${file:PATH}"},
-		{"bootstrap.servers=a:1;acks=1;no.such=1;key.serializer=x", "acks = \"1\": it can only be all: exactly-once output needs all; key.serializer cannot be set: the program serializes its records itself; leave it out; no.such is no property of a producer that the host understands; it knows acks, "},
+		{"bootstrap.servers=a:1;acks=1;no.such=1;key.serializer=x", "acks = \"1\": it can only be all: exactly-once output needs all; key.serializer cannot be set: the program serializes its records itself; leave it out; no.such is not a property of a producer that the host understands; it knows acks, "},
 		{"bootstrap.server=a:1", "did you mean bootstrap.servers?"},
 		{"bootstrap.servers=a:1;compresion.type=gzip", "did you mean compression.type?; it knows acks, "},
 		{"bootstrap.servers=a:1;compression.type=brotli", "one of none, gzip, snappy, lz4, zstd"},
@@ -92,7 +92,7 @@ func TestNewClient_TellsNoValue(t *testing.T) {
 		given map[string]string
 		want  string
 	}{
-		{base("compression.type", "hunter2"), "compression.type: it is one of"},
+		{base("compression.type", "hunter2"), "compression.type: it must be one of"},
 		{base("acks", "hunter2"), "acks: it can only be"},
 		{base("transaction.timeout.ms", "hunter2"), "transaction.timeout.ms: it must be a number"},
 		{base("ssl.ca.pem", "hunter2"), "ssl.ca.pem has no certificate"},

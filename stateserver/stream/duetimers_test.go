@@ -26,7 +26,7 @@ func TestCheckFlush_Timers(t *testing.T) {
 		{"of the longest key", timer(int(Limits().KeyBytes), 1000), "", holdfastv1.FlushOp_FLUSH_OP_PUT, ""},
 		{"a long name", timer(3, 9000), "", holdfastv1.FlushOp_FLUSH_OP_PUT, `state "$event-time" of operator "op": a timer of the key "kkk" has 9021 bytes with its name, at most 5120 are allowed`},
 		{"a value", timer(5, 0), "v", holdfastv1.FlushOp_FLUSH_OP_PUT, `state "$event-time" of operator "op": keyed: malformed input: timers must have no values, got 1 bytes`},
-		{"another key", "key", "", holdfastv1.FlushOp_FLUSH_OP_PUT, "key 0 is no timer"},
+		{"another key", "key", "", holdfastv1.FlushOp_FLUSH_OP_PUT, "key 0 is not a valid timer"},
 		{"another op", timer(5, 0), "", holdfastv1.FlushOp_FLUSH_OP_ADD, "op 3 on a timer"},
 	} {
 		_, e := s.checkFlush(&holdfastv1.Flush{Seq: 1, Sections: []*holdfastv1.FlushSection{{StateId: 1, Ops: []byte{byte(c.op)},

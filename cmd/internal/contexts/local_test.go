@@ -67,8 +67,8 @@ func TestLoadLocal_NeverLeadsToAnotherMachine(t *testing.T) {
 		t.Fatal(err)
 	}
 	for text, want := range map[string]string{
-		`{"version":1,"dir":"/c","addresses":["127.0.0.1:1","192.0.2.1:7070"]}`: "192.0.2.1:7070 is not one of this machine",
-		`{"version":1,"dir":"/c","addresses":["example.com:7070"]}`:             "not one of this machine",
+		`{"version":1,"dir":"/c","addresses":["127.0.0.1:1","192.0.2.1:7070"]}`: "192.0.2.1:7070 is not a loopback address",
+		`{"version":1,"dir":"/c","addresses":["example.com:7070"]}`:             "not a loopback address",
 		`{"version":2,"dir":"/c","addresses":["127.0.0.1:1"]}`:                  "version 2",
 		`{"version":1,"dir":"c","addresses":["127.0.0.1:1"]}`:                   "absolute directory",
 		`{"version":1,"dir":"/c"}`:                                              "addresses",
