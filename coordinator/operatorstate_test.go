@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -46,9 +47,7 @@ func mapBytes(keys ...string) (b []byte) {
 func elementsOf(t rapid.TB, list []byte) (out []string) {
 	for len(list) > 0 {
 		e, rest, err := statevalue.NextElement(list, false)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		out, list = append(out, string(e.Value)), rest
 	}
 	return out
@@ -175,9 +174,7 @@ func TestDistribute_AsFlink(t *testing.T) {
 		}}
 	}
 	got, err := DistributeOperatorStates(declared, old, 3)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	text := ""
 	for _, states := range got {
 		text += fmt.Sprint(elementsOf(t, contentIn(states, "a")), elementsOf(t, contentIn(states, "b")), " ")
@@ -254,9 +251,7 @@ func TestOperatorState_InTheAck(t *testing.T) {
 		t.Fatalf("described: %v", c.Acks[0])
 	}
 	restored, err := RestoreMachine(l.Keyed, l.M.Records())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if r, _ := restored.RestorePointOf(2); !slices.Equal(partsIn(r), []string{"one", "two"}) {
 		t.Fatalf("a snapshot has lost it: %v", partsIn(r))
 	}

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -131,9 +132,7 @@ func TestVersion_IsInTheRecords(t *testing.T) {
 	l.Must(Register("a", 1, 7))
 	l.M.clusterVersion = MaxVersion
 	back, err := RestoreMachine(newFakeState(), l.M.Records())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if n := back.NodeOf("a"); back.ClusterVersion() != MaxVersion || n.MinClusterVersion != 1 || n.MaxClusterVersion != 7 {
 		t.Errorf("version %d, node %v after a restore", back.ClusterVersion(), n)
 	}
@@ -151,9 +150,7 @@ func TestVersion_VerticesHaveIDs(t *testing.T) {
 		spec.Operators = append(spec.Operators, &holdfastv1.Operator{Uid: "more", Parallelism: 1, Source: &holdfastv1.SourceSpec{Connector: "kafka"}})
 		l.Must(Submit(spec, "", "job"))
 		back, err := RestoreMachine(newFakeState(), l.M.Records())
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for i := range 2 {
 			recorded, restored, id := l.M.Records()[1].GetJob().Vertices[i].Id, back.byID["job"].Vertices[i].Id, uint32(i+1)
 			if (recorded == id) != (version >= 2) || restored != id || l.M.byID["job"].Vertices[i].Id != id {

@@ -13,6 +13,7 @@ import (
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/clients/go/datagen"
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -189,9 +190,7 @@ func TestElsewhere_UpdateCostsOneRestart(t *testing.T) {
 		}
 		return nil
 	})
-	if err := c.Cancel(job); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.Cancel(job))
 	t.Log(<-done) // that it was cancelled
 }
 
@@ -214,9 +213,7 @@ func TestElsewhere_NewVersionOfTheJob(t *testing.T) {
 	t.Setenv("HOLDFAST_RELEASE", "v2")
 	second, done := startScored(t, c, job, 1, 1_000_000)
 	some(second)
-	if err := c.Cancel(job); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.Cancel(job))
 	for _, ended := range []chan error{old, done, scores} {
 		t.Log(<-ended) // that it was cancelled
 	}
@@ -225,9 +222,7 @@ func TestElsewhere_NewVersionOfTheJob(t *testing.T) {
 		got[l] = true
 		key, n, _ := strings.Cut(l, "=")
 		count, err := strconv.Atoi(n)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		most[key] = max(most[key], count)
 	}
 	for key, n := range most {

@@ -14,6 +14,7 @@ import (
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/clients/go/datagen"
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -174,9 +175,7 @@ func TestManyElements(t *testing.T) {
 			f := &filling{log: t.Logf}
 			holdfast.FlatMap(holdfast.KeyBy(records, func(k string) string { return k }), "filler", f).Print()
 			began := time.Now()
-			if err := env.Execute(t.Context(), strings.ToLower(strings.ReplaceAll(t.Name(), "/", "-"))); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, env.Execute(t.Context(), strings.ToLower(strings.ReplaceAll(t.Name(), "/", "-"))))
 			t.Logf("all of it took %s", time.Since(began).Round(time.Millisecond))
 		})
 	}
@@ -252,9 +251,7 @@ func TestValueOfTenMiB(t *testing.T) {
 				func(r holdfast.Record) (string, error) { return string(r.Key), nil })
 			f := &blob{failures: new(atomic.Int64), records: new(atomic.Int64)}
 			holdfast.FlatMap(holdfast.KeyBy(records, func(k string) string { return k }), "blob", f).Print()
-			if err := env.Execute(t.Context(), strings.ToLower(strings.ReplaceAll(t.Name(), "/", "-"))); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, env.Execute(t.Context(), strings.ToLower(strings.ReplaceAll(t.Name(), "/", "-"))))
 			if f.failures.Load() < 2 || f.records.Load() < 60 {
 				t.Fatalf("%d failures, %d records", f.failures.Load(), f.records.Load())
 			}

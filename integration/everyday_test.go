@@ -19,6 +19,7 @@ import (
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/clients/go/kafka"
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -170,21 +171,15 @@ func (l *logText) has(text string) bool {
 func fakeKafka(t *testing.T, topics ...string) (brokers []string, put func(topic string, values ...string)) {
 	t.Helper()
 	k, err := kfake.NewCluster(kfake.NumBrokers(2), kfake.SeedTopics(2, topics...))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(k.Close)
 	producer, err := kgo.NewClient(kgo.SeedBrokers(k.ListenAddrs()...), kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(producer.Close)
 	return k.ListenAddrs(), func(topic string, values ...string) {
 		t.Helper()
 		for _, v := range values {
-			if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: []byte(v)}).FirstErr(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: []byte(v)}).FirstErr())
 		}
 	}
 }

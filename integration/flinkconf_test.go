@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/internal/config"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/daemon"
 )
 
@@ -22,9 +23,7 @@ func TestFlinkConf_StartsAJob(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			file, dir := flinkConf(t, name)
 			read := config.Load(config.Sources{File: file})
-			if err := read.Err(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, read.Err())
 			if len(read.Notes) == 0 {
 				t.Error("nothing is said of the keys without effect")
 			}
@@ -59,18 +58,12 @@ func TestFlinkConf_StartsAJob(t *testing.T) {
 func flinkConf(t *testing.T, name string) (file, dir string) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("testdata", "flinkconf", name+".yaml"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	dir = t.TempDir()
 	for _, d := range []string{"checkpoints", "savepoints"} {
-		if err := os.Mkdir(filepath.Join(dir, d), 0o755); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.Mkdir(filepath.Join(dir, d), 0o755))
 	}
 	file = filepath.Join(dir, "conf.yaml")
-	if err := os.WriteFile(file, []byte(strings.ReplaceAll(string(text), "DIR", dir)), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, []byte(strings.ReplaceAll(string(text), "DIR", dir)), 0o600))
 	return file, dir
 }

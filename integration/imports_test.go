@@ -18,6 +18,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // The import rules, see the packages in docs/architecture.md:
@@ -200,9 +202,7 @@ func TestImports_RulesBite(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f, err := parseSource(c.file, "//go:build never\n\npackage x\n\n"+c.code)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			if got := violations(f); (len(got) > 0) != c.wrong {
 				t.Errorf("violations = %q, want some: %v", got, c.wrong)
 			}
@@ -373,9 +373,7 @@ func moduleFiles(t *testing.T) []sourceFile {
 		files[rel], err = parseSource(rel, string(src))
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	sorted := make([]sourceFile, 0, len(files))
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		sorted = append(sorted, files[name])
@@ -438,9 +436,7 @@ func parseSource(name, src string) (sourceFile, error) {
 func moduleRoot(t *testing.T) string {
 	t.Helper()
 	dir, err := os.Getwd()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for {
 		_, err := os.Stat(filepath.Join(dir, "go.mod"))
 		if err == nil {

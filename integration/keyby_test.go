@@ -12,6 +12,7 @@ import (
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/clients/go/datagen"
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -81,9 +82,7 @@ func TestKeyBy_CountsAtAnyParallelism(t *testing.T) {
 	c.Start(victim)
 	select {
 	case err := <-done:
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	case <-time.After(2 * time.Minute):
 		t.Fatalf("the job did not end; %d lines", len(out.all()))
 	}
@@ -139,9 +138,7 @@ func TestGraph_CountsOverSeveralOperators(t *testing.T) {
 			out := &lines{}
 			all := holdfast.KeyBy(holdfast.Map(holdfast.Broadcast(again), "all", same), one)
 			holdfast.CoFlatMap(holdfast.KeyBy(counts, func(string) int64 { return 1 }), all, "total", &total{}).SetParallelism(1).PrintTo(out)
-			if err := env.Execute(t.Context(), harness.RandomName("graph")); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, env.Execute(t.Context(), harness.RandomName("graph")))
 			// Each of the two subtasks of "all" has every event of both partitions, and all of them count with one key.
 			if got := out.all(); len(got) != 4*records || !strings.HasSuffix(got[len(got)-1], fmt.Sprintf("=%d", 4*records)) {
 				t.Fatalf("%d counts, the last one %q", len(got), got[max(len(got)-1, 0):])
@@ -163,9 +160,7 @@ func TestChaining_OneSubtaskIsManyChains(t *testing.T) {
 	counts := holdfast.FlatMap(holdfast.KeyBy(events, func(e event) string { return e.Key }), "counter", &keyCounter{}).DisableChaining()
 	counts.PrintTo(out)
 	name := harness.RandomName("chaining")
-	if err := env.Execute(t.Context(), name); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, env.Execute(t.Context(), name))
 	if got := out.all(); len(got) < records || got[len(got)-1] != fmt.Sprintf("k=%d", records) {
 		t.Fatalf("%d counts, the last one %q", len(got), got[max(len(got)-1, 0):])
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 var (
@@ -26,9 +27,7 @@ func TestPages_MessagesAreInTheSource(t *testing.T) {
 	source := productionCode(t, root)
 	for page, cells := range map[string]*regexp.Regexp{"troubleshooting.md": firstCell, "logging.md": lastCell} {
 		text, err := os.ReadFile(filepath.Join(root, "docs", page))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		found := 0
 		for _, cell := range cells.FindAllStringSubmatch(string(text), -1) {
 			for _, message := range quoted.FindAllStringSubmatch(cell[1], -1) {
@@ -66,9 +65,7 @@ func productionCode(t *testing.T, root string) string {
 		b.Write(text)
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return b.String()
 }
 
@@ -77,9 +74,7 @@ func TestPages_LanguagesHasTheExamples(t *testing.T) {
 	root := harness.ModuleRoot(t)
 	read := func(path string) string {
 		text, err := os.ReadFile(filepath.Join(root, path))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return string(text)
 	}
 	page := read("docs/languages.md")

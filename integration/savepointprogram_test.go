@@ -13,6 +13,7 @@ import (
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/clients/go/savepoint"
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -43,9 +44,7 @@ func TestSavepointPrograms(t *testing.T) {
 func bootstrap(t *testing.T, c *harness.Cluster, offset int64, n int) string {
 	t.Helper()
 	d, err := savepoint.Create(t.Context(), strings.TrimPrefix(c.CheckpointDir("bootstrap"), "file://"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer d.Close()
 	const op = "counter"
 	added, e1 := savepoint.Write[string](d, op, holdfast.ValueStateDescriptor[int64]{Name: "ttl added"})
@@ -55,25 +54,17 @@ func bootstrap(t *testing.T, c *harness.Cluster, offset int64, n int) string {
 	migrated, e5 := savepoint.Write[string](d, op, holdfast.ValueStateDescriptor[string]{Name: "migrated"})
 	list, e6 := savepoint.Write[string](d, op, holdfast.ListStateDescriptor[int64]{Name: "list"})
 	m, e7 := savepoint.WriteMap[string](d, op, holdfast.MapStateDescriptor[string, string]{Name: "map", TTL: hour})
-	if err := errors.Join(e1, e2, e3, e4, e5, e6, e7, d.SetPositions("source", savepoint.Position{Topic: "datagen", NextOffset: offset})); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(e1, e2, e3, e4, e5, e6, e7, d.SetPositions("source", savepoint.Position{Topic: "datagen", NextOffset: offset})))
 	for i := 1; i <= n; i++ {
 		for _, key := range []string{"key-2", "key-0", "key-1"} {
 			err := errors.Join(added.Put(key, int64(i)), removed.Put(key, int64(i)), wider.Put(key, int64(i)), fields.Put(key, profile1{i}),
 				migrated.Put(key, strconv.Itoa(i)), list.Put(key, int64(i)), m.Put(key, "n", strconv.Itoa(i)))
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 		}
 	}
-	if err := savepoint.WriteOperatorList(d, op, holdfast.OperatorListStateDescriptor[string]{Name: "of the subtask"}, strconv.Itoa(n)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, savepoint.WriteOperatorList(d, op, holdfast.OperatorListStateDescriptor[string]{Name: "of the subtask"}, strconv.Itoa(n)))
 	path, err := d.Commit()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return path
 }
 
@@ -82,9 +73,7 @@ func savepointRefusals(t *testing.T, c *harness.Cluster, path string) {
 	t.Helper()
 	ctx := t.Context()
 	s, err := savepoint.Open(ctx, path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer s.Close()
 	for _, err := range savepoint.Read[string](ctx, s, "counter", holdfast.ValueStateDescriptor[bool]{Name: "wider"}) {
 		var refused *holdfast.StatusError
@@ -98,21 +87,13 @@ func savepointRefusals(t *testing.T, c *harness.Cluster, path string) {
 	}
 	stop() // what is not read does no harm
 	d, err := s.Change(ctx, c.CheckpointDir("drafts"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	rules, union := holdfast.BroadcastStateDescriptor[string, int64]{Name: "rules"}, holdfast.OperatorListStateDescriptor[string]{Name: "union"}
-	if err := errors.Join(savepoint.WriteBroadcast(d, "counter", rules, maps.All(map[string]int64{"a": 1, "b": 2})), savepoint.WriteUnionList(d, "counter", union, "x", "y")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(savepoint.WriteBroadcast(d, "counter", rules, maps.All(map[string]int64{"a": 1, "b": 2})), savepoint.WriteUnionList(d, "counter", union, "x", "y")))
 	path, err = d.Commit()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	changed, err := savepoint.Open(ctx, path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer changed.Close()
 	got := ""
 	for e, err := range savepoint.ReadBroadcast(ctx, changed, "counter", rules) {
@@ -127,9 +108,7 @@ func savepointRefusals(t *testing.T, c *harness.Cluster, path string) {
 	if d, err = s.Change(ctx, c.CheckpointDir("drafts")); err == nil {
 		err = errors.Join(d.RemoveOperator("counter"), d.Close())
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if d, err = savepoint.Create(ctx, "file:///elsewhere/savepoints"); err != nil {
 		t.Fatal(err)
 	}
@@ -147,37 +126,25 @@ func rewrite(t *testing.T, c *harness.Cluster, path string) string {
 	t.Helper()
 	ctx := t.Context()
 	old, err := savepoint.Open(ctx, path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer old.Close()
 	d, err := old.Change(ctx, c.CheckpointDir("changed"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer d.Close()
 	wider, e1 := savepoint.Write[string](d, "counter", holdfast.ValueStateDescriptor[string]{Name: "wider"})
 	summed, e2 := savepoint.Write[string](d, "counter", holdfast.ValueStateDescriptor[int64]{Name: "new"})
-	if err := errors.Join(e1, e2, d.RemoveState("counter", "fields"), d.RemoveState("counter", "map")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(e1, e2, d.RemoveState("counter", "fields"), d.RemoveState("counter", "map")))
 	for e, err := range savepoint.Read[string](ctx, old, "counter", holdfast.ValueStateDescriptor[int64]{Name: "wider"}) {
-		if err := errors.Join(err, wider.Put(e.Key, strconv.FormatInt(e.Value, 10))); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(err, wider.Put(e.Key, strconv.FormatInt(e.Value, 10))))
 	}
 	for e, err := range savepoint.ReadMap[string](ctx, old, "counter", holdfast.MapStateDescriptor[string, string]{Name: "map", TTL: hour}) {
 		if e.MapKey != "n" || e.Updated.IsZero() {
 			t.Errorf("the map has %+v", e)
 		}
-		if err := errors.Join(err, summed.Put(e.Key, int64(parsed(e.Value)))); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(err, summed.Put(e.Key, int64(parsed(e.Value)))))
 	}
 	path, err = d.Commit()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return path
 }
 
@@ -202,14 +169,10 @@ func counted(t *testing.T, path string, d holdfast.ValueStateDescriptor[int64]) 
 func countedAs[T any](t *testing.T, path string, d holdfast.ValueStateDescriptor[T], get func(T) int) (sum, next int64) {
 	t.Helper()
 	s, err := savepoint.Open(t.Context(), path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer s.Close()
 	for e, err := range savepoint.Read[string](t.Context(), s, "counter", d) {
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		sum += int64(get(e.Value))
 	}
 	return sum, s.Description().GetOperators()[0].GetPositions()[0].GetNextOffset()

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -41,9 +42,7 @@ func TestSink_PartitionerIsKept(t *testing.T) {
 	check("its second process", "new", "", atLeast, true, "murmur2_random", true)
 	check("an earlier client", "old", "1", atLeast, false, "", false)
 	check("a client of today", "old", "2", atLeast, true, "", true)
-	if err := c.Cancel("old"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.Cancel("old"))
 	check("the job made again, with another guarantee", "old", "3", exactly, true, "consistent_random", false)
 }
 
@@ -73,9 +72,7 @@ func TestSink_PartitionerIsKeptByARestore(t *testing.T) {
 		})
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, o := range got.Spec.Operators {
 		if p := o.Sink.GetProperties()["partitioner"]; o.Sink != nil && p != "consistent" || len(got.Warnings) != 1 {
 			t.Errorf("the partitioner of %s is %q, with the warnings %q", o.Uid, p, got.Warnings)

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/datagen"
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -87,9 +88,7 @@ func (j *slowJob) waitCounted(t *testing.T, done chan error) {
 	t.Helper()
 	select {
 	case err := <-done:
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	case <-time.After(2 * time.Minute):
 		t.Fatalf("the job did not end; %d lines", len(j.out.all()))
 	}
@@ -163,9 +162,7 @@ func TestSlowCounter_BeginsFromARetainedCheckpoint(t *testing.T) {
 	j := &slowJob{c: c, name: harness.RandomName("slow"), retained: true}
 	done := j.run(t.Context(), t, 2, holdfast.FilesystemStateBackend{})
 	j.waitCheckpoints(t, done)
-	if err := c.Cancel(j.name); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.Cancel(j.name))
 	t.Log("cancelled:", <-done)
 	path := ""
 	c.Until("the manifest of the newest checkpoint", func() error {

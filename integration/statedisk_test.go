@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/integration/scenario"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/daemon"
 )
 
@@ -30,16 +31,12 @@ func TestStateDisk_FileSystem(t *testing.T) {
 		t.Run(fmt.Sprint("WithoutCheckpoints=", without), func(t *testing.T) {
 			disk := harness.SmallDisk(t, 200)
 			other := filepath.Join(filepath.Dir(disk.Dir()), "other")
-			if err := os.WriteFile(other, make([]byte, 155<<20), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.WriteFile(other, make([]byte, 155<<20), 0o600))
 			c := harness.InProcess(t, harness.Options{Size: 1, DataDirs: map[int]string{0: disk.Dir()}, Tune: func(_ harness.Node, cfg *daemon.Config) {
 				cfg.StateCacheBytes = 16 << 20
 			}})
 			scenario.StateDiskFills(t, c, scenario.StateDisk{Says: "kept for the Raft log", WithoutCheckpoints: without, MakeRoom: func() {
-				if err := os.Remove(other); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, os.Remove(other))
 			}})
 		})
 	}

@@ -18,6 +18,7 @@ import (
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/clients/go/kafka"
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // What users of other systems ask about windows every week, on a cluster with a program of the Go client. Each record of the topic is a
@@ -40,14 +41,10 @@ type timed struct {
 func newTimed(t *testing.T, partitions int32, strategy holdfast.WatermarkStrategy[int64]) *timed {
 	t.Helper()
 	k, err := kfake.NewCluster(kfake.NumBrokers(2), kfake.SeedTopics(partitions, "times"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(k.Close)
 	client, err := kgo.NewClient(kgo.SeedBrokers(k.ListenAddrs()...), kgo.DefaultProduceTopic("times"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(client.Close)
 	return &timed{t: t, c: harness.InProcess(t, harness.Options{Size: 1}), kafka: k, client: client, servers: k.ListenAddrs()[0], strategy: strategy, out: &lines{}}
 }
@@ -57,9 +54,7 @@ func (p *timed) send(partition int32, times ...int64) {
 	p.t.Helper()
 	for _, at := range times {
 		r := &kgo.Record{Partition: partition, Value: strconv.AppendInt(nil, at, 10)}
-		if err := p.client.ProduceSync(p.t.Context(), r).FirstErr(); err != nil {
-			p.t.Fatal(err)
-		}
+		require.NoError(p.t, p.client.ProduceSync(p.t.Context(), r).FirstErr())
 	}
 }
 
@@ -112,9 +107,7 @@ func (p *timed) expect(want ...string) {
 func (p *timed) restart() (stop func()) {
 	p.t.Helper()
 	path, err := p.c.TryStopWithSavepoint(p.job, p.c.CheckpointDir("savepoints"))
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	require.NoError(p.t, err)
 	return p.begin(path)
 }
 
@@ -178,9 +171,7 @@ func TestTime_BackPressureIsNotIdleness(t *testing.T) {
 func TestTime_SilentBrokerIsNotIdleness(t *testing.T) {
 	p := newTimed(t, 2, strategy())
 	for partition := range int32(2) {
-		if err := p.kafka.MoveTopicPartition("times", partition, partition); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, p.kafka.MoveTopicPartition("times", partition, partition))
 	}
 	var silent atomic.Bool
 	for _, key := range []kmsg.Key{kmsg.Fetch, kmsg.ListOffsets} {

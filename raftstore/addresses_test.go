@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/testport"
 )
 
@@ -75,9 +76,7 @@ func TestAddresses_OneMovedWithTheOldList(t *testing.T) {
 	// The one that moved wins the election, if that can be: the last one is away.
 	ctx := t.Context()
 	for _, tn := range []*testNode{c.nodes[2], c.nodes[0]} {
-		if err := tn.tryStart(ctx); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, tn.tryStart(ctx))
 	}
 	mustAppend(t, "after", c.nodes[2], c.nodes[0])
 	c.nodes[1].mustStart()
@@ -141,9 +140,7 @@ func TestAddresses_OfAMemberThatWasRemoved(t *testing.T) {
 // Behind NAT a node may not reach itself by the address that leads the others to it.
 func TestAddresses_OnlyFromOutside(t *testing.T) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer silent.Close()
 	_, port, _ := net.SplitHostPort(silent.Addr().String())
 	outside := "0.0.0.0:" + port // it leads to this machine and is not of loopback

@@ -16,6 +16,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // goodDir is the data directory of a node that has a log and a snapshot, and this
@@ -25,21 +27,15 @@ func goodDir(t *testing.T, trailing uint64) Config {
 	cfg := DefaultConfig()
 	cfg.DataDir, cfg.NoFsync, cfg.TrailingLogs = filepath.Join(t.TempDir(), "data"), true, trailing
 	n, err := Open(t.Context(), cfg, &toyMachine{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	waitFor(t, "a leader", func() bool { return n.IsLeader() })
 	for i := range 40 {
 		if _, _, err := n.Propose(t.Context(), toyAppend, []byte(strings.Repeat(fmt.Sprint(i), 200))).Wait(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := n.Snapshot(); err != nil {
-		t.Fatal(err)
-	}
-	if err := n.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, n.Snapshot())
+	require.NoError(t, n.Close())
 	return cfg
 }
 
@@ -99,12 +95,8 @@ func TestOpen_BadDirectories(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			cfg := good
 			cfg.DataDir = filepath.Join(t.TempDir(), "data")
-			if err := os.CopyFS(cfg.DataDir, os.DirFS(good.DataDir)); err != nil {
-				t.Fatal(err)
-			}
-			if err := c.spoil(cfg.DataDir); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.CopyFS(cfg.DataDir, os.DirFS(good.DataDir)))
+			require.NoError(t, c.spoil(cfg.DataDir))
 			n, err := Open(t.Context(), cfg, &toyMachine{})
 			if err == nil {
 				_ = n.Close() // it must not have been opened
@@ -219,9 +211,7 @@ func firstSnapshot(dir string) string {
 func TestLogStore_DamagedAnywhere(t *testing.T) {
 	good := goodDir(t, 1024)
 	whole, err := os.ReadFile(filepath.Join(good.DataDir, storeFile))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if err := checkBoltFile(filepath.Join(good.DataDir, storeFile)); err != nil {
 		t.Fatalf("a good log store: %v", err)
 	}
@@ -246,9 +236,7 @@ func TestLogStore_DamagedAnywhere(t *testing.T) {
 		}
 		// Anew: of one that was refused bbolt may hold the lock still.
 		_ = os.Remove(path) // it may not be there
-		if err := os.WriteFile(path, b, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(path, b, 0o600))
 		if !survives(path, good) {
 			refused++
 		}
@@ -315,9 +303,7 @@ func TestOpen_BadSeed(t *testing.T) {
 	f := newFSM()
 	(&fsmLog{tb: t}).counterJob(f)
 	w, err := newSnapshotWriter(&file, snapshotHeader{ClusterID: "lost", Index: f.lastIndex, Term: 1})
-	if err := errors.Join(err, f.capture().Write(w), w.finish()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(err, f.capture().Write(w), w.finish()))
 	const remedy = ": empty the directory and make it again with `holdfast snapshot restore`"
 	for _, c := range []struct {
 		name  string
@@ -336,9 +322,7 @@ func TestOpen_BadSeed(t *testing.T) {
 			if _, err := Refound(bytes.NewReader(file.Bytes()), cfg.DataDir); err != nil {
 				t.Fatal(err)
 			}
-			if err := c.spoil(cfg.DataDir); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, c.spoil(cfg.DataDir))
 			n, err := Open(t.Context(), cfg, newFSM())
 			if err == nil {
 				_ = n.Close() // it must not have been opened
@@ -356,14 +340,10 @@ func TestOpen_BadSeed(t *testing.T) {
 func otherSeed(t *testing.T, like []byte) string {
 	t.Helper()
 	r, err := newSnapshotReader(bytes.NewReader(like))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var file bytes.Buffer
 	w, err := newSnapshotWriter(&file, snapshotHeader{ClusterID: r.header.ClusterID, Term: 1})
-	if err := errors.Join(err, newFSM().capture().Write(w), w.finish()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(err, newFSM().capture().Write(w), w.finish()))
 	dir := filepath.Join(t.TempDir(), "data")
 	if _, err := Refound(&file, dir); err != nil {
 		t.Fatal(err)
@@ -382,22 +362,16 @@ func sameText(want, got string) bool {
 // A new disk is no directory of somebody else: mkfs leaves lost+found in its root.
 func TestDataDir_NewDisk(t *testing.T) {
 	cfg := testConfig(t)
-	if err := os.Mkdir(filepath.Join(cfg.DataDir, "lost+found"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Mkdir(filepath.Join(cfg.DataDir, "lost+found"), 0o700))
 	tn := newTestNode(t, cfg)
 	tn.mustStart()
 	mustAppend(t, "a", tn)
 	disk := t.TempDir()
-	if err := os.Mkdir(filepath.Join(disk, "lost+found"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Mkdir(filepath.Join(disk, "lost+found"), 0o700))
 	if err := mustBeEmpty(disk); err != nil {
 		t.Errorf("restored onto a new disk: %v", err)
 	}
-	if err := os.WriteFile(filepath.Join(disk, "file"), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(filepath.Join(disk, "file"), nil, 0o600))
 	if err := mustBeEmpty(disk); !errors.Is(err, ErrDirNotEmpty) {
 		t.Errorf("restored onto files: %v", err)
 	}

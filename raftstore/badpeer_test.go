@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/testport"
 )
 
@@ -50,9 +51,7 @@ func TestPeerPort_BadPeers(t *testing.T) {
 	stranger := startNamed(t, "stranger", newerBuild)
 	old := startNamed(t, "old", olderBuild)
 	removed := startNamed(t, "removed", newerBuild)
-	if err := removed.MarkRemoved(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, removed.MarkRemoved())
 	cfg = testConfig(t)
 	cfg.NodeName, cfg.Join, cfg.Versions = "waiting", true, newerBuild
 	waiting := newTestNode(t, cfg)
@@ -120,14 +119,10 @@ func TestPeerPort_AnotherProtocolVersion(t *testing.T) {
 	waitLeader(t, tn)
 
 	var newer bytes.Buffer
-	if err := writeGreeting(&newer, someGreeting); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, writeGreeting(&newer, someGreeting))
 	newer.Bytes()[4] = 9
 	conn, err := net.Dial("tcp", tn.Address())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer conn.Close()
 	mustDeadline(t, conn)
 	if _, err := conn.Write(newer.Bytes()); err != nil {
@@ -144,9 +139,7 @@ func TestPeerPort_AnotherProtocolVersion(t *testing.T) {
 	})
 
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer ln.Close()
 	go answerOnce(ln, func() []byte {
 		var b bytes.Buffer
@@ -177,14 +170,10 @@ func answerOnce(ln net.Listener, say []byte) {
 // of the node says of it.
 func TestHandshake_MalformedFrames(t *testing.T) {
 	var good bytes.Buffer
-	if err := writeGreeting(&good, someGreeting); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, writeGreeting(&good, someGreeting))
 	frame := func(fields ...string) string {
 		var b bytes.Buffer
-		if err := writeFrame(&b, uint8(kindRaft), fields); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, writeFrame(&b, uint8(kindRaft), fields))
 		return b.String()
 	}
 	changed := func(at int, to byte) string {

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 func TestBootstrap_OrderOfListDoesNotMatter(t *testing.T) {
@@ -181,24 +183,14 @@ func TestBootstrap_WipedNodeAtOldAddressIsNotSpokenTo(t *testing.T) {
 func TestBootstrap_CrashBetweenSteps(t *testing.T) {
 	tn := newTestNode(t, testConfig(t))
 	dir, err := openDataDir(tn.cfg.DataDir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	self, err := newIdentity(dir, tn.cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	members := []initialRecord{{ID: self.nodeID(), Name: self.name, Address: tn.cfg.PeerListen}}
-	if err := self.update(func(r *identityRecord) { r.ClusterID, r.Initial = clusterIDOf(members), members }); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, self.update(func(r *identityRecord) { r.ClusterID, r.Initial = clusterIDOf(members), members }))
 	store, err := openLogStore(dir.file(storeFile), tn.cfg, func(reason string) { t.Error(reason) })
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(store.checkStamp(self), store.SetUint64([]byte("CurrentTerm"), 1), store.close(), dir.close()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, errors.Join(store.checkStamp(self), store.SetUint64([]byte("CurrentTerm"), 1), store.close(), dir.close()))
 	tn.mustStart()
 	mustAppend(t, "a", tn)
 }
@@ -209,23 +201,15 @@ func TestBootstrap_LateNodeTakesSettledMembers(t *testing.T) {
 	c := newTestCluster(t, 3, nil)
 	late := c.nodes[1]
 	dir, err := openDataDir(late.cfg.DataDir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	self, err := newIdentity(dir, late.cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	port, err := listenPeers(late.cfg, self, func() uint64 { return 0 }, func(reason string) { t.Error(reason) })
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	others := c.without(late)
 	(&testCluster{t: t, nodes: others}).mustStartAll()
 	port.close()
-	if err := dir.close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, dir.close())
 	mustAppend(t, "a", others...)
 	late.mustStart()
 	late.mustHold("a")

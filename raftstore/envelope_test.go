@@ -4,15 +4,15 @@ import (
 	"bytes"
 	"errors"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 func TestEnvelope_RoundTrip(t *testing.T) {
 	for _, size := range []int{0, 1, 1000, MaxPayload, MaxRarePayload} {
 		payload := bytes.Repeat([]byte{7}, size)
 		data, err := encodeEnvelope(42, payload)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		cmdType, got, err := decodeEnvelope(data)
 		if err != nil || cmdType != 42 || !bytes.Equal(got, payload) {
 			t.Fatalf("size %d: type %d, %d bytes, %v", size, cmdType, len(got), err)
@@ -23,9 +23,7 @@ func TestEnvelope_RoundTrip(t *testing.T) {
 // The bytes are in the log of every release.
 func TestEnvelope_Golden(t *testing.T) {
 	data, err := encodeEnvelope(0x01020304, []byte("hold"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	want := []byte{1, 1, 2, 3, 4, 0x17, 0x01, 0x65, 0xc2, 'h', 'o', 'l', 'd'}
 	if !bytes.Equal(data, want) {
 		t.Fatalf("envelope % x, want % x", data, want)
@@ -40,9 +38,7 @@ func TestEnvelope_Refused(t *testing.T) {
 		t.Errorf("too large: %v", err)
 	}
 	good, err := encodeEnvelope(1, []byte("payload"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for i := range good {
 		bad := bytes.Clone(good)
 		bad[i] ^= 0x10

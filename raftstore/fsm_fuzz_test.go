@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
+	"github.com/holdfast-io/holdfast/internal/require"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
@@ -25,9 +26,7 @@ func script(tb testing.TB, cmds ...*internalv1.Command) []byte {
 	var out []byte
 	for _, c := range cmds {
 		b, err := proto.MarshalOptions{Deterministic: true}.Marshal(c)
-		if err != nil {
-			tb.Fatal(err)
-		}
+		require.NoError(tb, err)
 		out = protowire.AppendBytes(out, b)
 	}
 	return out
@@ -211,9 +210,7 @@ func adapted(tb testing.TB, f *fsm, cmd *internalv1.Command) []byte {
 		c.LoseSubtask.FencingToken = current(c.LoseSubtask.SubtaskId).Token
 	}
 	b, err := proto.Marshal(cmd)
-	if err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, err)
 	return b
 }
 
@@ -241,14 +238,10 @@ func mayChange(cmd *internalv1.Command, e *holdfastv1.Error) bool {
 func viewHash(tb testing.TB, f *fsm) string {
 	tb.Helper()
 	v, err := f.Snapshot()
-	if err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, err)
 	defer v.Release()
 	h, err := v.(*fsmView).hash()
-	if err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, err)
 	return h
 }
 
@@ -256,14 +249,10 @@ func viewHash(tb testing.TB, f *fsm) string {
 func reloaded(tb testing.TB, f *fsm) *fsm {
 	tb.Helper()
 	v, err := f.Snapshot()
-	if err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, err)
 	defer v.Release()
 	var buf bytes.Buffer
-	if err := v.Write(&buf); err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, v.Write(&buf))
 	out := newFSM()
 	if err := out.Restore(&buf); err != nil {
 		tb.Fatalf("a node cannot load its own snapshot: %v", err)
@@ -303,21 +292,15 @@ func FuzzRestore(f *testing.F) {
 		m := newFSM()
 		for i, c := range all[:n] {
 			b, err := proto.Marshal(c)
-			if err != nil {
-				f.Fatal(err)
-			}
+			require.NoError(f, err)
 			if _, err := m.ApplyBatch([]Entry{{Index: uint64(i + 1), Type: CommandType, Payload: b}}); err != nil {
 				f.Fatal(err)
 			}
 		}
 		v, err := m.Snapshot()
-		if err != nil {
-			f.Fatal(err)
-		}
+		require.NoError(f, err)
 		var buf bytes.Buffer
-		if err := v.Write(&buf); err != nil {
-			f.Fatal(err)
-		}
+		require.NoError(f, v.Write(&buf))
 		f.Add(buf.Bytes())
 	}
 	f.Add([]byte{1, 0xff, 0xff, 0xff, 0xff, 0x0f})
@@ -360,9 +343,7 @@ func FuzzIdentity(f *testing.F) {
 	f.Add([]byte(nil))
 	d := &dataDir{path: f.TempDir()}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		if err := os.WriteFile(d.file(identityFile), data, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(d.file(identityFile), data, 0o600))
 		rec, err := d.loadIdentity()
 		if err != nil {
 			return
@@ -370,9 +351,7 @@ func FuzzIdentity(f *testing.F) {
 		if rec.NodeID == "" {
 			t.Fatalf("%q gives a node without id", data)
 		}
-		if err := d.saveIdentity(rec); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, d.saveIdentity(rec))
 		again, err := d.loadIdentity()
 		if err != nil || fmt.Sprint(again) != fmt.Sprint(rec) {
 			t.Fatalf("%q: %+v is read again as %+v, %v", data, rec, again, err)

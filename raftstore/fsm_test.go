@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -28,16 +29,12 @@ func (l *fsmLog) apply(f *fsm, cmds ...*internalv1.Command) []*internalv1.Comman
 	var entries []Entry
 	for _, c := range cmds {
 		b, err := proto.Marshal(c)
-		if err != nil {
-			l.tb.Fatal(err)
-		}
+		require.NoError(l.tb, err)
 		l.index++
 		entries = append(entries, Entry{Index: l.index, Term: 1, Type: CommandType, Payload: b})
 	}
 	rs, err := f.ApplyBatch(entries)
-	if err != nil {
-		l.tb.Fatal(err)
-	}
+	require.NoError(l.tb, err)
 	var out []*internalv1.CommandResult
 	for i, r := range rs {
 		cr := r.(*internalv1.CommandResult)
@@ -95,9 +92,7 @@ func (l *fsmLog) hash(f *fsm) string {
 	l.tb.Helper()
 	l.apply(f, &internalv1.Command{Command: &internalv1.Command_MarkHash{MarkHash: &internalv1.MarkHash{}}})
 	h, err := f.stateHash(context.Background(), l.index)
-	if err != nil {
-		l.tb.Fatal(err)
-	}
+	require.NoError(l.tb, err)
 	return h
 }
 
@@ -110,21 +105,15 @@ func TestFSM_SnapshotRestoreGoesOnAlike(t *testing.T) {
 	l.apply(a, flushOf(tok, 1, 0, 500), flushOf(tok, 2, 100, 50))
 	l.apply(a, beginAndReady(tok, 3, 1)...)
 	v, err := a.Snapshot()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	at := l.index
 	l.apply(a, flushOf(tok, 4, 400, 300)) // after the view, before it is written
 	var buf bytes.Buffer
-	if err := v.Write(&buf); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, v.Write(&buf))
 	v.Release()
 
 	b := newFSM()
-	if err := b.Restore(bytes.NewReader(buf.Bytes())); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, b.Restore(bytes.NewReader(buf.Bytes())))
 	if b.restored != at {
 		t.Fatalf("restored index %d, want %d", b.restored, at)
 	}
@@ -149,9 +138,7 @@ func TestFSM_DamagedSnapshotLeavesTheOldState(t *testing.T) {
 	l.apply(a, flushOf(tok, 1, 0, 100))
 	v, _ := a.Snapshot()
 	var buf bytes.Buffer
-	if err := v.Write(&buf); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, v.Write(&buf))
 	for n := range buf.Len() {
 		b := newFSM()
 		if err := b.Restore(bytes.NewReader(buf.Bytes()[:n])); err == nil {
@@ -211,9 +198,7 @@ func TestFSM_ReadersAndViewsBesideApply(t *testing.T) {
 		l.apply(f, flushOf(tok, seq, 0, 256))
 	}
 	close(stop)
-	if err := <-done; err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, <-done)
 }
 
 func TestFSM_GarbageEntryHalts(t *testing.T) {
@@ -243,9 +228,7 @@ func TestFSM_RefusedFlushAppliesNothing(t *testing.T) {
 		c := flushOf(tok, 2, 0, 10)
 		spoil(c.GetFlush().Sections[0])
 		b, err := proto.Marshal(c)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		rs, err := f.ApplyBatch([]Entry{{Index: l.index + 1, Type: CommandType, Payload: b}})
 		if err != nil || rs[0].(*internalv1.CommandResult).Error == nil {
 			t.Fatalf("%s: %v %v", name, rs, err)
@@ -279,9 +262,7 @@ func BenchmarkFramePath(b *testing.B) {
 		frame.GetFlush().Seq = seq
 		up, _ = proto.MarshalOptions{}.MarshalAppend(up[:0], frame)
 		var m holdfastv1.OperatorMessage
-		if err := proto.Unmarshal(up, &m); err != nil {
-			b.Fatal(err)
-		}
+		require.NoError(b, proto.Unmarshal(up, &m))
 		fl := m.GetFlush()
 		cmd, _ = proto.MarshalOptions{}.MarshalAppend(cmd[:0], &internalv1.Command{Command: &internalv1.Command_Flush{Flush: &internalv1.Flush{
 			SubtaskId: 1, FencingToken: tok, Seq: fl.Seq, Sections: fl.Sections}}})
@@ -293,9 +274,7 @@ func BenchmarkFramePath(b *testing.B) {
 		down, _ = proto.MarshalOptions{}.MarshalAppend(down[:0], &holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_FlushAck{
 			FlushAck: &holdfastv1.FlushAck{FencingToken: tok, ThroughSeq: seq}}})
 		var ack holdfastv1.HostMessage
-		if err := proto.Unmarshal(down, &ack); err != nil {
-			b.Fatal(err)
-		}
+		require.NoError(b, proto.Unmarshal(down, &ack))
 	}
 	b.ReportMetric(float64(b.N)*changes/b.Elapsed().Seconds(), "changes/s")
 }

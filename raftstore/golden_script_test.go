@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -28,20 +29,14 @@ type goldenLog struct {
 func (g *goldenLog) add(c *internalv1.Command) *internalv1.CommandResult {
 	g.t.Helper()
 	b, err := proto.MarshalOptions{Deterministic: true}.Marshal(c)
-	if err != nil {
-		g.t.Fatal(err)
-	}
+	require.NoError(g.t, err)
 	envelope, err := encodeEnvelope(CommandType, b)
-	if err != nil {
-		g.t.Fatal(err)
-	}
+	require.NoError(g.t, err)
 	g.index++
 	g.commands = append(g.commands, c)
 	fmt.Fprintf(&g.text, "%d %s %x\n", g.index, commandName(c), envelope)
 	out, err := g.f.ApplyBatch([]Entry{{Index: g.index, Term: 1, Type: CommandType, Payload: b}})
-	if err != nil {
-		g.t.Fatal(err)
-	}
+	require.NoError(g.t, err)
 	return out[0].(*internalv1.CommandResult)
 }
 

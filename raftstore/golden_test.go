@@ -17,6 +17,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
+	"github.com/holdfast-io/holdfast/internal/require"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 )
 
@@ -40,21 +41,15 @@ func TestGolden_Write(t *testing.T) {
 	g := &goldenLog{t: t, f: newFSM()}
 	g.script()
 	v, err := g.f.Snapshot()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer v.Release()
 	var snapshot bytes.Buffer
 	w, err := newSnapshotWriter(&snapshot, snapshotHeader{ClusterID: "golden", Index: g.index, Term: 1})
-	if err := errors.Join(err, v.Write(w), w.finish()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(err, v.Write(w), w.finish()))
 	for kind, content := range map[string]string{
 		"log": g.text.String(), "snapshot": hexLines(snapshot.Bytes()), "hash": stateHashOf(t, g.f) + "\n",
 	} {
-		if err := os.WriteFile(goldenFile(coordinator.MaxVersion, kind), []byte(content), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(goldenFile(coordinator.MaxVersion, kind), []byte(content), 0o644))
 	}
 }
 
@@ -83,9 +78,7 @@ func TestGolden_NormalizedSubmissionsMakeTheSameJobs(t *testing.T) {
 	f, submissions := newFSM(), 0
 	for _, e := range goldenEntries(t, coordinator.FirstVersion) {
 		var c internalv1.Command
-		if err := proto.Unmarshal(e.Payload, &c); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, proto.Unmarshal(e.Payload, &c))
 		if s := c.GetSubmitJob(); s != nil {
 			spec, refused := jobspec.Normalize(s.Spec, coordinator.FirstVersion)
 			if refused != nil {
@@ -94,9 +87,7 @@ func TestGolden_NormalizedSubmissionsMakeTheSameJobs(t *testing.T) {
 			s.Spec, s.SpecVersion = spec, coordinator.FirstVersion
 			submissions++
 			payload, err := proto.Marshal(&c)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			e.Payload = payload
 		}
 		if _, err := f.ApplyBatch([]Entry{e}); err != nil {
@@ -114,9 +105,7 @@ func TestGolden_SnapshotsLoad(t *testing.T) {
 	for version := uint32(1); version <= goldenVersions(t); version++ {
 		raw := unhex(t, goldenFile(version, "snapshot"))
 		r, err := newSnapshotReader(bytes.NewReader(raw))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		f := newFSM()
 		if err := errors.Join(f.Restore(r), r.verified()); err != nil {
 			t.Fatalf("golden snapshot of version %d: %v", version, err)
@@ -132,9 +121,7 @@ func TestGolden_HasEveryCommand(t *testing.T) {
 	seen := map[string]bool{}
 	for _, e := range goldenEntries(t, goldenVersions(t)) {
 		var c internalv1.Command
-		if err := proto.Unmarshal(e.Payload, &c); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, proto.Unmarshal(e.Payload, &c))
 		seen[commandName(&c)] = true
 	}
 	fields := (&internalv1.Command{}).ProtoReflect().Descriptor().Fields()
@@ -168,9 +155,7 @@ func goldenVersions(t *testing.T) uint32 {
 func goldenEntries(t *testing.T, version uint32) []Entry {
 	t.Helper()
 	raw, err := os.ReadFile(goldenFile(version, "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var out []Entry
 	for s := bufio.NewScanner(bytes.NewReader(raw)); s.Scan(); {
 		w := strings.Fields(s.Text()) // index, name of the command, envelope
@@ -188,9 +173,7 @@ func goldenEntries(t *testing.T, version uint32) []Entry {
 func goldenHash(t *testing.T, version uint32) string {
 	t.Helper()
 	raw, err := os.ReadFile(goldenFile(version, "hash"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return strings.TrimSpace(string(raw))
 }
 
@@ -199,9 +182,7 @@ func stateHashOf(t *testing.T, f *fsm) string {
 	v := f.capture()
 	defer v.Release()
 	h, err := v.hash()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return h
 }
 
@@ -218,12 +199,8 @@ func hexLines(b []byte) string {
 func unhex(t *testing.T, name string) []byte {
 	t.Helper()
 	raw, err := os.ReadFile(name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	b, err := hex.DecodeString(strings.Join(strings.Fields(string(raw)), ""))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return b
 }

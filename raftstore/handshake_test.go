@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 var (
@@ -26,9 +27,7 @@ var (
 
 func TestHandshake_RoundTrip(t *testing.T) {
 	var buf bytes.Buffer
-	if err := writeGreeting(&buf, someGreeting); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, writeGreeting(&buf, someGreeting))
 	buf.WriteString("what follows")
 	g, err := readGreeting(&buf)
 	if err != nil || g != someGreeting {
@@ -38,9 +37,7 @@ func TestHandshake_RoundTrip(t *testing.T) {
 		t.Fatalf("the reader took too much: %q is left", rest)
 	}
 	buf.Reset()
-	if err := writeAnswer(&buf, someAnswer); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, writeAnswer(&buf, someAnswer))
 	a, err := readAnswer(&buf)
 	if err != nil || !reflect.DeepEqual(a, someAnswer) {
 		t.Fatalf("answer %+v, %v", a, err)
@@ -49,9 +46,7 @@ func TestHandshake_RoundTrip(t *testing.T) {
 
 func TestHandshake_DamageIsSeen(t *testing.T) {
 	var buf bytes.Buffer
-	if err := writeGreeting(&buf, someGreeting); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, writeGreeting(&buf, someGreeting))
 	good := buf.Bytes()
 	for i := range good {
 		bad := bytes.Clone(good)
@@ -70,9 +65,7 @@ func TestHandshake_DamageIsSeen(t *testing.T) {
 
 func FuzzHandshake(f *testing.F) {
 	var g, a bytes.Buffer
-	if err := errors.Join(writeGreeting(&g, someGreeting), writeAnswer(&a, someAnswer)); err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, errors.Join(writeGreeting(&g, someGreeting), writeAnswer(&a, someAnswer)))
 	f.Add(g.Bytes())
 	f.Add(a.Bytes())
 	f.Add([]byte("GET / HTTP/1.1\r\n\r\n"))
@@ -100,24 +93,18 @@ func FuzzHandshake(f *testing.F) {
 
 func mustDeadline(t *testing.T, conn net.Conn) {
 	t.Helper()
-	if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, conn.SetDeadline(time.Now().Add(patience)))
 }
 
 func TestPeerPort_Garbage(t *testing.T) {
 	tn := startSingle(t)
 	waitLeader(t, tn)
 	var newer bytes.Buffer
-	if err := writeGreeting(&newer, someGreeting); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, writeGreeting(&newer, someGreeting))
 	newer.Bytes()[4] = 9
 	for _, garbage := range []string{"", "GET / HTTP/1.1\r\n\r\n", strings.Repeat("\xff", 100_000), newer.String()} {
 		conn, err := net.Dial("tcp", tn.Address())
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		mustDeadline(t, conn)
 		// The node may close its end first.
 		_, _ = io.WriteString(conn, garbage)
@@ -142,9 +129,7 @@ func TestPeerPort_SilentConnectionEnds(t *testing.T) {
 	tn := newTestNode(t, cfg)
 	tn.mustStart()
 	conn, err := net.Dial("tcp", tn.Address())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer conn.Close()
 	mustDeadline(t, conn)
 	if _, err := conn.Read(make([]byte, 1)); !errors.Is(err, io.EOF) && !strings.Contains(err.Error(), "reset") {
@@ -182,9 +167,7 @@ func TestNode_PeerConnection(t *testing.T) {
 		conn.Close()
 	}()
 	conn, err := from.DialPeer(t.Context(), to.ID())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer conn.Close()
 	if _, err := io.WriteString(conn, "ping"); err != nil {
 		t.Fatal(err)
@@ -205,17 +188,11 @@ func TestPeerPort_AnswerIsOfOneMoment(t *testing.T) {
 		cfg := testConfig(t)
 		cfg.NodeName = "n1"
 		dir, err := openDataDir(cfg.DataDir)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		self, err := newIdentity(dir, cfg)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		p, err := listenPeers(cfg, self, func() uint64 { return 0 }, func(reason string) { t.Error(reason) })
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		t.Cleanup(func() { p.close(); _ = dir.close() }) // nothing is left to write
 		return p, self
 	}
@@ -237,9 +214,7 @@ func TestPeerPort_AnswerIsOfOneMoment(t *testing.T) {
 	}
 	for range 200 { // settled and not, so that some answer is made in between
 		for _, r := range []identityRecord{{ClusterID: clusterIDOf(members), Initial: members}, {}} {
-			if err := self.update(func(rec *identityRecord) { rec.ClusterID, rec.Initial = r.ClusterID, r.Initial }); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, self.update(func(rec *identityRecord) { rec.ClusterID, rec.Initial = r.ClusterID, r.Initial }))
 		}
 	}
 	done.Store(true)

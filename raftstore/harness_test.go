@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/testport"
 )
 
@@ -258,9 +259,7 @@ func (c *testCluster) mustStartAll() {
 		wg.Go(func() { errs[i] = tn.tryStart(ctx) })
 	}
 	wg.Wait()
-	if err := errors.Join(errs...); err != nil {
-		c.t.Fatal(err)
-	}
+	require.NoError(c.t, errors.Join(errs...))
 }
 
 // waitFor polls until cond holds.
@@ -325,9 +324,7 @@ func mustChange(t *testing.T, nodes []*testNode, change func(leader *testNode) e
 		if errors.Is(err, ErrNotLeader) || errors.Is(err, ErrLeadershipLost) {
 			return false
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return true
 	})
 }

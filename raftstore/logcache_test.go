@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // countingStore counts what is read from it.
@@ -47,23 +49,17 @@ func TestLogCache_SaysWhatTheStoreSays(t *testing.T) {
 			switch r.IntN(6) {
 			case 0: // behind a snapshot
 				if last := first + uint64(r.IntN(20)); last < next {
-					if err := c.DeleteRange(first, last); err != nil {
-						t.Fatal(err)
-					}
+					require.NoError(t, c.DeleteRange(first, last))
 					first = last + 1
 				}
 			case 1: // of a leader that was replaced
 				if from := max(first+1, next-min(next, uint64(r.IntN(8)))); from < next {
-					if err := c.DeleteRange(from, next-1); err != nil {
-						t.Fatal(err)
-					}
+					require.NoError(t, c.DeleteRange(from, next-1))
 					next = from
 				}
 			default:
 				n := 1 + r.IntN(24)
-				if err := c.StoreLogs(entriesOf(next, n, uint64(step), 0)); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, c.StoreLogs(entriesOf(next, n, uint64(step), 0)))
 				next += uint64(n)
 			}
 			for i := first - min(first, 3); i < next+3; i++ {
@@ -85,13 +81,9 @@ func TestLogCache_KeepsTheNewestWithinItsBounds(t *testing.T) {
 	c := newLogCache(store)
 	const large = 1 << 20
 	const kept = logCacheBytes / large
-	if err := errors.Join(c.StoreLogs(entriesOf(1, kept+10, 1, large)), c.DeleteRange(1, 20)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(c.StoreLogs(entriesOf(1, kept+10, 1, large)), c.DeleteRange(1, 20)))
 	for i := uint64(21); i <= kept+10; i++ {
-		if err := c.GetLog(i, &raft.Log{}); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, c.GetLog(i, &raft.Log{}))
 	}
 	if store.reads != 0 || c.bytes != (kept-10)*large {
 		t.Errorf("%d reads of the store, %d bytes kept", store.reads, c.bytes)

@@ -11,6 +11,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // A process that was stopped and goes on has a clock that jumped, not a hung
@@ -47,9 +49,7 @@ func (brokenDisk) GetLog(uint64, *raft.Log) error { return raft.ErrLogNotFound }
 func TestLogStore_FailedWriteEndsTheNode(t *testing.T) {
 	var reasons []string
 	s, err := openLogStore(filepath.Join(t.TempDir(), storeFile), testConfig(t), func(r string) { reasons = append(reasons, r) })
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer func() { _ = s.close() }()
 	s.disk = brokenDisk{s.disk}
 	if err := s.GetLog(1, &raft.Log{}); !errors.Is(err, raft.ErrLogNotFound) || len(reasons) != 0 {
@@ -98,17 +98,13 @@ func TestLogStore_DeletesInParts(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, err := openLogStore(filepath.Join(t.TempDir(), storeFile), testConfig(t), func(string) {})
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			defer func() { _ = s.close() }()
 			var logs []*raft.Log
 			for i := range uint64(entries) {
 				logs = append(logs, &raft.Log{Index: i + 1, Term: 1})
 			}
-			if err := s.StoreLogs(logs); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, s.StoreLogs(logs))
 			s.disk = &fullDisk{diskStore: s.disk, left: c.parts}
 			if err := s.DeleteRange(c.first, c.last); (err != nil) != strings.Contains(name, "cut short") {
 				t.Errorf("DeleteRange = %v", err)
@@ -130,25 +126,15 @@ func TestLogStore_DeletesInParts(t *testing.T) {
 func TestLogStore_StampOfAnotherNode(t *testing.T) {
 	cfg := testConfig(t)
 	dir, err := openDataDir(cfg.DataDir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer func() { _ = dir.close() }()
 	self, err := newIdentity(dir, cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	s, err := openLogStore(dir.file(storeFile), cfg, func(r string) { t.Error(r) })
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer func() { _ = s.close() }()
-	if err := errors.Join(s.checkStamp(self), s.checkStamp(self)); err != nil {
-		t.Fatal(err)
-	}
-	if err := self.update(func(r *identityRecord) { r.NodeID = "another" }); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(s.checkStamp(self), s.checkStamp(self)))
+	require.NoError(t, self.update(func(r *identityRecord) { r.NodeID = "another" }))
 	if err := s.checkStamp(self); !errors.Is(err, ErrDataDirCorrupt) {
 		t.Errorf("checkStamp = %v", err)
 	}

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 func TestNode_Single(t *testing.T) {
@@ -43,9 +45,7 @@ func TestNode_AfterClose(t *testing.T) {
 	tn := startSingle(t)
 	ctx := t.Context()
 	waitLeader(t, tn)
-	if err := tn.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, tn.Close())
 	if _, _, err := tn.Propose(ctx, toyAppend, nil).Wait(ctx); err == nil || Outcome(err) != NotApplied {
 		t.Errorf("Propose after Close: %v, %v", err, Outcome(err))
 	}
@@ -67,9 +67,7 @@ func TestNode_RestartKeepsState(t *testing.T) {
 		mustAppend(t, fmt.Sprint("x", i), tn)
 	}
 	cluster = tn.ClusterID()
-	if err := tn.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, tn.Close())
 	tn.mustStart()
 	if tn.ID() != id || tn.ClusterID() != cluster {
 		t.Fatalf("identity changed: %s %s", tn.ID(), tn.ClusterID())
@@ -119,9 +117,7 @@ func TestCluster_LeaderKilled(t *testing.T) {
 func TestCluster_CloseHandsLeadershipOver(t *testing.T) {
 	c := startCluster(t, 3, nil)
 	leader := c.leader()
-	if err := leader.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, leader.Close())
 	waitLeader(t, c.without(leader)...)
 	select {
 	case reason := <-leader.exits:
@@ -235,16 +231,12 @@ func TestBarrier_NoCommandAtTheEnd(t *testing.T) {
 	defer cancel()
 	mustAppend(t, "a", tn)
 	for range 3 * maxAppendEntries {
-		if err := tn.raft.Barrier(0).Error(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, tn.raft.Barrier(0).Error())
 	}
 	if err := tn.Barrier(ctx); err != nil {
 		t.Fatalf("after many barriers: %v", err)
 	}
-	if err := tn.Snapshot(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, tn.Snapshot())
 	tn.Kill()
 	tn.mustStart()
 	waitLeader(t, tn)
@@ -277,9 +269,7 @@ func TestNode_DamagedEntryHalts(t *testing.T) {
 	tn := startSingle(t)
 	waitLeader(t, tn)
 	data, err := encodeEnvelope(toyAppend, []byte("a"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	data[len(data)-1] ^= 1
 	tn.raft.Apply(data, 0)
 	if reason := tn.mustExit(); !strings.Contains(reason, "checksum") {
@@ -343,9 +333,7 @@ func TestDataDir_SecondProcessRefused(t *testing.T) {
 
 func TestDataDir_NewerFormatRefused(t *testing.T) {
 	cfg := testConfig(t)
-	if err := os.WriteFile(filepath.Join(cfg.DataDir, formatFile), []byte("2\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(filepath.Join(cfg.DataDir, formatFile), []byte("2\n"), 0o600))
 	if _, err := Open(t.Context(), cfg, &toyMachine{}); !errors.Is(err, ErrDataDirFormat) {
 		t.Fatalf("Open = %v", err)
 	}
@@ -353,9 +341,7 @@ func TestDataDir_NewerFormatRefused(t *testing.T) {
 
 func TestDataDir_ForeignDirectoryRefused(t *testing.T) {
 	cfg := testConfig(t)
-	if err := os.WriteFile(filepath.Join(cfg.DataDir, "holiday.jpg"), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(filepath.Join(cfg.DataDir, "holiday.jpg"), nil, 0o600))
 	if _, err := Open(t.Context(), cfg, &toyMachine{}); !errors.Is(err, ErrDataDirFormat) {
 		t.Fatalf("Open = %v", err)
 	}
@@ -368,15 +354,11 @@ func TestDataDir_LostLogRefused(t *testing.T) {
 	tn.Kill()
 	for _, lost := range []string{storeFile, identityFile} {
 		path := filepath.Join(tn.cfg.DataDir, lost)
-		if err := os.Rename(path, path+".away"); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.Rename(path, path+".away"))
 		if err := tn.tryStart(t.Context()); !errors.Is(err, ErrDataDirCorrupt) {
 			t.Errorf("without %s: Open = %v", lost, err)
 		}
-		if err := os.Rename(path+".away", path); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.Rename(path+".away", path))
 	}
 	tn.mustStart()
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/tlsfiles"
 	"github.com/holdfast-io/holdfast/internal/tlstest"
 )
@@ -96,9 +97,7 @@ func (s stranger) dial(t *testing.T, target *testNode, kind connKind) error {
 	}
 	if s.files.Cert.Name != "" || s.files.CA.Name != "" {
 		src, err := tlsfiles.Open(s.files, nil, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		p.tls = &peerTLS{src}
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -172,13 +171,9 @@ func TestPeerTLS_ExpiredCertificate(t *testing.T) {
 	l.NotAfter = time.Now().Add(-time.Minute)
 	cert, key := ca.Issue(l)
 	pair, err := tls.X509KeyPair(cert, key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	conn, err := tls.Dial("tcp", n2.Address(), &tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{pair}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer conn.Close()
 	mustDeadline(t, conn)
 	if _, err := conn.Read(make([]byte, 1)); err == nil || err.Error() != "remote error: tls: expired certificate" {
@@ -219,9 +214,7 @@ func TestPeerTLS_WrongNodeAnswers(t *testing.T) {
 func (tn *testNode) dialImposter(t *testing.T, files tlsfiles.Files, id, name, target string) error {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer ln.Close()

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // handoff is a pipeline as the library's: a send is handed to a decoder, which
@@ -73,9 +75,7 @@ func TestPipeline_SendsWithoutAReader(t *testing.T) {
 	}()
 	select {
 	case err := <-done:
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	case <-time.After(10 * time.Second):
 		t.Fatal("a send waits for somebody to read answers")
 	}
@@ -84,9 +84,7 @@ func TestPipeline_SendsWithoutAReader(t *testing.T) {
 			t.Fatalf("answer %d came in the place of %d", f.(reply).n, n)
 		}
 	}
-	if err := p.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, p.Close())
 }
 
 // A follower is told of entries and of what is committed at once, and what it knows once in a
@@ -99,9 +97,7 @@ func TestPipeline_LeavesOutWhatIsKnown(t *testing.T) {
 		f, err := p.AppendEntries(&raft.AppendEntriesRequest{
 			PrevLogEntry: previous, LeaderCommitIndex: commit, Entries: slices.Repeat([]*raft.Log{{}}, entries),
 		}, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if f != nil {
 			<-p.Consumer()
 		}

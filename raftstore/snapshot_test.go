@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 var someHeader = snapshotHeader{ClusterID: "cluster", Index: 42, Term: 3}
@@ -20,15 +22,11 @@ func mustSnapshot(t testing.TB, body []byte) []byte {
 	t.Helper()
 	var buf bytes.Buffer
 	w, err := newSnapshotWriter(&buf, someHeader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if _, err := w.Write(body); err != nil {
 		t.Fatal(err)
 	}
-	if err := w.finish(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, w.finish())
 	return buf.Bytes()
 }
 
@@ -84,9 +82,7 @@ func FuzzSnapshot(f *testing.F) {
 func snapshotFiles(t *testing.T, dir string) []string {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(dir, "snapshots", "*", "state.bin"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return files
 }
 
@@ -95,9 +91,7 @@ func TestSnapshot_RestartFromIt(t *testing.T) {
 	for i := range 50 {
 		mustAppend(t, fmt.Sprint("x", i), tn)
 	}
-	if err := tn.Snapshot(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, tn.Snapshot())
 	mustAppend(t, "after", tn)
 	applied := tn.AppliedIndex()
 	if tn.Stats().SnapshotIndex == 0 {
@@ -133,9 +127,7 @@ func TestSnapshot_ApplyGoesOnWhileItIsWritten(t *testing.T) {
 	default:
 	}
 	close(hold)
-	if err := <-done; err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, <-done)
 	tn.Kill()
 	tn.mustStart()
 	if got := tn.sm.list(); !slices.Equal(got[:1], []string{"before"}) {
@@ -154,9 +146,7 @@ func TestSnapshot_InstalledOnLaggingFollower(t *testing.T) {
 		mustAppend(t, fmt.Sprint("x", i), rest...)
 	}
 	for _, tn := range rest {
-		if err := tn.Snapshot(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, tn.Snapshot())
 	}
 	mustAppend(t, "after", rest...)
 	lagging.mustStart()
@@ -176,19 +166,13 @@ func TestSnapshot_DamagedIsRefusedAtStart(t *testing.T) {
 	for i := range 20 {
 		mustAppend(t, fmt.Sprint("x", i), tn)
 	}
-	if err := tn.Snapshot(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, tn.Snapshot())
 	tn.Kill()
 	path := snapshotFiles(t, cfg.DataDir)[0]
 	data, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	data[len(data)/2] ^= 1
-	if err := os.WriteFile(path, data, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, data, 0o600))
 	if err := tn.tryStart(t.Context()); !errors.Is(err, ErrDataDirCorrupt) {
 		t.Fatalf("Open = %v", err)
 	}
@@ -202,9 +186,7 @@ func newTestShell(sm StateMachine, exit func(string)) *shell {
 func toyStream(t *testing.T, items ...string) []byte {
 	t.Helper()
 	var buf bytes.Buffer
-	if err := (&toyView{items: items}).Write(&buf); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, (&toyView{items: items}).Write(&buf))
 	return mustSnapshot(t, buf.Bytes())
 }
 
@@ -224,9 +206,7 @@ func TestShell_RefusedSnapshotLeavesState(t *testing.T) {
 			t.Fatalf("%s: state %v at %d", name, sm.list(), index)
 		}
 	}
-	if err := s.Restore(io.NopCloser(bytes.NewReader(good))); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Restore(io.NopCloser(bytes.NewReader(good))))
 	if index, term := s.applied.get(); sm.list()[0] != "new" || index != someHeader.Index || term != someHeader.Term {
 		t.Fatalf("state %v at %d", sm.list()[0], index)
 	}
@@ -256,17 +236,13 @@ func TestShell_RepeatedInstallsExit(t *testing.T) {
 	exits := 0
 	s := newTestShell(&toyMachine{}, func(string) { exits++ })
 	install := func() error { return s.Restore(io.NopCloser(bytes.NewReader(toyStream(t, "item")))) }
-	if err := install(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, install())
 	s.running.Store(true)
 	for i := range maxRepeatedInstalls {
 		if exits != 0 {
 			t.Fatalf("Exit after %d installs", i)
 		}
-		if err := install(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, install())
 	}
 	if exits != 1 {
 		t.Fatalf("%d calls of Exit", exits)

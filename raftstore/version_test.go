@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // The builds of two releases, as far as cluster versions go.
@@ -22,9 +23,7 @@ var (
 // restartAs closes a node and starts it on its directory as another build.
 func (tn *testNode) restartAs(build coordinator.Versions) error {
 	tn.t.Helper()
-	if err := tn.Close(); err != nil {
-		tn.t.Fatal(err)
-	}
+	require.NoError(tn.t, tn.Close())
 	tn.cfg.Versions = build
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -62,9 +61,7 @@ func TestVersion_PeersRefuseAnOldNode(t *testing.T) {
 	mustAppend(t, "before", c.nodes...)
 	old := c.without(c.leader())[0]
 	others := c.without(old)
-	if err := old.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, old.Close())
 	mustAppend(t, toyRaise, others...)
 	for _, tn := range others {
 		tn.mustHold(toyRaise)
@@ -102,9 +99,7 @@ func TestVersion_OldNodeIsNotAdded(t *testing.T) {
 	if len(first.Members()) != 1 {
 		t.Fatalf("members %v", first.Members())
 	}
-	if err := joiner.restartAs(newerBuild); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, joiner.restartAs(newerBuild))
 	mustChange(t, []*testNode{first, joiner}, func(leader *testNode) error {
 		return leader.AddMember(ctx, joiner.ID(), joiner.Address(), true)
 	})
@@ -120,9 +115,7 @@ func TestVersion_IsOnDiskWhenItIsApplied(t *testing.T) {
 	mustAppend(t, toyRaise, tn)
 	tn.Kill()
 	raw, err := os.ReadFile(filepath.Join(cfg.DataDir, identityFile))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var rec identityRecord
 	if err := json.Unmarshal(raw, &rec); err != nil || rec.ClusterVersion != 2 {
 		t.Fatalf("%s has cluster version %d, %v", identityFile, rec.ClusterVersion, err)
@@ -138,9 +131,7 @@ func TestVersion_SnapshotOfAnotherIsNotDamage(t *testing.T) {
 	var buf bytes.Buffer
 	s := &shell{sm: f, clusterID: func() string { return "c" }, logger: testLogger(), exit: func(reason string) { t.Error(reason) }}
 	w, err := newSnapshotWriter(&buf, snapshotHeader{ClusterID: "c", Index: 7, Term: 1})
-	if err := errors.Join(err, v.Write(w), w.finish()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(err, v.Write(w), w.finish()))
 	if _, err := s.restore(&buf); !errors.Is(err, ErrClusterVersion) || !errors.Is(s.unsupported, ErrClusterVersion) {
 		t.Fatalf("%v, kept for the start: %v", err, s.unsupported)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/integration/chaos/job"
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/internal/crashpoint"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -27,9 +28,7 @@ func (x *Crashes) Round(p crashpoint.Point, action crashpoint.Action) {
 	x.T.Helper()
 	began := time.Now()
 	before, known := x.apart(), len(x.followed(p))
-	if err := x.Control.Arm(crashpoint.Order{Point: p, Action: action}); err != nil {
-		x.T.Fatal(err)
-	}
+	require.NoError(x.T, x.Control.Arm(crashpoint.Order{Point: p, Action: action}))
 	m := x.await(p, known)
 	node := x.nodeOf(m.Pid)
 	if action == crashpoint.Kill {
@@ -48,9 +47,7 @@ func (x *Crashes) Round(p crashpoint.Point, action crashpoint.Action) {
 func (x *Crashes) KillAt(p crashpoint.Point, do func()) {
 	x.T.Helper()
 	known := len(x.followed(p))
-	if err := x.Control.Arm(crashpoint.Order{Point: p, Action: crashpoint.Kill}); err != nil {
-		x.T.Fatal(err)
-	}
+	require.NoError(x.T, x.Control.Arm(crashpoint.Order{Point: p, Action: crashpoint.Kill}))
 	do()
 	m := x.await(p, known)
 	x.bury(p, x.nodeOf(m.Pid), m.Pid)
@@ -85,9 +82,7 @@ func (x *Crashes) atStart(points []crashpoint.Point) {
 	known := map[crashpoint.Point]int{}
 	for _, p := range points {
 		known[p] = len(x.followed(p))
-		if err := x.Control.Arm(crashpoint.Order{Point: p, Action: crashpoint.Kill}); err != nil {
-			x.T.Fatal(err)
-		}
+		require.NoError(x.T, x.Control.Arm(crashpoint.Order{Point: p, Action: crashpoint.Kill}))
 	}
 	x.Start()
 	x.Start()
@@ -140,9 +135,7 @@ func (x *Crashes) await(p crashpoint.Point, known int) (m crashpoint.Meeting) {
 func (x *Crashes) followed(p crashpoint.Point) (out []crashpoint.Meeting) {
 	x.T.Helper()
 	all, err := x.Control.Meetings()
-	if err != nil {
-		x.T.Fatal(err)
-	}
+	require.NoError(x.T, err)
 	for _, m := range all {
 		if m.Point == p && m.Action != crashpoint.Count {
 			out = append(out, m)
@@ -236,7 +229,5 @@ func (x *Crashes) release(m crashpoint.Meeting) {
 	if err == nil && m.Action == crashpoint.Stop {
 		err = syscall.Kill(m.Pid, syscall.SIGCONT)
 	}
-	if err != nil {
-		x.T.Fatal(err)
-	}
+	require.NoError(x.T, err)
 }

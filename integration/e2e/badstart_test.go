@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/testport"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -133,20 +134,14 @@ func TestBadStart_Configuration(t *testing.T) {
 	dir := t.TempDir()
 	file := func(name, text string) string {
 		path := filepath.Join(dir, name)
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 		return path
 	}
 	large := file("large.yaml", "")
-	if err := os.Truncate(large, 100<<20); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Truncate(large, 100<<20))
 	typo := file("typo.yaml", "sesion-timeout: 5 s\n")
 	private := file("private.yaml", "name: a\n")
-	if err := errors.Join(os.Chmod(dir, 0o755), os.Chmod(filepath.Dir(dir), 0o755)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(os.Chmod(dir, 0o755), os.Chmod(filepath.Dir(dir), 0o755)))
 	for _, b := range []badStart{
 		{name: "a directory", start: start{args: []string{"--config", dir}}, code: 2, want: "holdfastd: " + dir + ": it is a directory, not a file"},
 		{name: "no file", start: start{args: []string{"--config", dir + "/none"}}, code: 2, want: "holdfastd: " + dir + "/none: no such file or directory; give the path of a file, or none for the defaults"},
@@ -172,9 +167,7 @@ func TestBadStart_Configuration(t *testing.T) {
 func TestBadStart_Surroundings(t *testing.T) {
 	harness.RequireEnv(t, harness.EnvBin)
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer taken.Close()
 	port := taken.Addr().String()
 	dir := filepath.Join(t.TempDir(), "data")
@@ -184,9 +177,7 @@ func TestBadStart_Surroundings(t *testing.T) {
 	runNode(t, foreignDir).Kill()
 	list := "--initial-cluster=n1=127.0.0.1:1,n2=" + foreign.PeerAddress
 	file := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(file, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, nil, 0o600))
 	mnt := t.TempDir()
 	for _, b := range []badStart{
 		{name: "port in use", start: start{args: []string{"--listen", port}}, code: 1, want: "holdfastd: listen: " + port + " is in use by another process: stop that, or set listen to another host:port; port 0 takes a free one: listen tcp " + port + ": bind: address already in use"},
@@ -226,9 +217,7 @@ func addressesOf(t *testing.T, dir string) (said struct {
 	if err == nil {
 		err = json.Unmarshal(raw, &said)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return said
 }
 
@@ -238,9 +227,7 @@ func runNode(t *testing.T, dir string) *harness.Process {
 	p, err := harness.Spawn(harness.Command{
 		Path: harness.Binary(t, "holdfastd"), Args: []string{"--data-dir", dir, "--listen", "127.0.0.1:0", "--peer-listen", "127.0.0.1:0"}, Dir: t.TempDir(),
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(p.Kill)
 	harness.Until(t, "a node on "+dir, func() error {
 		_, err := os.Stat(filepath.Join(dir, "daemon.json"))
@@ -257,9 +244,7 @@ func TestBadStart_DiskFullWhileRunning(t *testing.T) {
 	mnt := t.TempDir()
 	address := testport.Free(t, 1)[0]
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer log.Close()
 	node := []string{harness.Binary(t, "holdfastd"), "--data-dir", mnt, "--listen", address, "--peer-listen", "127.0.0.1:0"}
 	script := "mount -t tmpfs -o size=2m tmpfs " + mnt + "; \"$@\"; echo \"exit code $?\" >&2; mount -o remount,size=64m " + mnt + "; exec \"$@\""
@@ -267,9 +252,7 @@ func TestBadStart_DiskFullWhileRunning(t *testing.T) {
 		Path: "unshare", Args: append([]string{"--mount", "--pid", "--fork", "--kill-child=KILL", "sh", "-c", script, "sh"}, node...),
 		Dir: t.TempDir(), Stderr: log,
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(p.Kill)
 	want := regexp.MustCompile(`(?s)msg="node must stop" reason="log store operation \w+ failed: write ` + mnt + `/raft.db: no space left on device: ` +
 		`make room on the disk of the data directory and start the node again"\nexit code 70\n`)
@@ -278,9 +261,7 @@ func TestBadStart_DiskFullWhileRunning(t *testing.T) {
 		return want.Match(text)
 	})
 	conn, err := harness.Dial(address)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer conn.Close()
 	harness.Until(t, "the node with room, and its jobs", func() error {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
@@ -304,9 +285,7 @@ func TestBadStart_DiskFullWhileRunning(t *testing.T) {
 func fillByJobs(t *testing.T, address string, gone func() bool) map[string]bool {
 	t.Helper()
 	conn, err := harness.Dial(address)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer conn.Close()
 	n, acknowledged := 0, map[string]bool{}
 	harness.Until(t, "the end of a node whose disk is full", func() error {

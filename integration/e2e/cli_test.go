@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // local is a cluster that was started by `holdfast cluster start`, and what a
@@ -178,14 +179,10 @@ func (l *local) startExample(b *broker, job, topic string, runFlags []string, pr
 	args = append(args, programFlags...)
 	e := &example{l: l, job: job, out: filepath.Join(l.t.TempDir(), "run.out")}
 	f, err := os.Create(e.out)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	defer f.Close()
 	e.Process, err = harness.Spawn(harness.Command{Path: harness.Binary(l.t, "holdfast"), Args: args, Env: l.env(), Stdout: f, Stderr: f})
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	require.NoError(l.t, err)
 	// SIGTERM, so that it ends its operators; they die with it in any case.
 	l.t.Cleanup(e.Kill)
 	return e
@@ -287,9 +284,7 @@ func (l *local) waitPrinted(job string, n int, want ...printed) {
 func createLog(t *testing.T) *os.File {
 	t.Helper()
 	f, err := os.CreateTemp(t.TempDir(), "operator-*.log")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return f
 }
 

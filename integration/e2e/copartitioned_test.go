@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/kafka"
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -18,9 +19,7 @@ import (
 func (b *broker) produceKeys(topic string, n int, partitioner kgo.Partitioner) {
 	b.t.Helper()
 	k, err := kgo.NewClient(kgo.SeedBrokers(b.address), kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(partitioner))
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	require.NoError(b.t, err)
 	defer k.Close()
 	var records []*kgo.Record
 	for i := range n {
@@ -29,9 +28,7 @@ func (b *broker) produceKeys(topic string, n int, partitioner kgo.Partitioner) {
 	}
 	ctx, cancel := limited()
 	defer cancel()
-	if err := k.ProduceSync(ctx, records...).FirstErr(); err != nil {
-		b.t.Fatal(err)
-	}
+	require.NoError(b.t, k.ProduceSync(ctx, records...).FirstErr())
 }
 
 func byMurmur2() kgo.Partitioner { return kgo.StickyKeyPartitioner(nil) }

@@ -21,6 +21,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/integration/kafka"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -116,9 +117,7 @@ func (o *orders) write(b *broker, topic string, n int) {
 	o.written += n
 	ctx, cancel := limited()
 	defer cancel()
-	if err := b.client.ProduceSync(ctx, records...).FirstErr(); err != nil {
-		b.t.Fatal(err)
-	}
+	require.NoError(b.t, b.client.ProduceSync(ctx, records...).FirstErr())
 }
 
 // letter is what a dead letter says, without what each language has for its errors.
@@ -147,9 +146,7 @@ func startPythonOrders(t *testing.T, c *harness.Cluster, servers, topic, counts,
 func startGoOrders(t *testing.T, c *harness.Cluster, servers, topic, counts, deadLetters string) *harness.Process {
 	t.Helper()
 	binary, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return startOrders(t, harness.Command{
 		Path: binary, Args: []string{servers, topic, counts, deadLetters}, Env: append(c.ClientEnv(), envOrders+"=1"),
 	})
@@ -161,9 +158,7 @@ func startOrders(t *testing.T, command harness.Command) *harness.Process {
 	defer log.Close()
 	command.Stdout, command.Stderr = log, log
 	p, err := harness.Spawn(command)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() {
 		p.Kill()
 		if t.Failed() {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/integration/kafka"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -61,16 +62,12 @@ func (s *scoredPayments) produce(n int) {
 		}
 		s.written++
 		value, err := json.Marshal(map[string]any{"id": fmt.Sprintf("%s-%d", account, s.want[account]), "account": account, "amount": amount})
-		if err != nil {
-			s.t.Fatal(err)
-		}
+		require.NoError(s.t, err)
 		records = append(records, &kgo.Record{Topic: s.in, Value: value})
 	}
 	ctx, cancel := limited()
 	defer cancel()
-	if err := s.b.client.ProduceSync(ctx, records...).FirstErr(); err != nil {
-		s.t.Fatal(err)
-	}
+	require.NoError(s.t, s.b.client.ProduceSync(ctx, records...).FirstErr())
 }
 
 // waitScored waits until each payment has its score, once, and those of an account in their order.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/integration/kafka"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // TestRecordThatKills: a process does not survive a record, and whoever starts it again has to do nothing else: after some
@@ -45,9 +46,7 @@ func passesOver(t *testing.T, start ordersProgram, does string) {
 	}
 	ctx, cancel := limited()
 	defer cancel()
-	if err := b.client.ProduceSync(ctx, records...).FirstErr(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, b.client.ProduceSync(ctx, records...).FirstErr())
 	results, letters := map[string]int{}, map[string]int{}
 	readers := []*kafka.Reader{kafka.Shared(t).Read(counts, 1, true), kafka.Shared(t).Read(dead, 1, true)}
 	deaths, p := 0, start(t, c, b.address, in, counts, dead)
@@ -65,9 +64,7 @@ func passesOver(t *testing.T, start ordersProgram, does string) {
 		}
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for l := range letters {
 		if !strings.Contains(l, in+"[0] 2 source") || len(results) != 3 {
 			t.Errorf("the results are %v, the dead letter is %s", results, l)

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // javaTopics is how many ClusterJobsTest.java expects.
@@ -31,17 +32,13 @@ func runTool(t *testing.T, env []string, program string, args ...string) string 
 func readText(t *testing.T, path ...string) string {
 	t.Helper()
 	content, err := os.ReadFile(filepath.Join(path...))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return string(content)
 }
 
 func writeText(t *testing.T, path, text string) string {
 	t.Helper()
-	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, []byte(text), 0o644))
 	return path
 }
 
@@ -118,9 +115,7 @@ func newJavaExample(t *testing.T, checkpoints bool) *javaExample {
 func (e *javaExample) start() *harness.Operator {
 	e.t.Helper()
 	java, err := exec.LookPath("java")
-	if err != nil {
-		e.t.Fatal(err)
-	}
+	require.NoError(e.t, err)
 	return harness.StartProgram(e.t, java, []string{"-XX:TieredStopAtLevel=1", "-cp", e.classPath, e.job}, strings.Split(e.l.address, ","), e.l.env()...)
 }
 
@@ -178,9 +173,7 @@ func TestJava_QuickStart(t *testing.T) {
 	follow := func(t *testing.T, without string, prepare func(folder string)) (folder string) {
 		r := newReader(t, kafka)
 		r.env = append(r.env, "MAVEN_OPTS="+os.Getenv("MAVEN_OPTS")+" -XX:TieredStopAtLevel=1 -Dmaven.repo.local="+repositoryWithoutHoldfast(t))
-		if err := os.Remove(filepath.Join(r.folder, "holdfast")); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.Remove(filepath.Join(r.folder, "holdfast")))
 		prepare(r.folder)
 		blocks := readPage(t, writeText(t, filepath.Join(r.top, "page.md"), text))
 		r.follow(slices.DeleteFunc(blocks, func(b *block) bool { return strings.Contains(b.text, without) }))
@@ -201,19 +194,13 @@ func TestJava_QuickStart(t *testing.T) {
 func repositoryWithoutHoldfast(t *testing.T) string {
 	t.Helper()
 	home, err := os.UserHomeDir()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	shared, own := filepath.Join(home, ".m2", "repository"), t.TempDir()
 	for _, dir := range []string{"com", "org", "io/grpc"} {
 		for _, parent := range []string{filepath.Join(shared, dir), filepath.Dir(filepath.Join(own, dir))} {
-			if err := os.MkdirAll(parent, 0o755); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.MkdirAll(parent, 0o755))
 		}
-		if err := os.Symlink(filepath.Join(shared, dir), filepath.Join(own, dir)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.Symlink(filepath.Join(shared, dir), filepath.Join(own, dir)))
 	}
 	return own
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/testport"
 )
 
@@ -54,9 +55,7 @@ func brokerPort(t *testing.T) int {
 	for range 100 {
 		_, text, _ := strings.Cut(testport.Free(t, 1)[0], ":")
 		port, err := strconv.Atoi(text)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port+100)))
 		if err == nil {
 			_ = l.Close() // only tried
@@ -77,9 +76,7 @@ func (b *broker) script(args ...string) {
 	p, err := harness.Spawn(harness.Command{
 		Path: filepath.Join(harness.ModuleRoot(b.t), "integration", "kafka", "kafka.sh"), Args: args, Stdout: log, Stderr: log,
 	})
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	require.NoError(b.t, err)
 	if code := p.ExitCode(); code != 0 {
 		b.t.Fatalf("kafka.sh %s: exit code %d\n%s", strings.Join(args, " "), code, tailOf(log.Name()))
 	}
@@ -103,9 +100,7 @@ func (b *broker) connect() {
 		// A topic that was just made is not on every broker at once; limited bounds the wait.
 		kgo.UnknownTopicRetries(-1),
 	)
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	require.NoError(b.t, err)
 	b.client = client
 	b.t.Cleanup(client.Close)
 }
@@ -188,9 +183,7 @@ func (b *broker) counts(topic string, partitions int32) map[string]int64 {
 		left += end
 	}
 	consumer, err := kgo.NewClient(kgo.SeedBrokers(b.address), kgo.ConsumePartitions(offsets))
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	require.NoError(b.t, err)
 	defer consumer.Close()
 	ctx, cancel := limited()
 	defer cancel()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/kafka"
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -217,18 +218,12 @@ func TestKafkaSource_IsolationLevel(t *testing.T) {
 	b.transaction(topic, 0, 1, kgo.TryCommit)
 	b.transaction(topic, 0, 1, kgo.TryAbort)
 	open, err := kgo.NewClient(kgo.SeedBrokers(b.address), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.TransactionalID(harness.RandomName("tx")))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer open.Close()
 	ctx, cancel := limited()
 	defer cancel()
-	if err := open.BeginTransaction(); err != nil {
-		t.Fatal(err)
-	}
-	if err := open.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: []byte("open")}).FirstErr(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, open.BeginTransaction())
+	require.NoError(t, open.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: []byte("open")}).FirstErr())
 	for level, want := range map[string]map[string]int64{
 		"":                 once("plain0", "tx-true-0"),
 		"read_uncommitted": once("plain0", "tx-true-0", "tx-false-0", "open"),

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/kafka"
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -18,9 +19,7 @@ func TestKafkaSource_AnotherCluster(t *testing.T) {
 	const topic = "mirrored"
 	mirror := func(id string) *broker {
 		k, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(2, topic), kfake.ClusterID(id))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		t.Cleanup(k.Close)
 		b := &broker{t: t, address: strings.Join(k.ListenAddrs(), ",")}
 		b.produceTo(topic, 0, values("a", 50)...)
@@ -43,9 +42,7 @@ func TestKafkaSource_AnotherCluster(t *testing.T) {
 	if e := c.WaitStatus("after", holdfastv1.JobStatus_JOB_STATUS_SUSPENDED).Reason; e.GetMetadata()["gap"] != "other_cluster" {
 		t.Fatalf("suspended for %v", e)
 	}
-	if err := c.ResumeJob("after", true); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.ResumeJob("after", true))
 	two.produceTo(topic, 1, values("c", 20)...)
 	for _, r := range values("c", 20) {
 		want[string(r.Value)]++

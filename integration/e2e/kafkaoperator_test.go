@@ -15,6 +15,7 @@ import (
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/clients/go/kafka"
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // envKafkaOperator turns this test binary into an operator that counts the values of
@@ -179,33 +180,23 @@ type kafkaProcess struct {
 func startKafkaJob(t *testing.T, c *harness.Cluster, j kafkaJob, env ...string) *kafkaProcess {
 	t.Helper()
 	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	raw, err := json.Marshal(j)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	dir := t.TempDir()
 	p := &kafkaProcess{stdout: filepath.Join(dir, "stdout"), stderr: filepath.Join(dir, "stderr")}
 	stdout, err := os.Create(p.stdout)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer stdout.Close()
 	stderr, err := os.Create(p.stderr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer stderr.Close()
 	addresses := c.Addresses()
 	p.Process, err = harness.Spawn(harness.Command{
 		Path: self, Dir: dir, Stdout: stdout, Stderr: stderr,
 		Env: slices.Concat([]string{envKafkaOperator + "=" + string(raw), "HOLDFAST_ADDRESS=" + strings.Join(addresses, ",")}, harness.SecurityEnv(addresses), env),
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() {
 		p.Kill()
 		if t.Failed() {
@@ -221,9 +212,7 @@ func printedNumbers(t *testing.T, processes ...*kafkaProcess) map[string]map[int
 	out := map[string]map[int64]bool{}
 	for _, p := range processes {
 		b, err := os.ReadFile(p.stdout)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		lines := strings.SplitAfter(string(b), "\n")
 		for _, line := range lines[:len(lines)-1] { // the last one may be half a line of a process that was killed
 			f := strings.Fields(line)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/kafka"
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -27,9 +28,7 @@ func (b *broker) properties(more kafka.Properties) kafka.Properties {
 func (b *broker) produceTo(topic string, partition int32, records ...*kgo.Record) {
 	b.t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.address), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(-1))
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	require.NoError(b.t, err)
 	defer client.Close()
 	ctx, cancel := limited()
 	defer cancel()
@@ -54,24 +53,16 @@ func numbered(name string, n int) []*kgo.Record {
 func (b *broker) transaction(topic string, partition int32, n int, end kgo.TransactionEndTry) {
 	b.t.Helper()
 	tx, err := kgo.NewClient(kgo.SeedBrokers(b.address), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.TransactionalID(harness.RandomName("tx")))
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	require.NoError(b.t, err)
 	defer tx.Close()
 	ctx, cancel := limited()
 	defer cancel()
-	if err := tx.BeginTransaction(); err != nil {
-		b.t.Fatal(err)
-	}
+	require.NoError(b.t, tx.BeginTransaction())
 	for i := range n {
 		r := &kgo.Record{Topic: topic, Partition: partition, Value: fmt.Append(nil, "tx-", bool(end), "-", i)}
-		if err := tx.ProduceSync(ctx, r).FirstErr(); err != nil {
-			b.t.Fatal(err)
-		}
+		require.NoError(b.t, tx.ProduceSync(ctx, r).FirstErr())
 	}
-	if err := tx.EndTransaction(ctx, end); err != nil {
-		b.t.Fatal(err)
-	}
+	require.NoError(b.t, tx.EndTransaction(ctx, end))
 }
 
 // once is each value once.

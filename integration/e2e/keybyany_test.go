@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/integration/kafka"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -50,9 +51,7 @@ func (k *keyedAny) start() {
 	defer out.Close()
 	defer log.Close()
 	p, err := harness.Spawn(harness.Command{Path: harness.Binary(k.t, "holdfast-example-checkpoint"), Args: k.args, Stdout: out, Stderr: log, Env: k.c.ClientEnv()})
-	if err != nil {
-		k.t.Fatal(err)
-	}
+	require.NoError(k.t, err)
 	k.process, k.out = p, append(k.out, out.Name())
 	k.t.Cleanup(func() {
 		p.Kill()
@@ -83,16 +82,12 @@ func (k *keyedAny) produce() (values []string) {
 	ctx, cancel := limited()
 	defer cancel()
 	client, err := kgo.NewClient(kgo.SeedBrokers(k.b.address), kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	if err != nil {
-		k.t.Fatal(err)
-	}
+	require.NoError(k.t, err)
 	defer client.Close()
 	for p := range int32(anyPartitions) {
 		k.records++
 		v := fmt.Sprintf("r%d", k.records)
-		if err := client.ProduceSync(ctx, &kgo.Record{Topic: k.topic, Partition: p, Value: []byte(v)}).FirstErr(); err != nil {
-			k.t.Fatal(err)
-		}
+		require.NoError(k.t, client.ProduceSync(ctx, &kgo.Record{Topic: k.topic, Partition: p, Value: []byte(v)}).FirstErr())
 		values = append(values, v)
 	}
 	return values
@@ -103,9 +98,7 @@ func (k *keyedAny) printed() (all []printed) {
 	k.t.Helper()
 	for _, name := range k.out {
 		text, err := os.ReadFile(name)
-		if err != nil {
-			k.t.Fatal(err)
-		}
+		require.NoError(k.t, err)
 		lines := map[string]int64{}
 		for line := range bytes.Lines(text) {
 			if line, whole := bytes.CutSuffix(line, []byte("\n")); whole {

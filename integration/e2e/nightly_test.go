@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/integration/kafka"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // envNightly turns this test binary into testdata/nightly.py in Go.
@@ -27,9 +28,7 @@ const envNightly = "HOLDFAST_TEST_NIGHTLY"
 func TestNightly(t *testing.T) {
 	root := harness.ModuleRoot(t)
 	binary, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	programs := map[string]harness.Command{
 		"go": {Path: binary, Env: []string{envNightly + "=1"}},
 		"python": {Path: filepath.Join(root, "build", "venv-python", "bin", "python"), Env: []string{"PYTHONPATH=" + pythonClient(root)},
@@ -62,9 +61,7 @@ func nightly(t *testing.T, program harness.Command, parallelism ...int) {
 		defer log.Close()
 		run.Stdout, run.Stderr = log, log
 		p, err := harness.Spawn(run)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		select {
 		case <-p.Done():
 		case <-time.After(harness.Patience()):

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // The commands of the manual (README.md, docs/ and the README of the Python package) are run as a
@@ -47,9 +48,7 @@ var (
 func readPage(t *testing.T, path string) []*block {
 	t.Helper()
 	content, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var blocks []*block
 	var open *block
 	end, prose := "", false
@@ -113,9 +112,7 @@ func pages(t *testing.T) []string {
 		}
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return found
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // reader types the commands of one page.
@@ -34,13 +35,9 @@ func newReader(t *testing.T, kafka string) *reader {
 	r := &reader{t: t, kafka: kafka, top: top, folder: filepath.Join(top, "work")}
 	tools := filepath.Join(top, "bin")
 	for _, dir := range []string{r.folder, tools, filepath.Join(top, "home")} {
-		if err := os.MkdirAll(dir, 0o755); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.MkdirAll(dir, 0o755))
 	}
-	if err := os.Symlink(root, filepath.Join(r.folder, "holdfast")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Symlink(root, filepath.Join(r.folder, "holdfast")))
 	if out, err := exec.Command(filepath.Join(root, "integration/kafka/kafka.sh"), "tools", tools).CombinedOutput(); err != nil {
 		t.Fatalf("kafka.sh tools: %v\n%s", err, out)
 	}
@@ -91,17 +88,13 @@ func (r *reader) write(b *block) {
 	r.t.Helper()
 	path := filepath.Join(r.folder, b.mark)
 	err := os.MkdirAll(filepath.Dir(path), 0o755)
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, err)
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err == nil {
 		_, err = f.WriteString(b.text)
 		err = errors.Join(err, f.Close())
 	}
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, err)
 }
 
 // run runs a block to its end, and again until it prints what the page shows.
@@ -204,8 +197,6 @@ func pythonClient(root string) string {
 func goEnv(t *testing.T, name string) string {
 	t.Helper()
 	out, err := exec.Command("go", "env", name).Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return strings.TrimSpace(string(out))
 }

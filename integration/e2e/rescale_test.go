@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/integration/kafka"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -116,9 +117,7 @@ func TestRescale(t *testing.T) {
 		t.Errorf("the state has %v, want %v", got, want)
 	}
 	ends, err := k.Ends(in, false)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	c.WaitJob(rescaledJob, "the positions at the end of the input", func(d *holdfastv1.JobDescription) error {
 		for _, s := range d.Subtasks {
 			for _, p := range s.Positions {
@@ -168,15 +167,11 @@ func TestRescale_Auto(t *testing.T) {
 func startRescaled(t *testing.T, program harness.Command) *harness.Process {
 	t.Helper()
 	binary, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	log := createLog(t)
 	program.Path, program.Stdout, program.Stderr = binary, log, log
 	p, err := harness.Spawn(program)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() {
 		p.Kill()
 		if text, err := os.ReadFile(log.Name()); err == nil && t.Failed() {

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -40,9 +41,7 @@ func TestSecrets_AreNowhere(t *testing.T) {
 	operator := func(job, password string) (p *harness.Process, log string) {
 		file := filepath.Join(t.TempDir(), "consumer.properties")
 		text := "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username=counter\nsasl.password=" + password + "\ndebug=security,conf\n"
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 		out := createLog(t)
 		defer out.Close()
 		p, err := harness.Spawn(harness.Command{
@@ -51,9 +50,7 @@ func TestSecrets_AreNowhere(t *testing.T) {
 				"-auto-offset-reset", "earliest", "-checkpoint-enable", "-checkpoint-interval", "50"},
 			Env: append(c.ClientEnv(), "HOLDFAST_LOG_LEVEL=debug"),
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		t.Cleanup(p.Kill)
 		return p, out.Name()
 	}
@@ -85,9 +82,7 @@ func TestSecrets_AreNowhere(t *testing.T) {
 		})
 		w.directory("the data directory of "+name, c.Node(i).DataDir, "knows", topic, kafka)
 		_, metrics, err := c.HTTP(i, "/metrics")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		w.text("the metrics of "+name, metrics, "holdfast_")
 	}
 	w.commandLine(c, topic)
@@ -98,21 +93,15 @@ func saslBroker(t *testing.T) (address, topic string) {
 	t.Helper()
 	topic = harness.RandomName("input")
 	k, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, topic), kfake.EnableSASL(), kfake.Superuser("PLAIN", "counter", saslPassword))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(k.Close)
 	client, err := kgo.NewClient(kgo.SeedBrokers(k.ListenAddrs()...), kgo.SASL(plain.Auth{User: "counter", Pass: saslPassword}.AsMechanism()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer client.Close()
 	ctx, cancel := limited()
 	defer cancel()
 	for _, v := range []string{"a", "b", "c"} {
-		if err := client.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: []byte(v)}).FirstErr(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, client.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: []byte(v)}).FirstErr())
 	}
 	return k.ListenAddrs()[0], topic
 }
@@ -139,19 +128,13 @@ func keysOf(t *testing.T, c *harness.Cluster) []string {
 			continue
 		}
 		files, err := filepath.Glob(filepath.Join(filepath.Dir(file), "*.key"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for _, f := range files {
 			b, err := os.ReadFile(f)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			line := strings.Split(string(b), "\n")[1]
 			raw, err := base64.StdEncoding.DecodeString(line)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			// The first bytes of every key are alike.
 			out = append(out, line[len(line)/2:], string(raw[len(raw)/2:]))
 		}
@@ -185,9 +168,7 @@ func (s *search) text(where, text string, found ...string) {
 func (s *search) file(where, name string, found ...string) {
 	s.t.Helper()
 	b, err := os.ReadFile(name)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	require.NoError(s.t, err)
 	s.text(where, string(b), found...)
 }
 
@@ -203,9 +184,7 @@ func (s *search) directory(where, dir string, found ...string) {
 		all.Write(b)
 		return ignoreMissing(err)
 	})
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	require.NoError(s.t, err)
 	s.text(where, all.String(), found...)
 }
 
@@ -222,9 +201,7 @@ func (s *search) commandLine(c *harness.Cluster, topic string) {
 	s.t.Helper()
 	backup := filepath.Join(s.t.TempDir(), "backup.snap")
 	config := filepath.Join(s.t.TempDir(), "holdfast.yaml")
-	if err := os.WriteFile(config, []byte("name: n1\nsasl.password: "+filePassword+"\nkafka: {ssl.key.password: "+filePassword+"}\n"), 0o600); err != nil {
-		s.t.Fatal(err)
-	}
+	require.NoError(s.t, os.WriteFile(config, []byte("name: n1\nsasl.password: "+filePassword+"\nkafka: {ssl.key.password: "+filePassword+"}\n"), 0o600))
 	for _, cmd := range []struct{ line, found string }{
 		{"describe knows -o json", topic}, {"describe knows", topic}, {"describe guesses -o json", topic}, {"list -o json", "knows"},
 		{"checkpoints knows -o json", "COMPLETED"}, {"checkpoints knows 1 -o json", ""}, {"state list knows -o json", "entries"},

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/kafka"
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -25,9 +26,7 @@ func seekKeepsTheState(t *testing.T, parallelism int) {
 	const topic = "moved"
 	kafkaOf := func(id string) *broker {
 		k, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(2, topic), kfake.ClusterID(id))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		t.Cleanup(k.Close)
 		b := &broker{t: t, address: strings.Join(k.ListenAddrs(), ",")}
 		b.produceTo(topic, 0, values("a", 50)...)
@@ -49,9 +48,7 @@ func seekKeepsTheState(t *testing.T, parallelism int) {
 	seek := func(job string, to *holdfastv1.SeekTarget, from, at int64) {
 		t.Helper()
 		splits, err := c.Seek(job, c.MustDescribe(job).Subtasks[0].OperatorUid, to)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for _, s := range splits {
 			if s.Partition == 0 && (s.From != from || s.To != at) {
 				t.Fatalf("partition 0 moved from %d to %d, want %d to %d", s.From, s.To, from, at)

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // shown is the offset of partition 0 that Kafka shows for a group.
@@ -106,17 +107,13 @@ func TestStale_ShownOffsetIsPutRight(t *testing.T) {
 		return nil
 	})
 	pid := first.operatorPid()
-	if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, syscall.Kill(pid, syscall.SIGSTOP))
 	t.Cleanup(func() { _ = syscall.Kill(pid, syscall.SIGKILL) })
 	b.produce(topic, "d", "e")
 	l.waitPrinted("shown", 1, printed{"d", 4}, printed{"e", 5})
 	l.waitPosition("shown", 5)
 	b.waitShown("shown", topic, 5)
-	if err := syscall.Kill(pid, syscall.SIGCONT); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, syscall.Kill(pid, syscall.SIGCONT))
 	// The worst that it can do: show what it had before it was stopped.
 	b.commit("shown", topic, 3)
 	b.waitShown("shown", topic, 5)

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/integration/kafka"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -79,9 +80,7 @@ func TestThrough_LostRecords(t *testing.T) {
 	if d.Reason.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_OFFSET_OUT_OF_RANGE {
 		t.Errorf("suspended with %v", d.Reason)
 	}
-	if err := c.ResumeJob(throughJob, true); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.ResumeJob(throughJob, true))
 	c.WaitStatus(throughJob, holdfastv1.JobStatus_JOB_STATUS_RUNNING)
 	c.WaitCheckpoint(throughJob, d.Summary.LatestCompletedCheckpoint+2)
 	stop()
@@ -206,9 +205,7 @@ func TestThrough_Snapshots(t *testing.T) {
 			stop()
 			next.waitState(b.counts(topics.in, 1))
 
-			if err := c.Cancel(throughJob); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, c.Cancel(throughJob))
 			c.WaitStatus(throughJob, holdfastv1.JobStatus_JOB_STATUS_CANCELED)
 			again := startThrough(t, c, "again", topics, program, from[0], from[1]+"TAKE_OVER")
 			again.waitState(b.counts(topics.in, 1))
@@ -445,9 +442,7 @@ func pythonThrough(t *testing.T, topics throughTopics) harness.Command {
 
 func goThrough(t *testing.T, topics throughTopics) harness.Command {
 	binary, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return harness.Command{Path: binary, Args: []string{topics.servers, topics.in, topics.between, topics.out}, Env: []string{envThrough + "=1"}}
 }
 

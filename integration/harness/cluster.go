@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/testport"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -97,9 +98,7 @@ const portsOfNode = 2
 func newCluster(t testing.TB, o Options, backend func(*Cluster) Backend) *Cluster {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "holdfast-"+strings.Map(fileSafe, t.Name())+"-")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	size := o.size()
 	addrs := testport.Free(t, portsOfNode*size)
 	var proxies []string
@@ -128,9 +127,7 @@ func newCluster(t testing.TB, o Options, backend func(*Cluster) Backend) *Cluste
 	if o.TLS || AllTLS() {
 		c.secure()
 	}
-	if err := os.MkdirAll(filepath.Join(dir, "checkpoints"), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.MkdirAll(filepath.Join(dir, "checkpoints"), 0o755))
 	c.Backend = backend(c)
 	t.Cleanup(c.cleanup)
 	c.StartAll()

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // Feed is the source of operators: partitions of records whose content follows
@@ -35,9 +37,7 @@ func NewFeed(t testing.TB, partitions, keys int) *Feed {
 	t.Helper()
 	f := &Feed{Path: filepath.Join(t.TempDir(), "feed"), Seed: uint64(time.Now().UnixNano()), Keys: keys, Partitions: partitions, t: t, head: make([]int64, partitions)}
 	file, err := os.Create(f.Path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	f.file = file
 	t.Cleanup(func() { _ = file.Close() }) // each write was looked at
 	if _, err := file.WriteAt(make([]byte, 16*partitions), 0); err != nil {
@@ -62,12 +62,8 @@ func (f *Feed) Show(cfg *OperatorConfig, n int) {
 	f.t.Helper()
 	cfg.ShownFile, cfg.DiscoveryMs = f.Path+".shown", 50
 	next := cfg.ShownFile + ".next" // an operator may read at any time
-	if err := os.WriteFile(next, []byte(strconv.Itoa(n)), 0o644); err != nil {
-		f.t.Fatal(err)
-	}
-	if err := os.Rename(next, cfg.ShownFile); err != nil {
-		f.t.Fatal(err)
-	}
+	require.NoError(f.t, os.WriteFile(next, []byte(strconv.Itoa(n)), 0o644))
+	require.NoError(f.t, os.Rename(next, cfg.ShownFile))
 }
 
 // DropBefore removes the records of a partition before an offset.

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -30,13 +31,9 @@ type Operator struct {
 func StartOperator(t testing.TB, cfg OperatorConfig, addresses []string, env ...string) *Operator {
 	t.Helper()
 	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	raw, err := json.Marshal(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return StartProgram(t, self, nil, addresses, append([]string{EnvOperator + "=" + string(raw)}, env...)...)
 }
 
@@ -47,22 +44,16 @@ func StartProgram(t testing.TB, path string, args, addresses []string, env ...st
 	dir := t.TempDir()
 	o := &Operator{ID: beginsAtTheFirst(addresses), stdout: filepath.Join(dir, "stdout"), stderr: filepath.Join(dir, "stderr"), head: filepath.Join(dir, HeadName)}
 	stdout, err := os.Create(o.stdout)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer stdout.Close()
 	stderr, err := os.Create(o.stderr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer stderr.Close()
 	o.Process, err = Spawn(Command{
 		Path: path, Args: args, Dir: dir, Stdout: stdout, Stderr: stderr,
 		Env: slices.Concat([]string{"HOLDFAST_ADDRESS=" + strings.Join(addresses, ","), "HOLDFAST_PROCESS_ID=" + o.ID}, SecurityEnv(addresses), env),
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() {
 		o.Kill()
 		reportCrash(t, fmt.Sprintf("operator %d", o.Pid()), o.stderr)

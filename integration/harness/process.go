@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/child"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/raftstore"
 )
 
@@ -312,9 +313,7 @@ func Binary(t testing.TB, name string) string {
 	defer built.Unlock()
 	if built.dir == "" {
 		dir, err := os.MkdirTemp("", "holdfast-bin-")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		built.dir = dir
 	}
 	path := filepath.Join(built.dir, name)
@@ -366,9 +365,7 @@ func removeBuilt() {
 func ModuleRoot(t testing.TB) string {
 	t.Helper()
 	dir, err := os.Getwd()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for {
 		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
 			return dir

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // Cluster is some brokers, and a client of theirs. Methods that cannot do what they say
@@ -138,9 +139,7 @@ func (k *Cluster) connect() {
 		kgo.ProducerLinger(2*time.Millisecond), kgo.MaxBufferedRecords(100_000),
 		// A topic that was just made is not on every broker at once; who waits has a bound.
 		kgo.UnknownTopicRetries(-1))
-	if err != nil {
-		k.t.Fatal(err)
-	}
+	require.NoError(k.t, err)
 	k.client = client
 	k.t.Cleanup(client.Close)
 }
@@ -158,15 +157,11 @@ func (k *Cluster) script(args ...string) {
 	k.t.Helper()
 	args = append(args, "--port", strconv.Itoa(k.port), "--dir", k.dir)
 	log, err := os.CreateTemp(k.t.TempDir(), "kafka-sh-")
-	if err != nil {
-		k.t.Fatal(err)
-	}
+	require.NoError(k.t, err)
 	defer log.Close()
 	// Spawned, so that it does not go on when the test dies.
 	p, err := harness.Spawn(harness.Command{Path: scriptPath(k.t), Args: args, Env: k.env, Stdout: log, Stderr: log})
-	if err != nil {
-		k.t.Fatal(err)
-	}
+	require.NoError(k.t, err)
 	if code := p.ExitCode(); code != 0 {
 		said, _ := os.ReadFile(log.Name())
 		k.t.Fatalf("kafka.sh %s: exit code %d\n%s", strings.Join(args, " "), code, said)

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore"
 )
@@ -34,9 +35,7 @@ func RestoreFromSnapshot(t *testing.T, c *harness.Cluster) {
 
 	file := saveSnapshot(t, c, c.Followers()[0])
 	info, err := raftstore.InspectSnapshot(bytes.NewReader(file))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	saved := jobIn(t, info, "with")
 	kept := harness.StateRef{Job: "without", Operator: harness.FlusherOperator, State: harness.FlusherState}
 	sums := c.Counts(kept)
@@ -48,9 +47,7 @@ func RestoreFromSnapshot(t *testing.T, c *harness.Cluster) {
 
 	c.KillAll()
 	for i := range c.Size() {
-		if err := os.RemoveAll(c.Node(i).DataDir); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.RemoveAll(c.Node(i).DataDir))
 		if _, err := raftstore.Refound(bytes.NewReader(file), c.Node(i).DataDir); err != nil {
 			t.Fatal(err)
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // GarbageConnections says to both ports of a node what is no word of either
@@ -28,12 +29,8 @@ func GarbageConnections(t *testing.T, c *harness.Cluster) {
 			"a future version": "HFP\n\xff\x03\x00\x02\x00\x00\x00\x00\x00\x00",
 		} {
 			conn, err := net.Dial("tcp", address)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err := conn.SetDeadline(time.Now().Add(harness.Patience())); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
+			require.NoError(t, conn.SetDeadline(time.Now().Add(harness.Patience())))
 			// gRPC reads 24 bytes before it judges.
 			_, _ = io.WriteString(conn, garbage+strings.Repeat("\x00", 24)) // it may be closed before all of it is written
 			if _, err := io.Copy(io.Discard, conn); err != nil && strings.Contains(err.Error(), "timeout") {

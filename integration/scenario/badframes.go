@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/version"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -191,9 +192,7 @@ func (s *rawSlot) sendRaw(b []byte) {
 func (s *rawSlot) ready(positions []*holdfastv1.Position) {
 	s.job.t.Helper()
 	r, err := s.job.c.Trigger(s.job.id, harness.RandomName("trigger"))
-	if err != nil {
-		s.job.t.Fatal(err)
-	}
+	require.NoError(s.job.t, err)
 	s.await("the barrier", func(m *holdfastv1.HostMessage) bool { return m.GetBarrier().GetCheckpointId() == r.CheckpointId })
 	s.send(up(&holdfastv1.CheckpointReady{FencingToken: s.assign.FencingToken, Seq: 1, CheckpointId: r.CheckpointId, Positions: positions}))
 }
@@ -334,9 +333,7 @@ func EarlyReady(t *testing.T, c *harness.Cluster) {
 		t.Errorf("a Ready of its own made the checkpoints %v", r)
 	}
 	r, err := c.Trigger(j.id, "real")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	s.await("the barrier", func(m *holdfastv1.HostMessage) bool { return m.GetBarrier().GetCheckpointId() == r.CheckpointId })
 	s.send(up(&holdfastv1.CheckpointReady{
 		FencingToken: s.assign.FencingToken, Seq: 2, CheckpointId: r.CheckpointId, Positions: []*holdfastv1.Position{{Topic: "t", NextOffset: 9}},

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -76,9 +77,7 @@ func openMany(t *testing.T, c *harness.Cluster, j *rawJob, n int, above failure)
 	var wg sync.WaitGroup
 	for from := 0; from < n; from += perConn {
 		conn, err := harness.Dial(c.Node(j.node).ClientAddress)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		t.Cleanup(func() { _ = conn.Close() }) // its streams are gone
 		wg.Go(func() {
 			for range min(perConn, n-from) {
@@ -134,9 +133,7 @@ func memoryOf(t *testing.T, c *harness.Cluster, node int) int64 {
 	t.Helper()
 	if pid := c.Pid(node); pid != 0 {
 		n, err := harness.ResidentBytes(pid)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return n
 	}
 	runtime.GC()

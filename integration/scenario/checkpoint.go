@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -18,9 +19,7 @@ func ManualTrigger(t *testing.T, c *harness.Cluster) {
 	for range 3 {
 		request := harness.RandomName("trigger")
 		first, err := c.Trigger(f.JobID, request)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		var op *holdfastv1.GetOperationResponse
 		harness.Until(t, "the operation to end", func() error {
 			if op, err = c.Operation(first.OperationId); err == nil && op.Status == holdfastv1.OperationStatus_OPERATION_STATUS_IN_PROGRESS {
@@ -52,9 +51,7 @@ func CheckpointTimeout(t *testing.T, c *harness.Cluster) {
 	f := harness.StartFlusher(c, harness.FlusherConfig{Job: "dumb", CheckpointMs: 3_600_000, TimeoutMs: 300, Dumb: true, Pause: traffic})
 	f.WaitAcked(20)
 	first, err := c.Trigger(f.JobID, "one")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	_, err = c.Trigger(f.JobID, "two")
 	expectFailure(t, "a trigger while a checkpoint is pending", err, failure{reason: "CHECKPOINT_PENDING", outcome: "not_applied"})
 	var op *holdfastv1.GetOperationResponse
@@ -106,13 +103,9 @@ func OffsetGone(t *testing.T, c *harness.Cluster) {
 		}
 	}
 	suspended()
-	if err := c.ResumeJob("counter", false); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.ResumeJob("counter", false))
 	suspended()
-	if err := c.ResumeJob("counter", true); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.ResumeJob("counter", true))
 	want := harness.RecordCounts(feed.Seed, nil, map[uint32]int64{0: 300}, feed.Keys)
 	for key, n := range harness.RecordCounts(feed.Seed, map[uint32]int64{0: 400}, map[uint32]int64{0: 500}, feed.Keys) {
 		want[key] += n

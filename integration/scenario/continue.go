@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -35,9 +36,7 @@ func JobChain(t *testing.T, c *harness.Cluster, hops ...SavepointHop) {
 			}
 		}
 		t.Logf("%s on %s at parallelism %d from %q: sum %d is right", cfg.Job, h.Backend, h.Parallelism, from.GetJob(), f.Check())
-		if err := c.Cancel(f.JobID); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, c.Cancel(f.JobID))
 		from = &holdfastv1.RestoreFrom{Job: cfg.Job}
 	}
 	c.VerifyReplicas()
@@ -49,9 +48,7 @@ func JobChain(t *testing.T, c *harness.Cluster, hops ...SavepointHop) {
 func EndedNames(t *testing.T, c *harness.Cluster, backend string) {
 	poison := filepath.Join(t.TempDir(), "poison")
 	setPoison := func(n string) {
-		if err := os.WriteFile(poison, []byte(n), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(poison, []byte(n), 0o600))
 	}
 	for name, x := range map[string]struct {
 		status   holdfastv1.JobStatus
@@ -129,9 +126,7 @@ func EndedNames(t *testing.T, c *harness.Cluster, backend string) {
 func UnfitRun(t *testing.T, c *harness.Cluster) {
 	f := harness.StartFlusher(c, harness.FlusherConfig{Job: "unfit", CheckpointMs: 100, Pause: traffic})
 	c.WaitCheckpoint(f.JobID, 1)
-	if err := c.Cancel(f.JobID); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.Cancel(f.JobID))
 	spec := f.Config.Spec()
 	spec.Operators[1].States[0].Name = "other"
 	submit := func(fresh bool) (r *holdfastv1.SubmitResponse, err error) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -166,13 +167,9 @@ func (r *randomFaults) stopped(node int) {
 
 func (r *randomFaults) operatorStopped() {
 	o := r.operators[r.rnd.IntN(len(r.operators))]
-	if err := o.Signal(syscall.SIGSTOP); err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, o.Signal(syscall.SIGSTOP))
 	r.some()
-	if err := o.Signal(syscall.SIGCONT); err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, o.Signal(syscall.SIGCONT))
 }
 
 // cut does something to the link between two nodes for a while.

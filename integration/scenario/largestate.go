@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -77,18 +78,14 @@ func (l LargeState) check(t *testing.T, c *harness.Cluster, feed *harness.Feed, 
 	}
 	v := l.verifier(feed)
 	ref := harness.StateRef{Job: job, Operator: harness.OperatorUID, State: harness.OperatorState}
-	if err := c.ScanEach(0, ref, 100, v.entry); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.ScanEach(0, ref, 100, v.entry))
 	return v.end(t, "the live state")
 }
 
 func (l LargeState) checkSavepoint(t *testing.T, c *harness.Cluster, feed *harness.Feed, path string) {
 	t.Helper()
 	v := l.verifier(feed)
-	if err := c.SnapshotEach(0, path, harness.OperatorUID, harness.OperatorState, v.entry); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.SnapshotEach(0, path, harness.OperatorUID, harness.OperatorState, v.entry))
 	v.end(t, path)
 }
 

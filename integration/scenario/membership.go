@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -40,9 +41,7 @@ func AddNodes(t *testing.T, c *harness.Cluster) {
 	with, without := twoFlushers(c)
 	first := c.Joining()
 	expectFailure(t, "a call on a node that waits", c.Ask(first, "with-checkpoints"), failure{reason: "NOT_A_MEMBER", outcome: "not_applied"})
-	if err := c.AddNode(c.Followers()[0], first); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.AddNode(c.Followers()[0], first))
 	if err := c.AddNode(c.Leader().Index, first); err != nil {
 		t.Errorf("the same call again: %v", err)
 	}
@@ -109,9 +108,7 @@ func expectRemoved(t *testing.T, c *harness.Cluster, i int) {
 func restartRemoved(t *testing.T, c *harness.Cluster, i int) {
 	t.Helper()
 	before, err := os.ReadFile(c.LogFile(i))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	c.Restart(i)
 	harness.Until(t, "the removed node to say so again", func() error {
 		b, err := os.ReadFile(c.LogFile(i))
@@ -137,9 +134,7 @@ func ReplaceNode(t *testing.T, c *harness.Cluster) {
 	with, without := twoFlushers(c)
 	for _, victim := range []int{c.Followers()[0], c.Leader().Index} {
 		c.Kill(victim)
-		if err := os.RemoveAll(c.Node(victim).DataDir); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.RemoveAll(c.Node(victim).DataDir))
 		through := c.RunningNodes()[0]
 		// Not forced: what is lost counts for nothing.
 		harness.Until(t, "the lost node to be removed", func() error { return c.RemoveNode(through, victim, false) })

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -84,9 +85,7 @@ func operatorKillWithoutCheckpoints(t *testing.T, c *harness.Cluster, kills int,
 		// says where this attempt began.
 		counts := settledCounts(c, "counter")
 		lines, err := harness.ParseLines(o.Output())
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		first := lines[0].Offset
 		took := harness.Sum(counts) - harness.Sum(want)
 		for k, n := range harness.RecordCounts(feed.Seed, map[uint32]int64{0: first}, map[uint32]int64{0: first + took}, feed.Keys) {
@@ -193,9 +192,7 @@ func RestartStrategies(t *testing.T, c *harness.Cluster) {
 
 func writeNumber(t *testing.T, name string, n int) {
 	t.Helper()
-	if err := os.WriteFile(name, []byte(strconv.Itoa(n)), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(name, []byte(strconv.Itoa(n)), 0o644))
 }
 
 // CoPartitioned runs a job with two subtasks whose partitions are their key

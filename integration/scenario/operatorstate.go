@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -143,18 +144,14 @@ func (j *operatorStateJob) killLeader() {
 func (j *operatorStateJob) check(path string) (kept int) {
 	j.t.Helper()
 	d, err := j.c.DescribeSnapshot(path)
-	if err != nil {
-		j.t.Fatal(err)
-	}
+	require.NoError(j.t, err)
 	cut := cutOf(d, j.feed.Partitions)
 	for n := range j.c.Size() {
 		if err := j.feed.CheckOperatorState(j.c, n, path, cut, j.generation, j.hop.Parallelism); err != nil {
 			j.t.Fatalf("the savepoint %s of %v at %v: %v", path, j.hop, cut, err)
 		}
 		counts, err := j.c.SnapshotCounts(n, path, harness.OperatorUID, harness.OperatorState)
-		if err != nil {
-			j.t.Fatal(err)
-		}
+		require.NoError(j.t, err)
 		if diff := harness.Difference(counts, harness.RecordCounts(j.feed.Seed, nil, cut, j.feed.Keys)); diff != "" {
 			j.t.Fatalf("the savepoint %s of %v at %v: %s", path, j.hop, cut, diff)
 		}

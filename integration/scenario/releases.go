@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -84,9 +85,7 @@ func UndoneRelease(t *testing.T, c *harness.Cluster, cfg harness.OperatorConfig,
 	c.WaitCounted(cfg.Job, 100)
 	bad := cfg
 	bad.CheckpointMs, bad.FailFrom, bad.FailFile = 60_000, true, filepath.Join(t.TempDir(), "failures")
-	if err := os.WriteFile(bad.FailFile, []byte("1000000"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(bad.FailFile, []byte("1000000"), 0o600))
 	harness.StartOperator(t, bad, c.Addresses(), release(2))
 	d := c.WaitJob(cfg.Job, "the old program", works(3))
 	c.WaitCounted(cfg.Job, 100)
@@ -105,9 +104,7 @@ func OddReleases(t *testing.T, c *harness.Cluster, cfg harness.OperatorConfig, f
 	hangs := harness.StartOperator(t, cfg, c.Addresses(), release(1))
 	c.WaitStatus(cfg.Job, holdfastv1.JobStatus_JOB_STATUS_RUNNING)
 	c.WaitCheckpoint(cfg.Job, 0)
-	if err := os.WriteFile(cfg.StallFile, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(cfg.StallFile, nil, 0o600))
 	cfg.StallFile = ""
 	second := harness.StartOperator(t, cfg, c.Addresses(), release(2))
 	c.WaitJob(cfg.Job, "the version after one that hangs", works(2))

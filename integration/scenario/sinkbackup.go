@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore"
 )
@@ -34,21 +35,15 @@ func SinkBackup(t *testing.T, c *harness.Cluster, cfg harness.FlusherConfig, tar
 	c.KillAll()
 	job := harness.LocalDir(c.CheckpointDir("lost")) + "/" + f.JobID
 	copied := harness.LocalDir(c.CheckpointDir("copy"))
-	if err := os.CopyFS(copied+"/"+f.JobID, os.DirFS(job)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.CopyFS(copied+"/"+f.JobID, os.DirFS(job)))
 	for i := range c.Size() {
-		if err := os.RemoveAll(c.Node(i).DataDir); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.RemoveAll(c.Node(i).DataDir))
 		if _, err := raftstore.Refound(bytes.NewReader(file), c.Node(i).DataDir); err != nil {
 			t.Fatal(err)
 		}
 	}
 	before, err := target.Read()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	f.Continue()
 	c.StartAll()
 	c.WaitJob(f.JobID, "every sink to ask", func(d *holdfastv1.JobDescription) error {
@@ -80,9 +75,7 @@ func SinkBackup(t *testing.T, c *harness.Cluster, cfg harness.FlusherConfig, tar
 func goOnFromBackup(t *testing.T, c *harness.Cluster, f *harness.Flusher, target SinkTarget, before []harness.Output) {
 	t.Helper()
 	for _, s := range c.MustDescribe(f.JobID).Sinks {
-		if err := c.ResolveSink(f.JobID, s.Id, true); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, c.ResolveSink(f.JobID, s.Id, true))
 	}
 	f.WaitAcked(20) // with output of its own
 	f.Quiesce()
@@ -137,9 +130,7 @@ func newestManifest(t *testing.T, job string) (dir string) {
 	t.Helper()
 	newest := 0
 	entries, err := os.ReadDir(job)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, e := range entries {
 		var n int
 		if _, err := fmt.Sscanf(e.Name(), "chk-%d", &n); err != nil || n <= newest {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -16,9 +17,7 @@ func SinkFork(t *testing.T, c *harness.Cluster, cfg harness.FlusherConfig, targe
 	old := startLeft(t, c, cfg, target, away, 2)
 	path := c.Savepoint(old.JobID, c.CheckpointDir("savepoints"))
 	d, err := c.DescribeSnapshot(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	checkWaiting(t, path, d.Sinks, 2)
 	forkCfg := old.Config
 	forkCfg.Sink = second.spec()
@@ -65,9 +64,7 @@ func SinkOtherCluster(t *testing.T, c *harness.Cluster, other func() *harness.Cl
 
 	c2 := other()
 	d, err := c2.DescribeSnapshot(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	checkWaiting(t, path, d.Sinks, 2)
 	nextCfg := old.Config
 	nextCfg.Job, nextCfg.Directory = harness.RandomName("refused"), c2.CheckpointDir("restored")

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -131,9 +132,7 @@ func SinkSpoolAway(t *testing.T, c *harness.Cluster, cfg harness.FlusherConfig, 
 	var blocked []string
 	for i := range c.Size() {
 		dir := filepath.Join(c.Node(i).DataDir, "state", "sink.spool")
-		if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(filepath.Dir(dir), 0o700), os.WriteFile(dir, nil, 0o600)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(os.RemoveAll(dir), os.MkdirAll(filepath.Dir(dir), 0o700), os.WriteFile(dir, nil, 0o600)))
 		blocked = append(blocked, dir)
 	}
 	c.WaitJob(f.JobID, "attempts that end for want of a spool", func(d *holdfastv1.JobDescription) error {
@@ -149,9 +148,7 @@ func SinkSpoolAway(t *testing.T, c *harness.Cluster, cfg harness.FlusherConfig, 
 		return nil
 	})
 	for _, path := range blocked {
-		if err := os.Remove(path); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.Remove(path))
 	}
 	k.progress()
 	checkOutput(t, c, f, target)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -16,18 +17,14 @@ func SinkRedirect(t *testing.T, c *harness.Cluster, cfg harness.FlusherConfig, t
 	old := startLeft(t, c, cfg, target, away, slots)
 	path := left(t, c, old, MovedSavepoint)
 	before, err := target.Read()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	f := restoreSinks(c, old.Config, slots, &holdfastv1.RestoreFrom{Path: path})
 	waiting := 0
 	for _, s := range c.MustDescribe(f.JobID).Sinks {
 		if s.Border == 0 {
 			continue
 		}
-		if err := c.RedirectSink(f.JobID, s.Id, map[string]string{target.Topic: second.Topic}); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, c.RedirectSink(f.JobID, s.Id, map[string]string{target.Topic: second.Topic}))
 		waiting += int(s.Records)
 	}
 	away(false)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -38,9 +39,7 @@ func SinkRestore(t *testing.T, c *harness.Cluster, cfg harness.FlusherConfig, ta
 	old := startLeft(t, c, cfg, target, away, r.Slots)
 	path := left(t, c, old, r.From)
 	d, err := c.DescribeSnapshot(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	checkWaiting(t, path, d.Sinks, r.Slots)
 	verifyClean(t, c, path)
 	next := restoreSinks(c, old.Config, r.Then, &holdfastv1.RestoreFrom{Path: path})
@@ -122,9 +121,7 @@ func left(t *testing.T, c *harness.Cluster, f *harness.Flusher, what SinkSnapsho
 // and tells where the newest is.
 func cancelWritten(t *testing.T, c *harness.Cluster, job string) (path string) {
 	t.Helper()
-	if err := c.Cancel(job); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.Cancel(job))
 	c.Until("the checkpoints that the job keeps to be written", func() error {
 		path = ""
 		for _, k := range c.Checkpoints(job).Checkpoints {

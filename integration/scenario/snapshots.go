@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -45,15 +46,11 @@ func SavepointChain(t *testing.T, c *harness.Cluster, hops ...SavepointHop) {
 		path := c.Savepoint(f.JobID, c.CheckpointDir("savepoints"))
 		path = c.Move(path, c.CheckpointDir(fmt.Sprintf("moved-%d", i)))
 		d, err := c.DescribeSnapshot(path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		want := harness.FlusherSums(cutOf(d, partitions), 4, 50)
 		for n := range c.Size() {
 			got, err := c.SnapshotCounts(n, path, harness.FlusherOperator, harness.FlusherState)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			if diff := harness.Difference(got, want); diff != "" {
 				t.Fatalf("the savepoint of %s (%v): %s", cfg.Job, h, diff)
 			}
@@ -61,9 +58,7 @@ func SavepointChain(t *testing.T, c *harness.Cluster, hops ...SavepointHop) {
 		verifyClean(t, c, path)
 		sum := f.Check()
 		t.Logf("%s on %s at parallelism %d from %q: sum %d is right; savepoint of checkpoint %d has %d keys", cfg.Job, h.Backend, h.Parallelism, from.GetPath(), sum, d.CheckpointId, len(want))
-		if err := c.Cancel(f.JobID); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, c.Cancel(f.JobID))
 		from = &holdfastv1.RestoreFrom{Path: path}
 	}
 	c.VerifyReplicas()
@@ -125,9 +120,7 @@ func Retention(t *testing.T, c *harness.Cluster, backend string) {
 		c.WaitExported(f.JobID, c.WaitCheckpoint(f.JobID, 3).Id)
 		f.Quiesce()
 		k := c.WaitExported(f.JobID, c.WaitCheckpoint(f.JobID, c.Completed(f.JobID)).Id-1)
-		if err := c.Cancel(f.JobID); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, c.Cancel(f.JobID))
 		dir := filepath.Join(harness.LocalDir(cfg.Directory), f.JobID)
 		if !keep {
 			harness.Until(t, "the directory of the job to be gone", func() error {

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -105,18 +106,12 @@ func DamagedSavepoints(t *testing.T, c *harness.Cluster, backend string) {
 	f := harness.StartFlusher(c, cfg)
 	c.WaitCheckpoint(f.JobID, 0)
 	good := c.Savepoint(f.JobID, c.CheckpointDir("savepoints"))
-	if err := c.Cancel(f.JobID); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.Cancel(f.JobID))
 	for _, d := range damages() {
 		path := c.CheckpointDir("bad-" + strings.ReplaceAll(d.name, " ", "-"))
-		if err := os.CopyFS(harness.LocalDir(path), os.DirFS(harness.LocalDir(good))); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.CopyFS(harness.LocalDir(path), os.DirFS(harness.LocalDir(good))))
 		if d.do != nil {
-			if err := d.do(harness.LocalDir(path)); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, d.do(harness.LocalDir(path)))
 		}
 		if d.path != nil {
 			path = d.path(path)
@@ -160,13 +155,9 @@ func restoreDamaged(t *testing.T, c *harness.Cluster, cfg harness.FlusherConfig,
 // the node that cannot, and no job is made. The second node does not allow partly.
 func BadDirectories(t *testing.T, c *harness.Cluster, partly string) {
 	readOnly := c.CheckpointDir("read-only")
-	if err := os.MkdirAll(harness.LocalDir(readOnly), 0o500); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.MkdirAll(harness.LocalDir(readOnly), 0o500))
 	file := c.CheckpointDir("file")
-	if err := os.WriteFile(harness.LocalDir(file), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(harness.LocalDir(file), nil, 0o600))
 	for _, x := range []struct{ name, directory, reason, message string }{
 		{"outside", "file:///etc", "PATH_NOT_ALLOWED", "file:///etc is not below an allowed root"},
 		{"a file", file, "INVALID_JOB_SPEC", "the checkpoint directory cannot be used"},

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -57,9 +58,7 @@ func SnapshotOwners(t *testing.T, c *harness.Cluster, backend string) {
 
 	// A retained checkpoint, claimed, leaves its job's directory empty.
 	last := c.WaitExported(owner.JobID, 0)
-	if err := c.Cancel(owner.JobID); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.Cancel(owner.JobID))
 	last = c.WaitExported(owner.JobID, last.Id-1)
 	heir := restoreWith(t, c, cfg, "heir", last.ExternalPath, holdfastv1.ClaimMode_CLAIM_MODE_CLAIM)
 	harness.Until(t, "the claimed checkpoint to be deleted", func() error {
@@ -100,13 +99,9 @@ func StopWithSavepoint(t *testing.T, c *harness.Cluster, backend string) {
 	path := c.StopWithSavepoint(f.JobID, c.CheckpointDir("savepoints"), false)
 	c.WaitStatus(f.JobID, holdfastv1.JobStatus_JOB_STATUS_FINISHED)
 	d, err := c.DescribeSnapshot(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	got, err := c.SnapshotCounts(0, path, harness.FlusherOperator, harness.FlusherState)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if diff := harness.Difference(got, harness.FlusherSums(cutOf(d, 1), 4, 50)); diff != "" {
 		t.Fatalf("the savepoint: %s", diff)
 	}
@@ -134,13 +129,9 @@ func StopWithoutCheckpoints(t *testing.T, c *harness.Cluster, backend string) {
 	c.WaitStatus(f.JobID, holdfastv1.JobStatus_JOB_STATUS_FINISHED)
 	for _, p := range []string{first, path} {
 		d, err := c.DescribeSnapshot(p)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		got, err := c.SnapshotCounts(0, p, harness.FlusherOperator, harness.FlusherState)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if diff := harness.Difference(got, harness.FlusherSums(cutOf(d, 1), 4, cfg.Keys)); diff != "" {
 			t.Fatalf("the savepoint %s, cut at %v: %s", p, cutOf(d, 1), diff)
 		}
@@ -235,9 +226,7 @@ func stamps(t *testing.T, url string) map[string]time.Time {
 	out := map[string]time.Time{}
 	for _, name := range files(harness.LocalDir(url)) {
 		info, err := os.Stat(name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		out[name] = info.ModTime()
 	}
 	return out
@@ -280,15 +269,9 @@ func Orphans(t *testing.T, c *harness.Cluster, backend string) {
 	old := time.Now().Add(-time.Hour)
 	for _, name := range append(append([]string{}, gone...), stays...) {
 		path := filepath.Join(dir, name)
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, []byte("left"), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Chtimes(path, old, old); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
+		require.NoError(t, os.WriteFile(path, []byte("left"), 0o600))
+		require.NoError(t, os.Chtimes(path, old, old))
 	}
 	harness.Until(t, "the orphans to be deleted", func() error {
 		for _, name := range gone {
@@ -314,9 +297,7 @@ func Orphans(t *testing.T, c *harness.Cluster, backend string) {
 // so files of checkpoints that never came go too.
 func orphansOfEnded(t *testing.T, c *harness.Cluster, f *harness.Flusher, dir string, gone []string, stays string) {
 	t.Helper()
-	if err := c.Cancel(f.JobID); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.Cancel(f.JobID))
 	harness.Until(t, "the orphans of the job that has ended to be deleted", func() error {
 		for _, name := range gone {
 			if _, err := os.Stat(filepath.Join(dir, name)); err == nil {
@@ -339,9 +320,7 @@ func SavepointFails(t *testing.T, c *harness.Cluster, backend string) {
 		Job: "unmoved", StateBackend: backend, Directory: c.CheckpointDir("unmoved"), CheckpointMs: 100, Pause: traffic, InlineThreshold: 1})
 	c.WaitCheckpoint(f.JobID, 0)
 	taken := c.CheckpointDir("taken")
-	if err := os.WriteFile(harness.LocalDir(taken), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(harness.LocalDir(taken), nil, 0o600))
 	failed := func(id string, n uint64) {
 		t.Helper()
 		harness.Until(t, "the operation to fail", func() error {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -188,9 +189,7 @@ func (s *staleOperator) round(withHost bool) harness.Refusals {
 	if stale.ID != st.ProcessId {
 		stale = s.operators[1]
 	}
-	if err := stale.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, stale.Signal(syscall.SIGSTOP))
 	if !withHost {
 		c.Thaw(host)
 	}
@@ -201,9 +200,7 @@ func (s *staleOperator) round(withHost bool) harness.Refusals {
 		c.CutBoth(harness.Clients, host)
 		c.Thaw(host)
 	}
-	if err := stale.Signal(syscall.SIGCONT); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, stale.Signal(syscall.SIGCONT))
 	got := harness.Refusals{}
 	if withHost {
 		got = refusedSince(c, leader, before, lateFrames...)

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -35,9 +36,7 @@ func StateReads(t *testing.T, c *harness.Cluster) {
 	}
 	made := f.Quiesce()
 	r, err := c.Trigger(f.JobID, "cut")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	c.WaitCheckpoint(f.JobID, 0)
 	cut := harness.FlusherSums(made, f.Config.Ops, f.Config.Keys)
 	f.Continue()
@@ -141,9 +140,7 @@ func watchToTheEnd(t *testing.T, c *harness.Cluster, f *harness.Flusher) {
 	ctx, cancel := context.WithTimeout(context.Background(), harness.Patience())
 	defer cancel()
 	w, err := holdfastv1.NewJobServiceClient(c.Conn(c.Followers()[0])).Watch(ctx, &holdfastv1.WatchRequest{Job: f.JobID})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	first, err := w.Recv()
 	if err != nil || first.Job.Summary.JobId != f.JobID {
 		t.Fatalf("watch begins with %v, %v", first, err)

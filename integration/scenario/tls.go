@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/internal/grpctls"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/tlsfiles"
 	"github.com/holdfast-io/holdfast/internal/tlstest"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -122,9 +123,7 @@ func keysStayInTheirFiles(t *testing.T, c *harness.Cluster) {
 	var secrets []string
 	for i := range c.Size() {
 		raw, err := os.ReadFile(c.Security().File(c.Node(i).Name + ".key"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		secrets = append(secrets, strings.Split(string(raw), "\n")[1])
 	}
 	err := filepath.WalkDir(c.Dir(), func(name string, d os.DirEntry, err error) error {
@@ -139,7 +138,5 @@ func keysStayInTheirFiles(t *testing.T, c *harness.Cluster) {
 		}
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -52,9 +53,7 @@ func ZombieWithoutCheckpoints(t *testing.T, c *harness.Cluster) {
 	printed := map[number]bool{}
 	for _, o := range []*harness.Operator{zombie, standby} {
 		lines, err := harness.ParseLines(o.Output())
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for _, l := range lines {
 			n := number{l.Key, l.Count}
 			if printed[n] {
@@ -79,18 +78,14 @@ func stopAndTakeOver(t *testing.T, c *harness.Cluster, cfg harness.OperatorConfi
 	attempt = c.MustDescribe(cfg.Job).Subtasks[0].Attempt
 	standby = harness.StartOperator(t, cfg, c.Addresses())
 	waitStandby(c, cfg.Job)
-	if err := zombie.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, zombie.Signal(syscall.SIGSTOP))
 	return zombie, standby, waitAttempt(c, cfg.Job, attempt)
 }
 
 // wake continues a stopped process and waits until it stands by.
 func wake(t *testing.T, c *harness.Cluster, o *harness.Operator, job string) {
 	t.Helper()
-	if err := o.Signal(syscall.SIGCONT); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, o.Signal(syscall.SIGCONT))
 	waitStandby(c, job)
 }
 

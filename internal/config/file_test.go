@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // loadText loads a file of that text, alone, and tells the problems with the
@@ -16,9 +18,7 @@ import (
 func loadText(t *testing.T, text string) (*Result, []string) {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "hf.yaml")
-	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 	r := Load(Sources{Reader: ForCheck, File: name})
 	return r, problemTexts(r, filepath.Dir(name))
 }
@@ -212,12 +212,8 @@ func TestFile_BombsAreBounded(t *testing.T) {
 		bomb += fmt.Sprintf("%c: &%c [*%c, *%c, *%c, *%c, *%c, *%c, *%c, *%c, *%c]\n", c, c, c-1, c-1, c-1, c-1, c-1, c-1, c-1, c-1, c-1)
 	}
 	large := filepath.Join(t.TempDir(), "large.yaml")
-	if err := os.WriteFile(large, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Truncate(large, 100<<20); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(large, nil, 0o600))
+	require.NoError(t, os.Truncate(large, 100<<20))
 	for name, load := range map[string]func() int{
 		"100 MB":        func() int { return len(Load(Sources{File: large}).Problems) },
 		"a device":      func() int { return len(Load(Sources{File: "/dev/zero"}).Problems) },

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/version"
 )
 
@@ -120,9 +121,7 @@ func TestDistance_Table(t *testing.T) {
 // TestReference_PageIsCurrent compares docs/configuration.md with the tags.
 func TestReference_PageIsCurrent(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "configuration.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if string(page) != Reference() {
 		t.Error("docs/configuration.md is not what internal/config says; run `make docs`")
 	}
@@ -145,9 +144,7 @@ func TestReference_ExampleIsValid(t *testing.T) {
 // leaves out.
 func TestReserved_DevelopersVariables(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join("..", "..", "CONTRIBUTING.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, r := range reserved {
 		if r.About == "" && !strings.Contains(string(page), "`"+r.Name+"`") {
 			t.Errorf("CONTRIBUTING.md lacks %s", r.Name)

@@ -7,14 +7,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 func write(t *testing.T, text string) string {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "hf.yaml")
-	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 	return name
 }
 
@@ -33,9 +33,7 @@ func TestLoad_LaterSourcesWeighMore(t *testing.T) {
 		File: name, Environ: []string{"HOLDFAST_NAME=environment", "HOLDFAST_SESSION_TIMEOUT=30 s", "PATH=/bin", "HOLDFAST_LISTEN="},
 		Flags: []FlagValue{{Key: "session-timeout", Text: "1m30s"}},
 	})
-	if err := r.Err(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, r.Err())
 	if n := r.Config.Node; n.SessionTimeout != 90*time.Second || n.Name != "environment" || n.Log.Level != "warn" || n.Listen != "127.0.0.1:7070" {
 		t.Errorf("%+v", n)
 	}

@@ -6,32 +6,28 @@ import (
 	"slices"
 	"sync"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 func newControl(t *testing.T) *Control {
 	t.Helper()
 	c, err := NewControl(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return c
 }
 
 func meet(t *testing.T, c *Control, p Point, pid int) Action {
 	t.Helper()
 	m, err := c.meet(p, pid)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return m.Action
 }
 
 func TestControl_NthMeetingFollowsTheOrderOnce(t *testing.T) {
 	c := newControl(t)
 	meet(t, c, Sealed, 1) // before the order: it does not count
-	if err := c.Arm(Order{Point: Sealed, Action: Kill, Nth: 3}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.Arm(Order{Point: Sealed, Action: Kill, Nth: 3}))
 	var got []Action
 	for i := range 5 {
 		meet(t, c, ReadySent, 1)
@@ -51,9 +47,7 @@ func TestControl_NthMeetingFollowsTheOrderOnce(t *testing.T) {
 
 func TestControl_OrderOfAPid(t *testing.T) {
 	c := newControl(t)
-	if err := c.Arm(Order{Point: Sealed, Action: Pause, Pid: 7, Nth: 2}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.Arm(Order{Point: Sealed, Action: Pause, Pid: 7, Nth: 2}))
 	var got []Action
 	for _, pid := range []int{1, 7, 1, 7} {
 		got = append(got, meet(t, c, Sealed, pid))
@@ -68,9 +62,7 @@ func TestControl_OrderOfAPid(t *testing.T) {
 
 func TestControl_DisarmTellsWhetherItWasInTime(t *testing.T) {
 	c := newControl(t)
-	if err := c.Arm(Order{Point: Sealed, Action: Kill}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.Arm(Order{Point: Sealed, Action: Kill}))
 	if was, err := c.Disarm(Sealed); !was || err != nil {
 		t.Errorf("Disarm: %v, %v", was, err)
 	}
@@ -85,9 +77,7 @@ func TestControl_DisarmTellsWhetherItWasInTime(t *testing.T) {
 // One order is followed by one of many that meet at once, and no meeting is lost.
 func TestControl_MeetingsAtOnce(t *testing.T) {
 	c := newControl(t)
-	if err := c.Arm(Order{Point: Sealed, Action: Stop, Nth: 20}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.Arm(Order{Point: Sealed, Action: Stop, Nth: 20}))
 	var wg sync.WaitGroup
 	for pid := range 8 {
 		wg.Go(func() {
@@ -100,9 +90,7 @@ func TestControl_MeetingsAtOnce(t *testing.T) {
 	}
 	wg.Wait()
 	all, err := c.Meetings()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	at := slices.IndexFunc(all, func(m Meeting) bool { return m.Action == Stop })
 	if len(all) != 200 || at != 19 {
 		t.Errorf("%d meetings, of which number %d followed the order; want 200 and 20", len(all), at+1)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 func TestMain(m *testing.M) {
@@ -34,17 +35,13 @@ func TestHit_StoppedProcessLetsOthersMeet(t *testing.T) {
 	c := newControl(t)
 	p := exec.CommandContext(t.Context(), os.Args[0])
 	p.Env = append(os.Environ(), c.Env())
-	if err := p.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, p.Start())
 	defer func() {
 		_ = p.Process.Kill()
 		_ = p.Wait() // killed, as asked
 	}()
 	for round := range 50 {
-		if err := c.Arm(Order{Point: Sealed, Action: Stop}); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, c.Arm(Order{Point: Sealed, Action: Stop}))
 		held := Meeting{Point: Sealed, Pid: p.Process.Pid}
 		await.Until(t, time.Minute, "the process to be stopped", func() bool {
 			var status syscall.WaitStatus
@@ -58,17 +55,11 @@ func TestHit_StoppedProcessLetsOthersMeet(t *testing.T) {
 		}()
 		select {
 		case err := <-met:
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 		case <-time.After(10 * time.Second):
 			t.Fatalf("round %d: the stopped process has the lock of the directory", round)
 		}
-		if err := c.Release(held); err != nil {
-			t.Fatal(err)
-		}
-		if err := p.Process.Signal(syscall.SIGCONT); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, c.Release(held))
+		require.NoError(t, p.Process.Signal(syscall.SIGCONT))
 	}
 }

@@ -8,18 +8,16 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 func pageAndFile(t *testing.T) (string, []byte) {
 	t.Helper()
 	page, err := os.ReadFile(metricsPage)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	file, err := os.ReadFile(dashboardFile)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return string(page), file
 }
 
@@ -30,9 +28,7 @@ func TestDashboard_IsCurrent(t *testing.T) {
 		t.Errorf("%d of the page's %d metrics were read", len(metrics), rows)
 	}
 	want, err := dashboard(metrics)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if !bytes.Equal(file, want) {
 		t.Error("docs/dashboard.json is not made of docs/metrics.md as it is; run `make docs`")
 	}
@@ -49,9 +45,7 @@ func queriesOf(t *testing.T, file []byte) (all []string) {
 		}
 	}
 	var top panel
-	if err := json.Unmarshal(file, &top); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, json.Unmarshal(file, &top))
 	for rest := []panel{top}; len(rest) > 0; rest = append(rest[1:], rest[0].Panels...) {
 		for _, target := range rest[0].Targets {
 			all = append(all, target.Expr)

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -22,9 +23,7 @@ func TestCodec_MessagesAreTheirOwn(t *testing.T) {
 	sizes := []int{0, 10, 1 << 10, 40 << 10, 300 << 10, 299 << 10, 65 << 10, 20 << 20}
 	for i, size := range sizes {
 		data, err := Codec{}.Marshal(message(size, byte(i)))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		// As gRPC gives it: in pieces of a frame.
 		whole, pieces := data.Materialize(), mem.BufferSlice{}
 		for rest := whole; len(rest) > 0; {
@@ -33,9 +32,7 @@ func TestCodec_MessagesAreTheirOwn(t *testing.T) {
 		}
 		data.Free()
 		m := new(holdfastv1.OperatorMessage)
-		if err := (Codec{}).Unmarshal(pieces, m); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, (Codec{}).Unmarshal(pieces, m))
 		got = append(got, m)
 	}
 	for i, size := range sizes {
@@ -59,9 +56,7 @@ func BenchmarkCodec(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		data, err := Codec{}.Marshal(m)
-		if err != nil {
-			b.Fatal(err)
-		}
+		require.NoError(b, err)
 		data.Free()
 	}
 }

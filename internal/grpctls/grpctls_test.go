@@ -20,6 +20,7 @@ import (
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/tlsfiles"
 	"github.com/holdfast-io/holdfast/internal/tlstest"
 )
@@ -56,9 +57,7 @@ func startNode(t *testing.T, creds func(*slog.Logger) credentials.TransportCrede
 	t.Helper()
 	n := &node{log: &logBuffer{}}
 	lis, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	n.address = lis.Addr().String()
 	g := grpc.NewServer(grpc.Creds(creds(slog.New(slog.NewTextHandler(n.log, nil)))))
 	healthv1.RegisterHealthServer(g, health.NewServer())
@@ -76,9 +75,7 @@ func startTLSNode(t *testing.T, dir string, ca *tlstest.CA, clients []byte) *nod
 		files.CA = tlsfiles.File{Setting: "ca-file", Name: tlstest.WriteFile(t, filepath.Join(dir, "clients.crt"), clients)}
 	}
 	src, err := tlsfiles.Open(files, nil, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return startNode(t, func(log *slog.Logger) credentials.TransportCredentials { return NewServer(src, log) })
 }
 
@@ -89,14 +86,10 @@ func file(setting, name string) tlsfiles.File { return tlsfiles.File{Setting: se
 func call(t *testing.T, address string, s Settings) (err, refusal error) {
 	t.Helper()
 	c, err := s.Open()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	creds := c.Credentials()
 	conn, err := grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(creds))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer conn.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
@@ -191,9 +184,7 @@ func TestClient_Rotation(t *testing.T) {
 	cert, key := before.Write(dir, "client", tlstest.Leaf{Name: "client"})
 	s := Settings{Files: tlsfiles.Files{CA: file("ca", roots), Cert: file("cert", cert), Key: file("key", key)}}
 	c, err := s.Open()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	check := func() error {
 		conn, err := grpc.NewClient("passthrough:///"+n.address, grpc.WithTransportCredentials(c.Credentials()))
 		if err != nil {
@@ -225,9 +216,7 @@ func TestClient_Rotation(t *testing.T) {
 		},
 	} {
 		step()
-		if err := check(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, check())
 	}
 	if err, _ := call(t, n.address, old); err == nil || !strings.Contains(err.Error(), "unknown certificate authority") {
 		t.Errorf("the old certificate, with its authority removed: %v", err)

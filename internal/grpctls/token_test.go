@@ -15,6 +15,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
 	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // echo is what a server in memory answers to a call without TLS that believes to go to an address: the header that came.
@@ -27,18 +29,14 @@ func echo(t *testing.T, b *Bearer, address string) *status.Status {
 	defer server.Stop()
 	conn, err := grpc.NewClient("passthrough:///memory", b.For(address), grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return lis.DialContext(ctx) }))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer conn.Close()
 	return status.Convert(conn.Invoke(t.Context(), "/a/b", &emptypb.Empty{}, &emptypb.Empty{}))
 }
 
 func TestToken_StaysOnThisMachineWithoutTLS(t *testing.T) {
 	b, err := Token{Value: "secret"}.Open()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for address, sent := range map[string]bool{
 		"127.0.0.1:1": true, "[::1]:1": true, "localhost:1": true, "unix:///s": true,
 		"node.invalid:1": false, "192.0.2.1:1": false, "localhost.invalid:1": false, "127.0.0.1.invalid:1": false, "unix.invalid:1": false,

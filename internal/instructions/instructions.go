@@ -25,6 +25,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/race"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 var (
@@ -173,9 +174,7 @@ func Check(t *testing.T, records int, run func(m *Meter)) {
 			t.Log(line)
 		}
 		if *update {
-			if err := write(t.Name(), c); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, write(t.Name(), c))
 		}
 	}
 	compare(t, c)
@@ -188,9 +187,7 @@ func Check(t *testing.T, records int, run func(m *Meter)) {
 func compare(t *testing.T, c Cost) {
 	t.Helper()
 	limits, err := read()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	limit, ok := limits[t.Name()]
 	if !ok {
 		t.Fatalf("%s has no limits for this test: `make instructions` writes them", limitsFile)

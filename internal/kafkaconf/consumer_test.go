@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/tlstest"
 )
 
@@ -80,13 +81,9 @@ func TestConsumer_Options(t *testing.T) {
 // optionOf is what a client with the options has of one of them.
 func optionOf(t *testing.T, opts []kgo.Opt, err error, option any) any {
 	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	client, err := kgo.NewClient(opts...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer client.Close()
 	return client.OptValue(option)
 }

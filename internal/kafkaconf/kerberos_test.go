@@ -9,23 +9,19 @@ import (
 	"time"
 
 	"github.com/jcmturner/gokrb5/v8/keytab"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // A keytab comes as a file, as its bytes, which a reference to a text file may have shortened, or in base64.
 func TestKeytab_InEachForm(t *testing.T) {
 	for _, version := range []uint8{1, '\n'} { // the last byte of the file
 		tab := keytab.New()
-		if err := tab.AddEntry("billing", "EXAMPLE.COM", "made up", time.Unix(0, 0), version, 18); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, tab.AddEntry("billing", "EXAMPLE.COM", "made up", time.Unix(0, 0), version, 18))
 		raw, err := tab.Marshal()
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		file := filepath.Join(t.TempDir(), "billing.keytab")
-		if err := os.WriteFile(file, raw, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(file, raw, 0o600))
 		for name, c := range map[string]struct {
 			value string
 			read  func(string) ([]byte, error)

@@ -18,6 +18,7 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/tlstest"
 )
 
@@ -38,15 +39,11 @@ func TestConsumer_Handshake(t *testing.T) {
 		cert, key := ca.Issue(tlstest.Leaf{Name: "broker", Hosts: []string{host}})
 		certs[host] = cert
 		pair, err := tls.X509KeyPair(cert, key)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.EnableSASL(),
 			kfake.TLS(&tls.Config{Certificates: []tls.Certificate{pair}, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: roots}),
 			kfake.User("PLAIN", "me", "hunter2"), kfake.User("SCRAM-SHA-256", "me", "hunter2"), kfake.User("SCRAM-SHA-512", "me", "hunter2"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		t.Cleanup(c.Close)
 		return strings.Join(c.ListenAddrs(), ",")
 	}
@@ -93,9 +90,7 @@ func TestConsumer_Handshake(t *testing.T) {
 				return
 			}
 			client, err := kgo.NewClient(append(opts, kgo.RequestRetries(0))...)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			defer client.Close()
 			ctx, cancel := context.WithTimeout(t.Context(), patience)
 			defer cancel()
@@ -110,14 +105,10 @@ func TestConsumer_Handshake(t *testing.T) {
 func privateKey(t *testing.T, file string) any {
 	t.Helper()
 	raw, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	block, _ := pem.Decode(raw)
 	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return key
 }
 
@@ -125,9 +116,7 @@ func privateKey(t *testing.T, file string) any {
 func encryptedKey(t *testing.T, dir, file string) string {
 	t.Helper()
 	der, err := pkcs8.MarshalPrivateKey(privateKey(t, file), []byte("sesame"), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return tlstest.WriteFile(t, filepath.Join(dir, "encrypted.pem"), pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: der}))
 }
 
@@ -135,12 +124,8 @@ func encryptedKey(t *testing.T, dir, file string) string {
 func store(t *testing.T, dir, cert, key string) string {
 	t.Helper()
 	pair, err := tls.LoadX509KeyPair(cert, key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	raw, err := pkcs12.Modern.Encode(privateKey(t, key), pair.Leaf, nil, "sesame")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return tlstest.WriteFile(t, filepath.Join(dir, "me.p12"), raw)
 }

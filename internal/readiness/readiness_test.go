@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/await"
 	"github.com/holdfast-io/holdfast/internal/readiness"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 func exists(file string) bool {
@@ -23,14 +24,10 @@ func exists(file string) bool {
 
 func TestProbe_FileIsThereWhileReady(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "ready")
-	if err := os.WriteFile(file, nil, 0o644); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, nil, 0o644))
 	var ready atomic.Bool
 	p, err := readiness.Open(file, "", ready.Load)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if exists(file) {
 		t.Error("the file of an earlier process is still there")
 	}
@@ -48,9 +45,7 @@ func TestProbe_FileIsThereWhileReady(t *testing.T) {
 
 func TestProbe_AnswersOverHTTP(t *testing.T) {
 	free, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	address := free.Addr().String()
 	if _, err := readiness.Open("", address, func() bool { return true }); err == nil {
 		t.Error("an address that is in use was accepted")
@@ -58,15 +53,11 @@ func TestProbe_AnswersOverHTTP(t *testing.T) {
 	_ = free.Close()
 	var ready atomic.Bool
 	p, err := readiness.Open("", address, ready.Load)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer p.Close()
 	for _, want := range []int{http.StatusServiceUnavailable, http.StatusOK} {
 		answer, err := http.Get("http://" + address + "/ready")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		_ = answer.Body.Close()
 		if answer.StatusCode != want {
 			t.Errorf("it answers %d, want %d", answer.StatusCode, want)
@@ -84,9 +75,7 @@ func TestProbe_DirectoryMustExist(t *testing.T) {
 func TestProbe_LeavesFilesOfOthers(t *testing.T) {
 	dir := t.TempDir()
 	notes, link, empty := filepath.Join(dir, "notes"), filepath.Join(dir, "link"), filepath.Join(dir, "directory")
-	if err := errors.Join(os.WriteFile(notes, []byte("mine"), 0o600), os.Symlink(notes, link), os.Mkdir(empty, 0o700)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(os.WriteFile(notes, []byte("mine"), 0o600), os.Symlink(notes, link), os.Mkdir(empty, 0o700)))
 	for _, path := range []string{notes, link, empty} {
 		p, err := readiness.Open(path, "", func() bool { return true })
 		p.Close()

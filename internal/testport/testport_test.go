@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // envTake makes this test binary another test process that tries to take the ports
@@ -33,23 +35,17 @@ func TestFree_BelongsToTheProcess(t *testing.T) {
 		t.Errorf("given out twice: %v and %v", mine, again)
 	}
 	foreign, err := net.Listen("tcp4", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer foreign.Close()
 	if _, err := take(foreign.Addr().String()); err == nil {
 		t.Errorf("%s is listened on and was taken", foreign.Addr())
 	}
 	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	cmd := exec.Command(self)
 	cmd.Env = append(os.Environ(), envTake+"="+strings.Join(mine, ","))
 	out, err := cmd.Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	lines := 0
 	for s := bufio.NewScanner(strings.NewReader(string(out))); s.Scan(); lines++ {
 		if !strings.HasSuffix(s.Text(), " false") {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/tlstest"
 )
 
@@ -113,9 +114,7 @@ func TestSource_TakesUpChanges(t *testing.T) {
 		}
 		return a
 	}})))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	expect := func(step, name, logged string) {
 		t.Helper()
 		for range 3 {
@@ -134,9 +133,7 @@ func TestSource_TakesUpChanges(t *testing.T) {
 	expect("the certificate without its key", "first", files.Key.Name+": is not the key of the certificate in")
 	tlstest.WriteFile(t, files.Key.Name, key)
 	expect("and the key", "second", "TLS files have changed and are in use")
-	if err := os.Remove(files.CA.Name); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Remove(files.CA.Name))
 	expect("a file is gone", "second", "no such file or directory")
 	tlstest.WriteFile(t, files.CA.Name, nil)
 	expect("an empty file", "second", "has no certificate in PEM")
@@ -149,9 +146,7 @@ func TestSource_TakesUpChanges(t *testing.T) {
 	// In place, with the same length and, on a coarse clock, the same time.
 	cert, key = ca.Issue(tlstest.Leaf{Name: "fourth"})
 	for name, content := range map[string][]byte{files.Cert.Name: cert, files.Key.Name: key} {
-		if err := os.WriteFile(name, content, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(name, content, 0o600))
 	}
 	expect("written in place", "fourth", "TLS files have changed and are in use")
 }

@@ -14,6 +14,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // CA is an authority.
@@ -46,9 +48,7 @@ func NewCA(t testing.TB, name string) *CA {
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, c, c, key.Public(), key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if c, err = x509.ParseCertificate(der); err != nil {
 		t.Fatal(err)
 	}
@@ -80,13 +80,9 @@ func (ca *CA) Issue(l Leaf) (cert, key []byte) {
 		}
 	}
 	der, err := x509.CreateCertificate(rand.Reader, c, ca.cert, k.Public(), ca.key)
-	if err != nil {
-		ca.t.Fatal(err)
-	}
+	require.NoError(ca.t, err)
 	pkcs8, err := x509.MarshalPKCS8PrivateKey(k)
-	if err != nil {
-		ca.t.Fatal(err)
-	}
+	require.NoError(ca.t, err)
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: pkcs8})
 }
 
@@ -97,15 +93,11 @@ func (ca *CA) Revoke(until time.Time, certs ...[]byte) []byte {
 	for _, c := range certs {
 		block, _ := pem.Decode(c)
 		cert, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			ca.t.Fatal(err)
-		}
+		require.NoError(ca.t, err)
 		list.RevokedCertificateEntries = append(list.RevokedCertificateEntries, x509.RevocationListEntry{SerialNumber: cert.SerialNumber, RevocationTime: list.ThisUpdate})
 	}
 	der, err := x509.CreateRevocationList(rand.Reader, &list, ca.cert, ca.key)
-	if err != nil {
-		ca.t.Fatal(err)
-	}
+	require.NoError(ca.t, err)
 	return pem.EncodeToMemory(&pem.Block{Type: "X509 CRL", Bytes: der})
 }
 
@@ -120,32 +112,22 @@ func (ca *CA) Write(dir, file string, l Leaf) (cert, key string) {
 // and returns its name.
 func WriteFile(t testing.TB, name string, content []byte) string {
 	t.Helper()
-	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(name+".new", content, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Rename(name+".new", name); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.MkdirAll(filepath.Dir(name), 0o755))
+	require.NoError(t, os.WriteFile(name+".new", content, 0o600))
+	require.NoError(t, os.Rename(name+".new", name))
 	return name
 }
 
 func newKey(t testing.TB) *ecdsa.PrivateKey {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return key
 }
 
 func serial(t testing.TB) *big.Int {
 	t.Helper()
 	n, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 120))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return n
 }

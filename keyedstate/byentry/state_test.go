@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	"github.com/holdfast-io/holdfast/keyedstate/byentry"
@@ -47,13 +48,9 @@ type rig struct {
 func newRig(t *testing.T, byPartition bool, limit uint32) *rig {
 	t.Helper()
 	store := keyed.New()
-	if err := store.Create(1, space(byPartition, limit)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, store.Create(1, space(byPartition, limit)))
 	st, cfg, err := store.Subtask(1, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	r := &rig{t: t, state: byentry.New(st, cfg), cfg: cfg, named: keyedstate.ByHash, now: 1, oracle: map[string][]byte{}}
 	if byPartition {
 		r.named = 3
@@ -67,9 +64,7 @@ func id(state uint32, key string) string { return fmt.Sprint(state, "/", key) }
 func (r *rig) apply(state uint32, key string, op byte, operand []byte) {
 	r.t.Helper()
 	i, err := r.cfg.StateIndex(state)
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, err)
 	sec := keyedstate.Section{
 		StateID: state, KeyGroup: r.named, Ops: []byte{op}, KeyLengths: []uint32{uint32(len(key))}, Keys: []byte(key),
 		ValueLengths: []uint32{uint32(len(operand))}, Values: operand,
@@ -79,9 +74,7 @@ func (r *rig) apply(state uint32, key string, op byte, operand []byte) {
 	}
 	old, found := r.oracle[id(state, key)]
 	value, kept, err := r.cfg.States[i].Combine(nil, op, old, found, operand, r.now)
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, err)
 	if delete(r.oracle, id(state, key)); kept {
 		r.oracle[id(state, key)] = value
 	}
@@ -91,16 +84,12 @@ func (r *rig) apply(state uint32, key string, op byte, operand []byte) {
 func (r *rig) read(state uint32, key string) (value []byte, divided bool) {
 	r.t.Helper()
 	vals := keyedstate.Values{NowMs: r.now}
-	if err := r.state.Get(state, r.named, []uint32{uint32(len(key))}, []byte(key), &vals, r.now); err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, r.state.Get(state, r.named, []uint32{uint32(len(key))}, []byte(key), &vals, r.now))
 	if vals.Found[0] != byentry.Divided {
 		return vals.Values, false
 	}
 	value, err := r.state.Whole(state, r.named, []byte(key), 1<<20, r.now)
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, err)
 	return value, true
 }
 
@@ -184,9 +173,7 @@ func TestState_Entry(t *testing.T) {
 	read := func(which string) string {
 		t.Helper()
 		value, found, err := r.state.Entry(numbers, r.named, []byte("key"), []byte(which), r.now)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if !found {
 			return ""
 		}
@@ -228,16 +215,12 @@ func TestState_SmallStayWhole(t *testing.T) {
 	r := newRig(t, false, 0)
 	r.apply(maps, "key", keyedstate.OpMapPut, entries("a", strings.Repeat("x", byentry.WholeBytes-100)))
 	one := []uint32{3}
-	if err := r.state.DivideRead(maps, r.named, one, []byte("key"), r.now); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, r.state.DivideRead(maps, r.named, one, []byte("key"), r.now))
 	if r.check(maps, "key") {
 		t.Fatal("a small map is divided")
 	}
 	r.apply(maps, "key", keyedstate.OpMapPut, entries("b", strings.Repeat("x", 200)))
-	if err := r.state.DivideRead(maps, r.named, one, []byte("key"), r.now); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, r.state.DivideRead(maps, r.named, one, []byte("key"), r.now))
 	if !r.check(maps, "key") {
 		t.Fatal("a long map is not divided where it is read")
 	}
@@ -266,31 +249,23 @@ type plainStore struct{ byentry.Store }
 
 func TestState_Survey(t *testing.T) {
 	store := keyed.New()
-	if err := store.Create(1, space(false, 200)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, store.Create(1, space(false, 200)))
 	st, cfg, err := store.Subtask(1, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for i := range 50 {
 		// Keys before and behind the rows, in all key groups.
 		put := func(key string) {
 			sec := keyedstate.Section{StateID: maps, KeyGroup: keyedstate.ByHash, Ops: []byte{keyedstate.OpMapPut}, KeyLengths: []uint32{uint32(len(key))}, Keys: []byte(key)}
 			sec.Values = entries("a", "b")
 			sec.ValueLengths = []uint32{uint32(len(sec.Values))}
-			if err := st.Apply([]keyedstate.Section{sec}, 1); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, st.Apply([]keyedstate.Section{sec}, 1))
 		}
 		put(fmt.Sprint("a", i))
 		put(fmt.Sprint("\xff\xff", i))
 	}
 	surveyed := func() *byentry.State {
 		s := byentry.New(plainStore{st}, cfg)
-		if err := s.Survey(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, s.Survey())
 		return s
 	}
 	if surveyed().Any() {
@@ -300,9 +275,7 @@ func TestState_Survey(t *testing.T) {
 		sec := keyedstate.Section{StateID: maps, KeyGroup: keyedstate.ByHash, Ops: []byte{keyedstate.OpMapPut}, KeyLengths: []uint32{4}, Keys: []byte("busy")}
 		sec.Values = entries(fmt.Sprintf("%02d", i), strings.Repeat("x", 20))
 		sec.ValueLengths = []uint32{uint32(len(sec.Values))}
-		if err := byentry.New(st, cfg).Apply([]keyedstate.Section{sec}, 1, true); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, byentry.New(st, cfg).Apply([]keyedstate.Section{sec}, 1, true))
 	}
 	if !surveyed().Any() {
 		t.Error("a divided map is not found")
@@ -336,9 +309,7 @@ func TestState_LargeBatches(t *testing.T) {
 				sec.ValueLengths, sec.Values = append(sec.ValueLengths, uint32(len(operand))), append(sec.Values, operand...)
 				old, found := r.oracle[id(state, "k")]
 				value, kept, err := r.cfg.States[i].Combine(nil, op, old, found, operand, r.now)
-				if err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, err)
 				if delete(r.oracle, id(state, "k")); kept {
 					r.oracle[id(state, "k")] = value
 				}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	"github.com/holdfast-io/holdfast/keyedstate/timers"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
@@ -35,11 +36,11 @@ const benchDue = 1_000_000
 
 func benchTimers(b *testing.B, factory backend.Factory, waiting int) {
 	be, err := factory(backend.Env{Dir: b.TempDir(), CacheBytes: 256 << 20, Option: func(string) string { return "" }})
-	must(b, err)
+	require.NoError(b, err)
 	cfg, err := keyedstate.SpaceConfig{End: 128, NumGroups: 128, States: []keyedstate.StateConfig{{ID: stateID}}}.Normalize()
-	must(b, err)
+	require.NoError(b, err)
 	st, err := be.Open(b.Context(), backend.Spec{Name: "timers", Space: cfg})
-	must(b, err)
+	require.NoError(b, err)
 	l := &load{b: b, st: st, index: timers.New(&cfg, stateID)}
 	l.set(waiting, func(i int) int64 { return 1<<40 + int64(i) })
 	l.measure("ask/us", time.Microsecond, 1, func() { l.due(1 << 30) })
@@ -61,23 +62,16 @@ func benchTimers(b *testing.B, factory backend.Factory, waiting int) {
 		l.set(1000, func(i int) int64 { return 1<<41 + int64(i)*int64(id) })
 		l.measure([]string{"", "cut-all/ms", "cut-changes/ms"}[id], time.Millisecond, 1, func() {
 			sn, err := st.Cut(id)
-			must(b, err)
+			require.NoError(b, err)
 			handles, err := sn.Write(b.Context(), files, base, true)
-			must(b, err)
+			require.NoError(b, err)
 			sn.Release()
 			base = &backend.Base{ID: id, Handles: handles}
 		})
 		b.ReportMetric(float64(files.Written()-before)/1e6, []string{"", "all-MB", "changes-MB"}[id])
 	}
-	must(b, st.Close())
-	must(b, be.Close())
-}
-
-func must(b *testing.B, err error) {
-	b.Helper()
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, st.Close())
+	require.NoError(b, be.Close())
 }
 
 type load struct {
@@ -95,7 +89,7 @@ func (l *load) measure(unit string, per time.Duration, times int, f func()) {
 }
 
 func (l *load) apply(sec *keyedstate.Section) {
-	must(l.b, l.st.Apply([]keyedstate.Section{*sec}, 0))
+	require.NoError(l.b, l.st.Apply([]keyedstate.Section{*sec}, 0))
 	l.index.Apply(sec)
 }
 
@@ -114,7 +108,7 @@ func (l *load) set(n int, at func(i int) int64) {
 
 func (l *load) read(until int64, after []byte) *timers.Due {
 	due, err := l.index.Read(l.st, timers.Query{UntilMs: until, After: after, Limit: 1 << 16, MaxBytes: 1 << 20})
-	must(l.b, err)
+	require.NoError(l.b, err)
 	return due
 }
 

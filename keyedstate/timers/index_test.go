@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	"github.com/holdfast-io/holdfast/keyedstate/timers"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
@@ -32,9 +33,7 @@ type placed struct {
 func newFixture(t testing.TB, cfg keyedstate.SpaceConfig) *fixture {
 	cfg.States = []keyedstate.StateConfig{{ID: 1}, {ID: stateID}}
 	s := keyed.New()
-	if err := s.Create(1, cfg); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Create(1, cfg))
 	return &fixture{t: t, cfg: cfg, store: s, index: timers.New(&cfg, stateID)}
 }
 
@@ -54,9 +53,7 @@ func (f *fixture) change(op keyedstate.Op, group int64, keys ...string) {
 			f.all = slices.Insert(f.all, at, p)
 		}
 	}
-	if err := f.store.Apply(1, []keyedstate.Section{sec}, 0); err != nil {
-		f.t.Fatal(err)
-	}
+	require.NoError(f.t, f.store.Apply(1, []keyedstate.Section{sec}, 0))
 	f.index.Apply(&sec)
 }
 
@@ -69,9 +66,7 @@ func (f *fixture) expect(q timers.Query) *timers.Due {
 	f.t.Helper()
 	st, _, _ := f.store.Subtask(1, 0)
 	got, err := f.index.Read(st, q)
-	if err != nil {
-		f.t.Fatal(err)
-	}
+	require.NoError(f.t, err)
 	keys, n := got.Keys, 0
 	for _, p := range f.all {
 		timer, _ := keyedstate.SplitTimer([]byte(p.key))
@@ -166,9 +161,7 @@ func TestIndex_MoreThanItKeeps(t *testing.T) {
 		due := f.expect(timers.Query{UntilMs: 1 << 62, Limit: 20_000, MaxBytes: 1 << 20})
 		sec := keyedstate.Section{StateID: stateID, KeyGroup: keyedstate.ByHash, Ops: bytes.Repeat([]byte{keyedstate.OpDelete}, len(due.Lengths)),
 			KeyLengths: due.Lengths, Keys: due.Keys, ValueLengths: make([]uint32, len(due.Lengths))}
-		if err := f.store.Apply(1, []keyedstate.Section{sec}, 0); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, f.store.Apply(1, []keyedstate.Section{sec}, 0))
 		f.index.Apply(&sec)
 		f.all = f.all[len(due.Lengths):]
 		if fired += len(due.Lengths); fired < all/2 {

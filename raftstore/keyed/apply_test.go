@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // filled returns a store with a little of everything, and a limit.
@@ -14,7 +16,7 @@ func filled(t testing.TB) *Store {
 	cfg.States[0].MaxBytes = 1000
 	s := newStore(t, cfg)
 	apply(t, s, section(stBytes).put("a", "1").put("b", ""), section(stInt).op(OpAdd, "n", i64(5)))
-	mustDo(t, s.Freeze(1, 1))
+	require.NoError(t, s.Freeze(1, 1))
 	apply(t, s, section(stBytes).put("a", "2").put("c", "3"), section(stFloat).put("x", f64(1.5)))
 	return s
 }
@@ -191,7 +193,7 @@ func TestApply_CoPartitioned(t *testing.T) {
 	s = reread(t, s)
 	for group, want := range map[int64]string{4: "4", 7: "7", 5: ""} {
 		var v Values
-		mustDo(t, s.Get(1, 0, stBytes, group, []uint32{8}, []byte("same key"), &v))
+		require.NoError(t, s.Get(1, 0, stBytes, group, []uint32{8}, []byte("same key"), &v))
 		if string(v.Values) != want {
 			t.Errorf("group %d: %q", group, v.Values)
 		}
@@ -205,7 +207,7 @@ func TestApply_TableFull(t *testing.T) {
 	s := newStore(t, cfg)
 	apply(t, s, section(stBytes).put("a", "1"))
 	i, err := s.spaces[1].cfg.StateIndex(stBytes)
-	mustDo(t, err)
+	require.NoError(t, err)
 	d := &s.spaces[1].live[i]
 	room := maxTableBytes - d.groups[0].logicalBytes() - 2*entryHeader - 4
 	d.bytes += room
@@ -231,7 +233,7 @@ func TestApply_SteadyStateAllocatesNothing(t *testing.T) {
 	}
 	sections := []Section{values.Section, numbers.Section}
 	for range 10 {
-		mustDo(t, s.Apply(1, sections, 0))
+		require.NoError(t, s.Apply(1, sections, 0))
 	}
 	if n := testing.AllocsPerRun(100, func() { _ = s.Apply(1, sections, 0) }); n != 0 {
 		t.Errorf("%v allocations a flush", n)

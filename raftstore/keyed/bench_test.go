@@ -7,6 +7,8 @@ import (
 	"io"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // benchStore returns a store with n keys of 16 bytes and values of 8, in 128
@@ -48,7 +50,7 @@ func BenchmarkApply1024(b *testing.B) {
 				s, flushes := benchStore(b, n, op)
 				b.ReportAllocs()
 				for i := 0; b.Loop(); i++ {
-					mustDo(b, s.Apply(1, flushes[i%len(flushes):][:1], 0))
+					require.NoError(b, s.Apply(1, flushes[i%len(flushes):][:1], 0))
 				}
 				perOp(b, 1024)
 			})
@@ -59,7 +61,7 @@ func BenchmarkApply1024(b *testing.B) {
 		s.spaces[1].cfg.States[0].MaxBytes = 24 << 14
 		b.ReportAllocs()
 		for i := 0; b.Loop(); i++ {
-			mustDo(b, s.Apply(1, flushes[i%len(flushes):][:1], 0))
+			require.NoError(b, s.Apply(1, flushes[i%len(flushes):][:1], 0))
 		}
 		perOp(b, 1024)
 	})
@@ -71,9 +73,9 @@ func BenchmarkInsert(b *testing.B) {
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
 		if i%len(flushes) == 0 {
-			mustDo(b, s.Restore(1, 0))
+			require.NoError(b, s.Restore(1, 0))
 		}
-		mustDo(b, s.Apply(1, flushes[i%len(flushes):][:1], 0))
+		require.NoError(b, s.Apply(1, flushes[i%len(flushes):][:1], 0))
 	}
 	perOp(b, 1024)
 }
@@ -88,7 +90,7 @@ func BenchmarkGet1024(b *testing.B) {
 			for i := 0; b.Loop(); i++ {
 				f := &flushes[i%len(flushes)]
 				v.Reset()
-				mustDo(b, s.Get(1, 0, stBytes, ByHash, f.KeyLengths, f.Keys, &v))
+				require.NoError(b, s.Get(1, 0, stBytes, ByHash, f.KeyLengths, f.Keys, &v))
 			}
 			perOp(b, 1024)
 		})
@@ -101,9 +103,9 @@ func BenchmarkFreezeThenTouchAll(b *testing.B) {
 	s, flushes := benchStore(b, 5<<20/24, OpPut)
 	b.ReportAllocs()
 	for n := uint64(1); b.Loop(); n++ {
-		mustDo(b, s.Freeze(1, n))
-		mustDo(b, s.DropVersion(1, n-1))
-		mustDo(b, s.Apply(1, flushes[:1], 0))
+		require.NoError(b, s.Freeze(1, n))
+		require.NoError(b, s.DropVersion(1, n-1))
+		require.NoError(b, s.Apply(1, flushes[:1], 0))
 	}
 }
 
@@ -112,8 +114,8 @@ func BenchmarkFreeze(b *testing.B) {
 	s, _ := benchStore(b, 5<<20/24, OpPut)
 	b.ReportAllocs()
 	for n := uint64(1); b.Loop(); n++ {
-		mustDo(b, s.Freeze(1, n))
-		mustDo(b, s.DropVersion(1, n-1))
+		require.NoError(b, s.Freeze(1, n))
+		require.NoError(b, s.DropVersion(1, n-1))
 	}
 }
 
@@ -121,12 +123,12 @@ func BenchmarkFreeze(b *testing.B) {
 // shares them.
 func BenchmarkCaptureWrite(b *testing.B) {
 	s, _ := benchStore(b, 1<<20, OpPut)
-	mustDo(b, s.Freeze(1, 1))
+	require.NoError(b, s.Freeze(1, 1))
 	b.SetBytes(24 << 20)
 	b.ReportAllocs()
 	for b.Loop() {
 		v := s.Capture()
-		mustDo(b, v.Write(io.Discard))
+		require.NoError(b, v.Write(io.Discard))
 		v.Release()
 	}
 }
@@ -134,13 +136,13 @@ func BenchmarkCaptureWrite(b *testing.B) {
 // BenchmarkRead is the restore of that snapshot.
 func BenchmarkRead(b *testing.B) {
 	s, _ := benchStore(b, 1<<20, OpPut)
-	mustDo(b, s.Freeze(1, 1))
+	require.NoError(b, s.Freeze(1, 1))
 	snapshot := written(b, s)
 	b.SetBytes(24 << 20)
 	b.ReportAllocs()
 	for b.Loop() {
 		_, err := Read(bytes.NewReader(snapshot))
-		mustDo(b, err)
+		require.NoError(b, err)
 	}
 }
 
@@ -161,7 +163,7 @@ func BenchmarkScan(b *testing.B) {
 	var at Cursor
 	for b.Loop() {
 		_, next, done, err := s.Scan(1, 0, stBytes, at, 1000, 1<<20)
-		mustDo(b, err)
+		require.NoError(b, err)
 		if at = next; done {
 			at = Cursor{}
 		}

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 
@@ -28,12 +29,12 @@ func TestView_WhileApplying(t *testing.T) {
 			}
 			apply(t, s, sec, n)
 		}
-		mustDo(t, s.Freeze(1, round+1))
+		require.NoError(t, s.Freeze(1, round+1))
 		frozen, err := s.Frozen(1, round+1)
-		mustDo(t, err)
-		mustDo(t, s.DropVersion(1, round-1))
+		require.NoError(t, err)
+		require.NoError(t, s.DropVersion(1, round-1))
 		if round%9 == 8 {
-			mustDo(t, s.Restore(1, round))
+			require.NoError(t, s.Restore(1, round))
 		}
 		want, view := s.Hash(), s.Capture()
 		readers.Go(func() { checkView(t, view, frozen, want) })

@@ -6,6 +6,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // TestExpire_IsCleanedUp: flushes elsewhere remove what is over in the end, elements
@@ -19,17 +21,17 @@ func TestExpire_IsCleanedUp(t *testing.T) {
 		lists.op(OpAppend, key, elementsOf(f64(1)))
 		maps.op(OpMapPut, key, entriesOf("old", "1"))
 	}
-	mustDo(t, s.Apply(1, []Section{values.Section, lists.Section, maps.Section}, 1000))
-	mustDo(t, s.Apply(1, []Section{section(stListTTL).op(OpAppend, "7", elementsOf(f64(2))).Section, section(stMapTTL).op(OpMapPut, "7", entriesOf("new", "2")).Section}, 1050))
-	mustDo(t, s.Freeze(1, 1))
+	require.NoError(t, s.Apply(1, []Section{values.Section, lists.Section, maps.Section}, 1000))
+	require.NoError(t, s.Apply(1, []Section{section(stListTTL).op(OpAppend, "7", elementsOf(f64(2))).Section, section(stMapTTL).op(OpMapPut, "7", entriesOf("new", "2")).Section}, 1050))
+	require.NoError(t, s.Freeze(1, 1))
 	for i := range 3000 {
-		mustDo(t, s.Apply(1, []Section{section(stInt).op(OpAdd, "n", i64(1)).Section}, 1100))
+		require.NoError(t, s.Apply(1, []Section{section(stInt).op(OpAdd, "n", i64(1)).Section}, 1100))
 		if _, a, _ := s.Bytes(1, stValueTTL); a == 0 && i > 10 {
 			break
 		}
 	}
 	for range 1000 {
-		mustDo(t, s.Apply(1, []Section{section(stInt).op(OpAdd, "n", i64(1)).Section}, 1100))
+		require.NoError(t, s.Apply(1, []Section{section(stInt).op(OpAdd, "n", i64(1)).Section}, 1100))
 	}
 	for state, want := range map[uint32]int64{stValueTTL: 0, stListTTL: 1, stMapTTL: 1} {
 		if _, n, err := s.Bytes(1, state); n != want || err != nil {
@@ -45,7 +47,7 @@ func TestExpire_IsCleanedUp(t *testing.T) {
 	before := s.spaces[1].live[0].groups
 	v := s.Capture()
 	for range 100 {
-		mustDo(t, s.Apply(1, []Section{section(stInt).op(OpDelete, "absent", "").Section}, 1101))
+		require.NoError(t, s.Apply(1, []Section{section(stInt).op(OpDelete, "absent", "").Section}, 1101))
 	}
 	for i, tab := range s.spaces[1].live[0].groups {
 		if tab != before[i] {
@@ -64,20 +66,20 @@ func TestExpire_MakesRoom(t *testing.T) {
 	put := func(key string, now int64) error {
 		return s.Apply(1, []Section{section(stValueTTL).put(key, strings.Repeat("v", 81)).Section}, now)
 	}
-	mustDo(t, put("a", 1000))
+	require.NoError(t, put("a", 1000))
 	if err := put("b", 1099); !errors.Is(err, ErrStateTooLarge) {
 		t.Fatal(err)
 	}
 	if _, ok := get(t, s, 0, stValueTTL, "a"); !ok {
 		t.Fatal("a refused flush removed what is not over")
 	}
-	mustDo(t, put("b", 1100))
+	require.NoError(t, put("b", 1100))
 }
 
 func TestGet_LeavesOutWhatIsOver(t *testing.T) {
 	s := newStore(t, testConfig())
 	for i, now := range []int64{1000, 1050} {
-		mustDo(t, s.Apply(1, []Section{
+		require.NoError(t, s.Apply(1, []Section{
 			section(stListTTL).op(OpAppend, "k", elementsOf(f64(float64(i)))).Section,
 			section(stIntTTL).put(fmt.Sprint(i), i64(1)).Section, section(stValueTTL).put(fmt.Sprint(i), "v").Section,
 		}, now))
@@ -93,7 +95,7 @@ func TestGet_LeavesOutWhatIsOver(t *testing.T) {
 		{stIntTTL, "0", 5000, 16}, // ReturnExpired
 	} {
 		v := Values{NowMs: c.now}
-		mustDo(t, s.Get(1, 0, c.state, ByHash, []uint32{uint32(len(c.key))}, []byte(c.key), &v))
+		require.NoError(t, s.Get(1, 0, c.state, ByHash, []uint32{uint32(len(c.key))}, []byte(c.key), &v))
 		if got := len(v.Values); v.Found[0] == 0 && c.want != -1 || v.Found[0] == 1 && got != c.want {
 			t.Errorf("state %d, key %q at %d: %x, found %d", c.state, c.key, c.now, v.Values, v.Found[0])
 		}
@@ -103,7 +105,7 @@ func TestGet_LeavesOutWhatIsOver(t *testing.T) {
 // TestLoad_TakesStoredValues: they come out as they went in, and only well-formed.
 func TestLoad_TakesStoredValues(t *testing.T) {
 	from, to := newStore(t, testConfig()), newStore(t, testConfig())
-	mustDo(t, from.Apply(1, []Section{
+	require.NoError(t, from.Apply(1, []Section{
 		section(stList).op(OpAppend, "l", elementsOf("a")).Section, section(stMapTTL).op(OpMapPut, "m", entriesOf("k", "1")).Section,
 		section(stIntTTL).op(OpAdd, "n", i64(3)).Section, section(stBytes).put("b", "").Section,
 	}, 1000))
@@ -113,7 +115,7 @@ func TestLoad_TakesStoredValues(t *testing.T) {
 		for k, v := range want {
 			sec.put(k, v)
 		}
-		mustDo(t, to.Load(1, []Section{sec.Section}))
+		require.NoError(t, to.Load(1, []Section{sec.Section}))
 		if got := contents(t, to, 1, 0, state, 10); fmt.Sprint(got) != fmt.Sprint(want) {
 			t.Errorf("state %d: %q, want %q", state, got, want)
 		}

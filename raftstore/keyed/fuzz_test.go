@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/cespare/xxhash/v2"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // FuzzRead: no input makes Read panic, and what it accepts is consistent. The
@@ -29,7 +31,7 @@ func FuzzRead(f *testing.F) {
 		}
 		for id, sp := range s.spaces {
 			for v := range sp.versions {
-				mustDo(t, s.Restore(id, sp.versions[v].version))
+				require.NoError(t, s.Restore(id, sp.versions[v].version))
 			}
 		}
 	})

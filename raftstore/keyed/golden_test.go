@@ -6,13 +6,15 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // TestCombine_Golden runs the operations of the file that every client can test
 // against.
 func TestCombine_Golden(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join("..", "..", "clients", "conformance", "values.json"))
-	mustDo(t, err)
+	require.NoError(t, err)
 	var file struct {
 		Operations []struct {
 			Name, Kind, Type, Op string
@@ -21,7 +23,7 @@ func TestCombine_Golden(t *testing.T) {
 			Old, Operand, Want   *string
 		}
 	}
-	mustDo(t, json.Unmarshal(text, &file))
+	require.NoError(t, json.Unmarshal(text, &file))
 	kinds := map[string]Kind{"VALUE": KindValue, "REDUCING": KindValue, "LIST": KindList, "MAP": KindMap}
 	types := map[string]Type{"string": TypeOther, "int64": TypeInt64, "float64": TypeFloat64}
 	ops := map[string]Op{"PUT": OpPut, "ADD": OpAdd, "MIN": OpMin, "APPEND": OpAppend, "MAP_PUT": OpMapPut, "MAP_DELETE": OpMapDelete}
@@ -30,7 +32,7 @@ func TestCombine_Golden(t *testing.T) {
 			return nil
 		}
 		b, err := hex.DecodeString(*s)
-		mustDo(t, err)
+		require.NoError(t, err)
 		return b
 	}
 	if len(file.Operations) == 0 {
@@ -39,9 +41,9 @@ func TestCombine_Golden(t *testing.T) {
 	for _, c := range file.Operations {
 		cfg := StateConfig{Kind: kinds[c.Kind], Type: types[c.Type], TTLMs: c.TTLMs}
 		if c.Old != nil {
-			mustDo(t, cfg.CheckStored(bytes(c.Old)))
+			require.NoError(t, cfg.CheckStored(bytes(c.Old)))
 		}
-		mustDo(t, cfg.CheckOperand(ops[c.Op], bytes(c.Operand)))
+		require.NoError(t, cfg.CheckOperand(ops[c.Op], bytes(c.Operand)))
 		got, kept, err := cfg.Combine(nil, ops[c.Op], bytes(c.Old), c.Old != nil, bytes(c.Operand), c.NowMs)
 		if err != nil || kept != (c.Want != nil) || kept && string(got) != string(bytes(c.Want)) {
 			t.Errorf("%s: %x, %v, %v", c.Name, got, kept, err)

@@ -3,6 +3,8 @@ package keyed
 import (
 	"fmt"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // TestHash_History: the way does not count, only where it leads.
@@ -17,12 +19,12 @@ func TestHash_History(t *testing.T) {
 		junk.put(fmt.Sprintf("key-%d", i*2), fmt.Sprintf("%0200d", i))
 	}
 	apply(t, straight, forward)
-	mustDo(t, straight.Freeze(1, 2))
+	require.NoError(t, straight.Freeze(1, 2))
 	apply(t, straight, section(stInt).put("n", i64(3)))
 
 	apply(t, winding, junk)
-	mustDo(t, winding.Freeze(1, 1))
-	mustDo(t, winding.Restore(1, 0))
+	require.NoError(t, winding.Freeze(1, 1))
+	require.NoError(t, winding.Restore(1, 0))
 	apply(t, winding, backward, section(stBytes).put("gone", ""))
 	winding = reread(t, winding)
 	apply(t, winding, junk, section(stInt).put("gone", i64(1)))
@@ -30,8 +32,8 @@ func TestHash_History(t *testing.T) {
 		apply(t, winding, section(stBytes).op(OpDelete, fmt.Sprintf("key-%d", i), ""))
 	}
 	apply(t, winding, backward, section(stBytes).op(OpDelete, "gone", ""), section(stInt).op(OpDelete, "gone", ""))
-	mustDo(t, winding.Freeze(1, 2))
-	mustDo(t, winding.DropVersion(1, 1))
+	require.NoError(t, winding.Freeze(1, 2))
+	require.NoError(t, winding.DropVersion(1, 1))
 	apply(t, winding, section(stInt).op(OpAdd, "n", i64(1)).op(OpAdd, "n", i64(2)))
 
 	if straight.Hash() != winding.Hash() || straight.Hash() != winding.Capture().Hash() || straight.Hash() != reread(t, straight).Hash() {
@@ -57,7 +59,7 @@ func TestHash_Differs(t *testing.T) {
 			c := testConfig()
 			edit(&c)
 			s.Drop(1)
-			mustDo(t, s.Create(1, c))
+			require.NoError(t, s.Create(1, c))
 		}
 	}
 	hashes := map[uint64]string{}
@@ -69,12 +71,12 @@ func TestHash_Differs(t *testing.T) {
 		"values swapped":    func(s *Store) { apply(t, s, section(stBytes).put("a", "3").put("c", "2")) },
 		"key and value":     func(s *Store) { apply(t, s, section(stBytes).op(OpDelete, "a", "").put("2", "a")) },
 		"other state":       func(s *Store) { apply(t, s, section(stInt).put("x", f64(1.5))) },
-		"frozen":            func(s *Store) { mustDo(t, s.Freeze(1, 2)) },
-		"frozen as 3":       func(s *Store) { mustDo(t, s.Freeze(1, 3)) },
-		"version dropped":   func(s *Store) { mustDo(t, s.DropVersion(1, 1)) },
-		"restored":          func(s *Store) { mustDo(t, s.Restore(1, 1)) },
-		"emptied":           func(s *Store) { mustDo(t, s.Restore(1, 0)) },
-		"another space":     func(s *Store) { mustDo(t, s.Create(2, SpaceConfig{NumGroups: 1})) },
+		"frozen":            func(s *Store) { require.NoError(t, s.Freeze(1, 2)) },
+		"frozen as 3":       func(s *Store) { require.NoError(t, s.Freeze(1, 3)) },
+		"version dropped":   func(s *Store) { require.NoError(t, s.DropVersion(1, 1)) },
+		"restored":          func(s *Store) { require.NoError(t, s.Restore(1, 1)) },
+		"emptied":           func(s *Store) { require.NoError(t, s.Restore(1, 0)) },
+		"another space":     func(s *Store) { require.NoError(t, s.Create(2, SpaceConfig{NumGroups: 1})) },
 		"dropped":           func(s *Store) { s.Drop(1) },
 		"created anew":      cfg(func(*SpaceConfig) {}),
 		"key groups":        cfg(func(c *SpaceConfig) { c.End = 15 }),

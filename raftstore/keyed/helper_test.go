@@ -6,6 +6,7 @@ import (
 	"math"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 
@@ -39,15 +40,8 @@ func testConfig() SpaceConfig {
 func newStore(t testing.TB, cfg SpaceConfig) *Store {
 	t.Helper()
 	s := New()
-	mustDo(t, s.Create(1, cfg))
+	require.NoError(t, s.Create(1, cfg))
 	return s
-}
-
-func mustDo(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func i64(v int64) string {
@@ -96,7 +90,7 @@ func (s *changes) put(key, value string) *changes { return s.op(OpPut, key, valu
 
 func apply(t testing.TB, s *Store, sections ...*changes) {
 	t.Helper()
-	mustDo(t, tryApply(s, sections...))
+	require.NoError(t, tryApply(s, sections...))
 }
 
 func tryApply(s *Store, sections ...*changes) error {
@@ -111,7 +105,7 @@ func tryApply(s *Store, sections ...*changes) error {
 func get(t testing.TB, s *Store, version uint64, state uint32, key string) (string, bool) {
 	t.Helper()
 	var v Values
-	mustDo(t, s.Get(1, version, state, ByHash, []uint32{uint32(len(key))}, []byte(key), &v))
+	require.NoError(t, s.Get(1, version, state, ByHash, []uint32{uint32(len(key))}, []byte(key), &v))
 	return string(v.Values), v.Found[0] == 1
 }
 
@@ -124,7 +118,7 @@ func contents(t testing.TB, s *Store, id, version uint64, state uint32, limit in
 	var lastKey []byte
 	for done := false; !done; {
 		page, next, end, err := s.Scan(id, version, state, at, limit, 1<<20)
-		mustDo(t, err)
+		require.NoError(t, err)
 		keys, values := page.Keys, page.Values
 		for i, n := range page.KeyLengths {
 			key := keys[:n]
@@ -146,7 +140,7 @@ func written(t testing.TB, s *Store) []byte {
 	v := s.Capture()
 	defer v.Release()
 	var b bytes.Buffer
-	mustDo(t, v.Write(&b))
+	require.NoError(t, v.Write(&b))
 	return b.Bytes()
 }
 
@@ -154,6 +148,6 @@ func written(t testing.TB, s *Store) []byte {
 func reread(t testing.TB, s *Store) *Store {
 	t.Helper()
 	out, err := Read(bytes.NewReader(written(t, s)))
-	mustDo(t, err)
+	require.NoError(t, err)
 	return out
 }

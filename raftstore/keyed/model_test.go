@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // model is the oracle: Go maps, copied for every version.
@@ -158,7 +160,7 @@ func (m *model) compare(t *rapid.T, tb testing.TB, s *Store) {
 			}
 			for key := range all {
 				v := Values{NowMs: m.now}
-				mustDo(tb, s.Get(1, version, st.ID, ByHash, []uint32{uint32(len(key))}, []byte(key), &v))
+				require.NoError(tb, s.Get(1, version, st.ID, ByHash, []uint32{uint32(len(key))}, []byte(key), &v))
 				w, found := want[key]
 				if st.ReturnExpired {
 					w, found = all[key], true
@@ -209,11 +211,11 @@ func (m *model) step(rt *rapid.T, t *testing.T, s *Store) {
 		}
 		if err == nil {
 			m.versions[version] = m.live.clone()
-			mustDo(t, m.twin.Freeze(1, version))
+			require.NoError(t, m.twin.Freeze(1, version))
 		}
 	case 1, 2:
-		mustDo(t, s.DropVersion(1, version))
-		mustDo(t, m.twin.DropVersion(1, version))
+		require.NoError(t, s.DropVersion(1, version))
+		require.NoError(t, m.twin.DropVersion(1, version))
 		delete(m.versions, version)
 	case 3:
 		err := s.Restore(1, version)

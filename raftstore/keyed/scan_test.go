@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // TestScan_UnderWrites: every key that exists throughout appears exactly
@@ -28,7 +30,7 @@ func TestScan_UnderWrites(t *testing.T) {
 			limit := rapid.IntRange(1, 40).Draw(rt, "limit")
 			maxBytes := rapid.IntRange(1, 200).Draw(rt, "bytes")
 			page, next, end, err := s.Scan(1, 0, stBytes, at, limit, maxBytes)
-			mustDo(t, err)
+			require.NoError(t, err)
 			if n := len(page.KeyLengths); n > limit || n > 1 && len(page.Keys)+len(page.Values) > maxBytes || n == 0 && !end {
 				rt.Fatalf("page of %d entries, %d bytes", n, len(page.Keys)+len(page.Values))
 			}

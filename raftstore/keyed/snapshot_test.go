@@ -10,22 +10,24 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // snapshotSample is a store with everything that a snapshot can hold.
 func snapshotSample(t testing.TB) *Store {
 	s := filled(t)
-	mustDo(t, s.Freeze(1, 5))
+	require.NoError(t, s.Freeze(1, 5))
 	apply(t, s, section(stBytes).op(OpDelete, "c", ""))
-	mustDo(t, s.Apply(1, []Section{
+	require.NoError(t, s.Apply(1, []Section{
 		section(stList).op(OpAppend, "l", elementsOf("a", "")).Section, section(stMap).op(OpMapPut, "m", entriesOf("k", "1", "l", "2")).Section,
 		section(stValueTTL).put("v", "x").Section, section(stListTTL).op(OpAppend, "l", elementsOf(f64(1))).Section,
 		section(stMapTTL).op(OpMapPut, "m", entriesOf("k", "1")).Section, section(stIntTTL).op(OpAdd, "n", i64(3)).Section,
 	}, 1000))
-	mustDo(t, s.Create(3, SpaceConfig{NumGroups: 4, Start: 2, End: 4, CoPartitioned: true, States: []StateConfig{{ID: 1}}}))
-	mustDo(t, s.Apply(3, []Section{{StateID: 1, KeyGroup: 2, Ops: []byte{OpPut}, KeyLengths: []uint32{1},
+	require.NoError(t, s.Create(3, SpaceConfig{NumGroups: 4, Start: 2, End: 4, CoPartitioned: true, States: []StateConfig{{ID: 1}}}))
+	require.NoError(t, s.Apply(3, []Section{{StateID: 1, KeyGroup: 2, Ops: []byte{OpPut}, KeyLengths: []uint32{1},
 		Keys: []byte("k"), ValueLengths: []uint32{5}, Values: []byte("value")}}, 0))
-	mustDo(t, s.Create(2, SpaceConfig{NumGroups: 1}))
+	require.NoError(t, s.Create(2, SpaceConfig{NumGroups: 1}))
 	return s
 }
 
@@ -34,17 +36,17 @@ func TestSnapshot_Golden(t *testing.T) {
 	got := written(t, snapshotSample(t))
 	path := filepath.Join("testdata", "snapshot-v1.hex")
 	if os.Getenv("UPDATE_GOLDEN") != "" {
-		mustDo(t, os.WriteFile(path, []byte(wrapHex(got)), 0o644))
+		require.NoError(t, os.WriteFile(path, []byte(wrapHex(got)), 0o644))
 	}
 	text, err := os.ReadFile(path)
-	mustDo(t, err)
+	require.NoError(t, err)
 	want, err := hex.DecodeString(strings.ReplaceAll(string(text), "\n", ""))
-	mustDo(t, err)
+	require.NoError(t, err)
 	if !bytes.Equal(got, want) {
 		t.Errorf("the snapshot of the sample is\n%swant\n%s", wrapHex(got), text)
 	}
 	s, err := Read(bytes.NewReader(want))
-	mustDo(t, err)
+	require.NoError(t, err)
 	if s.Hash() != snapshotSample(t).Hash() {
 		t.Error("the golden snapshot reads as something else")
 	}
@@ -69,9 +71,9 @@ func TestSnapshot_RoundTrip(t *testing.T) {
 	// What was read goes on like the original.
 	for _, st := range []*Store{s, got} {
 		apply(t, st, section(stBytes).put("a", "9").put("new", "1"))
-		mustDo(t, st.Freeze(1, 6))
-		mustDo(t, st.DropVersion(1, 6))
-		mustDo(t, st.Restore(1, 5))
+		require.NoError(t, st.Freeze(1, 6))
+		require.NoError(t, st.DropVersion(1, 6))
+		require.NoError(t, st.Restore(1, 5))
 	}
 	if got.Hash() != s.Hash() {
 		t.Fatal("hash differs after the same commands")
@@ -88,8 +90,8 @@ func TestSnapshot_SharedTablesOnce(t *testing.T) {
 	}
 	apply(t, s, sec)
 	single := len(written(t, s))
-	mustDo(t, s.Freeze(1, 1))
-	mustDo(t, s.Freeze(1, 2))
+	require.NoError(t, s.Freeze(1, 1))
+	require.NoError(t, s.Freeze(1, 2))
 	double := len(written(t, s))
 	if double > single+2*16*(recordHead+12)+2*(recordHead+8) {
 		t.Errorf("%d bytes, %d without the versions", double, single)
@@ -107,7 +109,7 @@ func TestSnapshot_SharedTablesOnce(t *testing.T) {
 func TestSnapshot_ReadsNoFurther(t *testing.T) {
 	r := bytes.NewReader(append(written(t, snapshotSample(t)), "rest"...))
 	_, err := Read(r)
-	mustDo(t, err)
+	require.NoError(t, err)
 	if rest, _ := io.ReadAll(r); string(rest) != "rest" {
 		t.Errorf("left %q", rest)
 	}
@@ -266,7 +268,7 @@ func (w *failingWriter) Write(b []byte) (int, error) {
 func TestView_Frozen(t *testing.T) {
 	v := snapshotSample(t).Capture()
 	f, err := v.Frozen(1, 1)
-	mustDo(t, err)
+	require.NoError(t, err)
 	if bytes, entries, err := f.Bytes(stBytes); bytes != 3 || entries != 2 || err != nil {
 		t.Error(bytes, entries, err)
 	}

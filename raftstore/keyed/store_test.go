@@ -4,6 +4,8 @@ import (
 	"errors"
 	"slices"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 func TestCreate_Errors(t *testing.T) {
@@ -81,24 +83,24 @@ func TestVersion_FreezeRestoreDrop(t *testing.T) {
 	}
 	for v := uint64(1); v <= 3; v++ {
 		apply(t, s, section(stBytes).put("k", string(rune('0'+v))))
-		mustDo(t, s.Freeze(1, v*10))
+		require.NoError(t, s.Freeze(1, v*10))
 	}
 	apply(t, s, section(stBytes).op(OpDelete, "k", ""))
 	check(0, "")
 	check(20, "2")
-	mustDo(t, s.Restore(1, 20))
+	require.NoError(t, s.Restore(1, 20))
 	apply(t, s, section(stBytes).put("k", "changed"))
 	check(20, "2")
-	mustDo(t, s.Restore(1, 20))
+	require.NoError(t, s.Restore(1, 20))
 	check(0, "2")
-	mustDo(t, s.DropVersion(1, 10))
-	mustDo(t, s.DropVersion(1, 20))
+	require.NoError(t, s.DropVersion(1, 10))
+	require.NoError(t, s.DropVersion(1, 20))
 	check(0, "2")
-	mustDo(t, s.DropVersion(1, 31)) // unknown: no error
+	require.NoError(t, s.DropVersion(1, 31)) // unknown: no error
 	if got, _ := s.Versions(1); !slices.Equal(got, []uint64{30}) {
 		t.Errorf("versions %v", got)
 	}
-	mustDo(t, s.Restore(1, 0))
+	require.NoError(t, s.Restore(1, 0))
 	check(0, "")
 	check(30, "3")
 	if err := s.Freeze(1, 30); !errors.Is(err, ErrVersionExists) {
@@ -133,10 +135,10 @@ func TestVersion_ClonesOnce(t *testing.T) {
 		t.Error("not cloned exactly once")
 	}
 	f, err := view.Frozen(1, 0)
-	mustDo(t, err)
+	require.NoError(t, err)
 	view.Release()
 	var v Values
-	mustDo(t, f.Get(stBytes, ByHash, []uint32{1}, []byte("k"), &v))
+	require.NoError(t, f.Get(stBytes, ByHash, []uint32{1}, []byte("k"), &v))
 	if string(v.Values) != "1" {
 		t.Errorf("captured value %q", v.Values)
 	}
@@ -147,14 +149,14 @@ func TestGet_MaxBytes(t *testing.T) {
 	apply(t, s, section(stBytes).put("a", "12345").put("b", "12345").put("c", "12345").put("d", ""))
 	v := Values{MaxBytes: 10}
 	lengths, keys := []uint32{1, 1, 1, 1, 1}, []byte("axbcd")
-	mustDo(t, s.Get(1, 0, stBytes, ByHash, lengths, keys, &v))
+	require.NoError(t, s.Get(1, 0, stBytes, ByHash, lengths, keys, &v))
 	if string(v.Found) != "\x01\x00\x01" || string(v.Values) != "1234512345" {
 		t.Fatalf("first page %q %q", v.Found, v.Values)
 	}
 	n := len(v.Found)
 	v.Reset()
 	v.MaxBytes = 1 // the first value is given whatever its size
-	mustDo(t, s.Get(1, 0, stBytes, ByHash, lengths[n:], keys[n:], &v))
+	require.NoError(t, s.Get(1, 0, stBytes, ByHash, lengths[n:], keys[n:], &v))
 	if string(v.Found) != "\x01" || !slices.Equal(v.ValueLengths, []uint32{5}) {
 		t.Fatalf("second page %q %v", v.Found, v.ValueLengths)
 	}
@@ -186,7 +188,7 @@ func TestStore_MemoryCountsSharedTablesOnce(t *testing.T) {
 	if before == 0 {
 		t.Fatal("two keys take no memory")
 	}
-	mustDo(t, s.Freeze(1, 1))
+	require.NoError(t, s.Freeze(1, 1))
 	directories := s.MemoryBytes() - before
 	if want := int64(testConfig().End) * wordBytes; directories != want {
 		t.Errorf("a version that shares everything takes %d bytes more, want %d of its directory", directories, want)
@@ -195,7 +197,7 @@ func TestStore_MemoryCountsSharedTablesOnce(t *testing.T) {
 	if own := s.MemoryBytes() - before - directories; own <= 0 {
 		t.Errorf("a version with a table of its own takes %d bytes more", own)
 	}
-	mustDo(t, s.DropVersion(1, 1))
+	require.NoError(t, s.DropVersion(1, 1))
 	if after := s.MemoryBytes(); after > 2*before {
 		t.Errorf("%d bytes before the version and %d after it", before, after)
 	}

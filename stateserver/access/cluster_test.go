@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/daemon"
@@ -123,15 +124,11 @@ func TestTrialCluster_IsOpenUntilItsFirstRule(t *testing.T) {
 	defer cancel()
 	watch := anybody.open(ctx, t, "JobService.Watch", &holdfastv1.WatchRequest{Job: "orders"})
 	_, err := watch()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	bySocket := grant(access.SocketUser, access.Administer, "*")
 	anybody.refused(t, codes.InvalidArgument, "do not give an anonymous caller the role administer", setRules, change(0, false, bySocket))
 	conn, err := harness.Dial("unix://" + socket)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer conn.Close()
 	user{conn: conn}.must(t, setRules, change(0, false, bySocket))
 	for err == nil {

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/access/tokens"
@@ -80,9 +81,7 @@ func TestPaths_AreNoWayAroundTheRightToRead(t *testing.T) {
 		return &holdfastv1.SubmitRequest{Spec: counter(job), Restore: f}
 	}
 	r.admin().must(t, submit, from("payments", &holdfastv1.RestoreFrom{Path: path}))
-	if err := r.Cancel("payments"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, r.Cancel("payments"))
 	r.allow(grant("*", access.RunJobs, "orders*"), grant("auditor", access.ReadState, "payments"))
 	alice, auditor := r.byToken("alice"), r.byToken("auditor")
 	const read, operate = `needs the role read-state for job "payments"`, `needs the role operate for job "payments"`
@@ -182,9 +181,7 @@ func TestStreams_EndWithWhatAllowedThem(t *testing.T) {
 	const lost = "the rules have changed: user %s needs the role run-jobs"
 	wantStatus(t, aliceWorks(), codes.PermissionDenied, strings.Replace(lost, "%s", `"alice"`, 1))
 	wantStatus(t, carolWorks(), codes.PermissionDenied, strings.Replace(lost, "%s", `"carol"`, 1)) // and not by the expiry
-	if err := r.Cancel("orders"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, r.Cancel("orders"))
 	if err := aliceWatches(); err.Error() != "EOF" {
 		t.Errorf("a stream that is still allowed ended with %v", err)
 	}
@@ -204,9 +201,7 @@ func TestAudit_HasChangesAndRefusedOnes(t *testing.T) {
 	r.admin().must(t, "JobService.Cancel", &holdfastv1.CancelRequest{Job: id, Purge: true})
 
 	file, err := os.ReadFile(filepath.Join(r.dir, "n1.audit"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var got []string
 	for line := range strings.Lines(string(file)) {
 		var x struct{ User, Source, Remote, Method, Job, Outcome string }

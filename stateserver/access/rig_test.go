@@ -28,6 +28,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/tlstest"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/access"
@@ -62,9 +63,7 @@ func newRig(t *testing.T, size int, tune ...func(harness.Node, *daemon.Config)) 
 
 func (r *rig) writeTokens() {
 	file, err := tokens.Format(r.tokens)
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, err)
 	tlstest.WriteFile(r.t, filepath.Join(r.dir, "tokens.yaml"), file)
 }
 
@@ -103,9 +102,7 @@ func (r *rig) dial(node int, certificate string) *grpc.ClientConn {
 		s.Files.Cert.Name, s.Files.Key.Name = r.Security().CA.Write(r.t.TempDir(), "user", tlstest.Leaf{Name: certificate})
 	}
 	conn, err := harness.DialWith(r.Node(node).ClientAddress, s)
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, err)
 	r.t.Cleanup(func() { conn.Close() })
 	return conn
 }
@@ -281,9 +278,7 @@ func (i *issuer) with(f func()) {
 
 func (i *issuer) rotate() {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		i.t.Fatal(err)
-	}
+	require.NoError(i.t, err)
 	i.with(func() { i.key = key })
 }
 
@@ -296,12 +291,8 @@ func (i *issuer) signed(key jose.SigningKey, claims map[string]any) string {
 	all := map[string]any{"iss": i.URL, "aud": "holdfast", "sub": "1234", "exp": time.Now().Add(time.Hour).Unix()}
 	maps.Copy(all, claims)
 	signer, err := jose.NewSigner(key, nil)
-	if err != nil {
-		i.t.Fatal(err)
-	}
+	require.NoError(i.t, err)
 	token, err := jwt.Signed(signer).Claims(all).Serialize()
-	if err != nil {
-		i.t.Fatal(err)
-	}
+	require.NoError(i.t, err)
 	return token
 }

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/access/rules"
@@ -134,13 +135,9 @@ func TestRights_Table(t *testing.T) {
 	}
 	t.Logf("%d calls:\n%s", calls, table)
 	text, err := os.ReadFile(page)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if *update && !t.Failed() {
-		if err := os.WriteFile(page, tableInPage.ReplaceAllLiteral(text, []byte(table)), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(page, tableInPage.ReplaceAllLiteral(text, []byte(table)), 0o644))
 	} else if string(tableInPage.Find(text)) != table {
 		t.Errorf("the nodes answer otherwise than %s says; if that is meant: go test ./stateserver/access -run Table -update", page)
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -30,9 +31,7 @@ func (b noBackend) Close() error {
 func TestRegistry_Names(t *testing.T) {
 	r := NewRegistry()
 	factory := func(Env) (Backend, error) { return noBackend{new(int)}, nil }
-	if err := errors.Join(r.Register("filesystem", factory), r.Register("mine", factory), r.Alias("hashmap", "filesystem")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(r.Register("filesystem", factory), r.Register("mine", factory), r.Alias("hashmap", "filesystem")))
 	for name, want := range map[string]string{
 		"mine": "taken", "hashmap": "taken", "memory": "built-in", "jobmanager": "built-in", "": "a name must be", "Mine": "a name must be", "a/b": "a name must be", "..": "a name must be",
 	} {
@@ -61,9 +60,7 @@ func TestSet_MakesEachBackendOnce(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "state")
 	for _, name := range []string{"mine", "of somebody else"} {
 		left := filepath.Join(dir, name, "left")
-		if err := errors.Join(os.MkdirAll(filepath.Dir(left), 0o700), os.WriteFile(left, nil, 0o600)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(os.MkdirAll(filepath.Dir(left), 0o700), os.WriteFile(left, nil, 0o600)))
 	}
 	made, closed := 0, 0
 	r := NewRegistry()
@@ -74,13 +71,9 @@ func TestSet_MakesEachBackendOnce(t *testing.T) {
 		}
 		return noBackend{&closed}, nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	s, err := NewSet(r, Env{Dir: dir})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if _, err := os.Stat(filepath.Join(dir, "of somebody else", "left")); err != nil {
 		t.Errorf("a directory of no backend: %v", err)
 	}

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/stateserver/daemon"
@@ -92,17 +93,13 @@ func TestBackup_IsRestored(t *testing.T) {
 		t.Fatalf("%v, savepoints %q", err, savepoints)
 	}
 	for i := range c.Size() {
-		if err := os.RemoveAll(c.Node(i).DataDir); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.RemoveAll(c.Node(i).DataDir))
 		if _, err := raftstore.Refound(bytes.NewReader(snapshot), c.Node(i).DataDir); err != nil {
 			t.Fatal(err)
 		}
 	}
 	c.StartAll()
-	if err := c.Cancel("on hosts"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.Cancel("on hosts"))
 	onHosts.Job, onHosts.Restore = "on hosts again", &holdfastv1.RestoreFrom{Path: "file://" + savepoints[0]}
 	again := harness.StartFlusher(c, onHosts)
 	again.WaitAcked(20)
@@ -127,18 +124,14 @@ func TestSchedule_SaysWhyItIsNotMet(t *testing.T) {
 	var obstacle string
 	c := every(t, time.Second, 1, func(dir string) {
 		obstacle = dir
-		if err := errors.Join(os.MkdirAll(filepath.Dir(dir), 0o755), os.WriteFile(dir, nil, 0o644)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(os.MkdirAll(filepath.Dir(dir), 0o755), os.WriteFile(dir, nil, 0o644)))
 	})
 	problem := func(text string) {
 		waitFor(c, text, func(l *holdfastv1.ListBackupsResponse) bool { return strings.Contains(l.Problem, text) })
 	}
 	problem("no backup can be written into file://" + obstacle)
 	harness.StartFlusher(c, harness.FlusherConfig{Job: "goes on", Pause: 20 * time.Millisecond}).WaitAcked(5)
-	if err := os.Remove(obstacle); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Remove(obstacle))
 	waitFor(c, "a backup", func(l *holdfastv1.ListBackupsResponse) bool { return len(l.Backups) > 0 && l.Problem == "" })
 
 	harness.StartFlusher(c, harness.FlusherConfig{Job: "stuck", StateBackend: "filesystem", CheckpointMs: 3_600_000, TimeoutMs: 1500, Dumb: true, Pause: 20 * time.Millisecond}).WaitAcked(1)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 	"github.com/holdfast-io/holdfast/stateserver/storage/file"
 )
@@ -18,25 +19,17 @@ func TestRemove_LeavesFilesOfOthers(t *testing.T) {
 	root := t.TempDir()
 	for _, f := range slices.Concat(own, theirs) {
 		f = filepath.Join(root, f)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(f), 0o700), os.WriteFile(f, []byte("{}"), 0o600)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(os.MkdirAll(filepath.Dir(f), 0o700), os.WriteFile(f, []byte("{}"), 0o600)))
 	}
-	if err := os.Symlink("kept", filepath.Join(root, linked)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Symlink("kept", filepath.Join(root, linked)))
 	s, err := storage.NewRegistry(storage.AnyRoot(), map[string]storage.Scheme{"file": file.Scheme{NoFsync: true}}).Open(t.Context(), "file://"+root)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer s.Close()
 	found, err := directory{s}.list(t.Context())
 	if err != nil || len(found) != 1 {
 		t.Fatalf("found %d backups (%v), want 1", len(found), err)
 	}
-	if err := (directory{s}).remove(t.Context(), found[0]); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, (directory{s}).remove(t.Context(), found[0]))
 	for _, f := range slices.Concat(own, theirs, []string{linked}) {
 		if _, err := os.Lstat(filepath.Join(root, f)); (err != nil) != slices.Contains(own, f) {
 			t.Errorf("%s is deleted: %t", f, err != nil)

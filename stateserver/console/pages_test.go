@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
@@ -79,9 +80,7 @@ func (r *rig) events(path string) func() string {
 	request, _ := http.NewRequestWithContext(r.t.Context(), http.MethodGet, r.url+path, nil) // the address is the server's
 	request.Header.Set("Accept", eventStream)
 	answer, err := r.client.Do(request)
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, err)
 	r.t.Cleanup(func() { answer.Body.Close() })
 	lines := bufio.NewReader(answer.Body)
 	return func() (event string) {
@@ -196,9 +195,7 @@ func TestExport_APartDoesNotPassForTheWhole(t *testing.T) {
 		return &holdfastv1.ScanResponse{Entries: []*holdfastv1.StateEntry{{Key: make([]byte, 1<<16)}}, NextPageToken: []byte{1}}
 	})
 	answer, err := r.client.Get(r.url + "/jobs/j/state/export?format=csv")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer answer.Body.Close()
 	if _, err := io.ReadAll(answer.Body); err == nil {
 		t.Error("the file has an ordinary end")

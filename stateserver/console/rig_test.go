@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/access"
 )
@@ -136,9 +137,7 @@ func startRig(t *testing.T) *rig {
 		"ClusterService/Describe":       &holdfastv1.ClusterServiceDescribeResponse{Members: []*holdfastv1.Member{{Name: odd}}},
 	}}
 	c, err := New(Config{Conn: n, Guard: n, NodeName: odd})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	server := httptest.NewServer(c)
 	t.Cleanup(server.Close)
 	t.Cleanup(c.Close)
@@ -160,14 +159,10 @@ type document struct {
 
 func (r *rig) read(answer *http.Response, err error) document {
 	r.t.Helper()
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, err)
 	defer answer.Body.Close()
 	root, err := html.Parse(io.LimitReader(answer.Body, 1<<24))
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, err)
 	d := document{Node: root, status: answer.StatusCode, path: answer.Request.URL.RequestURI()}
 	var text strings.Builder
 	for n := range root.Descendants() {

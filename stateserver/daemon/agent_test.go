@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/require"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
@@ -101,9 +102,7 @@ func TestAgent_JoinsAndLeaves(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "an agent never has a vote") {
 		t.Errorf("an agent was given a vote: %v", err)
 	}
-	if err := agent.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, agent.Close())
 	awaitGone(t, voter, agent.NodeID())
 }
 
@@ -146,9 +145,7 @@ func TestAgent_SilenceRemovesIt(t *testing.T) {
 func TestAgent_KeepsTrying(t *testing.T) {
 	gone := startNode(t, nil)
 	nobody := gone.PeerAddress()
-	if err := gone.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, gone.Close())
 	log := &lines{}
 	agent := startNode(t, func(c *Config) {
 		c.Name, c.Agent, c.Join, c.JoinAddresses = "a1", true, true, []string{nobody}
@@ -167,18 +164,14 @@ func TestAgent_Directories(t *testing.T) {
 	dir := t.TempDir()
 	agent := startAgent(t, voter, "a1", func(c *Config) { c.DataDir = dir })
 	awaitMember(t, voter, agent)
-	if err := agent.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, agent.Close())
 	cfg := agent.cfg
 	cfg.Agent, cfg.Join, cfg.JoinAddresses = false, false, nil
 	if _, err := Start(context.Background(), cfg); err == nil || !strings.Contains(err.Error(), "start it with --agent") {
 		t.Errorf("an agent's directory without --agent: %v", err)
 	}
 	cfg = voter.cfg
-	if err := voter.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, voter.Close())
 	cfg.Agent, cfg.Join, cfg.JoinAddresses = true, true, []string{"127.0.0.1:1"}
 	if _, err := Start(context.Background(), cfg); err == nil || !strings.Contains(err.Error(), "start it without --agent") {
 		t.Errorf("a voter's directory with --agent: %v", err)
@@ -198,9 +191,7 @@ func TestAgent_ManyShortLives(t *testing.T) {
 		}
 		agent := startAgent(t, voter, fmt.Sprintf("pod-%d", i), nil)
 		awaitMember(t, voter, agent)
-		if err := agent.Close(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, agent.Close())
 		awaitGone(t, voter, agent.NodeID())
 	}
 	if n := len(voter.store.Members()); n != 1 {

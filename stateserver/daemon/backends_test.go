@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // TestStart_EmptiesStateDirectory: a node that starts removes what an earlier process
@@ -13,15 +15,11 @@ import (
 func TestStart_EmptiesStateDirectory(t *testing.T) {
 	dir, data := t.TempDir(), t.TempDir()
 	inData := func(c *Config) { c.DataDir = data }
-	if err := startNode(t, inData).Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, startNode(t, inData).Close())
 	theirs := filepath.Join(dir, "rocksdb", "file")
 	left := []string{filepath.Join(dir, "holdfast-state", "rocksdb", "file"), filepath.Join(data, "state", "rocksdb", "file")}
 	for _, f := range append(left, theirs) {
-		if err := errors.Join(os.MkdirAll(filepath.Dir(f), 0o700), os.WriteFile(f, nil, 0o600)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(os.MkdirAll(filepath.Dir(f), 0o700), os.WriteFile(f, nil, 0o600)))
 	}
 	startNode(t, func(c *Config) { c.StateDir = dir })
 	startNode(t, inData)
@@ -41,14 +39,10 @@ func TestStart_LeavesFilesOfOthersInStateDirectory(t *testing.T) {
 	state := filepath.Join(dir, "holdfast-state")
 	theirs := []string{filepath.Join(state, "checkpoints", "file"), filepath.Join(state, "notes"), filepath.Join(elsewhere, "rocksdb", "file")}
 	for _, f := range theirs {
-		if err := errors.Join(os.MkdirAll(filepath.Dir(f), 0o700), os.WriteFile(f, nil, 0o600)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(os.MkdirAll(filepath.Dir(f), 0o700), os.WriteFile(f, nil, 0o600)))
 	}
 	linked := filepath.Join(dir, "linked")
-	if err := errors.Join(os.Symlink(elsewhere, filepath.Join(state, "rocksdb")), os.Symlink(elsewhere, filepath.Join(state, "sink.spool")), os.Symlink(elsewhere, linked)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(os.Symlink(elsewhere, filepath.Join(state, "rocksdb")), os.Symlink(elsewhere, filepath.Join(state, "sink.spool")), os.Symlink(elsewhere, linked)))
 	startNode(t, func(c *Config) { c.StateDir = dir })
 	for _, f := range theirs {
 		if _, err := os.Stat(f); err != nil {

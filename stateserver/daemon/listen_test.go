@@ -8,14 +8,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 func TestListenSocket_TakesOnlyWhatNobodyUses(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s")
 	first, err := listenSocket(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o660 {
 		t.Errorf("the socket has the mode %v, %v", info.Mode(), err)
 	}
@@ -24,9 +24,7 @@ func TestListenSocket_TakesOnlyWhatNobodyUses(t *testing.T) {
 	}
 	// As a killed node leaves it.
 	first.(*net.UnixListener).SetUnlinkOnClose(false)
-	if err := first.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, first.Close())
 	next, err := listenSocket(path)
 	if err != nil {
 		t.Fatalf("behind a killed node: %v", err)
@@ -34,9 +32,7 @@ func TestListenSocket_TakesOnlyWhatNobodyUses(t *testing.T) {
 	if err := next.Close(); err != nil {
 		t.Error(err)
 	}
-	if err := os.WriteFile(path, []byte("kept"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, []byte("kept"), 0o600))
 	if _, err := listenSocket(path); err == nil || !strings.Contains(err.Error(), "is not a socket") {
 		t.Errorf("a file: %v", err)
 	}

@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 func TestMemory_Limits(t *testing.T) {
@@ -22,12 +24,8 @@ func TestMemory_Limits(t *testing.T) {
 		root := t.TempDir()
 		for file, text := range c.files {
 			file = filepath.Join(root, file)
-			if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
-				t.Fatal(err)
-			}
-			if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
+			require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 		}
 		if got := findMemoryLimit(root); c.want != 0 && got != (memoryLimit{c.want, "cgroup"}) || c.want == 0 && got.by == "cgroup" {
 			t.Errorf("%s: %+v, want %d", name, got, c.want)

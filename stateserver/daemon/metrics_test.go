@@ -21,6 +21,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 var update = flag.Bool("update", false, "write docs/metrics.md")
@@ -38,9 +39,7 @@ func startNode(t *testing.T, change func(*Config)) *Daemon {
 		change(&cfg)
 	}
 	d, err := Start(context.Background(), cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = d.Close() })
 	return d
 }
@@ -48,14 +47,10 @@ func startNode(t *testing.T, change func(*Config)) *Daemon {
 func get(t *testing.T, d *Daemon, path string) (int, string) {
 	t.Helper()
 	r, err := http.Get("http://" + d.MetricsAddress() + path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer r.Body.Close()
 	b, err := io.ReadAll(r.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return r.StatusCode, string(b)
 }
 
@@ -106,9 +101,7 @@ func TestHTTP_ReadyWhileItWaits(t *testing.T) {
 	cfg := DefaultConfig()
 	cfg.MetricsListen = "127.0.0.1:0"
 	p, err := listenHTTP(cfg, newRegistry())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer p.close()
 	d := &Daemon{metrics: p}
 	if code, _ := get(t, d, "/healthz"); code != http.StatusOK {
@@ -130,14 +123,10 @@ func TestMetrics_PageIsTheRegistry(t *testing.T) {
 	waitReady(t, d)
 	want := metricsPageText(t, d)
 	if *update {
-		if err := os.WriteFile(metricsPage, []byte(want), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(metricsPage, []byte(want), 0o644))
 	}
 	got, err := os.ReadFile(metricsPage)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if !bytes.Equal(got, []byte(want)) {
 		t.Error("docs/metrics.md is not what a node registers; run `make docs`")
 	}
@@ -172,9 +161,7 @@ func TestMetrics_AlertsAreOfTheRegistry(t *testing.T) {
 		labels[m.name] = m.labels
 	}
 	rules, err := os.ReadFile(alertRules)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	names := metricName.FindAllString(string(rules), -1)
 	if len(names) < 10 {
 		t.Fatalf("the rules name %d metrics", len(names))
@@ -205,9 +192,7 @@ func metricsOf(t *testing.T, d *Daemon) []metric {
 	_, text := get(t, d, "/metrics")
 	parser := expfmt.NewTextParser(model.UTF8Validation)
 	shown, err := parser.TextToMetricFamilies(strings.NewReader(text))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	ch := make(chan *prometheus.Desc)
 	go func() {
 		d.registry.Describe(ch)
@@ -256,13 +241,9 @@ var subsystems = []struct{ name, title, about string }{
 func metricsPageText(t *testing.T, d *Daemon) string {
 	var b strings.Builder
 	introduction, err := os.ReadFile("testdata/metrics.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	rules, err := os.ReadFile(alertRules)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	b.WriteString(strings.Replace(string(introduction), "{alerts}", string(rules), 1))
 	all := metricsOf(t, d)
 	listed := 0

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/config"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/tlstest"
 )
 
@@ -22,9 +23,7 @@ func withWeb(c *Config) { c.RESTListen, c.ConsoleListen = "127.0.0.1:0", "127.0.
 func fetch(t *testing.T, config *tls.Config, url, host string) (int, string, error) {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	r.Host = host
 	answer, err := (&http.Transport{TLSClientConfig: config, DisableKeepAlives: true}).RoundTrip(r)
 	if err != nil {
@@ -73,9 +72,7 @@ func TestWeb_CertificatesOfClients(t *testing.T) {
 		c.RootCAs.AppendCertsFromPEM(ca.PEM)
 		if of != nil {
 			pair, err := tls.X509KeyPair(of.Issue(tlstest.Leaf{Name: "alice"}))
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
 		}
 		return c
@@ -108,9 +105,7 @@ func TestWeb_CertificatesOfClients(t *testing.T) {
 
 func TestWeb_RefusedAddresses(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer taken.Close()
 	for want, change := range map[string]func(*Config){
 		"rest-listen: 0.0.0.0:0 is not a loopback address":        func(c *Config) { c.RESTListen = "0.0.0.0:0" },

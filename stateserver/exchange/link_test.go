@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/require"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 )
 
@@ -37,9 +38,7 @@ func TestLink_ConnectionsBreak(t *testing.T) {
 	var address atomic.Value
 	serve := func() *grpc.Server {
 		lis, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		s := grpc.NewServer()
 		internalv1.RegisterPeerServiceServer(s, peerServer{x: to})
 		address.Store(lis.Addr().String())
@@ -53,9 +52,7 @@ func TestLink_ConnectionsBreak(t *testing.T) {
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			return (&net.Dialer{}).DialContext(ctx, "tcp", address.Load().(string))
 		}))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer conn.Close()
 	from := New(Config{Context: ctx, NodeID: "a", Logger: slog.New(slog.DiscardHandler), Connect: func(string) (grpc.ClientConnInterface, error) { return conn, nil }})
 

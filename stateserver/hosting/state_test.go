@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 	"github.com/holdfast-io/holdfast/stateserver/jobfiles"
@@ -60,9 +61,7 @@ func TestHosted_MovesBetweenFrames(t *testing.T) {
 		runtime.Gosched()
 	}
 	close(goOn)
-	if err := <-moved; err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, <-moved)
 	h.Submit(7, func(backend.State) { done = append(done, "late") })
 	begun := make(chan struct{})
 	h.Submit(9, func(backend.State) {
@@ -70,9 +69,7 @@ func TestHosted_MovesBetweenFrames(t *testing.T) {
 		close(begun)
 	})
 	<-begun
-	if err := h.ask(t.Context(), func(backend.State) { done = append(done, "tool") }); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, h.ask(t.Context(), func(backend.State) { done = append(done, "tool") }))
 	if want := []string{"in hand", "new", "tool"}; len(done) != 3 || done[0] != want[0] || done[1] != want[1] || done[2] != want[2] {
 		t.Errorf("done: %v, want %v", done, want)
 	}
@@ -165,9 +162,7 @@ func TestHosted_MoveMakesRoom(t *testing.T) {
 		runtime.Gosched()
 	}
 	close(goOn)
-	if err := <-moved; err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, <-moved)
 	done := make(chan struct{})
 	h.Submit(9, func(backend.State) { close(done) })
 	<-done

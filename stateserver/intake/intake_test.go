@@ -28,6 +28,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/await"
 	"github.com/holdfast-io/holdfast/internal/budget"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -65,9 +66,7 @@ func TestEstimates_AreCloseToTheRealSize(t *testing.T) {
 		wire, _ := proto.Marshal(m)
 		text, _ := protojson.Marshal(m)
 		decoded, before := m.ProtoReflect().New().Interface(), heapBytes()
-		if err := proto.Unmarshal(wire, decoded); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, proto.Unmarshal(wire, decoded))
 		actual := heapBytes() - before
 		runtime.KeepAlive([]any{decoded, wire})
 		ofWire, _ := shapeOf(m.ProtoReflect().Descriptor()).decodedBytes(wire, 0)
@@ -116,15 +115,11 @@ func serve(t *testing.T, g *Gate) (*jobs, *grpc.ClientConn) {
 	holdfastv1.RegisterJobServiceServer(port.Registrar(server), service)
 	holdfastv1.RegisterStateServiceServer(port.Registrar(server), service)
 	lis, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	go func() { _ = server.Serve(lis) }()
 	t.Cleanup(server.Stop)
 	conn, err := grpc.NewClient("passthrough:///"+lis.Addr().String(), grpc.WithTransportCredentials(insecure.NewCredentials()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { conn.Close() })
 	return service, conn
 }
@@ -206,9 +201,7 @@ func TestPort_ASenderThatStallsLosesItsRoom(t *testing.T) {
 	g.readLimit = 50 * time.Millisecond
 	_, conn := serve(t, g)
 	s, err := conn.NewStream(t.Context(), &grpc.StreamDesc{ClientStreams: true}, holdfastv1.JobService_Submit_FullMethodName)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	_ = s.SendMsg(operators(20_000)) // and the request never ends
 	wantStatus(t, s.RecvMsg(&emptypb.Empty{}), codes.DeadlineExceeded, "did not arrive")
 	wantAllRoomBack(t, g)

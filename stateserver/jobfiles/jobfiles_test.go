@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
@@ -182,15 +183,11 @@ func TestWriteAgain_LongUpload(t *testing.T) {
 // writing fails, and may begin again. So does one that hides those of the checkpoint before.
 func TestFiles_MountedMeanwhile(t *testing.T) {
 	root := filepath.Join(t.TempDir(), "ckpt")
-	if err := os.Mkdir(root, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Mkdir(root, 0o700))
 	d := NewDirectories(storage.NewRegistry(storage.AnyRoot(), map[string]storage.Scheme{"file": file.Scheme{NoFsync: true}}))
 	defer d.Close()
 	files, err := d.Files(t.Context(), "job", 1, &holdfastv1.CheckpointConfig{Storage: holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM, Directory: "file://" + root}, 2, 3)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	put := func(name string) (*holdfastv1.StateHandle, error) {
 		w, err := files.Create(t.Context(), name, "f", true)
 		if err != nil {
@@ -205,12 +202,8 @@ func TestFiles_MountedMeanwhile(t *testing.T) {
 	if err != nil || !files.Sees(t.Context(), []*holdfastv1.StateHandle{before}) {
 		t.Fatalf("%v, %v", before, err)
 	}
-	if err := os.Rename(root, root+"-hidden"); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Mkdir(root, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Rename(root, root+"-hidden"))
+	require.NoError(t, os.Mkdir(root, 0o700))
 	if _, err := put("b"); !Transient(err) {
 		t.Errorf("a file beside others that are hidden: %v", err)
 	}

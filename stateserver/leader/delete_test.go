@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/require"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
@@ -39,12 +40,8 @@ func TestDelete_NothingBeforeTheNewestIsSeen(t *testing.T) {
 	root := t.TempDir()
 	put := func(name string) {
 		name = filepath.Join(root, "job", name)
-		if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(name, []byte("x"), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.MkdirAll(filepath.Dir(name), 0o700))
+		require.NoError(t, os.WriteFile(name, []byte("x"), 0o600))
 	}
 	written := coordinator.CheckpointDir(2) + coordinator.FilePrefix(7, 2, 1) + "state"
 	m, err := coordinator.RestoreMachine(nil, []*internalv1.Record{{Record: &internalv1.Record_Job{Job: &internalv1.Job{
@@ -56,9 +53,7 @@ func TestDelete_NothingBeforeTheNewestIsSeen(t *testing.T) {
 			Acks: []*holdfastv1.SubtaskAck{{SubtaskId: 1, FencingToken: 7, Handles: []*holdfastv1.StateHandle{{Name: "state", File: written}}}},
 		}},
 	}}}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	d := jobfiles.NewDirectories(storage.NewRegistry(storage.AnyRoot(), map[string]storage.Scheme{"file": file.Scheme{NoFsync: true}}))
 	defer d.Close()
 	x := NewExporter(records{m: m}, nil, d, nil, nil, slog.New(slog.DiscardHandler))
@@ -104,21 +99,15 @@ func TestDelete_LeavesFilesOfOthers(t *testing.T) {
 		root := t.TempDir()
 		for _, f := range slices.Concat(theirs, own) {
 			f, old := filepath.Join(root, f), time.Now().Add(-24*time.Hour)
-			if err := errors.Join(os.MkdirAll(filepath.Dir(f), 0o700), os.WriteFile(f, nil, 0o600), os.Chtimes(f, old, old)); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, errors.Join(os.MkdirAll(filepath.Dir(f), 0o700), os.WriteFile(f, nil, 0o600), os.Chtimes(f, old, old)))
 		}
-		if err := errors.Join(os.Symlink("../other/chk-2", filepath.Join(root, "job/chk-2")), os.Symlink("other", filepath.Join(root, "linked"))); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(os.Symlink("../other/chk-2", filepath.Join(root, "job/chk-2")), os.Symlink("other", filepath.Join(root, "linked"))))
 		m, err := coordinator.RestoreMachine(nil, []*internalv1.Record{{Record: &internalv1.Record_Job{Job: &internalv1.Job{
 			JobId: "job", Status: holdfastv1.JobStatus_JOB_STATUS_RUNNING, NextCheckpointId: 3,
 			Spec:   &holdfastv1.JobSpec{Name: "job", Checkpoint: &holdfastv1.CheckpointConfig{Directory: "file://" + root}},
 			Counts: &holdfastv1.CheckpointCounts{}, Restart: &internalv1.RestartState{},
 		}}}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		d := jobfiles.NewDirectories(storage.NewRegistry(storage.AnyRoot(), map[string]storage.Scheme{"file": file.Scheme{NoFsync: true}}))
 		x := NewExporter(records{m: m}, nil, d, nil, nil, slog.New(slog.DiscardHandler))
 		if err := run(x, coordinator.Deletion{JobID: "job", Directory: "file://" + root}); err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/driver"
+	"github.com/holdfast-io/holdfast/internal/require"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
@@ -23,13 +24,9 @@ func alone(t *testing.T) (*Leadership, *prometheus.Registry) {
 		DataDir: t.TempDir(), PeerListen: "127.0.0.1:0", NodeName: "n1", Metrics: metrics, Logger: slog.New(slog.DiscardHandler),
 		HeartbeatTimeout: 50 * time.Millisecond, NoFsync: true,
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = store.Close() })
-	if err := store.CatchUp(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, store.CatchUp(t.Context()))
 	return NewLeadership(store, driver.DefaultConfig(), slog.New(slog.DiscardHandler), time.Now), metrics
 }
 
@@ -37,9 +34,7 @@ func alone(t *testing.T) (*Leadership, *prometheus.Registry) {
 func writes(t *testing.T, r *prometheus.Registry) uint64 {
 	t.Helper()
 	families, err := r.Gather()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, f := range families {
 		if f.GetName() == "holdfast_raft_log_write_seconds" {
 			return f.GetMetric()[0].GetHistogram().GetSampleCount()

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 func TestSteadyClock_ReadsTheWallOnce(t *testing.T) {
@@ -51,14 +53,10 @@ func TestSteadyClock_NobodyReadsTheWall(t *testing.T) {
 func wallReads(t *testing.T, name string) {
 	t.Helper()
 	src, err := os.ReadFile(name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	set := token.NewFileSet()
 	f, err := parser.ParseFile(set, name, src, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	ast.Inspect(f, func(n ast.Node) bool {
 		call, ok := n.(*ast.CallExpr)
 		if !ok {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -17,16 +18,10 @@ func TestResolver_GivesOutWhatIsMeantForIt(t *testing.T) {
 	dir := filepath.Join(outside, "secrets")
 	for name, content := range map[string]string{"outside": "o", "secrets/user": "alice\n", "secrets/sub/pass": "p\r\n", "secrets/large": strings.Repeat("x", maxSecretBytes+1)} {
 		path := filepath.Join(outside, name)
-		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
+		require.NoError(t, os.WriteFile(path, []byte(content), 0o600))
 	}
-	if err := os.Symlink("../outside", filepath.Join(dir, "link")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Symlink("../outside", filepath.Join(dir, "link")))
 	t.Setenv("HOLDFAST_SECRET_PASSWORD", "hunter2")
 	t.Setenv("OTHER", "mine")
 	r := resolver{directory: dir}

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -15,13 +16,9 @@ func BenchmarkBatches(b *testing.B) {
 	for _, codec := range []string{"none", "lz4", "zstd"} {
 		b.Run(codec, func(b *testing.B) {
 			s := defaultSettings()
-			if err := kafkaconf.Codec(&s.codec)(codec); err != nil {
-				b.Fatal(err)
-			}
+			require.NoError(b, kafkaconf.Codec(&s.codec)(codec))
 			compressor, err := kgo.DefaultCompressor(s.codec)
-			if err != nil {
-				b.Fatal(err)
-			}
+			require.NoError(b, err)
 			const records = 1000
 			in := &holdfastv1.OutputBatch{}
 			for i := range records {
@@ -38,9 +35,7 @@ func BenchmarkBatches(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				w.bytes = 0
-				if err := w.add(b.Context(), in); err != nil {
-					b.Fatal(err)
-				}
+				require.NoError(b, w.add(b.Context(), in))
 				for i := range w.closed {
 					p.c.buffers.release(w.closed[i])
 				}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"pgregory.net/rapid"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -18,9 +19,7 @@ import (
 func decoded(t rapid.TB, raw []byte) (kmsg.RecordBatch, []kmsg.Record) {
 	t.Helper()
 	var b kmsg.RecordBatch
-	if err := b.ReadFrom(raw); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, b.ReadFrom(raw))
 	if int(b.Length) != len(raw)-12 {
 		t.Fatalf("the length is %d of %d bytes", b.Length, len(raw))
 	}
@@ -28,9 +27,7 @@ func decoded(t rapid.TB, raw []byte) (kmsg.RecordBatch, []kmsg.Record) {
 		t.Fatalf("the checksum is %08x, want %08x", uint32(b.CRC), sum)
 	}
 	records, err := kgo.DefaultDecompressor().Decompress(b.Records, kgo.CompressionCodecType(b.Attributes&7))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	out := make([]kmsg.Record, b.NumRecords)
 	for i := range out {
 		length, n := binary.Varint(records)
@@ -71,9 +68,7 @@ func TestBatch_IsWhatOthersRead(t *testing.T) {
 		}
 		codecs := []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()}
 		compressor, err := kgo.DefaultCompressor(rapid.SampledFrom(codecs).Draw(t, "codec"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		b := &builder{}
 		room := 0
 		for i := range in {
@@ -85,9 +80,7 @@ func TestBatch_IsWhatOthersRead(t *testing.T) {
 		}
 		pid, epoch, sequence := rapid.Int64Min(0).Draw(t, "pid"), rapid.Int16Min(0).Draw(t, "epoch"), rapid.Int32Min(0).Draw(t, "sequence")
 		raw, err := (&encoder{compressor: compressor}).encode([]byte("before"), b, pid, epoch, sequence)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		head, out := decoded(t, raw[len("before"):])
 		if head.ProducerID != pid || head.ProducerEpoch != epoch || head.FirstSequence != sequence || head.Magic != 2 ||
 			head.Attributes&^7 != 0x10 || head.LastOffsetDelta != int32(len(in)-1) || head.FirstTimestamp != in[0].timestamp || head.PartitionLeaderEpoch != -1 {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/publish/publishtest"
 )
@@ -30,9 +31,7 @@ func benchTopic(b *testing.B, partitions int32) (servers, topic string) {
 		b.Skip("needs a broker: " + benchBroker)
 	}
 	client, err := kgo.NewClient(kgo.SeedBrokers(servers))
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
 	defer client.Close()
 	topic = fmt.Sprintf("bench-%d", time.Now().UnixNano())
 	req := kmsg.NewPtrCreateTopicsRequest()
@@ -92,16 +91,12 @@ func BenchmarkKafka_KgoTransaction(b *testing.B) {
 	servers, topic := benchTopic(b, 6)
 	client, err := kgo.NewClient(kgo.SeedBrokers(servers), kgo.TransactionalID(topic), kgo.DefaultProduceTopic(topic),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MaxBufferedRecords(100_000))
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
 	defer client.Close()
 	in := publishtest.Batch("value", benchRecords, benchBytes)
 	begin, n := cpuTime(), 0
 	for b.Loop() {
-		if err := client.BeginTransaction(); err != nil {
-			b.Fatal(err)
-		}
+		require.NoError(b, client.BeginTransaction())
 		for range benchBatches {
 			keys, values := in.GetKeys(), in.GetValues()
 			for i, length := range in.GetKeyLengths() {
@@ -117,12 +112,8 @@ func BenchmarkKafka_KgoTransaction(b *testing.B) {
 				})
 			}
 		}
-		if err := client.Flush(b.Context()); err != nil {
-			b.Fatal(err)
-		}
-		if err := client.EndTransaction(b.Context(), kgo.TryCommit); err != nil {
-			b.Fatal(err)
-		}
+		require.NoError(b, client.Flush(b.Context()))
+		require.NoError(b, client.EndTransaction(b.Context(), kgo.TryCommit))
 		n += benchBatches * benchRecords
 	}
 	rates(b, n, cpuTime()-begin)

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/tlstest"
 	"github.com/holdfast-io/holdfast/stateserver/publish/publishtest"
 )
@@ -30,9 +31,7 @@ func newSecured(t *testing.T) *secured {
 	ca := tlstest.NewCA(t, "brokers")
 	cert, key := ca.Issue(tlstest.Leaf{Name: "broker", Hosts: []string{"127.0.0.1"}})
 	pair, err := tls.X509KeyPair(cert, key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	_, c := fake(t, kfake.TLS(&tls.Config{Certificates: []tls.Certificate{pair}}), kfake.EnableSASL(), kfake.EnableACLs(),
 		kfake.Superuser("PLAIN", "admin", "admin"), kfake.User("PLAIN", "sink", "hunter2"), kfake.User("SCRAM-SHA-256", "sink", "hunter2"),
 		kfake.User("SCRAM-SHA-512", "sink", "hunter2"), kfake.SeedTopics(2, "out"))
@@ -40,9 +39,7 @@ func newSecured(t *testing.T) *secured {
 	roots.AppendCertsFromPEM(ca.PEM)
 	admin, err := kgo.NewClient(kgo.SeedBrokers(c.ListenAddrs()...), kgo.DialTLSConfig(&tls.Config{RootCAs: roots}),
 		kgo.SASL(plain.Auth{User: "admin", Pass: "admin"}.AsMechanism()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(admin.Close)
 	return &secured{t, c, strings.Join(c.ListenAddrs(), ","), ca, tlstest.NewCA(t, "others"), admin}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/publish/publishtest"
 )
 
@@ -17,18 +18,14 @@ import (
 func fake(t testing.TB, opts ...kfake.Opt) (publishtest.Rig, *kfake.Cluster) {
 	t.Helper()
 	c, err := kfake.NewCluster(append([]kfake.Opt{kfake.NumBrokers(3)}, opts...)...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	servers := strings.Join(c.ListenAddrs(), ",")
 	var n atomic.Int64
 	return publishtest.Rig{Servers: servers, Topic: func(t testing.TB, partitions int32) string {
 		t.Helper()
 		client, err := kgo.NewClient(kgo.SeedBrokers(c.ListenAddrs()...))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer client.Close()
 		name := fmt.Sprintf("out-%d", n.Add(1))
 		req := kmsg.NewPtrCreateTopicsRequest()

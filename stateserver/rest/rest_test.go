@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/daemon"
 	"github.com/holdfast-io/holdfast/stateserver/rest/gateway"
 )
@@ -34,9 +35,7 @@ func startNode(t *testing.T) node {
 	cfg.DataDir, cfg.Listen, cfg.PeerListen, cfg.RESTListen = t.TempDir(), "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
 	cfg.Raft.HeartbeatTimeout, cfg.Raft.NoFsync, cfg.Logger, cfg.AllowedRoots = 50*time.Millisecond, true, slog.New(slog.DiscardHandler), []string{root}
 	d, err := daemon.Start(t.Context(), cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = d.Close() })
 	return node{t, "http://" + d.RESTAddress(), root}
 }
@@ -46,17 +45,13 @@ func (n node) open(request, body string, headers ...string) *http.Response {
 	n.t.Helper()
 	method, path, _ := strings.Cut(request, " ")
 	r, err := http.NewRequestWithContext(n.t.Context(), method, n.url+path, strings.NewReader(body))
-	if err != nil {
-		n.t.Fatal(err)
-	}
+	require.NoError(n.t, err)
 	r.Header.Set("Content-Type", "application/json")
 	for i := 0; i < len(headers); i += 2 {
 		r.Header.Set(headers[i], headers[i+1])
 	}
 	answer, err := http.DefaultClient.Do(r)
-	if err != nil {
-		n.t.Fatal(err)
-	}
+	require.NoError(n.t, err)
 	return answer
 }
 
@@ -90,9 +85,7 @@ func TestRoutes_EveryMethodHasOne(t *testing.T) {
 	var description struct {
 		Paths map[string]map[string]struct{ OperationID string }
 	}
-	if err := json.Unmarshal(gateway.OpenAPI, &description); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, json.Unmarshal(gateway.OpenAPI, &description))
 	n, routed := startNode(t), map[string]bool{}
 	for path, methods := range description.Paths {
 		for method, operation := range methods {
@@ -150,9 +143,7 @@ func TestAPI_SnapshotByStreams(t *testing.T) {
 		body += fmt.Sprintf(`{"entries": {"operator_uid": "o", "state_name": "s", "entries": [{"key": "%04d", "value": %q}]}}`, i, strings.Repeat("A", 100<<10))
 	}
 	var written struct{ Path string }
-	if err := json.Unmarshal([]byte(n.want("POST /api/v1/snapshots", body, http.StatusOK, n.root, "Content-Type", "application/x-ndjson")), &written); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, json.Unmarshal([]byte(n.want("POST /api/v1/snapshots", body, http.StatusOK, n.root, "Content-Type", "application/x-ndjson")), &written))
 	read := n.want("POST /api/v1/snapshots/read", fmt.Sprintf(`{"path": %q, "operator_uid": "o", "state_name": "s", "keys_only": true}`, written.Path), http.StatusOK, `"key":"0042"`)
 	if got := strings.Count(read, `"key":`); got != entries {
 		t.Errorf("%d entries were read, want %d", got, entries)

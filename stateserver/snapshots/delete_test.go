@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 	"github.com/holdfast-io/holdfast/stateserver/storage/file"
 )
@@ -73,9 +74,7 @@ func (w *world) checkHalf(t *testing.T, url string, killed int) {
 	if errors.Is(err, storage.ErrNotFound) {
 		return
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer r.Close()
 	if err := r.CheckFiles(t.Context()); !errors.Is(err, storage.ErrNotFound) || !strings.Contains(err.Error(), "file://"+w.root+"/") {
 		t.Fatalf("killed behind %d deletions: a job may begin from what is left: %v", killed, err)
@@ -88,9 +87,7 @@ func TestDelete_IsDoneAgain(t *testing.T) {
 	w := newWorld(t, rand.New(rand.NewPCG(5, 6)), "memory", 3)
 	left := 0
 	roots, err := storage.ParseRoots([]string{"file://" + w.root})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	dying := storage.NewRegistry(roots, map[string]storage.Scheme{"file": mortal{file.Scheme{NoFsync: true}, &left}})
 	url := "file://" + w.root + "/savepoint"
 	for killed := 0; ; killed++ {
@@ -126,9 +123,7 @@ func TestDelete_CheckpointIsDoneAgain(t *testing.T) {
 		w := newWorld(t, rand.New(rand.NewPCG(5, 6)), "filesystem", 3)
 		w.writeNative(t, newBackends(t)["filesystem"])
 		roots, err := storage.ParseRoots([]string{"file://" + w.root})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		dying := storage.NewRegistry(roots, map[string]storage.Scheme{"file": mortal{file.Scheme{NoFsync: true}, &left}})
 		job := "file://" + w.root + "/ckpt/" + worldJob
 		left = killed
@@ -163,13 +158,9 @@ func TestDelete_LeavesFilesOfOthers(t *testing.T) {
 		dir := filepath.Join(w.root, "savepoint")
 		for _, f := range append([]string{"../beside/file"}, theirs...) {
 			f = filepath.Join(dir, f)
-			if err := errors.Join(os.MkdirAll(filepath.Dir(f), 0o700), os.WriteFile(f, nil, 0o600)); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, errors.Join(os.MkdirAll(filepath.Dir(f), 0o700), os.WriteFile(f, nil, 0o600)))
 		}
-		if err := os.Symlink("../beside", filepath.Join(dir, "link")); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.Symlink("../beside", filepath.Join(dir, "link")))
 		if _, err := Delete(t.Context(), w.reg, "file://"+dir); err != nil {
 			t.Fatal(err)
 		}
@@ -198,13 +189,9 @@ func TestDeleteClaimed_LeavesAnotherSnapshot(t *testing.T) {
 		t.Fatalf("with the hash of another manifest: %v", err)
 	}
 	r, err := Open(t.Context(), w.reg, nil, url)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer r.Close()
-	if err := r.CheckFiles(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, r.CheckFiles(t.Context()))
 	if _, err := DeleteClaimed(t.Context(), w.reg, url, r.SHA256()); err != nil {
 		t.Fatal(err)
 	}

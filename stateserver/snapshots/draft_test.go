@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/config"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	"github.com/holdfast-io/holdfast/keyedstate/byentry"
@@ -28,13 +29,9 @@ func newDrafts(t *testing.T) *drafts {
 	t.Helper()
 	url := "file://" + t.TempDir()
 	reg, err := schemes.New(schemes.Config{AllowedRoots: []string{url}, S3: config.S3{}, NoFsync: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	dir, err := reg.Open(t.Context(), url)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { dir.Close() })
 	return &drafts{t, DraftConfig{Registry: reg, Directory: dir, Cluster: "c", Scratch: t.TempDir(), NowMs: 5000, MaxKeyBytes: 100, MaxValueBytes: 2000}}
 }
@@ -47,9 +44,7 @@ func (x *drafts) write(d *Draft) *Reader {
 		x.t.Fatal(err)
 	}
 	r, err := Open(x.t.Context(), x.cfg.Registry, nil, url)
-	if err != nil {
-		x.t.Fatal(err)
-	}
+	require.NoError(x.t, err)
 	x.t.Cleanup(func() { r.Close() })
 	if report, err := r.Verify(x.t.Context()); err != nil || len(report.Problems) > 0 {
 		x.t.Fatalf("the savepoint is damaged: %v, %v", report, err)
@@ -77,9 +72,7 @@ func (x *drafts) all(r *Reader, uid string, groups uint32) map[string]string {
 			}
 			out[s.Name+"/"+string(e.Key)] = string(e.Value)
 		}
-		if err := errors.Join(es.Err(), es.Close()); err != nil {
-			x.t.Fatal(err)
-		}
+		require.NoError(x.t, errors.Join(es.Err(), es.Close()))
 	}
 	return out
 }
@@ -118,9 +111,7 @@ func TestDraft_Property(t *testing.T) {
 			}
 			entries[key][mapKey] = string(e.Value)
 		}
-		if err := d.Add("op", name, []*holdfastv1.StateEntry{e}); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, d.Add("op", name, []*holdfastv1.StateEntry{e}))
 	}
 	if len(d.sorted.opened) == 0 {
 		t.Fatal("everything fit into memory")
@@ -160,9 +151,7 @@ func TestDraft_KeyGroupsAreSetLast(t *testing.T) {
 	for i := range 100 {
 		key := fmt.Sprint(i)
 		want["value/"+key] = key
-		if err := d.Add("op", "value", []*holdfastv1.StateEntry{{Key: []byte(key), Value: []byte(key)}}); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, d.Add("op", "value", []*holdfastv1.StateEntry{{Key: []byte(key), Value: []byte(key)}}))
 	}
 	x.change(d, &holdfastv1.OperatorChange{OperatorUid: "op", MaxParallelism: 300})
 	x.cfg.Base = x.write(d)
@@ -187,9 +176,7 @@ func TestDraft_Timers(t *testing.T) {
 	for i := range 200 {
 		key := keyedstate.TimerKey(nil, keyedstate.Timer{TimeMs: int64(50 - i), Key: []byte(strings.Repeat("k", x.cfg.MaxKeyBytes-3) + fmt.Sprintf("%03d", i))})
 		want["$event-time/"+string(key)] = ""
-		if err := d.Add("op", "$event-time", []*holdfastv1.StateEntry{{Key: key}}); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, d.Add("op", "$event-time", []*holdfastv1.StateEntry{{Key: key}}))
 	}
 	for _, e := range []*holdfastv1.StateEntry{{Key: []byte("key")}, {Key: keyedstate.TimerKey(nil, keyedstate.Timer{}), Value: []byte("v")}} {
 		if err := d.Add("op", "$event-time", []*holdfastv1.StateEntry{e}); !errors.Is(err, ErrEntry) {
@@ -228,18 +215,14 @@ func TestDraft_ChangesOnlyWhatItNames(t *testing.T) {
 	x.change(d, &holdfastv1.OperatorChange{OperatorUid: "op", States: keyedStates(holdfastv1.StateKind_STATE_KIND_VALUE, holdfastv1.StateKind_STATE_KIND_REDUCING), OperatorStates: []*holdfastv1.OperatorStateDescriptor{union}})
 	x.change(d, &holdfastv1.OperatorChange{OperatorUid: "gone", States: keyedStates(holdfastv1.StateKind_STATE_KIND_VALUE)})
 	for _, s := range []string{"value", "reducing", "union"} {
-		if err := d.Add("op", s, []*holdfastv1.StateEntry{{Key: []byte("k"), Value: []byte("old")}}); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, d.Add("op", s, []*holdfastv1.StateEntry{{Key: []byte("k"), Value: []byte("old")}}))
 	}
 	first := x.write(d)
 	x.cfg.Base = first
 	d = NewDraft(x.cfg)
 	x.change(d, &holdfastv1.OperatorChange{OperatorUid: "gone", Removed: true})
 	x.change(d, &holdfastv1.OperatorChange{OperatorUid: "op", States: keyedStates(holdfastv1.StateKind_STATE_KIND_VALUE)})
-	if err := d.Add("op", "value", []*holdfastv1.StateEntry{{Key: []byte("k"), Value: []byte("new")}}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, d.Add("op", "value", []*holdfastv1.StateEntry{{Key: []byte("k"), Value: []byte("new")}}))
 	r := x.write(d)
 	if got, want := x.all(r, "op", defaultGroups), map[string]string{"value/k": "new", "reducing/k": "old"}; !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
@@ -286,9 +269,7 @@ func TestDraft_LargeLists(t *testing.T) {
 		}
 		element, entry := statevalue.AppendElement(nil, fmt.Append(nil, i)), statevalue.AppendEntry(nil, fmt.Appendf(nil, "%04d", i), fmt.Append(nil, i))
 		for state, part := range map[string][]byte{"list": element, "map": entry} {
-			if err := d.Add("op", state, []*holdfastv1.StateEntry{{Key: []byte(key), Value: part}}); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, d.Add("op", state, []*holdfastv1.StateEntry{{Key: []byte(key), Value: part}}))
 			want[state+"/"+key] += string(part)
 		}
 	}
@@ -300,9 +281,7 @@ func TestDraft_LargeLists(t *testing.T) {
 				got[state+"/"+string(key)] += string(es.Entry().Value)
 			}
 		}
-		if err := errors.Join(es.Err(), es.Close()); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(es.Err(), es.Close()))
 	}
 	if !maps.Equal(got, want) || !r.Operator("op").Subtasks[0].Snapshots[0].Divided {
 		t.Errorf("the savepoint has %d lists and maps, want %d, or others", len(got), len(want))
@@ -329,9 +308,7 @@ func TestDraft_Refuses(t *testing.T) {
 	}
 	// A list that is too large together leaves nothing behind. That of most keys may be: TestDraft_LargeLists.
 	for range 30 {
-		if err := d.Add("op", "list", []*holdfastv1.StateEntry{{Key: []byte("\xff\xff"), Value: statevalue.AppendElement(nil, []byte(long))}}); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, d.Add("op", "list", []*holdfastv1.StateEntry{{Key: []byte("\xff\xff"), Value: statevalue.AppendElement(nil, []byte(long))}}))
 	}
 	if _, err := d.Write(t.Context()); !errors.Is(err, ErrEntry) || !strings.Contains(err.Error(), `state "list", key "\xff\xff": the entry cannot be kept: the value of a key has 2100 bytes, at most 2000 are allowed`) {
 		t.Errorf("got %v", err)

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
@@ -23,9 +24,7 @@ func TestInFlight_WrittenAndRead(t *testing.T) {
 			OperatorUid: "c", FromUid: "a b", Batch: &holdfastv1.OutputBatch{KeyLengths: []uint32{2}, Keys: []byte("k"), ValueLengths: []uint32{0}, TimestampsMs: []int64{int64(i)}},
 		}}}
 		packed, err := proto.Marshal(f)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		a := w.snap.Checkpoint.Acks[i]
 		a.Handles = append(a.Handles, coordinator.InlineInFlight(packed))
 		want = append(want, f)
@@ -42,9 +41,7 @@ func TestInFlight_WrittenAndRead(t *testing.T) {
 			dir := fmt.Sprint("sp-", inline)
 			w.writeCanonical(t, dir, src, inline)
 			r, err := Open(t.Context(), w.reg, nil, "file://"+w.root+"/"+dir)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			defer r.Close()
 			check(t, r)
 			n := 0

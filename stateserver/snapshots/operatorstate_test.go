@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
@@ -45,9 +46,7 @@ func (w *world) fillOperatorState(r *rand.Rand) {
 func (w *world) packed(t *testing.T, subtask uint64) []byte {
 	t.Helper()
 	b, err := proto.Marshal(w.operator[subtask])
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return b
 }
 
@@ -62,9 +61,7 @@ func (w *world) putOperatorState(t *testing.T, s storage.Storage, i int) {
 			_, err := w.Write(packed)
 			return err
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		h.Inline, h.File, h.Sha256 = nil, f.Path, f.SHA256[:]
 	}
 	a.Handles = append(a.Handles, h)
@@ -74,9 +71,7 @@ func (w *world) putOperatorState(t *testing.T, s storage.Storage, i int) {
 func (w *world) readOperatorState(t *testing.T, bs Backends, dir string) {
 	t.Helper()
 	r, err := Open(context.Background(), w.reg, bs, "file://"+w.root+"/"+dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer r.Close()
 	for number, uid := range []string{"source", "c"} {
 		all, err := r.OperatorStates(context.Background(), uid)
@@ -140,21 +135,15 @@ func TestOperatorState_DamagedFile(t *testing.T) {
 	}
 	for _, f := range files {
 		b, err := os.ReadFile(f)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if i := bytes.Index(b, []byte("damaged")); i >= 0 {
 			name = filepath.Base(f)
 			b[i] ^= 1
-			if err := os.WriteFile(f, b, 0o600); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.WriteFile(f, b, 0o600))
 		}
 	}
 	r, err := Open(context.Background(), w.reg, nil, "file://"+w.root+"/sp")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer r.Close()
 	report, err := r.Verify(context.Background())
 	if err != nil || len(report.Problems) != 1 || report.Problems[0].Fault != metadata.Flipped || report.Problems[0].Path != name || report.Problems[0].OperatorUID != "source" {
@@ -163,9 +152,7 @@ func TestOperatorState_DamagedFile(t *testing.T) {
 	if _, err := r.OperatorStates(context.Background(), "source"); !errors.Is(err, storage.ErrCorrupt) || !strings.Contains(err.Error(), name) {
 		t.Fatalf("read: %v", err)
 	}
-	if err := os.Remove(filepath.Join(w.root, "sp", name)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Remove(filepath.Join(w.root, "sp", name)))
 	if err := r.CheckFiles(context.Background()); err == nil || !strings.Contains(err.Error(), name) {
 		t.Fatalf("checked: %v", err)
 	}
@@ -177,9 +164,7 @@ func TestOperatorState_NotReadable(t *testing.T) {
 	w.operator[100].States[0].Content = []byte{9}
 	w.writeCanonical(t, "sp", w.memory(t), 1<<20)
 	r, err := Open(context.Background(), w.reg, nil, "file://"+w.root+"/sp")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer r.Close()
 	if _, err := r.OperatorStates(context.Background(), "source"); !errors.Is(err, backend.ErrDamaged) {
 		t.Fatalf("read: %v", err)
@@ -192,9 +177,7 @@ func TestOperatorState_TooLarge(t *testing.T) {
 	w := newWorld(t, rand.New(rand.NewPCG(9, 10)), "memory", 2)
 	w.writeCanonical(t, "sp", w.memory(t), 0)
 	r, err := Open(context.Background(), w.reg, nil, "file://"+w.root+"/sp")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer r.Close()
 	old := r.Operator("source")
 	old.Subtasks[0].OperatorState.GetFile().Size = coordinator.MaxDealtOperatorState + 1

@@ -15,6 +15,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
@@ -65,12 +66,8 @@ func (o *outputs) unit(t *testing.T, s *holdfastv1.SinkSnapshot, n, prev uint64,
 		Content: &holdfastv1.Content{Handle: &holdfastv1.Content_Inline{Inline: content}}}
 	if file != "" {
 		name := filepath.Join(dir, file)
-		if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(name, content, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.MkdirAll(filepath.Dir(name), 0o755))
+		require.NoError(t, os.WriteFile(name, content, 0o600))
 		path := file
 		if !strings.HasPrefix(s.Id, worldJob) {
 			path = "file://" + name
@@ -84,13 +81,9 @@ func (o *outputs) unit(t *testing.T, s *holdfastv1.SinkSnapshot, n, prev uint64,
 func (o *outputs) check(t *testing.T, url string) *Reader {
 	t.Helper()
 	r, err := Open(t.Context(), o.reg, nil, url)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = r.Close() })
-	if err := r.CheckFiles(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, r.CheckFiles(t.Context()))
 	report, err := r.Verify(t.Context())
 	if err != nil || len(report.Problems) > 0 {
 		t.Fatalf("%s: %v, %v", url, report.Problems, err)
@@ -113,23 +106,17 @@ func (o *outputs) check(t *testing.T, url string) *Reader {
 func (o *outputs) read(t *testing.T, r *Reader, u *holdfastv1.OutputUnit) []byte {
 	t.Helper()
 	in, err := OpenOutput(t.Context(), o.reg, r.files, u)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer in.Close()
 	content, err := io.ReadAll(in)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return content
 }
 
 func (o *outputs) remove(t *testing.T, dirs ...string) {
 	t.Helper()
 	for _, dir := range dirs {
-		if err := os.RemoveAll(filepath.Join(o.root, dir)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.RemoveAll(filepath.Join(o.root, dir)))
 	}
 }
 
@@ -157,16 +144,12 @@ func TestOutput_SavepointStandsAlone(t *testing.T) {
 	}
 	// So does what a program makes of it.
 	dir, err := o.reg.Open(t.Context(), "file://"+o.root)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer dir.Close()
 	d := NewDraft(DraftConfig{Base: r, Registry: o.reg, Directory: dir})
 	defer d.Close()
 	url, err = d.Write(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	o.remove(t, "moved")
 	o.check(t, url)
 }
@@ -175,13 +158,9 @@ func TestOutput_SavepointStandsAlone(t *testing.T) {
 func TestOutput_CheckpointNamesItsJobsFilesOnly(t *testing.T) {
 	o := newOutputs(t)
 	dir, err := o.reg.Open(t.Context(), "file://"+o.root+"/ckpt/"+worldJob)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	to := Target{Files: dir, Dir: "chk-7", Kind: holdfastv1.SnapshotKind_SNAPSHOT_KIND_CHECKPOINT, Cluster: "first"}
-	if err := WriteCanonical(t.Context(), to, o.snap, o.memory(t)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, WriteCanonical(t.Context(), to, o.snap, o.memory(t)))
 	o.remove(t, "elsewhere")
 	r := o.check(t, "file://"+o.root+"/ckpt/"+worldJob+"/chk-7")
 	for _, s := range r.Metadata().Sinks[:2] {
@@ -234,13 +213,9 @@ func TestOutput_DamageIsNamed(t *testing.T) {
 			o := newOutputs(t)
 			url := mustWrite(t, o.savepoint(t, 3), o.memory(t))
 			file := filepath.Join(strings.TrimPrefix(url, "file://"), unitName(worldJob+"/c/1", 6))
-			if err := damage(file); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, damage(file))
 			r, err := Open(t.Context(), o.reg, nil, url)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			defer r.Close()
 			err = r.CheckFiles(t.Context())
 			if !errors.Is(err, storage.ErrNotFound) && !errors.Is(err, storage.ErrCorrupt) || !strings.Contains(err.Error(), `the output of checkpoint 6 of subtask 1 of operator "c"`) {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore"
@@ -30,9 +31,7 @@ func rekeyedEntries(t *testing.T, w *world, bs Backends, dir string, space *keye
 	t.Helper()
 	ctx := context.Background()
 	r, err := Open(ctx, w.reg, bs, "file://"+w.root+"/"+dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer r.Close()
 	wanted := []Wanted{{"a b", "one", 1, nil, 0}, {"a b", "two", 2, nil, 0}, {"c", "three", 3, nil, 0}}
 	es, err := r.EntriesFor(ctx, wanted, space, t.TempDir())
@@ -74,16 +73,10 @@ func TestEntriesFor_StateByPartitionIsFoundByTheHash(t *testing.T) {
 			for i := range parallelism + 1 {
 				space := byHash(w, i, parallelism+1)
 				st, err := bs["rocksdb"].Open(context.Background(), backend.Spec{Name: fmt.Sprint(name, parallelism, i), Space: *space})
-				if err != nil {
-					t.Fatal(err)
-				}
-				if err := rekeyedEntries(t, w, bs, dir, space, func(es backend.Entries) error { return st.Load(context.Background(), es) }); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, err)
+				require.NoError(t, rekeyedEntries(t, w, bs, dir, space, func(es backend.Entries) error { return st.Load(context.Background(), es) }))
 				found += w.findAll(t, st, space)
-				if err := st.Close(); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, st.Close())
 			}
 			if found != len(w.all) {
 				t.Errorf("%s: subtasks of parallelism %d have %d of %d entries", name, parallelism+1, found, len(w.all))
@@ -100,9 +93,7 @@ func (w *world) findAll(t *testing.T, st backend.State, space *keyedstate.SpaceC
 			continue
 		}
 		var v keyedstate.Values
-		if err := st.Get(allNumbers[e.state], keyedstate.ByHash, []uint32{uint32(len(e.key))}, []byte(e.key), &v, 0); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, st.Get(allNumbers[e.state], keyedstate.ByHash, []uint32{uint32(len(e.key))}, []byte(e.key), &v, 0))
 		if string(v.Values) != e.value {
 			t.Fatalf("state %s has %q of the key %s, want %q", e.state, v.Values, e.key, e.value)
 		}
@@ -128,9 +119,7 @@ func TestEntriesFor_AKeyInTwoPartitions(t *testing.T) {
 	cfg := keyedstate.StateConfig{ID: 1, Type: keyedstate.TypeInt64, TTLMs: 100}
 	put := func(n byte, atMs int64) []byte {
 		v, _, err := cfg.Combine(nil, keyedstate.OpPut, nil, false, []byte{n, 0, 0, 0, 0, 0, 0, 0}, atMs)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return v
 	}
 	for _, alive := range []uint32{1, 8} {
@@ -140,13 +129,9 @@ func TestEntriesFor_AKeyInTwoPartitions(t *testing.T) {
 			if group == alive {
 				at = 950
 			}
-			if err := k.sorted.add(record{state: 1, from: group, key: []byte("k3"), value: put(byte(group), at)}); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, k.sorted.add(record{state: 1, from: group, key: []byte("k3"), value: put(byte(group), at)}))
 		}
-		if err := k.sorted.end(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, k.sorted.end())
 		if !k.Next() || k.entry.from != alive || k.Next() || k.Err() != nil {
 			t.Errorf("the value of partition %d is alive, and %+v is read, %v", alive, k.entry, k.Err())
 		}
@@ -161,16 +146,12 @@ func TestSorter_SortsMoreThanMemory(t *testing.T) {
 	for i := range 5000 {
 		x := record{state: uint32(r.IntN(2)), group: uint32(r.IntN(9)), from: uint32(i), key: fmt.Append(nil, r.IntN(900)), value: fmt.Append(nil, i)}
 		want = append(want, x)
-		if err := s.add(x); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, s.add(x))
 	}
 	if len(s.opened) < 10 {
 		t.Fatalf("%d files", len(s.opened))
 	}
-	if err := s.end(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.end())
 	slices.SortFunc(want, func(a, b record) int { return compareRecords(&a, &b) })
 	for i := range want {
 		got, more, err := s.next()
@@ -181,9 +162,7 @@ func TestSorter_SortsMoreThanMemory(t *testing.T) {
 	if _, more, err := s.next(); more || err != nil {
 		t.Fatalf("there is more, or %v", err)
 	}
-	if err := s.close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.close())
 }
 
 // A snapshot of a co-partitioned job begins one with KeyBy, but not the other way round.
@@ -191,9 +170,7 @@ func TestCheckFits_KeyGroups(t *testing.T) {
 	w := newWorld(t, rand.New(rand.NewPCG(11, 12)), "memory", 2)
 	w.writeCanonical(t, "sp", w.memory(t), 0)
 	r, err := Open(context.Background(), w.reg, nil, "file://"+w.root+"/sp")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer r.Close()
 	const incompatible = holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE
 	if e := r.CheckFits(w.snap.Spec, false, 3); e != nil {

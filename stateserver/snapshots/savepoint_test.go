@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
@@ -49,9 +50,7 @@ func (w pausingWriter) Commit() error {
 func (w *world) savepoint(t *testing.T, term uint64) Savepoint {
 	t.Helper()
 	base, err := w.reg.Open(t.Context(), "file://"+w.root+"/savepoints")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = base.Close() })
 	return Savepoint{Base: base, Snap: w.snap, Cluster: "first", Term: term, Retry: storage.NoRetry}
 }
@@ -59,26 +58,20 @@ func (w *world) savepoint(t *testing.T, term uint64) Savepoint {
 func mustWrite(t *testing.T, s Savepoint, src Source) (url string) {
 	t.Helper()
 	url, err := s.Write(t.Context(), src)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return url
 }
 
 func mustTidy(t *testing.T, s Savepoint, o Outcome) {
 	t.Helper()
-	if err := s.Tidy(t.Context(), o, 8); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Tidy(t.Context(), o, 8))
 }
 
 // checkWhole fails unless everything of a savepoint is there.
 func (w *world) checkWhole(t *testing.T, when, url string) {
 	t.Helper()
 	s, err := w.reg.Open(t.Context(), url)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer s.Close()
 	m, err := metadata.Read(t.Context(), s, "")
 	if err != nil {
@@ -94,9 +87,7 @@ func (w *world) checkWhole(t *testing.T, when, url string) {
 func filesOf(t *testing.T, url string) map[string]os.FileInfo {
 	t.Helper()
 	entries, err := os.ReadDir(strings.TrimPrefix(url, "file://"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	out := map[string]os.FileInfo{}
 	for _, e := range entries {
 		if out[e.Name()], err = e.Info(); err != nil {
@@ -258,13 +249,9 @@ func TestSavepoint_UnfinishedFilesGo(t *testing.T) {
 	w := newWorld(t, rand.New(rand.NewPCG(17, 18)), "memory", 3)
 	s := w.savepoint(t, 3)
 	dir := strings.TrimPrefix(s.target().Files.URL(), "file://")
-	if err := os.MkdirAll(dir, 0o750); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.MkdirAll(dir, 0o750))
 	left := filepath.Join(dir, ".tmp-ABCDEF234567-1-0-a_b")
-	if err := os.WriteFile(left, []byte("left"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(left, []byte("left"), 0o600))
 	url := mustWrite(t, s, w.memory(t))
 	if _, err := os.Stat(left); !os.IsNotExist(err) {
 		t.Errorf("the unfinished file is left: %v", err)

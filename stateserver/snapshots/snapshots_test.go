@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/config"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore"
@@ -142,15 +143,9 @@ func (w *world) memory(t *testing.T) Source {
 	s := keyed.New()
 	v := w.snap.Vertices[0]
 	for i, st := range v.Subtasks {
-		if err := s.Create(st.ID, raftstore.SpaceConfig(v.Spaces[i])); err != nil {
-			t.Fatal(err)
-		}
-		if err := s.Apply(st.ID, w.sections(v.Spaces[i]), 0); err != nil {
-			t.Fatal(err)
-		}
-		if err := s.Freeze(st.ID, 7); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, s.Create(st.ID, raftstore.SpaceConfig(v.Spaces[i])))
+		require.NoError(t, s.Apply(st.ID, w.sections(v.Spaces[i]), 0))
+		require.NoError(t, s.Freeze(st.ID, 7))
 	}
 	return memorySource{s, w}
 }
@@ -199,9 +194,7 @@ func newBackends(t *testing.T) backends {
 	out := backends{}
 	for name, f := range map[string]backend.Factory{"filesystem": filesystem.New, "rocksdb": rocksdb.New} {
 		b, err := f(backend.Env{Dir: t.TempDir(), Option: func(string) string { return "" }, Logger: discard})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		t.Cleanup(func() { _ = b.Close() })
 		out[name] = b
 	}
@@ -213,37 +206,25 @@ func (w *world) writeNative(t *testing.T, b backend.Backend) {
 	t.Helper()
 	ctx := context.Background()
 	dir, err := w.reg.Open(ctx, "file://"+w.root+"/ckpt")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	s := storage.Sub(dir, worldJob)
 	v := w.snap.Vertices[0]
 	for i, sp := range v.Spaces {
 		st, err := b.Open(ctx, backend.Spec{Name: fmt.Sprint("w-", i), Space: raftstore.SpaceConfig(sp)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := st.Apply(w.sections(sp), 0); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
+		require.NoError(t, st.Apply(w.sections(sp), 0))
 		cut, err := st.Cut(7)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		f := testFiles{s, fmt.Sprintf("50-7-%d-", 100+i)}
 		if w.snap.Checkpoint.Acks[i].Handles, err = cut.Write(ctx, f, nil, true); err != nil {
 			t.Fatal(err)
 		}
 		w.putOperatorState(t, s, i)
 		cut.Release()
-		if err := st.Close(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, st.Close())
 	}
 	to := Target{Files: s, Dir: "chk-7", Kind: holdfastv1.SnapshotKind_SNAPSHOT_KIND_CHECKPOINT}
-	if err := WriteNative(ctx, to, w.snap, memorySource{w: w}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, WriteNative(ctx, to, w.snap, memorySource{w: w}))
 }
 
 // writeCanonical writes the checkpoint for the user.
@@ -251,13 +232,9 @@ func (w *world) writeCanonical(t *testing.T, dir string, src Source, inline int6
 	t.Helper()
 	ctx := context.Background()
 	s, err := w.reg.Open(ctx, "file://"+w.root+"/"+dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	to := Target{Files: s, Kind: holdfastv1.SnapshotKind_SNAPSHOT_KIND_SAVEPOINT, Inline: inline}
-	if err := WriteCanonical(ctx, to, w.snap, src); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, WriteCanonical(ctx, to, w.snap, src))
 }
 
 // read reads a snapshot as the subtasks of a job of another parallelism do, whose
@@ -265,9 +242,7 @@ func (w *world) writeCanonical(t *testing.T, dir string, src Source, inline int6
 func (w *world) read(t *testing.T, bs Backends, dir string, numbers map[string]uint32, parallelism int) {
 	t.Helper()
 	r, err := Open(context.Background(), w.reg, bs, "file://"+w.root+"/"+dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer r.Close()
 	w.readBy(t, r, numbers, parallelism)
 }
@@ -299,12 +274,8 @@ func (w *world) readBy(t *testing.T, r *Reader, numbers map[string]uint32, paral
 			last = backend.Entry{StateID: e.StateID, KeyGroup: e.KeyGroup, Key: slices.Clone(e.Key)}
 			got = append(got, entry{byNumber[e.StateID], e.KeyGroup, string(e.Key), string(e.Value)})
 		}
-		if err := es.Err(); err != nil {
-			t.Fatal(err)
-		}
-		if err := es.Close(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, es.Err())
+		require.NoError(t, es.Close())
 	}
 	var want []entry
 	for _, e := range w.all {
@@ -354,14 +325,10 @@ func TestNative(t *testing.T) {
 func sameFiles(t *testing.T, a, b string) {
 	t.Helper()
 	left, err := os.ReadDir(a)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, f := range left {
 		x, err := os.ReadFile(filepath.Join(a, f.Name()))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		y, err := os.ReadFile(filepath.Join(b, f.Name()))
 		if err != nil || !bytes.Equal(x, y) {
 			t.Fatalf("%s is not written twice alike: %v", f.Name(), err)

@@ -11,6 +11,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/spool"
 )
@@ -77,20 +78,14 @@ func runModel(t *testing.T, r *rand.Rand) {
 		default:
 			sink, n := r.IntN(2), r.IntN(4)
 			b := batch(n, bytes.Repeat([]byte{byte(r.Uint32())}, r.IntN(64<<10)))
-			if err := s.Append(sink, b); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, s.Append(sink, b))
 			if n > 0 {
 				frame, err := spool.AppendFrame(nil, b)
-				if err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, err)
 				m.frames[sink], m.records[sink] = append(m.frames[sink], frame), append(m.records[sink], uint64(n))
 			}
 		case 0, 1:
-			if err := s.Cut(next); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, s.Cut(next))
 			m.cuts[next] = [2]int{len(m.frames[0]), len(m.frames[1])}
 			compare(t, s, m, next)
 			next++
@@ -112,9 +107,7 @@ func runModel(t *testing.T, r *rand.Rand) {
 		}
 		checkSize(t, s, m, dir)
 	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
 	if _, err := os.Stat(dir); !os.IsNotExist(err) {
 		t.Errorf("the directory of a closed spool: %v; want it gone", err)
 	}
@@ -162,13 +155,9 @@ func TestSpool_SpaceIsFreed(t *testing.T) {
 	b := batch(1, make([]byte, 512<<10))
 	for n := uint64(1); n <= 100; n++ {
 		for range 8 {
-			if err := s.Append(0, b); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, s.Append(0, b))
 		}
-		if err := s.Cut(n); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, s.Cut(n))
 		if _, err := s.Completed(n); err != nil {
 			t.Fatal(err)
 		}
@@ -180,16 +169,12 @@ func TestSpool_SpaceIsFreed(t *testing.T) {
 
 func TestSpool_FailedWriteStands(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(dir, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(dir, nil, 0o600))
 	s := spool.New(filepath.Join(dir, "a"), 1)
 	if err := s.Append(0, batch(1, nil)); err == nil {
 		t.Fatal("a batch was taken where no file can be")
 	}
-	if err := os.Remove(dir); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Remove(dir))
 	if err := s.Append(0, batch(1, nil)); err == nil {
 		t.Error("a batch was taken behind one that was lost")
 	}
@@ -201,35 +186,25 @@ func TestSpool_FailedWriteStands(t *testing.T) {
 func TestUnit_DamagedFileIsNoted(t *testing.T) {
 	dir := t.TempDir()
 	s := spool.New(dir, 1)
-	if err := s.Append(0, batch(3, []byte("value"))); err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Cut(1); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Append(0, batch(3, []byte("value"))))
+	require.NoError(t, s.Cut(1))
 	files, err := filepath.Glob(filepath.Join(dir, "*"))
 	if err != nil || len(files) != 1 {
 		t.Fatalf("files %v, %v; want one", files, err)
 	}
 	good, err := os.ReadFile(files[0])
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	units, _ := s.Units(1)
 	for i := range good {
 		bad := bytes.Clone(good)
 		bad[i] ^= 0x40
-		if err := os.WriteFile(files[0], bad, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(files[0], bad, 0o600))
 		var out bytes.Buffer
 		if _, err := units[0].WriteTo(&out); err == nil {
 			t.Fatalf("byte %d was flipped, and the unit was written", i)
 		}
 	}
-	if err := os.WriteFile(files[0], nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(files[0], nil, 0o600))
 	if _, err := units[0].WriteTo(&bytes.Buffer{}); err == nil {
 		t.Error("a file was empty, and the unit was written")
 	}
@@ -242,14 +217,10 @@ func BenchmarkSpool_Append(b *testing.B) {
 	b.ReportAllocs()
 	n := uint64(0)
 	for b.Loop() {
-		if err := s.Append(0, out); err != nil {
-			b.Fatal(err)
-		}
+		require.NoError(b, s.Append(0, out))
 		if s.Size() > 64<<20 {
 			n++
-			if err := s.Cut(n); err != nil {
-				b.Fatal(err)
-			}
+			require.NoError(b, s.Cut(n))
 			if _, err := s.Completed(n); err != nil {
 				b.Fatal(err)
 			}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 	"github.com/holdfast-io/holdfast/stateserver/storage/file"
@@ -17,22 +18,16 @@ func newFiles(t *testing.T) storage.Storage {
 	t.Helper()
 	dir := "file://" + t.TempDir()
 	roots, err := storage.ParseRoots([]string{dir})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	s, err := storage.NewRegistry(roots, map[string]storage.Scheme{"file": file.Scheme{NoFsync: true}}).Open(t.Context(), dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { s.Close() })
 	return s
 }
 
 func TestRoots_Table(t *testing.T) {
 	roots, err := storage.ParseRoots([]string{"file:///ckpt", "s3://bucket/a", "s3://bucket/a/b/", "hdfs://nn:8020/"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	r := storage.NewRegistry(roots, map[string]storage.Scheme{"file": nil, "s3": nil, "hdfs": nil})
 	for _, c := range []struct {
 		url  string
@@ -124,9 +119,7 @@ func TestHandle_Inline(t *testing.T) {
 			t.Errorf("%d bytes: handle of %d bytes, inline %v", c.size, h.Size(), h.File == nil)
 		}
 		again, err := storage.HandleOf(h.Proto())
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		got, err := storage.ReadAll(t.Context(), c.s, again)
 		if err != nil || !bytes.Equal(got, contents) {
 			t.Errorf("%d bytes: read %d, %v", c.size, len(got), err)

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
@@ -133,9 +134,7 @@ func TestBounded_SilentServer(t *testing.T) {
 		server.opens.Store(true)
 		r := storage.NewRegistry(storage.AnyRoot(), map[string]storage.Scheme{"hdfs": server})
 		s, err := r.Open(t.Context(), "hdfs://nn/x")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for name, do := range callsOf(s) {
 			began := time.Now()
 			err := do(t.Context())
@@ -170,9 +169,7 @@ func TestBounded_HangingCallsAreBounded(t *testing.T) {
 		server := &silent{back: make(chan struct{})}
 		server.opens.Store(true)
 		s, err := storage.NewRegistry(storage.AnyRoot(), map[string]storage.Scheme{"hdfs": server}).Open(t.Context(), "hdfs://nn/x")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for range 100 {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			_, _ = s.Stat(ctx, "f")

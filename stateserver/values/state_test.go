@@ -8,15 +8,14 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // TestGolden_States decodes the file that every client can test against.
 func TestGolden_States(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join("..", "..", "clients", "conformance", "values.json"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var file struct {
 		Encodings []struct {
 			Name, Kind, Type, Bytes string
@@ -30,9 +29,7 @@ func TestGolden_States(t *testing.T) {
 	}
 	for _, c := range file.Encodings {
 		raw, err := hex.DecodeString(c.Bytes)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		d := &holdfastv1.StateDescriptor{
 			Kind: holdfastv1.StateKind(holdfastv1.StateKind_value["STATE_KIND_"+c.Kind]), Type: c.Type, MapKeyType: c.KeyType,
 		}
@@ -81,13 +78,9 @@ func TestDecodeState_Shown(t *testing.T) {
 		{m, "e8030000000000000100000000080000000500000000000000e803000000000000010000000108000000feffffffffffffff", "{false: 5, true: -2}", `{"false":5,"true":-2}`},
 	} {
 		raw, err := hex.DecodeString(c.raw)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		v, _, err := DecodeState(c.d, raw)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		b, err := json.Marshal(v)
 		if Text(v) != c.text || string(b) != c.json || err != nil {
 			t.Errorf("%s, %s, %v; want %s, %s", Text(v), b, err, c.text, c.json)

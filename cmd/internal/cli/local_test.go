@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/cmd/internal/contexts"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // localCommands lets `cluster start` start fake nodes, which end with the test.
@@ -148,15 +149,11 @@ func TestSavepoint_OfALocalClusterNeedsNoDirectory(t *testing.T) {
 	hermetic(t)
 	f := startFake(t)
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "cluster.json"), []byte(`{"version":1,"nodes":[]}`), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "cluster.json"), []byte(`{"version":1,"nodes":[]}`), 0o600))
 	if code, _, stderr := invoke(f, "savepoint", "counts"); code != exit.OK {
 		t.Fatalf("%d, %s", code, stderr)
 	}
-	if err := (&contexts.Local{Dir: dir, Addresses: []string{f.address}}).Save(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, (&contexts.Local{Dir: dir, Addresses: []string{f.address}}).Save())
 	mustLine(t, "savepoint counts")
 	mustLine(t, "savepoint counts /mine")
 	mustLine(t, "stop counts")

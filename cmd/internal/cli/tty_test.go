@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/creack/pty"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // onTerminal runs the command line with a terminal for stdout and stderr.
@@ -16,9 +18,7 @@ func onTerminal(t *testing.T, env []string, args ...string) (*growing, *exec.Cmd
 	cmd := exec.Command(os.Args[0], args...)
 	cmd.Env = append(append(os.Environ(), childEnv+"=main", "TERM=xterm"), env...)
 	master, err := pty.Start(cmd)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	out := &growing{}
 	go func() { _, _ = io.Copy(out, master) }() // EIO when the terminal is gone
 	t.Cleanup(func() {
@@ -73,9 +73,7 @@ func TestTerminal_WatchDrawsInPlace(t *testing.T) {
 	out.until(t, "the first picture", hasAll("\x1b[2J\x1b[H", "Ctrl-C ends", "counts"))
 	f.addJob("second")
 	out.until(t, "the second picture", func(s string) bool { return strings.Count(s, "\x1b[H") == 2 && strings.Contains(s, "second") })
-	if err := cmd.Process.Signal(os.Interrupt); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, cmd.Process.Signal(os.Interrupt))
 	if err := cmd.Wait(); err != nil {
 		t.Fatalf("Ctrl-C: %v", err)
 	}
@@ -97,9 +95,7 @@ func TestTerminal_Progress(t *testing.T) {
 	cmd.Env = append(os.Environ(), childEnv+"=main")
 	stderr := &growing{}
 	cmd.Stderr = stderr
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, cmd.Start())
 	defer func() {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()

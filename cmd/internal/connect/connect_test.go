@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -21,9 +22,7 @@ func closed(t *testing.T, n int) (out []string) {
 	t.Helper()
 	for range n {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer l.Close() // all at once: none is given out twice
 		out = append(out, l.Addr().String())
 	}
@@ -38,9 +37,7 @@ func list(ctx context.Context, conn grpc.ClientConnInterface) error {
 func mustOpen(t *testing.T, addresses ...string) *Cluster {
 	t.Helper()
 	c, err := Open(addresses, patience, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	return c
 }

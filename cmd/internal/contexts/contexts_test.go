@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 func TestFile_SaveAndLoad(t *testing.T) {
@@ -16,16 +17,12 @@ func TestFile_SaveAndLoad(t *testing.T) {
 		t.Fatalf("%v, %v", f, err)
 	}
 	for _, name := range []string{"prod", "dev"} {
-		if err := f.Add(name, Context{Address: name + ":7070", TLSCert: "c", TLSKey: "k"}, false); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, f.Add(name, Context{Address: name + ":7070", TLSCert: "c", TLSKey: "k"}, false))
 	}
 	if f.Current != "prod" {
 		t.Fatalf("the first context is not the current one: %q", f.Current)
 	}
-	if err := f.Save(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, f.Save())
 	info, err := os.Stat(path)
 	if err != nil || info.Mode().Perm() != 0o600 {
 		t.Fatalf("mode %v, %v", info.Mode(), err)
@@ -77,17 +74,13 @@ func TestLoad_IsStrict(t *testing.T) {
 		"contexts: {../a: {address: x:1}}": "a context name must",
 	} {
 		path := filepath.Join(t.TempDir(), "contexts.yaml")
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 		if _, err := Load(path); exit.CodeOf(err) != exit.Usage || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), path) {
 			t.Errorf("%s: %v", text, err)
 		}
 	}
 	path := filepath.Join(t.TempDir(), "contexts.yaml")
-	if err := os.WriteFile(path, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, nil, 0o600))
 	if _, err := Load(path); err != nil {
 		t.Errorf("empty: %v", err)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/internal/localcluster"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // The file is what clients in other languages read: its text is compared whole.
@@ -16,9 +17,7 @@ func TestLocal_FileIsTheInterface(t *testing.T) {
 	t.Setenv("XDG_CONFIG_HOME", dir)
 	t.Setenv("HOME", dir)
 	path, err := localcluster.Path()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if l, err := LoadLocal(); l != nil || err != nil {
 		t.Fatalf("without a file: %v, %v", l, err)
 	}
@@ -32,9 +31,7 @@ func TestLocal_FileIsTheInterface(t *testing.T) {
 			`{"version":1,"dir":"/c","addresses":["127.0.0.1:1"],"tls_ca":"/ca.crt","tls_cert":"/client.crt","tls_key":"/client.key","tls_server_name":""}`,
 		},
 	} {
-		if err := c.local.Save(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, c.local.Save())
 		raw, err := os.ReadFile(path)
 		if err != nil || strings.TrimSpace(string(raw)) != c.want {
 			t.Errorf("got  %s, %v\nwant %s", raw, err, c.want)
@@ -47,9 +44,7 @@ func TestLocal_FileIsTheInterface(t *testing.T) {
 			t.Errorf("%+v, %v", l, err)
 		}
 	}
-	if err := RemoveLocal(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, RemoveLocal())
 	if err := RemoveLocal(); err != nil {
 		t.Errorf("the second time: %v", err)
 	}
@@ -60,12 +55,8 @@ func TestLoadLocal_NeverLeadsToAnotherMachine(t *testing.T) {
 	t.Setenv("XDG_CONFIG_HOME", dir)
 	t.Setenv("HOME", dir)
 	path, err := localcluster.Path()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
 	for text, want := range map[string]string{
 		`{"version":1,"dir":"/c","addresses":["127.0.0.1:1","192.0.2.1:7070"]}`: "192.0.2.1:7070 is not a loopback address",
 		`{"version":1,"dir":"/c","addresses":["example.com:7070"]}`:             "not a loopback address",
@@ -74,9 +65,7 @@ func TestLoadLocal_NeverLeadsToAnotherMachine(t *testing.T) {
 		`{"version":1,"dir":"/c"}`:                                              "addresses",
 		`{`:                                                                     "is not valid",
 	} {
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 		if l, err := LoadLocal(); l != nil || exit.CodeOf(err) != exit.Usage || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), path) {
 			t.Errorf("%s: %v, %v", text, l, err)
 		}

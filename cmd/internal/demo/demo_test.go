@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 const waitLimit = 20 * time.Second
@@ -32,19 +34,13 @@ func newOutput(t *testing.T) *output {
 func (o *output) write(text string, at time.Time) {
 	o.t.Helper()
 	f, err := os.OpenFile(o.path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-	if err != nil {
-		o.t.Fatal(err)
-	}
+	require.NoError(o.t, err)
 	if _, err := f.WriteString(text); err != nil {
 		o.t.Fatal(err)
 	}
-	if err := f.Close(); err != nil {
-		o.t.Fatal(err)
-	}
+	require.NoError(o.t, f.Close())
 	o.look(at)
-	if err := o.failure(); err != nil {
-		o.t.Fatal(err)
-	}
+	require.NoError(o.t, o.failure())
 }
 
 func printed(word string, n int) string {
@@ -122,14 +118,10 @@ func TestWatcher_NewestOfTheFilesThatAreAsked(t *testing.T) {
 
 func TestTraffic_EveryRecordThatIsCountedIsInTheTopic(t *testing.T) {
 	broker, err := startBroker()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer broker.Close()
 	tr, err := newTraffic(broker.ListenAddrs(), 2000)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer tr.close()
 	ctx, cancel := context.WithTimeout(context.Background(), waitLimit)
 	defer cancel()
@@ -140,14 +132,10 @@ func TestTraffic_EveryRecordThatIsCountedIsInTheTopic(t *testing.T) {
 		}
 		<-time.After(time.Millisecond)
 	}
-	if err := tr.pause(ctx); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, tr.pause(ctx))
 	want, total := tr.counts()
 	consumer, err := kgo.NewClient(kgo.SeedBrokers(broker.ListenAddrs()...), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer consumer.Close()
 	got := map[string]int64{}
 	for n := int64(0); n < total; {
@@ -173,9 +161,7 @@ func TestTimeline_JSONIsOneObjectALine(t *testing.T) {
 	for i, want := range []Event{{Event: "step", Text: "step 1"}, {Event: "kill", Text: "SIGKILL the leader n1"}} {
 		var got Event
 		line, err := b.ReadBytes('\n')
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if err := json.Unmarshal(line, &got); err != nil || got.Event != want.Event || got.Text != want.Text {
 			t.Errorf("line %d: %s, %v", i, line, err)
 		}
@@ -191,9 +177,7 @@ func TestMakeDir_AnotherRunsDirectoryIsRefused(t *testing.T) {
 	if got, err := d.makeDir(); err != nil || got != dir || d.ownDir {
 		t.Fatalf("%s, %v", got, err)
 	}
-	if err := os.WriteFile(filepath.Join(dir, "x"), nil, 0o644); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "x"), nil, 0o644))
 	if _, err := d.makeDir(); err == nil || !strings.Contains(err.Error(), "not empty") {
 		t.Fatalf("got %v", err)
 	}

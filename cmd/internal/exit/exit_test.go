@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -22,9 +23,7 @@ func rpcError(t *testing.T, code codes.Code, reason, message string) error {
 		return st.Err()
 	}
 	st, err := st.WithDetails(&errdetails.ErrorInfo{Reason: reason, Domain: domain})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return st.Err()
 }
 
@@ -66,9 +65,7 @@ func TestFromRPC_AnEndedJobCanBeRestored(t *testing.T) {
 		st, err := status.New(codes.FailedPrecondition, "it has ended already").WithDetails(&errdetails.ErrorInfo{
 			Reason: "JOB_STATE", Domain: domain, Metadata: map[string]string{"status": c.status},
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if got := FromRPC(st.Err()); !strings.Contains(got.Error(), c.want) || Reason(st.Err()) != "JOB_STATE" {
 			t.Errorf("%s: %v", c.status, got)
 		}
@@ -77,9 +74,7 @@ func TestFromRPC_AnEndedJobCanBeRestored(t *testing.T) {
 
 func TestFromRPC_OtherDomainIsNoReason(t *testing.T) {
 	st, err := status.New(codes.NotFound, "m").WithDetails(&errdetails.ErrorInfo{Reason: "JOB_NOT_FOUND", Domain: "elsewhere"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if got := FromRPC(st.Err()).Error(); got != "m" {
 		t.Fatalf("got %q", got)
 	}

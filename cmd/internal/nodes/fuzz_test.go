@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // FuzzClusterFile reads any cluster.json: it is refused, or written again it is
@@ -17,16 +19,12 @@ func FuzzClusterFile(f *testing.F) {
 	f.Add([]byte(``))
 	dir := f.TempDir()
 	f.Fuzz(func(t *testing.T, data []byte) {
-		if err := os.WriteFile(filepath.Join(dir, fileName), data, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(filepath.Join(dir, fileName), data, 0o600))
 		c, err := Open(dir)
 		if err != nil {
 			return
 		}
-		if err := c.save(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, c.save())
 		again, err := Open(dir)
 		if err != nil || fmt.Sprint(again.nodes) != fmt.Sprint(c.nodes) {
 			t.Fatalf("%q: %v is read again as %v, %v", data, c.nodes, again.nodes, err)

@@ -20,6 +20,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/procs"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // The test binary is its own holdfastd: with this variable it serves health at
@@ -62,9 +63,7 @@ func cluster(t *testing.T, n int, mode string) *Cluster {
 	t.Helper()
 	t.Setenv(childEnv, mode)
 	c, err := Create(t.TempDir(), n, 0, "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	c.Bound = true
 	t.Cleanup(func() {
 		if _, err := c.Stop(true); err != nil {
@@ -77,12 +76,8 @@ func cluster(t *testing.T, n int, mode string) *Cluster {
 func start(t *testing.T, c *Cluster, names ...string) []Node {
 	t.Helper()
 	started, err := c.Start(os.Args[0], names...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := c.WaitServing(context.Background(), waitLimit, names...); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, c.WaitServing(context.Background(), waitLimit, names...))
 	return started
 }
 
@@ -95,9 +90,7 @@ func TestCluster_StartIsIdempotent(t *testing.T) {
 		t.Fatalf("started %d nodes that ran", len(got))
 	}
 	again, err := Open(c.Dir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for i, n := range again.Nodes() {
 		if !n.Running() || n != c.Nodes()[i] {
 			t.Errorf("another program sees %+v", n)
@@ -205,9 +198,7 @@ func TestCreate_Refusals(t *testing.T) {
 
 func TestCreate_BusyBasePort(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer l.Close()
 	if _, err := Create(t.TempDir(), 1, l.Addr().(*net.TCPAddr).Port, ""); exit.CodeOf(err) != exit.Refused {
 		t.Fatalf("got %v", err)
@@ -239,9 +230,7 @@ func TestCreate_AtTheSameTimeMakesOneCluster(t *testing.T) {
 func TestLoad_DamagedOrNewerFile(t *testing.T) {
 	for _, text := range []string{"{", `{"version": 99}`} {
 		dir := t.TempDir()
-		if err := os.WriteFile(filepath.Join(dir, fileName), []byte(text), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(filepath.Join(dir, fileName), []byte(text), 0o644))
 		if _, err := Open(dir); err == nil {
 			t.Errorf("%q was taken", text)
 		}
@@ -251,13 +240,9 @@ func TestLoad_DamagedOrNewerFile(t *testing.T) {
 func TestFile_IsWhatTheReferenceSays(t *testing.T) {
 	c := cluster(t, 1, "serve")
 	raw, err := os.ReadFile(filepath.Join(c.Dir(), "cluster.json"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var f map[string]any
-	if err := json.Unmarshal(raw, &f); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, json.Unmarshal(raw, &f))
 	n := f["nodes"].([]any)[0].(map[string]any)
 	for _, key := range []string{"name", "client_address", "peer_address", "pid"} {
 		if _, ok := n[key]; !ok {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // What was allowed once is a flag of every node that any program starts later.
@@ -20,9 +21,7 @@ func TestAllow_IsKeptForLaterStarts(t *testing.T) {
 		t.Fatalf("again: %v, %v", added, err)
 	}
 	again, err := Open(c.Dir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	args, err := again.rootArgs()
 	want := []string{"--storage-allowed-roots", "file://" + c.Dir() + "/savepoints,s3://bucket/savepoints"}
 	if err != nil || !slices.Equal(args, want) {
@@ -50,9 +49,7 @@ func TestAllow_RefusesWhatNoNodeTakes(t *testing.T) {
 // A cluster whose path has a comma gets no directory for savepoints, and starts.
 func TestSavepointDir_OfAPathThatIsNoURL(t *testing.T) {
 	c, err := Create(filepath.Join(t.TempDir(), "a,b"), 1, 0, "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if args, err := c.rootArgs(); err != nil || len(args) != 0 || c.SavepointDir() != "" {
 		t.Errorf("%v, %v, %q", args, err, c.SavepointDir())
 	}

@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"syscall"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 func TestDieWithParent_KernelEndsTheChild(t *testing.T) {
@@ -12,10 +14,6 @@ func TestDieWithParent_KernelEndsTheChild(t *testing.T) {
 	if err != nil || !Is(pid, "grandchild") {
 		t.Fatalf("no grandchild %q", line)
 	}
-	if err := parent.Signal(syscall.SIGKILL); err != nil {
-		t.Fatal(err)
-	}
-	if err := WaitGone(pid, "grandchild", waitLimit); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, parent.Signal(syscall.SIGKILL))
+	require.NoError(t, WaitGone(pid, "grandchild", waitLimit))
 }

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // The test binary is its own child: with this variable it does what it says
@@ -50,15 +52,11 @@ func TestMain(m *testing.M) {
 func child(t *testing.T, mode string, args ...string) (*Process, string) {
 	t.Helper()
 	r, w, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer r.Close()
 	p, err := Start(Spec{Path: os.Args[0], Args: args, Env: []string{childEnv + "=" + mode, "CODE=7"}, Stdout: w, DieWithParent: true})
 	w.Close()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() {
 		_ = p.SignalGroup(syscall.SIGKILL)
 		waitDone(t, p)
@@ -95,9 +93,7 @@ func TestProcess_ExitCode(t *testing.T) {
 
 func TestProcess_StopWithSIGTERM(t *testing.T) {
 	p, _ := child(t, "wait")
-	if err := p.Stop(waitLimit); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, p.Stop(waitLimit))
 	if got := p.Exit(); got.String() != "SIGTERM" {
 		t.Fatalf("%+v", got)
 	}
@@ -105,9 +101,7 @@ func TestProcess_StopWithSIGTERM(t *testing.T) {
 
 func TestProcess_StopEndsAStubbornOne(t *testing.T) {
 	p, _ := child(t, "stubborn")
-	if err := p.Stop(10 * time.Millisecond); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, p.Stop(10*time.Millisecond))
 	if got := p.Exit(); got.String() != "SIGKILL" {
 		t.Fatalf("%+v", got)
 	}

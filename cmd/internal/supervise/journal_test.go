@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 func TestJournal_IsReadByAnotherProgram(t *testing.T) {
@@ -13,20 +15,12 @@ func TestJournal_IsReadByAnotherProgram(t *testing.T) {
 		t.Fatalf("before the first: %v, %v", runs, err)
 	}
 	j, err := OpenJournal(dir, "s1", "./counts", "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for n := range processesKept + 2 {
-		if err := j.Started(Process{ProcessID: fmt.Sprint("p", n), Out: "a.out", Log: "a.log"}); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, j.Started(Process{ProcessID: fmt.Sprint("p", n), Out: "a.out", Log: "a.log"}))
 	}
-	if err := j.Job("0123", "counts"); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(dir, "damaged.json"), []byte("{"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, j.Job("0123", "counts"))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "damaged.json"), []byte("{"), 0o600))
 	runs, err := Runs(dir)
 	if err != nil || len(runs) != 1 {
 		t.Fatalf("%+v, %v", runs, err)
@@ -41,9 +35,7 @@ func TestOpenJournal_ForgetsTheOldest(t *testing.T) {
 	dir := t.TempDir()
 	for n := range runsKept + 3 {
 		raw := fmt.Sprintf(`{"submission_id":"s%d","started_ms":%d}`, n, n)
-		if err := os.WriteFile(runPath(dir, fmt.Sprint("s", n)), []byte(raw), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(runPath(dir, fmt.Sprint("s", n)), []byte(raw), 0o600))
 	}
 	if _, err := OpenJournal(dir, "new", "x", ""); err != nil {
 		t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/cmd/internal/procs"
 	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // The test binary is its own operator program: with this variable it does what
@@ -120,9 +121,7 @@ func TestRun_EndsWhenAllHaveEndedWell(t *testing.T) {
 	cfg := r.config(t, "environment", 2)
 	cfg.JobName, cfg.Parallelism = "counts", 2
 	s := New(cfg)
-	if err := s.Run(context.Background()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Run(context.Background()))
 	started := r.of(Started)
 	if len(started) != 2 || len(r.of(Exited)) != 2 || len(s.Processes()) != 0 {
 		t.Fatalf("%+v", r.events)
@@ -130,9 +129,7 @@ func TestRun_EndsWhenAllHaveEndedWell(t *testing.T) {
 	ids := map[string]bool{}
 	for _, e := range started {
 		out, err := os.ReadFile(e.Process.Out)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		want := fmt.Sprintf("ADDRESS a:1,b:2 true\nSUBMISSION_ID %s true\nPROCESS_ID %s true\nPARALLELISM 2 true\nJOB_NAME counts true\n",
 			s.submissionID, e.Process.ProcessID)
 		if string(out) != want {
@@ -151,9 +148,7 @@ func TestRun_EndsWhenAllHaveEndedWell(t *testing.T) {
 
 func TestRun_JobNameOnlyWhereGiven(t *testing.T) {
 	r := &recorder{}
-	if err := New(r.config(t, "environment", 1)).Run(context.Background()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, New(r.config(t, "environment", 1)).Run(context.Background()))
 	out, err := os.ReadFile(r.of(Started)[0].Process.Out)
 	if err != nil || !strings.Contains(string(out), "JOB_NAME  false") {
 		t.Fatalf("%s, %v", out, err)
@@ -162,9 +157,7 @@ func TestRun_JobNameOnlyWhereGiven(t *testing.T) {
 
 func TestRun_RestartsWhatFailedAndReportsIt(t *testing.T) {
 	r := &recorder{}
-	if err := New(r.config(t, "fail-once", 1)).Run(context.Background()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, New(r.config(t, "fail-once", 1)).Run(context.Background()))
 	started, exited := r.of(Started), r.of(Exited)
 	if len(started) != 2 || len(exited) != 2 || exited[0].Exit.Code != 3 || !exited[1].Exit.OK() {
 		t.Fatalf("%+v", r.events)
@@ -200,9 +193,7 @@ func TestRun_NoRestartOnceTheWorkIsOver(t *testing.T) {
 	r := &recorder{}
 	cfg := r.config(t, "fail", 2)
 	cfg.Over = func(_ context.Context, exit procs.Exit, ends int) bool { return exit.Code == 3 && ends == 3 }
-	if err := New(cfg).Run(context.Background()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, New(cfg).Run(context.Background()))
 	if started, waited := len(r.of(Started)), len(r.of(Waiting)); started != 6 || waited != 4 {
 		t.Fatalf("%d processes after %d pauses", started, waited)
 	}
@@ -213,9 +204,7 @@ func TestRun_EndedWellButNotOver(t *testing.T) {
 	r := &recorder{}
 	cfg := r.config(t, "environment", 1)
 	cfg.Over = func(_ context.Context, exit procs.Exit, ends int) bool { return exit.OK() && ends == 2 }
-	if err := New(cfg).Run(context.Background()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, New(cfg).Run(context.Background()))
 	if n := len(r.of(Started)); n != 2 {
 		t.Fatalf("%d processes", n)
 	}
@@ -244,9 +233,7 @@ func TestRun_ContextEndsTheProcesses(t *testing.T) {
 			go func() { done <- New(cfg).Run(ctx) }()
 			r.await(t, Started, 2)
 			cancel()
-			if err := <-done; err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, <-done)
 			if n := len(r.of(Exited)); n != 2 {
 				t.Fatalf("%d of 2 processes ended", n)
 			}
@@ -264,17 +251,13 @@ func TestKill_OnlyItsOwnAndAnotherFollows(t *testing.T) {
 	if err := s.Kill(os.Getpid()); err == nil {
 		t.Fatal("this process is no operator process")
 	}
-	if err := s.Kill(pid); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Kill(pid))
 	if e := r.await(t, Exited, 1)[0]; e.Exit.String() != "SIGKILL" || e.Process.Pid != pid {
 		t.Fatalf("%+v", e)
 	}
 	r.await(t, Started, 2)
 	cancel()
-	if err := <-done; err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, <-done)
 }
 
 func TestRun_ProgramThatCannotStart(t *testing.T) {
@@ -303,14 +286,10 @@ func TestLogNames_NextFreeNumber(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l := LogNames{Dir: t.TempDir(), User: "u", Job: "j", Host: "h"}
 			for _, f := range c.there {
-				if err := os.WriteFile(filepath.Join(l.Dir, f), nil, 0o644); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, os.WriteFile(filepath.Join(l.Dir, f), nil, 0o644))
 			}
 			files, err := l.Create()
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			defer files.Close()
 			if files.N != c.want || files.Out.Name() != l.Path(c.want, ".out") || files.Log.Name() != l.Path(c.want, ".log") {
 				t.Fatalf("n = %d (%s), want %d", files.N, files.Out.Name(), c.want)
@@ -366,9 +345,7 @@ func TestReady_OnceEveryProcessIs(t *testing.T) {
 	done := make(chan error, 1)
 	go func() { done <- s.Run(ctx) }()
 	await.Until(t, waitLimit, "both to be ready", s.Ready)
-	if err := s.Kill(s.Processes()[1].Pid); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Kill(s.Processes()[1].Pid))
 	await.Until(t, waitLimit, "one to be missing", func() bool { return !s.Ready() })
 	cancel()
 	if err := <-done; err != nil {

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -37,27 +38,19 @@ func (s shell) says(code int, stdout, stderr string, args ...string) []string {
 func (s shell) run(cfg harness.OperatorConfig, flags ...string) *harness.Process {
 	s.t.Helper()
 	self, err := os.Executable()
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	require.NoError(s.t, err)
 	raw, err := json.Marshal(cfg)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	require.NoError(s.t, err)
 	dir := s.t.TempDir()
 	out, err := os.Create(filepath.Join(dir, "out"))
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	require.NoError(s.t, err)
 	defer out.Close()
 	args := append([]string{"run", "--log-dir", dir, "--job", cfg.Job}, flags...)
 	p, err := harness.Spawn(harness.Command{
 		Path: harness.Binary(s.t, "holdfast"), Args: append(args, "--", self), Stdout: out, Stderr: out,
 		Env: append(s.c.ClientEnv(), harness.EnvOperator+"="+string(raw)),
 	})
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	require.NoError(s.t, err)
 	s.t.Cleanup(func() {
 		p.Kill()
 		if s.t.Failed() {

@@ -14,15 +14,14 @@ import (
 
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/integration/scenario"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 func TestBackends_CheckpointDiskFull(t *testing.T) {
 	harness.RequireEnv(t, harness.EnvBin)
 	disk := harness.SmallDisk(t, 16)
-	if err := os.MkdirAll(disk.Dir(), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.MkdirAll(disk.Dir(), 0o755))
 	dir := "file://" + disk.Dir()
 	c := harness.Processes(t, harness.Options{Roots: []string{dir}})
 	for _, backend := range []string{"filesystem", "rocksdb"} {
@@ -40,9 +39,7 @@ func TestBackends_CheckpointDiskFull(t *testing.T) {
 func TestBackends_MountHangs(t *testing.T) {
 	harness.RequireEnv(t, harness.EnvBin)
 	disk := harness.HangingDisk(t)
-	if err := os.MkdirAll(disk.Dir(), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.MkdirAll(disk.Dir(), 0o755))
 	dir := "file://" + disk.Dir()
 	c := harness.Processes(t, harness.Options{Roots: []string{dir}})
 	scenario.StorageOutage(t, c, "rocksdb", scenario.Outage{
@@ -80,13 +77,9 @@ func (s server) run(args ...string) string {
 func (s server) signal(sig syscall.Signal) {
 	s.t.Helper()
 	raw, err := os.ReadFile(filepath.Join(s.dir, "pid"))
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	require.NoError(s.t, err)
 	pid, err := strconv.Atoi(strings.TrimSpace(string(raw)))
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	require.NoError(s.t, err)
 	if err := syscall.Kill(pid, sig); err != nil {
 		s.t.Fatalf("signal %s to %s: %v", sig, s.script, err)
 	}
@@ -97,9 +90,7 @@ func TestBackends_S3Outage(t *testing.T) {
 	s3 := newServer(t, "../../s3/s3.sh")
 	endpoint := s3.run("up")
 	u, err := url.Parse(endpoint)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	c := harness.Processes(t, harness.Options{
 		Roots: []string{"s3://ckpt"},
 		Flags: []string{"--s3-endpoint", endpoint, "--s3-path-style-access=true", "--s3-region", "us-east-1"},
@@ -118,9 +109,7 @@ func TestBackends_HDFSOutage(t *testing.T) {
 	hdfs := newServer(t, "../../hdfs/hdfs.sh")
 	address := hdfs.run("up")
 	_, port, err := net.SplitHostPort(address)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	c := harness.Processes(t, harness.Options{Roots: []string{"hdfs://" + address}})
 	dir := "hdfs://" + address + "/outage"
 	t.Run("killed", func(t *testing.T) {

@@ -26,6 +26,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/tlstest"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -95,14 +96,10 @@ func (n *throttles) OnBrokerThrottle(kgo.BrokerMetadata, time.Duration, bool) { 
 func (r *trial) throttled() {
 	r.t.Helper()
 	opts, _, err := kafkaconf.Consumer(r.login(program))
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, err)
 	var n throttles
 	k, err := kgo.NewClient(append(opts, kgo.WithHooks(&n), kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{r.in: {0: kgo.NewOffset().At(0)}}))...)
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, err)
 	defer k.Close()
 	harness.Until(r.t, "a throttled answer", func() error {
 		ctx, cancel := context.WithTimeout(r.t.Context(), time.Second)
@@ -128,13 +125,9 @@ func (r *trial) refused() {
 		p["sasl.password"] = secret(nodes)
 	}
 	opts, _, err := kafkaconf.Consumer(p)
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, err)
 	k, err := kgo.NewClient(append(opts, kgo.RequestRetries(0))...)
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, err)
 	defer k.Close()
 	harness.Until(r.t, "a refused login", func() error {
 		ctx, cancel := context.WithTimeout(r.t.Context(), 10*time.Second)
@@ -162,9 +155,7 @@ func (r *trial) wrongKeytab() string {
 	if err == nil {
 		raw, err = tab.Marshal()
 	}
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, err)
 	return tlstest.WriteFile(r.t, filepath.Join(r.t.TempDir(), "wrong.keytab"), raw)
 }
 
@@ -190,31 +181,21 @@ func (r *trial) produce(prefix string, first, n int) {
 	for i := range n {
 		all = append(all, &kgo.Record{Topic: r.in, Value: fmt.Appendf(nil, "%s%d %s%s%s%s", prefix, first+i, rand.Text(), rand.Text(), rand.Text(), rand.Text())})
 	}
-	if err := r.Client().ProduceSync(r.t.Context(), all...).FirstErr(); err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, r.Client().ProduceSync(r.t.Context(), all...).FirstErr())
 }
 
 // transact leaves a transaction of somebody else open until abort is called.
 func (r *trial) transact() (abort func()) {
 	r.t.Helper()
 	k, err := kgo.NewClient(kgo.SeedBrokers(r.Bootstrap), kgo.TransactionalID(r.in), kgo.TransactionTimeout(5*time.Minute))
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, err)
 	r.t.Cleanup(k.Close)
-	if err := k.BeginTransaction(); err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, k.BeginTransaction())
 	for i := range open {
-		if err := k.ProduceSync(r.t.Context(), &kgo.Record{Topic: r.in, Value: fmt.Appendf(nil, "aborted%d", i)}).FirstErr(); err != nil {
-			r.t.Fatal(err)
-		}
+		require.NoError(r.t, k.ProduceSync(r.t.Context(), &kgo.Record{Topic: r.in, Value: fmt.Appendf(nil, "aborted%d", i)}).FirstErr())
 	}
 	return func() {
-		if err := k.EndTransaction(r.t.Context(), kgo.TryAbort); err != nil {
-			r.t.Fatal(err)
-		}
+		require.NoError(r.t, k.EndTransaction(r.t.Context(), kgo.TryAbort))
 	}
 }
 
@@ -240,9 +221,7 @@ func (r *trial) login(principal string) clientkafka.Properties {
 		keytab := filepath.Join(r.realm, principal+".keytab")
 		if principal == nodes {
 			raw, err := os.ReadFile(keytab)
-			if err != nil {
-				r.t.Fatal(err)
-			}
+			require.NoError(r.t, err)
 			keytab = value(base64.StdEncoding.EncodeToString(raw))
 		}
 		p["sasl.kerberos.principal"], p["sasl.kerberos.keytab"] = principal, keytab

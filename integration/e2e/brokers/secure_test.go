@@ -24,6 +24,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/integration/kafka"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/tlstest"
 )
 
@@ -72,9 +73,7 @@ func start(t *testing.T, version string) *secured {
 func (k *secured) startRealm() {
 	k.t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		k.t.Fatal(err)
-	}
+	require.NoError(k.t, err)
 	port := strconv.Itoa(l.Addr().(*net.TCPAddr).Port)
 	l.Close()
 	k.kdc("up", "--port", port, "kafka/127.0.0.1", program, nodes)
@@ -85,16 +84,12 @@ func (k *secured) startRealm() {
 func (k *secured) kdc(args ...string) {
 	k.t.Helper()
 	log, err := os.CreateTemp(k.t.TempDir(), "kdc-sh-")
-	if err != nil {
-		k.t.Fatal(err)
-	}
+	require.NoError(k.t, err)
 	defer log.Close()
 	p, err := harness.Spawn(harness.Command{
 		Path: filepath.Join(harness.ModuleRoot(k.t), "integration", "kdc", "kdc.sh"), Args: append(args, "--dir", k.realm), Stdout: log, Stderr: log,
 	})
-	if err != nil {
-		k.t.Fatal(err)
-	}
+	require.NoError(k.t, err)
 	if code := p.ExitCode(); code != 0 {
 		said, _ := os.ReadFile(log.Name())
 		k.t.Fatalf("kdc.sh %v: exit code %d\n%s", args, code, said)
@@ -137,9 +132,7 @@ func (k *secured) keystore(of string) map[string]string {
 	k.t.Helper()
 	cert, key := k.ca.Issue(tlstest.Leaf{Name: "broker", Hosts: []string{"127.0.0.1"}})
 	store, err := keystore(cert, key, "sesame")
-	if err != nil {
-		k.t.Fatal(err)
-	}
+	require.NoError(k.t, err)
 	return map[string]string{
 		of + "ssl.keystore.location": tlstest.WriteFile(k.t, filepath.Join(k.t.TempDir(), "broker.p12"), store),
 		of + "ssl.keystore.type":     "PKCS12", of + "ssl.keystore.password": "sesame", of + "ssl.key.password": "sesame",
@@ -172,9 +165,7 @@ func (k *secured) configure(user, config string) {
 	k.t.Helper()
 	_, port, _ := net.SplitHostPort(k.Bootstrap)
 	n, err := strconv.Atoi(port)
-	if err != nil {
-		k.t.Fatal(err)
-	}
+	require.NoError(k.t, err)
 	k.Tool("kafka.admin.ConfigCommand", "--zookeeper", fmt.Sprintf("127.0.0.1:%d", n+100), "--alter", "--add-config", config, "--entity-type", "users", "--entity-name", user)
 }
 
@@ -201,9 +192,7 @@ func (k *secured) limit(users ...string) {
 	for _, d := range done {
 		err = errors.Join(err, d.Err)
 	}
-	if err != nil {
-		k.t.Fatal(err)
-	}
+	require.NoError(k.t, err)
 }
 
 // allow grants rights to a principal.
@@ -215,9 +204,7 @@ func (k *secured) allow(principal string, on *kadm.ACLBuilder, operations ...kad
 	for _, d := range done {
 		err = errors.Join(err, d.Err)
 	}
-	if err != nil {
-		k.t.Fatal(err)
-	}
+	require.NoError(k.t, err)
 }
 
 // tokenServer gives tokens to both principals. The broker believes who a token says that it is of.

@@ -24,6 +24,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -52,14 +53,10 @@ type rig struct {
 func startRig(t *testing.T, o harness.Options) *rig {
 	t.Helper()
 	broker, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(2, "payments", "balances", "words", "echoes", "other"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(broker.Close)
 	producer, err := kgo.NewClient(kgo.SeedBrokers(broker.ListenAddrs()...))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(producer.Close)
 	if o.Flags == nil {
 		o.Flags = []string{"--console-listen", "127.0.0.1:0"}
@@ -74,9 +71,7 @@ func (r *rig) console(node int) string {
 		Address string `json:"console_address"`
 	}
 	raw, err := os.ReadFile(filepath.Join(r.Node(node).DataDir, "daemon.json"))
-	if err := errors.Join(err, json.Unmarshal(raw, &f)); err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, errors.Join(err, json.Unmarshal(raw, &f)))
 	if r.Security() != nil {
 		return "https://" + f.Address
 	}
@@ -86,9 +81,7 @@ func (r *rig) console(node int) string {
 func (r *rig) produce(topic string, values ...string) {
 	r.t.Helper()
 	for _, value := range values {
-		if err := r.producer.ProduceSync(r.t.Context(), &kgo.Record{Topic: topic, Key: []byte(value), Value: []byte(value)}).FirstErr(); err != nil {
-			r.t.Fatal(err)
-		}
+		require.NoError(r.t, r.producer.ProduceSync(r.t.Context(), &kgo.Record{Topic: topic, Key: []byte(value), Value: []byte(value)}).FirstErr())
 	}
 }
 
@@ -98,9 +91,7 @@ func (r *rig) run(name string, build func(*holdfast.StreamExecutionEnvironment))
 	options := []holdfast.Option{holdfast.WithAddresses(r.Addresses()...), holdfast.WithTaskSlots(16), holdfast.WithLogger(slog.New(slog.DiscardHandler))}
 	if r.Security() != nil {
 		client, err := r.Security().Settings().Open()
-		if err != nil {
-			r.t.Fatal(err)
-		}
+		require.NoError(r.t, err)
 		options = append(options, holdfast.WithTransportCredentials(client.Credentials()))
 	}
 	env := holdfast.GetExecutionEnvironment(options...)

@@ -26,6 +26,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/tlstest"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/access"
@@ -36,9 +37,7 @@ import (
 func startIssuer(t *testing.T) []string {
 	key, keyErr := rsa.GenerateKey(rand.Reader, 2048)
 	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.RS256, Key: key}, nil)
-	if err := cmp.Or(keyErr, err); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, cmp.Or(keyErr, err))
 	mux := http.NewServeMux()
 	server := httptest.NewTLSServer(mux)
 	t.Cleanup(server.Close)
@@ -84,9 +83,7 @@ func TestConsole_SignIn(t *testing.T) {
 	file, audit, token := filepath.Join(t.TempDir(), "tokens.yaml"), filepath.Join(t.TempDir(), "audit.log"), tokens.New()
 	issue := func(expires time.Time) {
 		raw, err := tokens.Format([]tokens.Entry{{Name: "viewer", SHA256: tokens.Hash(token), Expires: expires}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		tlstest.WriteFile(t, file, raw)
 	}
 	issue(time.Time{})

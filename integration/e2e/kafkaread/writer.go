@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // Brokers are where topics are written and read.
@@ -58,9 +59,7 @@ func NewWriter(t testing.TB, b Brokers, seed uint64) *Writer {
 func (w *Writer) connect(opts ...kgo.Opt) *kgo.Client {
 	w.t.Helper()
 	k, err := kgo.NewClient(append(opts, kgo.SeedBrokers(w.Servers...), kgo.MetadataMinAge(20*time.Millisecond))...)
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	require.NoError(w.t, err)
 	w.t.Cleanup(k.Close)
 	return k
 }
@@ -90,9 +89,7 @@ func (w *Writer) Topic() *Topic {
 	for range 4 + w.rng.IntN(12) {
 		p := some[w.rng.IntN(len(some))]
 		if p.transactions && !p.open {
-			if err := p.BeginTransaction(); err != nil {
-				w.t.Fatal(err)
-			}
+			require.NoError(w.t, p.BeginTransaction())
 			p.open = true
 		}
 		w.write(p, tp)
@@ -123,9 +120,7 @@ func (w *Writer) twice(tp *Topic, at time.Time) {
 
 func (w *Writer) one(r *kgo.Record) {
 	w.t.Helper()
-	if err := w.producers[0].ProduceSync(w.t.Context(), r).FirstErr(); err != nil {
-		w.t.Fatal(err)
-	}
+	require.NoError(w.t, w.producers[0].ProduceSync(w.t.Context(), r).FirstErr())
 }
 
 // compact waits until the first record of each partition is gone, and then ends compaction.

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -26,9 +27,7 @@ func newFlink(t *testing.T, address, config string) flink {
 	host, port, _ := strings.Cut(address, ":")
 	dir := t.TempDir()
 	config += fmt.Sprintf("rest.address: %s\nrest.port: %s\njobmanager.rpc.address: %[1]s\nrest.retry.max-attempts: 1\n", host, port)
-	if err := os.WriteFile(filepath.Join(dir, "config.yaml"), []byte(config), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "config.yaml"), []byte(config), 0o600))
 	return flink{t, tool(t, "flink"), []string{"FLINK_CONF_DIR=" + dir, "LC_ALL=C.UTF-8"}}
 }
 
@@ -74,9 +73,7 @@ func TestFlink_CommandLine(t *testing.T) {
 
 	// This one fails after it was accepted, and Flink's client reads the cause as a Java object.
 	file := filepath.Join(harness.LocalDir(directory), "grüße😀")
-	if err := os.WriteFile(file, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, nil, 0o600))
 	f.says(false, `SAVEPOINT_FAILED: .*grüße😀.*`, "savepoint", first, file)
 
 	holds(f.says(true, written, "stop", "--savepointPath", directory, first), first)
@@ -92,9 +89,7 @@ func TestFlink_ClassesReadTheAnswers(t *testing.T) {
 	c := startCluster(t, harness.Options{Size: 1})
 	address := restAddress(t, c, 0)
 	id, ended := startJob(t, c, "counts"), startJob(t, c, "ended")
-	if err := c.Cancel(ended); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.Cancel(ended))
 	// A savepoint stays in the history, and one that fails is there, too.
 	directory := c.CheckpointDir("savepoints")
 	saved := c.BeginSavepoint(id, directory)

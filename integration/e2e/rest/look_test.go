@@ -26,6 +26,7 @@ import (
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/clients/go/datagen"
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/tlstest"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -82,18 +83,14 @@ type browser struct {
 
 func signIn(t *testing.T, transport http.RoundTripper, console, token string) browser {
 	jar, err := cookiejar.New(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	b := browser{t, &http.Client{Jar: jar, Transport: transport}, token}
 	form := regexp.MustCompile(`name="form_token" value="([^"]+)"`).FindStringSubmatch(b.get(console + "/sign-in"))
 	if form == nil {
 		t.Fatal("the page to sign in has no form")
 	}
 	answer, err := b.client.PostForm(console+"/sign-in", url.Values{"form_token": {form[1]}, "token": {token}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	answer.Body.Close()
 	return b
 }
@@ -101,14 +98,10 @@ func signIn(t *testing.T, transport http.RoundTripper, console, token string) br
 // get returns an answer of any status; of a watch, its first line.
 func (b browser) get(address string) string {
 	r, err := http.NewRequestWithContext(b.t.Context(), http.MethodGet, address, nil)
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	require.NoError(b.t, err)
 	r.Header.Set("Authorization", "Bearer "+b.token)
 	answer, err := b.client.Do(r)
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	require.NoError(b.t, err)
 	defer answer.Body.Close()
 	var text []byte
 	if strings.HasSuffix(address, "/watch") {
@@ -116,9 +109,7 @@ func (b browser) get(address string) string {
 	} else {
 		text, err = io.ReadAll(answer.Body)
 	}
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	require.NoError(b.t, err)
 	return string(text)
 }
 

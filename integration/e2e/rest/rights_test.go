@@ -15,6 +15,7 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/tlstest"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -24,13 +25,9 @@ func flinkTLS(t *testing.T, c *harness.Cluster) string {
 	t.Helper()
 	block, _ := pem.Decode(c.Security().CA.PEM)
 	ca, err := x509.ParseCertificate(block.Bytes)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	store, err := pkcs12.Modern2023.EncodeTrustStore([]*x509.Certificate{ca}, "changeit")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return strings.Replace(pageBlock(t, "yaml"), "/path/to/ca.p12", tlstest.WriteFile(t, filepath.Join(t.TempDir(), "ca.p12"), store), 1)
 }
 

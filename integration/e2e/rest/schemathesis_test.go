@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // envExamples is how many requests TestSchemathesis makes up for each operation; envSeed makes others up.
@@ -21,9 +22,7 @@ const envExamples, envSeed = "HOLDFAST_TEST_EXAMPLES", "HOLDFAST_TEST_SEED"
 func deadEnd(t *testing.T, callers *atomic.Int64) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = l.Close() })
 	go func() {
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
@@ -41,9 +40,7 @@ func TestSchemathesis(t *testing.T) {
 	c := startCluster(t, harness.Options{Size: 1})
 	id := startJob(t, c, "counts")
 	startJob(t, c, "ended")
-	if err := c.Cancel("ended"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.Cancel("ended"))
 	directory := c.CheckpointDir("savepoints")
 	begun := c.BeginSavepoint(id, directory)
 	real, err := json.Marshal(map[string]any{
@@ -51,9 +48,7 @@ func TestSchemathesis(t *testing.T) {
 		"operation_id": begun.OperationId, "checkpoint_id": begun.CheckpointId, "directory": directory,
 		"path": c.WaitOperation(begun.OperationId).Checkpoint.SavepointPath, "source": "keys", "node": "n1",
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	succeeded := filepath.Join(t.TempDir(), "succeeded")
 	var callers atomic.Int64
 	env := []string{
@@ -73,9 +68,7 @@ func TestSchemathesis(t *testing.T) {
 		t.Log(out[strings.LastIndex(out, "API Operations"):])
 	}
 	text, err := os.ReadFile(succeeded)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	names := slices.Compact(slices.Sorted(strings.FieldsSeq(string(text))))
 	t.Logf("%d operations have succeeded: %s", len(names), names)
 	for _, name := range []string{"JobService_Describe", "JobService_ListCheckpoints", "JobService_Watch", "StateService_Scan", "StateService_DescribeSnapshot"} {

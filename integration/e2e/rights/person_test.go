@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 func TestMain(m *testing.M) { os.Exit(harness.Run(m)) }
@@ -71,9 +72,7 @@ func (p person) must(line string) string {
 
 func (p person) json(line string, to any) {
 	p.t.Helper()
-	if err := json.Unmarshal([]byte(p.must(line+" -o json")), to); err != nil {
-		p.t.Fatal(err)
-	}
+	require.NoError(p.t, json.Unmarshal([]byte(p.must(line+" -o json")), to))
 }
 
 // stopsLater ends the local cluster in a directory with the test.
@@ -83,9 +82,7 @@ func (p person) stopsLater(dir string) {
 }
 
 func (p person) write(name, content string) {
-	if err := os.WriteFile(p.file(name), []byte(content), 0o600); err != nil {
-		p.t.Fatal(err)
-	}
+	require.NoError(p.t, os.WriteFile(p.file(name), []byte(content), 0o600))
 }
 
 // process is a program whose output is kept.
@@ -97,14 +94,10 @@ type process struct {
 
 func (p person) start(command ...string) process {
 	log, err := os.CreateTemp(p.home, "log")
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	require.NoError(p.t, err)
 	defer log.Close()
 	started, err := harness.Spawn(harness.Command{Path: command[0], Args: command[1:], Env: p.env, Dir: p.home, Stdout: log, Stderr: log})
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	require.NoError(p.t, err)
 	p.t.Cleanup(started.Kill)
 	return process{started, p.t, log.Name()}
 }
@@ -153,19 +146,13 @@ const topic = "words"
 // broker starts one with the topic. produce adds a word to it.
 func broker(t *testing.T) (servers string, produce func(word string)) {
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, topic))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(cluster.Close)
 	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...), kgo.DefaultProduceTopic(topic))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(client.Close)
 	return cluster.ListenAddrs()[0], func(word string) {
-		if err := client.ProduceSync(t.Context(), kgo.StringRecord(word)).FirstErr(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, client.ProduceSync(t.Context(), kgo.StringRecord(word)).FirstErr())
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/testport"
 )
 
@@ -137,9 +138,7 @@ func TestInit_FilesForMachinesMakeACluster(t *testing.T) {
 		ports = append(ports, port)
 	}
 	admin.must(fmt.Sprintf("init --dir prod --admin root --hosts 127.0.0.1 --port %s --peer-port %s --config-dir %s", ports[0], ports[1], admin.file("etc")))
-	if err := os.Rename(admin.file("prod", "n1"), admin.file("etc")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Rename(admin.file("prod", "n1"), admin.file("etc")))
 	if keys, _ := filepath.Glob(admin.file("etc", "*.key")); len(keys) != 1 {
 		t.Errorf("a machine gets the keys %q", keys)
 	}
@@ -157,9 +156,7 @@ func TestBackup_RestoredAsTheManualSays(t *testing.T) {
 	harness.RequireEnv(t, harness.EnvBin)
 	admin := newPerson(t)
 	storage := "file://" + admin.file("storage")
-	if err := os.Mkdir(admin.file("storage"), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Mkdir(admin.file("storage"), 0o755))
 	admin = admin.with("HOLDFAST_STORAGE_ALLOWED_ROOTS="+storage, "HOLDFAST_BACKUP_DIRECTORY="+storage+"/backups", "HOLDFAST_BACKUP_INTERVAL=2s",
 		"HOLDFAST_STATE_BACKEND_TYPE=rocksdb", "HOLDFAST_EXECUTION_CHECKPOINTING_DIR="+storage+"/checkpoints", "HOLDFAST_EXECUTION_CHECKPOINTING_DATA_INLINE_THRESHOLD=1", "HOLDFAST_JOB_NAME=counts")
 	admin.stopsLater("hf")
@@ -192,9 +189,7 @@ func TestBackup_RestoredAsTheManualSays(t *testing.T) {
 	running.Kill()
 	admin.must("cluster stop --hard")
 	for _, lost := range []string{"hf/n1", "hf/n2", "hf/n3", "storage/checkpoints"} {
-		if err := os.RemoveAll(admin.file(lost)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.RemoveAll(admin.file(lost)))
 	}
 
 	admin.says("snapshot inspect "+strings.TrimSuffix(backup.Path, "/cluster.snap"), 0, "counts")

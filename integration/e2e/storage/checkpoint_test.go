@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 	"github.com/holdfast-io/holdfast/stateserver/storage/canonical"
@@ -38,9 +39,7 @@ func checkpoint(t *testing.T, schemes map[string]storage.Scheme, base string) {
 	}}}
 	h, err := storage.PutHandle(t.Context(), job, storage.CheckpointDir(1)+"/"+"7-1-0-state", storage.DefaultInlineThreshold, storage.RetryPolicy{},
 		func(w io.Writer) error { return writeState(w, operator) })
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	m := &holdfastv1.CheckpointMetadata{
 		JobId: "ab", JobName: "job", CheckpointId: 1, Kind: holdfastv1.SnapshotKind_SNAPSHOT_KIND_CHECKPOINT,
 		Operators: []*holdfastv1.OperatorSnapshot{{Operator: operator, Subtasks: []*holdfastv1.SubtaskSnapshot{{
@@ -54,9 +53,7 @@ func checkpoint(t *testing.T, schemes map[string]storage.Scheme, base string) {
 	}
 
 	found, err := metadata.Load(t.Context(), storage.NewRegistry(storage.AnyRoot(), schemes), job.URL()+"/chk-1")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer found.Close()
 	wantProblems(t, found)
 	counted := storagetest.New(found.Files)
@@ -68,9 +65,7 @@ func checkpoint(t *testing.T, schemes map[string]storage.Scheme, base string) {
 
 	// The same name, another file.
 	flipped, err := storage.ReadAll(t.Context(), job, h)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	flipped[len(flipped)/2] ^= 1
 	storagetest.Write(t, job, h.File.Path, flipped)
 	storagetest.Write(t, job, "chk-1/foreign", nil)
@@ -101,9 +96,7 @@ func writeState(w io.Writer, operator *holdfastv1.Operator) error {
 func readSome(t *testing.T, s storage.Storage, h storage.FileHandle) {
 	t.Helper()
 	f, err := canonical.Open(t.Context(), s, storage.Handle{File: &h})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer f.Close()
 	n := uint64(0)
 	it := f.Scan(0, 48, 64)
@@ -121,9 +114,7 @@ func readSome(t *testing.T, s storage.Storage, h storage.FileHandle) {
 func wantProblems(t *testing.T, s *metadata.Snapshot, want ...string) {
 	t.Helper()
 	r, err := metadata.Verify(t.Context(), s.Files, s.Dir, s.Metadata)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	got := map[string]bool{}
 	for _, p := range r.Problems {
 		got[p.String()] = true

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 	"github.com/holdfast-io/holdfast/stateserver/storage/file"
 	"github.com/holdfast-io/holdfast/stateserver/storage/storagetest"
@@ -60,16 +61,12 @@ func TestStorage_S3ManyFiles(t *testing.T) {
 			return err
 		})
 	}
-	if err := g.Wait(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, g.Wait())
 	all, err := storage.ListAll(t.Context(), s, "shared")
 	if err != nil || len(all) != files {
 		t.Fatalf("list has %d of %d files, %v", len(all), files, err)
 	}
-	if err := s.DeleteAll(t.Context(), "shared"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.DeleteAll(t.Context(), "shared"))
 	if all, err = storage.ListAll(t.Context(), s, ""); err != nil || len(all) != 0 {
 		t.Errorf("%d files are left, %v", len(all), err)
 	}

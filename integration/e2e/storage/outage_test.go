@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 	"github.com/holdfast-io/holdfast/stateserver/storage/hdfs"
 	"github.com/holdfast-io/holdfast/stateserver/storage/s3"
@@ -55,9 +56,7 @@ func (s *server) kill() {
 func port(t *testing.T, address string) string {
 	t.Helper()
 	_, p, err := net.SplitHostPort(strings.TrimPrefix(address, "http://"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return p
 }
 
@@ -66,9 +65,7 @@ func TestStorage_S3Outage(t *testing.T) {
 	srv := newServer(t, "s3/s3.sh")
 	url := srv.up("0")
 	scheme, err := s3.NewScheme(s3.Config{Endpoint: url, PathStyle: true, Region: "us-east-1", AccessKey: "test", SecretKey: "secretsecret"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	s := open(t, map[string]storage.Scheme{"s3": scheme}, "s3://ckpt/outage")
 	defer s.Close()
 	outage(t, srv, url, s)
@@ -150,9 +147,7 @@ func readThroughOutage(t *testing.T, srv *server, address string, s storage.Stor
 	contents := storagetest.Contents(3, 12<<20)
 	h := storagetest.Write(t, s, "shared/read", contents)
 	r, err := storage.Open(t.Context(), storage.WithRetry(s, patient()), storage.Handle{File: &h})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer r.Close()
 	first := make([]byte, 1000)
 	if _, err := io.ReadFull(r, first); err != nil {

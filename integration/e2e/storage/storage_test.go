@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 	"github.com/holdfast-io/holdfast/stateserver/storage/hdfs"
 	"github.com/holdfast-io/holdfast/stateserver/storage/s3"
@@ -18,9 +19,7 @@ import (
 func open(t *testing.T, schemes map[string]storage.Scheme, url string) storage.Storage {
 	t.Helper()
 	s, err := storage.NewRegistry(storage.AnyRoot(), schemes).Open(t.Context(), url)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return s
 }
 
@@ -50,9 +49,7 @@ func suite(t *testing.T, schemes map[string]storage.Scheme, base string) {
 func s3Schemes(t *testing.T, endpoint string) map[string]storage.Scheme {
 	t.Helper()
 	scheme, err := s3.NewScheme(s3.Config{Endpoint: endpoint, PathStyle: true, Region: "us-east-1"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return map[string]storage.Scheme{"s3": scheme}
 }
 
@@ -76,13 +73,9 @@ func wantError(t *testing.T, err, kind error, text string) {
 func TestStorage_S3Refuses(t *testing.T) {
 	endpoint := harness.RequireEnv(t, harness.EnvS3)[0]
 	wrong, err := s3.NewScheme(s3.Config{Endpoint: endpoint, PathStyle: true, Region: "us-east-1", AccessKey: "test", SecretKey: "wrong"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	unknown, err := s3.NewScheme(s3.Config{Endpoint: endpoint, PathStyle: true, Region: "us-east-1", AccessKey: "nobody", SecretKey: "wrong"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	const look = "look at AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY of the nodes, or at s3.access-key and s3.secret-key"
 	for _, c := range []struct {
 		name    string
@@ -128,9 +121,7 @@ func TestStorage_HDFSRefuses(t *testing.T) {
 	wantError(t, err, storage.ErrInvalidName, "it is a file; a directory is needed")
 
 	roots, err := storage.ParseRoots([]string{"hdfs://" + address + "/no/such/directory"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	_, err = storage.NewRegistry(roots, admin).Open(t.Context(), "hdfs://"+address+"/no/such/directory/x")
 	wantError(t, err, storage.ErrNotFound, "Holdfast never creates a missing root")
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/integration/kafka"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 func TestMain(m *testing.M) { os.Exit(harness.Run(m)) }
@@ -34,15 +35,11 @@ func built(t *testing.T, file string) string {
 func start(t *testing.T, c harness.Command) *harness.Process {
 	t.Helper()
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer log.Close()
 	c.Stdout, c.Stderr = log, log
 	p, err := harness.Spawn(c)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() {
 		p.Kill()
 		if text, err := os.ReadFile(log.Name()); t.Failed() {
@@ -110,9 +107,7 @@ func (o *orders) produce(values ...string) {
 		if value != "" {
 			r.Value = []byte(value)
 		}
-		if err := o.k.Client().ProduceSync(ctx, r).FirstErr(); err != nil {
-			o.t.Fatal(err)
-		}
+		require.NoError(o.t, o.k.Client().ProduceSync(ctx, r).FirstErr())
 	}
 }
 
@@ -154,9 +149,7 @@ func TestTypeScript_Kafka(t *testing.T) {
 			o.await(o.failures, 1, func(r *kgo.Record) string {
 				return fmt.Sprintf("%s %s", r.Value, header(r, "__holdfast.errors.exception"))
 			}, `{"item": SyntaxError`, `{"item":"forbidden"} RangeError`)
-			if err := p.Signal(syscall.SIGTERM); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, p.Signal(syscall.SIGTERM))
 			wantExit(t, p, 1)
 		})
 	}

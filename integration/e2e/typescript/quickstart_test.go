@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 var (
@@ -70,13 +71,9 @@ func output(t *testing.T, command ...string) string {
 func TestTypeScript_QuickStart(t *testing.T) {
 	root, env := harness.ModuleRoot(t), harness.RequireEnv(t, harness.EnvBin, harness.EnvKafka)
 	content, err := os.ReadFile(filepath.Join(root, "docs", "quickstart-typescript.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	cache, err := os.UserCacheDir()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for way, other := range map[string]string{"packed": "git+file:", "git": "npm pack"} {
 		t.Run(way, func(t *testing.T) {
 			t.Parallel()
@@ -85,9 +82,7 @@ func TestTypeScript_QuickStart(t *testing.T) {
 				own := harness.RandomName(m[1])
 				page = strings.NewReplacer("--topic "+m[1], "--topic "+own, `topics: "`+m[1]+`"`, `topics: "`+own+`"`).Replace(page)
 			}
-			if err := os.WriteFile(filepath.Join(home, "reader.sh"), []byte(script(page, other)), 0o644); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.WriteFile(filepath.Join(home, "reader.sh"), []byte(script(page, other)), 0o644))
 			harness.Guard(t, filepath.Join(home, ".local/share/holdfast/local/cluster.json"), home)
 			wantExit(t, start(t, harness.Command{Path: "bash", Args: []string{"reader.sh"}, Dir: home, Env: []string{
 				"ROOT=" + root, "HOME=" + home, "XDG_CONFIG_HOME=", "XDG_DATA_HOME=", "XDG_CACHE_HOME=" + cache, "HOLDFAST_ADDRESS=",

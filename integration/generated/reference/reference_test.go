@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/generated/job"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // caseOf has the sources s and t, and the node x. Rounds are separated by "|" and records by ",".
@@ -16,16 +17,12 @@ func caseOf(t *testing.T, node string, strict bool, input string) job.Case {
 	c := job.Case{Job: job.Job{Strict: strict, Policy: job.Skip, Nodes: []job.Node{
 		{ID: "s", Kind: job.Source, Partitions: 1}, {ID: "t", Kind: job.Source, Partitions: 1}, {ID: "x", In: []string{"s"}, Observed: true},
 	}}}
-	if err := json.Unmarshal([]byte("{"+node+"}"), &c.Job.Nodes[2]); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, json.Unmarshal([]byte("{"+node+"}"), &c.Job.Nodes[2]))
 	for records := range strings.SplitSeq(input, "|") {
 		var round job.Round
 		for text := range strings.SplitSeq(records, ",") {
 			var r job.Record
-			if err := r.UnmarshalText([]byte(strings.TrimSpace(text))); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, r.UnmarshalText([]byte(strings.TrimSpace(text))))
 			round.Records = append(round.Records, r)
 		}
 		c.Rounds = append(c.Rounds, round)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
@@ -50,18 +51,14 @@ func fill(tb testing.TB, keys int, apply func([]keyedstate.Section) error) {
 	var s keyedstate.Section
 	for i := 0; i < keys; {
 		fillSection(&s, keyedstate.OpPut, func() int { i++; return i - 1 })
-		if err := apply([]keyedstate.Section{s}); err != nil {
-			tb.Fatal(err)
-		}
+		require.NoError(tb, apply([]keyedstate.Section{s}))
 	}
 }
 
 func filled(tb testing.TB, keys int) *state {
 	tb.Helper()
 	cfg, err := benchSpace().Normalize()
-	if err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, err)
 	st := newState(cfg)
 	fill(tb, keys, func(s []keyedstate.Section) error { return st.Apply(s, 0) })
 	return st
@@ -84,17 +81,13 @@ func BenchmarkApply(b *testing.B) {
 					b.StopTimer()
 					fillSection(&s, keyedstate.OpAdd, func() int { return r.IntN(keys) })
 					b.StartTimer()
-					if err := apply([]keyedstate.Section{s}); err != nil {
-						b.Fatal(err)
-					}
+					require.NoError(b, apply([]keyedstate.Section{s}))
 				}
 				perOp(b, b.N*benchBatch)
 			})
 		}
 		store := keyed.New()
-		if err := store.Create(1, benchSpace()); err != nil {
-			b.Fatal(err)
-		}
+		require.NoError(b, store.Create(1, benchSpace()))
 		fill(b, keys, func(s []keyedstate.Section) error { return store.Apply(1, s, 0) })
 		run("keyed", func(s []keyedstate.Section) error { return store.Apply(1, s, 0) })
 		st := filled(b, keys)
@@ -127,17 +120,13 @@ func BenchmarkGet(b *testing.B) {
 					fillSection(&s, keyedstate.OpPut, func() int { return r.IntN(keys) })
 					b.StartTimer()
 					vals.Reset()
-					if err := get(); err != nil {
-						b.Fatal(err)
-					}
+					require.NoError(b, get())
 				}
 				perOp(b, b.N*benchBatch)
 			})
 		}
 		store := keyed.New()
-		if err := store.Create(1, benchSpace()); err != nil {
-			b.Fatal(err)
-		}
+		require.NoError(b, store.Create(1, benchSpace()))
 		fill(b, keys, func(s []keyedstate.Section) error { return store.Apply(1, s, 0) })
 		run("keyed", func() error { return store.Get(1, 0, benchState, keyedstate.ByHash, s.KeyLengths, s.Keys, &vals) })
 		st := filled(b, keys)
@@ -160,17 +149,13 @@ func BenchmarkCheckpoint(b *testing.B) {
 		for range dirty / benchBatch {
 			fillSection(&s, keyedstate.OpAdd, func() int { return r.IntN(keys) })
 			at := time.Now()
-			if err := st.Apply([]keyedstate.Section{s}, 0); err != nil {
-				b.Fatal(err)
-			}
+			require.NoError(b, st.Apply([]keyedstate.Section{s}, 0))
 			batches = append(batches, time.Since(at))
 		}
 		id++
 		at := time.Now()
 		sn, err := st.Cut(uint64(id))
-		if err != nil {
-			b.Fatal(err)
-		}
+		require.NoError(b, err)
 		cuts = append(cuts, time.Since(at))
 		done := make(chan []*holdfastv1.StateHandle)
 		go func() {
@@ -184,9 +169,7 @@ func BenchmarkCheckpoint(b *testing.B) {
 		for handles == nil { // full load beside the writing
 			fillSection(&s, keyedstate.OpAdd, func() int { return r.IntN(keys) })
 			at := time.Now()
-			if err := st.Apply([]keyedstate.Section{s}, 0); err != nil {
-				b.Fatal(err)
-			}
+			require.NoError(b, st.Apply([]keyedstate.Section{s}, 0))
 			batches = append(batches, time.Since(at))
 			select {
 			case handles = <-done:
@@ -216,22 +199,14 @@ func BenchmarkRestore(b *testing.B) {
 	const keys = 1 << 20
 	files := backendtest.NewFiles()
 	sn, err := filled(b, keys).Cut(1)
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
 	handles, err := sn.Write(b.Context(), files, nil, false)
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
 	cfg, err := benchSpace().Normalize()
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
 	for b.Loop() {
 		st := newState(cfg)
-		if err := st.Restore(b.Context(), files, handles); err != nil {
-			b.Fatal(err)
-		}
+		require.NoError(b, st.Restore(b.Context(), files, handles))
 	}
 	b.ReportMetric(float64(b.N)*keys/b.Elapsed().Seconds()/1e6, "Mkeys/s")
 }

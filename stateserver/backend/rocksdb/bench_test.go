@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
@@ -60,8 +61,8 @@ type stateCounter struct {
 
 func newStateCounter(b *testing.B, cache int64) *stateCounter {
 	be, err := New(backend.Env{Dir: b.TempDir(), CacheBytes: cache})
-	mustDo(b, err)
-	b.Cleanup(func() { mustDo(b, be.Close()) })
+	require.NoError(b, err)
+	b.Cleanup(func() { require.NoError(b, be.Close()) })
 	space := testSpace()
 	space.Start, space.End, space.NumGroups = 0, 128, 128
 	return &stateCounter{b: b, s: openState(b, be.(*Backend), "bench", space)}
@@ -76,7 +77,7 @@ func (c *stateCounter) count(keys []int) {
 		sec.Keys = benchKey(sec.Keys, k)
 	}
 	c.vals.Reset()
-	mustDo(c.b, c.s.Get(stInt, keyedstate.ByHash, sec.KeyLengths, sec.Keys, &c.vals, 0))
+	require.NoError(c.b, c.s.Get(stInt, keyedstate.ByHash, sec.KeyLengths, sec.Keys, &c.vals, 0))
 	at := 0
 	for _, found := range c.vals.Found {
 		n := uint64(1)
@@ -86,18 +87,18 @@ func (c *stateCounter) count(keys []int) {
 		}
 		sec.Values = binary.LittleEndian.AppendUint64(sec.Values, n)
 	}
-	mustDo(c.b, c.s.Apply([]keyedstate.Section{*sec}, 0))
+	require.NoError(c.b, c.s.Apply([]keyedstate.Section{*sec}, 0))
 }
 
-func (c *stateCounter) flush() { mustDo(c.b, c.s.db.Flush()) }
+func (c *stateCounter) flush() { require.NoError(c.b, c.s.db.Flush()) }
 
 func (c *stateCounter) sum() (sum uint64) {
 	it, err := c.s.db.NewIter(nil)
-	mustDo(c.b, err)
+	require.NoError(c.b, err)
 	for ok := it.First(); ok; ok = it.Next() {
 		sum += binary.LittleEndian.Uint64(it.Value()[1:])
 	}
-	mustDo(c.b, it.Close())
+	require.NoError(c.b, it.Close())
 	return sum
 }
 
@@ -117,10 +118,10 @@ func newPebbleCounter(b *testing.B, cache int64) *pebbleCounter {
 	}
 	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10)
 	db, err := pebble.Open(b.TempDir(), o)
-	mustDo(b, err)
+	require.NoError(b, err)
 	o.Cache.Unref()
 	c := &pebbleCounter{b: b, db: db, batch: db.NewBatch()}
-	b.Cleanup(func() { mustDo(b, errors.Join(c.batch.Close(), db.Close())) })
+	b.Cleanup(func() { require.NoError(b, errors.Join(c.batch.Close(), db.Close())) })
 	return c
 }
 
@@ -138,25 +139,25 @@ func (c *pebbleCounter) count(keys []int) {
 		switch {
 		case err == nil:
 			n += binary.LittleEndian.Uint64(v)
-			mustDo(c.b, closer.Close())
+			require.NoError(c.b, closer.Close())
 		case !errors.Is(err, pebble.ErrNotFound):
 			c.b.Fatal(err)
 		}
 		binary.LittleEndian.PutUint64(value[:], n)
-		mustDo(c.b, c.batch.Set(key, value[:], nil))
+		require.NoError(c.b, c.batch.Set(key, value[:], nil))
 	}
-	mustDo(c.b, c.batch.Commit(pebble.NoSync))
+	require.NoError(c.b, c.batch.Commit(pebble.NoSync))
 }
 
-func (c *pebbleCounter) flush() { mustDo(c.b, c.db.Flush()) }
+func (c *pebbleCounter) flush() { require.NoError(c.b, c.db.Flush()) }
 
 func (c *pebbleCounter) sum() (sum uint64) {
 	it, err := c.db.NewIter(nil)
-	mustDo(c.b, err)
+	require.NoError(c.b, err)
 	for ok := it.First(); ok; ok = it.Next() {
 		sum += binary.LittleEndian.Uint64(it.Value())
 	}
-	mustDo(c.b, it.Close())
+	require.NoError(c.b, it.Close())
 	return sum
 }
 
@@ -231,7 +232,7 @@ func BenchmarkAdd(b *testing.B) {
 			sec.Ops, sec.KeyLengths, sec.ValueLengths = append(sec.Ops, keyedstate.OpAdd), append(sec.KeyLengths, 16), append(sec.ValueLengths, 8)
 			sec.Keys, sec.Values = benchKey(sec.Keys, r.IntN(keys)), append(sec.Values, one...)
 		}
-		mustDo(b, c.s.Apply([]keyedstate.Section{sec.Section}, 0))
+		require.NoError(b, c.s.Apply([]keyedstate.Section{sec.Section}, 0))
 		ops += benchBatch
 	}
 	if got := c.sum(); got != uint64(ops) {
@@ -262,7 +263,7 @@ func BenchmarkGet(b *testing.B) {
 			lengths, packed = append(lengths, 16), benchKey(packed, r.IntN(keys/benchBatch*benchBatch))
 		}
 		c.vals.Reset()
-		mustDo(b, c.s.Get(stInt, keyedstate.ByHash, lengths, packed, &c.vals, 0))
+		require.NoError(b, c.s.Get(stInt, keyedstate.ByHash, lengths, packed, &c.vals, 0))
 		ops += benchBatch
 	}
 	b.ReportMetric(float64(ops)/b.Elapsed().Seconds(), "keys/s")
@@ -296,7 +297,7 @@ func BenchmarkCut(b *testing.B) {
 		begin := time.Now()
 		snap, err := c.s.Cut(n)
 		d := time.Since(begin)
-		mustDo(b, err)
+		require.NoError(b, err)
 		worst, total = max(worst, d), total+d
 		base = files.finish(b, snap, n, base, true)
 		clear(files.files) // memory

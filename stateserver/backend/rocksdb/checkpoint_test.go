@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
@@ -28,7 +29,7 @@ func TestSnapshot_Incremental(t *testing.T) {
 	s := openState(t, b, "a", testSpace())
 	want, r := map[string]string{}, rand.New(rand.NewPCG(1, 2))
 	puts(t, s, want, r, 100_000, 100_000)
-	mustDo(t, s.db.Compact(t.Context(), []byte{0}, []byte{0xff}, true)) // and no more for a while
+	require.NoError(t, s.db.Compact(t.Context(), []byte{0}, []byte{0xff}, true)) // and no more for a while
 	base := files.write(t, s, 1, nil, true)
 	first := files.written
 	puts(t, s, want, r, 100_000, 1_000)
@@ -66,7 +67,7 @@ func TestSnapshot_SameNameOtherTable(t *testing.T) {
 
 	attempt := func(name, value string, n uint64, base *backend.Base) *backend.Base {
 		s := openState(t, b, name, testSpace())
-		mustDo(t, s.Restore(t.Context(), files, first.Handles))
+		require.NoError(t, s.Restore(t.Context(), files, first.Handles))
 		apply(t, s, section(stBytes).put("k", value))
 		done := files.write(t, s, n, base, true)
 		if got := readAll(t, b, files, done.Handles)[stBytes]["k"]; got != value {
@@ -96,7 +97,7 @@ func TestSnapshot_InlineTablesOfOneSize(t *testing.T) {
 		t.Errorf("the snapshot has %v, want %v", got, want)
 	}
 	again := openState(t, b, "again", testSpace())
-	mustDo(t, again.Restore(t.Context(), files, base.Handles))
+	require.NoError(t, again.Restore(t.Context(), files, base.Handles))
 	if got := contents(t, again, stBytes); !maps.Equal(got, want) {
 		t.Errorf("restored: %v, want %v", got, want)
 	}
@@ -171,10 +172,10 @@ func TestRestore_TaskLocal(t *testing.T) {
 	puts(t, s, want, r, 10_000, 10_000)
 	base := files.write(t, s, 1, nil, true)
 	for i := range 4 {
-		mustDo(t, s.Close())
+		require.NoError(t, s.Close())
 		before := files.opened
 		s = openState(t, b, fmt.Sprint("a", i), testSpace())
-		mustDo(t, s.Restore(t.Context(), files, base.Handles))
+		require.NoError(t, s.Restore(t.Context(), files, base.Handles))
 		if opened := files.opened - before; opened != 1 {
 			t.Errorf("restore %d opened %d files, want the one of %s", i, opened, metaName)
 		}
@@ -205,7 +206,7 @@ func TestRestore_WithoutHardLinks(t *testing.T) {
 	base := files.write(t, s, 1, nil, true)
 	again := openState(t, b, "b", testSpace())
 	again.fs.FS = linkless{again.fs.FS}
-	mustDo(t, again.Restore(t.Context(), files, base.Handles))
+	require.NoError(t, again.Restore(t.Context(), files, base.Handles))
 	if got := contents(t, again, stBytes); !maps.Equal(got, want) {
 		t.Error("other contents")
 	}
@@ -222,13 +223,13 @@ func TestClose_LocalCopiesGo(t *testing.T) {
 		s := openState(t, b, "a", testSpace())
 		apply(t, s, section(stBytes).put("k", fmt.Sprint("v", i)))
 		files.write(t, s, 1, nil, true)
-		mustDo(t, s.Close())
+		require.NoError(t, s.Close())
 		if b.local.moved != i+1 {
 			t.Fatalf("%d local copies were left, want %d", b.local.moved, i+1)
 		}
 		await.Until(t, time.Minute, "the end of local copies", func() bool {
 			left, err := os.ReadDir(b.dir)
-			mustDo(t, err)
+			require.NoError(t, err)
 			kept, err := os.ReadDir(filepath.Join(b.dir, keptDir))
 			return err == nil && len(left) == 1 && len(kept) == 0
 		})
@@ -272,8 +273,8 @@ func TestLoad_Rescale(t *testing.T) {
 		space.Start, space.End = uint32(8*i), uint32(8*i+8)
 		n := openState(t, b, fmt.Sprint("n", i), space)
 		it, err := b.ReadSnapshot(t.Context(), backend.Spec{Name: "r", Space: space}, files, done.Handles)
-		mustDo(t, err)
-		mustDo(t, errors.Join(n.Load(t.Context(), it), it.Close()))
+		require.NoError(t, err)
+		require.NoError(t, errors.Join(n.Load(t.Context(), it), it.Close()))
 		half := contents(t, n, stBytes)
 		if len(half) < 2000 || len(half) > 3000 {
 			t.Errorf("half %d has %d entries", i, len(half))
@@ -295,7 +296,7 @@ func TestSnapshot_Cancelled(t *testing.T) {
 	s := openState(t, newBackend(t), "a", testSpace())
 	apply(t, s, section(stBytes).put("k", "v"))
 	snap, err := s.Cut(1)
-	mustDo(t, err)
+	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := snap.Write(ctx, newStorage(), nil, true); !errors.Is(err, context.Canceled) {

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
@@ -35,7 +36,7 @@ func TestCut_NothingLater(t *testing.T) {
 	for n := uint64(1); n <= 6; n++ {
 		puts(t, s, want, r, 20_000, 15_000)
 		snap, err := s.Cut(n)
-		mustDo(t, err)
+		require.NoError(t, err)
 		then := maps.Clone(want)
 		puts(t, s, want, r, 20_000, 30_000)
 		done := files.finish(t, snap, n, nil, false)
@@ -63,7 +64,7 @@ func TestCut_LargeBatch(t *testing.T) {
 	for n := uint64(1); n <= 5; n++ {
 		apply(t, s, large(byte(n)))
 		snap, err := s.Cut(n)
-		mustDo(t, err)
+		require.NoError(t, err)
 		apply(t, s, large(0xff))
 		done := files.finish(t, snap, n, nil, false)
 		got := readAll(t, b, files, done.Handles)[stBytes]
@@ -103,15 +104,15 @@ func TestBytes_Estimate(t *testing.T) {
 		sec.op(keyedstate.OpAdd, fmt.Sprintf("key-%06d", i), i64(1))
 	}
 	apply(t, s, sec)
-	mustDo(t, s.db.Flush())
+	require.NoError(t, s.db.Flush())
 	sec = section(stInt)
 	for i := range 20_000 {
 		sec.op(keyedstate.OpDelete, fmt.Sprintf("key-%06d", i), "")
 	}
 	apply(t, s, sec)
-	mustDo(t, s.db.Flush())
+	require.NoError(t, s.db.Flush())
 	bytes, entries, err := s.Bytes(stInt)
-	mustDo(t, err)
+	require.NoError(t, err)
 	if entries < 28_500 || entries > 31_500 || bytes < 17*entries || bytes > 20*entries {
 		t.Fatalf("%d bytes, %d entries of 30,000 with 18 bytes", bytes, entries)
 	}

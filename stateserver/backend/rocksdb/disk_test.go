@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
@@ -16,10 +17,10 @@ func TestEvict_RemovesCopiesAndSparesOpenSnapshots(t *testing.T) {
 	apply(t, closed, section(stBytes).put("closed", "1"))
 	apply(t, open, section(stBytes).put("open", "2"))
 	left := files.write(t, closed, 1, nil, true)
-	mustDo(t, closed.Close())
+	require.NoError(t, closed.Close())
 	base := files.write(t, open, 1, nil, true)
 	snap, err := open.Cut(2)
-	mustDo(t, err)
+	require.NoError(t, err)
 	b.Evict()
 	base = files.finish(t, snap, 2, base, true)
 	b.Evict()
@@ -45,18 +46,18 @@ func TestDownloads_AskForRoom(t *testing.T) {
 
 	full, dir := errors.New("no room"), t.TempDir()
 	b, err := New(backend.Env{Dir: dir, Room: func(context.Context, int) error { return full }})
-	mustDo(t, err)
+	require.NoError(t, err)
 	defer b.Close()
 	spec := backend.Spec{Name: "b", Space: testSpace(), Room: func(int) error { return full }}
 	if _, err := b.ReadSnapshot(t.Context(), spec, files, handles); !errors.Is(err, full) {
 		t.Errorf("ReadSnapshot: got %v, want %v", err, full)
 	}
 	s, err := b.Open(t.Context(), spec)
-	mustDo(t, err)
+	require.NoError(t, err)
 	if err := s.Restore(t.Context(), files, handles); !errors.Is(err, full) {
 		t.Errorf("Restore: got %v, want %v", err, full)
 	}
-	mustDo(t, s.Close())
+	require.NoError(t, s.Close())
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
 		t.Errorf("%v are left, %v", left, err)
 	}

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
@@ -34,9 +35,7 @@ func testSpace() keyedstate.SpaceConfig {
 func newBackend(t testing.TB) *Backend {
 	t.Helper()
 	b, err := New(backend.Env{Dir: t.TempDir(), CacheBytes: 8 << 20})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() {
 		if err := b.Close(); err != nil {
 			t.Error(err)
@@ -48,18 +47,9 @@ func newBackend(t testing.TB) *Backend {
 func openState(t testing.TB, b *Backend, name string, space keyedstate.SpaceConfig) *State {
 	t.Helper()
 	s, err := b.Open(context.Background(), backend.Spec{Name: name, Space: space})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { mustDo(t, s.Close()) })
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, s.Close()) })
 	return s.(*State)
-}
-
-func mustDo(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // sectionOf builds a section, op by op.
@@ -82,7 +72,7 @@ func (s *sectionOf) put(key, value string) *sectionOf { return s.op(keyedstate.O
 
 func apply(t testing.TB, s backend.State, sections ...*sectionOf) {
 	t.Helper()
-	mustDo(t, tryApply(s, sections...))
+	require.NoError(t, tryApply(s, sections...))
 }
 
 func tryApply(s backend.State, sections ...*sectionOf) error {
@@ -100,7 +90,7 @@ func contents(t testing.TB, s backend.State, state uint32) map[string]string {
 	var at keyedstate.Cursor
 	for done := false; !done; {
 		page, next, end, err := s.Scan(state, at, 7, 1<<20)
-		mustDo(t, err)
+		require.NoError(t, err)
 		keys, values := page.Keys, page.Values
 		for i, n := range page.KeyLengths {
 			out[string(keys[:n])] = string(values[:page.ValueLengths[i]])
@@ -114,7 +104,7 @@ func contents(t testing.TB, s backend.State, state uint32) map[string]string {
 func getAt(t testing.TB, s backend.State, state uint32, key string, now int64) (string, bool) {
 	t.Helper()
 	var v keyedstate.Values
-	mustDo(t, s.Get(state, keyedstate.ByHash, []uint32{uint32(len(key))}, []byte(key), &v, now))
+	require.NoError(t, s.Get(state, keyedstate.ByHash, []uint32{uint32(len(key))}, []byte(key), &v, now))
 	return string(v.Values), v.Found[0] == 1
 }
 
@@ -205,7 +195,7 @@ func (f failing) Read([]byte) (int, error) { return 0, f.err }
 func (s *storage) write(t testing.TB, st backend.State, n uint64, base *backend.Base, incremental bool) *backend.Base {
 	t.Helper()
 	snap, err := st.Cut(n)
-	mustDo(t, err)
+	require.NoError(t, err)
 	return s.finish(t, snap, n, base, incremental)
 }
 
@@ -214,7 +204,7 @@ func (s *storage) finish(t testing.TB, snap backend.Snapshot, n uint64, base *ba
 	s.snapshots++
 	s.prefix = fmt.Sprintf("chk-%d-%d", n, s.snapshots)
 	handles, err := snap.Write(context.Background(), s, base, incremental)
-	mustDo(t, err)
+	require.NoError(t, err)
 	snap.Release()
 	return &backend.Base{ID: n, Handles: handles}
 }
@@ -223,7 +213,7 @@ func (s *storage) finish(t testing.TB, snap backend.Snapshot, n uint64, base *ba
 func readAll(t testing.TB, b backend.Backend, s *storage, handles []*holdfastv1.StateHandle) map[uint32]map[string]string {
 	t.Helper()
 	it, err := b.ReadSnapshot(context.Background(), backend.Spec{Name: "read", Space: testSpace()}, s, handles)
-	mustDo(t, err)
+	require.NoError(t, err)
 	out := map[uint32]map[string]string{}
 	for it.Next() {
 		e := it.Entry()
@@ -232,6 +222,6 @@ func readAll(t testing.TB, b backend.Backend, s *storage, handles []*holdfastv1.
 		}
 		out[e.StateID][string(e.Key)] = string(e.Value)
 	}
-	mustDo(t, errors.Join(it.Err(), it.Close()))
+	require.NoError(t, errors.Join(it.Err(), it.Close()))
 	return out
 }

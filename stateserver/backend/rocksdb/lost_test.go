@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // fullDisk fails writes while it is full.
@@ -64,7 +66,7 @@ func TestState_DiskFull(t *testing.T) {
 	if _, err := s.Cut(1); !errors.Is(err, syscall.ENOSPC) {
 		t.Fatalf("Cut on a full disk: %v", err)
 	}
-	mustDo(t, s.Close())
+	require.NoError(t, s.Close())
 }
 
 // TestState_Fatal: where Pebble would end the process only the state is lost.
@@ -89,7 +91,7 @@ func TestState_Fatal(t *testing.T) {
 		l.Fatalf("in the background")
 	}()
 	<-done
-	mustDo(t, s.Close())
+	require.NoError(t, s.Close())
 	other := openState(t, b, "b", testSpace())
 	apply(t, other, section(stBytes).put("k", "v"))
 }

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
@@ -48,13 +49,13 @@ func TestState_LargerThanMemory(t *testing.T) {
 func largerThanMemory(t *testing.T, dir string) {
 	limit := dataBytes(t) + memoryMore
 	state := memoryTimes * limit
-	mustDo(t, unix.Setrlimit(unix.RLIMIT_DATA, &unix.Rlimit{Cur: uint64(limit), Max: uint64(limit)}))
+	require.NoError(t, unix.Setrlimit(unix.RLIMIT_DATA, &unix.Rlimit{Cur: uint64(limit), Max: uint64(limit)}))
 	b, err := New(backend.Env{Dir: filepath.Join(dir, "node"), CacheBytes: 16 << 20})
-	mustDo(t, err)
+	require.NoError(t, err)
 	space := testSpace()
 	space.MaxValueBytes = memoryValue
 	s, err := b.Open(context.Background(), backend.Spec{Name: "large", Space: space})
-	mustDo(t, err)
+	require.NoError(t, err)
 	keys := state / memoryValue
 	value := func(i, round int) string {
 		r := rand.NewChaCha8([32]byte{byte(i), byte(i >> 8), byte(i >> 16), byte(round)})
@@ -75,52 +76,52 @@ func largerThanMemory(t *testing.T, dir string) {
 		apply(t, s, write(r.IntN(keys)))
 	}
 	files := &diskFiles{dir: filepath.Join(dir, "files")}
-	mustDo(t, os.Mkdir(files.dir, 0o700))
+	require.NoError(t, os.Mkdir(files.dir, 0o700))
 	snap, err := s.Cut(1)
-	mustDo(t, err)
+	require.NoError(t, err)
 	handles, err := snap.Write(context.Background(), files, nil, true)
-	mustDo(t, err)
+	require.NoError(t, err)
 	snap.Release()
 	check := func(what string, s backend.State, step int) {
 		for i := 0; i < keys; i += step {
 			var v keyedstate.Values
 			key := fmt.Sprintf("key-%010d", i)
-			mustDo(t, s.Get(stBytes, keyedstate.ByHash, []uint32{uint32(len(key))}, []byte(key), &v, 0))
+			require.NoError(t, s.Get(stBytes, keyedstate.ByHash, []uint32{uint32(len(key))}, []byte(key), &v, 0))
 			if string(v.Values) != value(i, int(rounds[i])) {
 				t.Fatalf("%s: key %d has another value", what, i)
 			}
 		}
 	}
 	check("written", s, 13)
-	mustDo(t, s.Close())
+	require.NoError(t, s.Close())
 	again, err := b.Open(context.Background(), backend.Spec{Name: "again", Space: space})
-	mustDo(t, err)
-	mustDo(t, again.Restore(context.Background(), files, handles))
+	require.NoError(t, err)
+	require.NoError(t, again.Restore(context.Background(), files, handles))
 	check("restored", again, 17)
 	n := 0
 	it, err := b.ReadSnapshot(context.Background(), backend.Spec{Name: "read", Space: space}, files, handles)
-	mustDo(t, err)
+	require.NoError(t, err)
 	for it.Next() {
 		n++
 	}
-	mustDo(t, it.Err())
-	mustDo(t, it.Close())
+	require.NoError(t, it.Err())
+	require.NoError(t, it.Close())
 	if n != keys {
 		t.Fatalf("the snapshot has %d entries of %d", n, keys)
 	}
-	mustDo(t, again.Close())
-	mustDo(t, b.Close())
+	require.NoError(t, again.Close())
+	require.NoError(t, b.Close())
 	t.Logf("a state of %d MiB under a hard limit of %d MiB", state>>20, limit>>20)
 }
 
 // dataBytes is what RLIMIT_DATA counts.
 func dataBytes(t *testing.T) int {
 	b, err := os.ReadFile("/proc/self/status")
-	mustDo(t, err)
+	require.NoError(t, err)
 	for line := range strings.Lines(string(b)) {
 		if kb := 0; strings.HasPrefix(line, "VmData:") {
 			_, err := fmt.Sscanf(line, "VmData: %d kB", &kb)
-			mustDo(t, err)
+			require.NoError(t, err)
 			return kb << 10
 		}
 	}

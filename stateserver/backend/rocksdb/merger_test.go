@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"pgregory.net/rapid"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
@@ -38,9 +39,7 @@ func mergeRun(rt *rapid.T, m *pebble.Merger, key []byte, run []record, base, bac
 	if err == nil {
 		out, _, err = vm.Finish(base || !run[0].merge)
 	}
-	if err != nil {
-		rt.Fatal(err)
-	}
+	require.NoError(rt, err)
 	return record{merge: !base && run[0].merge, value: out}
 }
 
@@ -61,9 +60,7 @@ func TestMerger_AnyOrder(t *testing.T) {
 			operand := []byte(rapid.SampledFrom(numbers).Draw(rt, "operand"))
 			var err error
 			want, found, err = st.Combine(nil, op, want, found, operand, 0)
-			if err != nil {
-				rt.Fatal(err)
-			}
+			require.NoError(rt, err)
 			v := make([]byte, operandSize(st, operand))
 			putOperand(v, st, op, operand, 0)
 			run = append(run, record{merge: true, value: v})

@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
@@ -35,7 +36,7 @@ type world struct {
 func (w *world) open() {
 	w.opened++
 	s, err := w.b.Open(w.t.Context(), backend.Spec{Name: fmt.Sprintf("s-%d", w.opened), Space: w.space})
-	mustDo(w.t, err)
+	require.NoError(w.t, err)
 	w.s = s.(*State)
 }
 
@@ -142,7 +143,7 @@ func (w *world) compareLarge(rt *rapid.T, st *keyedstate.StateConfig, want map[s
 	w.s.lookup.large, w.s.lookup.known = true, largeAgain
 	defer func() { w.s.lookup.large, w.s.lookup.known = false, 0 }()
 	var got keyedstate.Values
-	mustDo(w.t, w.s.Get(st.ID, keyedstate.ByHash, lengths, []byte(strings.Join(names, "")), &got, w.now))
+	require.NoError(w.t, w.s.Get(st.ID, keyedstate.ByHash, lengths, []byte(strings.Join(names, "")), &got, w.now))
 	values := got.Values
 	for i, name := range names {
 		value := string(values[:got.ValueLengths[i]])
@@ -183,8 +184,8 @@ func (w *world) oracleContents(rt *rapid.T, version uint64, st *keyedstate.State
 func (w *world) checkpoint(rt *rapid.T) {
 	w.next++
 	snap, err := w.s.Cut(w.next)
-	mustDo(w.t, err)
-	mustDo(w.t, w.oracle.Freeze(1, w.next))
+	require.NoError(w.t, err)
+	require.NoError(w.t, w.oracle.Freeze(1, w.next))
 	for range rapid.IntRange(0, 3).Draw(rt, "meanwhile") {
 		w.flush(rt)
 	}
@@ -207,20 +208,20 @@ func (w *world) checkpoint(rt *rapid.T) {
 
 // restart restores the newest completed checkpoint into a new state.
 func (w *world) restart(rt *rapid.T) {
-	mustDo(w.t, w.s.Close())
+	require.NoError(w.t, w.s.Close())
 	w.open()
 	if w.base == nil {
 		w.oracle = newOracle(w.t, w.space)
 		return
 	}
-	mustDo(w.t, w.s.Restore(w.t.Context(), w.files, w.base.Handles))
-	mustDo(w.t, w.oracle.Restore(1, w.base.ID))
+	require.NoError(w.t, w.s.Restore(w.t.Context(), w.files, w.base.Handles))
+	require.NoError(w.t, w.oracle.Restore(1, w.base.ID))
 	w.compare(rt)
 }
 
 func newOracle(t testing.TB, space keyedstate.SpaceConfig) *keyed.Store {
 	s := keyed.New()
-	mustDo(t, s.Create(1, space))
+	require.NoError(t, s.Create(1, space))
 	return s
 }
 
@@ -256,10 +257,10 @@ func TestState_Kinds(t *testing.T) {
 func (w *world) run(rt *rapid.T) {
 	var err error
 	w.space, err = w.space.Normalize()
-	mustDo(w.t, err)
+	require.NoError(w.t, err)
 	w.oracle = newOracle(w.t, w.space)
 	w.open()
-	defer func() { mustDo(w.t, errors.Join(w.s.Close(), w.b.Close())) }()
+	defer func() { require.NoError(w.t, errors.Join(w.s.Close(), w.b.Close())) }()
 	for range rapid.IntRange(1, 12).Draw(rt, "steps") {
 		switch rapid.IntRange(0, 7).Draw(rt, "step") {
 		case 0:
@@ -267,12 +268,12 @@ func (w *world) run(rt *rapid.T) {
 		case 1:
 			w.restart(rt)
 		case 2:
-			mustDo(w.t, w.s.db.Flush())
+			require.NoError(w.t, w.s.db.Flush())
 		case 3:
-			mustDo(w.t, w.s.db.Compact(w.t.Context(), []byte{0}, []byte{0xff}, true))
+			require.NoError(w.t, w.s.db.Compact(w.t.Context(), []byte{0}, []byte{0xff}, true))
 		case 4:
 			if w.s.unseen.lengths.bounds != nil {
-				mustDo(w.t, surveyNow(w.s))
+				require.NoError(w.t, surveyNow(w.s))
 			}
 		default:
 			w.flush(rt)

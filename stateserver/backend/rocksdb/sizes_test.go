@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
@@ -35,12 +36,12 @@ func TestBytes_OneKeyGroup(t *testing.T) {
 		}
 		apply(t, s, sec, counts)
 	}
-	mustDo(t, s.db.Flush())
+	require.NoError(t, s.db.Flush())
 	for _, when := range []string{"flushed", "compacted"} {
 		if bytes, entries, err := s.Bytes(stBytes); err != nil || entries != keys || bytes != keys*each {
 			t.Errorf("%s: %d bytes in %d entries, %v; want %d in %d", when, bytes, entries, err, keys*each, keys)
 		}
-		mustDo(t, s.db.Compact(t.Context(), []byte{0}, []byte{0xff}, false))
+		require.NoError(t, s.db.Compact(t.Context(), []byte{0}, []byte{0xff}, false))
 	}
 	reads := s.tables.reads
 	if _, _, err := s.Bytes(stInt); err != nil || s.tables.reads != reads {
@@ -57,16 +58,16 @@ func TestSurvey_KeepsWhatGrewMeanwhile(t *testing.T) {
 		element := string(binary.LittleEndian.AppendUint32(nil, uint32(length))) + strings.Repeat("v", length)
 		return tryApply(s, section(list).op(keyedstate.OpAppend, key, element))
 	}
-	mustDo(t, errors.Join(add("long", 2000), add("short", 10)))
+	require.NoError(t, errors.Join(add("long", 2000), add("short", 10)))
 	s.changed() // as after a restore
-	mustDo(t, surveyNow(s))
+	require.NoError(t, surveyNow(s))
 	// The survey has seen 2,000 bytes, and seems to run for one more batch.
 	v := s.unseen.lengths.survey
 	v.done = make(chan struct{})
-	mustDo(t, add("long", 2000))
+	require.NoError(t, add("long", 2000))
 	close(v.done)
 
-	mustDo(t, add("short", 10))
+	require.NoError(t, add("short", 10))
 	if l := &s.unseen.lengths; l.unknown || l.readsLeft != leastReads {
 		t.Errorf("a short list is still read after the survey: unknown is %v, %d reads are left", l.unknown, l.readsLeft)
 	}

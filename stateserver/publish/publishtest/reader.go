@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // Patience bounds each wait of a test.
@@ -21,9 +23,7 @@ func Committed(t testing.TB, servers string, topics ...string) map[string][]*kgo
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(servers, ",")...), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.KeepControlRecords(), kgo.FetchMaxWait(100*time.Millisecond))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), Patience)
 	defer cancel()
@@ -73,9 +73,7 @@ func stableEnds(t testing.TB, ctx context.Context, client *kgo.Client, topics []
 		meta.Topics = append(meta.Topics, m)
 	}
 	described, err := meta.RequestWith(ctx, client)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.ReplicaID, req.IsolationLevel = -1, 1
 	for _, topic := range described.Topics {
@@ -89,9 +87,7 @@ func stableEnds(t testing.TB, ctx context.Context, client *kgo.Client, topics []
 		req.Topics = append(req.Topics, lt)
 	}
 	resp, err := req.RequestWith(ctx, client)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	out := map[string]map[int32]int64{}
 	for _, topic := range resp.Topics {
 		out[topic.Topic] = map[int32]int64{}

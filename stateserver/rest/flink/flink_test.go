@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/encoding/prototext"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/intake"
 )
 
@@ -84,9 +85,7 @@ func ask(a *API, request, body string) (int, string) {
 func at(t *testing.T, text, path string) string {
 	t.Helper()
 	var value any
-	if err := json.Unmarshal([]byte(text), &value); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, json.Unmarshal([]byte(text), &value))
 	for step := range strings.FieldsFuncSeq(path, func(c rune) bool { return c == '.' }) {
 		if list, ok := value.([]any); ok && int(step[0]-'0') < len(list) {
 			value = list[step[0]-'0']
@@ -96,9 +95,7 @@ func at(t *testing.T, text, path string) string {
 		}
 	}
 	out, err := json.Marshal(value)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return string(out)
 }
 
@@ -194,9 +191,7 @@ func TestRequests_WrongOnesChangeNothing(t *testing.T) {
 
 func TestRequirements_ShrinkFirst(t *testing.T) {
 	j, err := New(&node{}).describe(t.Context(), "j")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var most, one requirement
 	most.Parallelism.Lower, most.Parallelism.Upper, one.Parallelism.Lower, one.Parallelism.Upper = unknown, unknown, 1, 1
 	to, err := j.wanted(map[string]requirement{hexID("in"): most, hexID("count"): one})

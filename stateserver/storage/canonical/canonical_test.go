@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 	"github.com/holdfast-io/holdfast/stateserver/storage/canonical"
@@ -52,17 +53,11 @@ func encode(t testing.TB, h *holdfastv1.SnapshotHeader, entries []entry) []byte 
 	t.Helper()
 	var b bytes.Buffer
 	w, err := canonical.NewWriter(&b, h)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, e := range entries {
-		if err := w.Add(e.state, e.keyGroup, []byte(e.key), []byte(e.value)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, w.Add(e.state, e.keyGroup, []byte(e.key), []byte(e.value)))
 	}
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, w.Close())
 	return b.Bytes()
 }
 
@@ -103,23 +98,15 @@ func TestCanonical_RoundTrip(t *testing.T) {
 
 		var b bytes.Buffer
 		w, err := canonical.NewWriter(&b, header(start, end, "a", "b", "c"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for _, e := range entries {
-			if err := w.Add(e.state, e.keyGroup, []byte(e.key), []byte(e.value)); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, w.Add(e.state, e.keyGroup, []byte(e.key), []byte(e.value)))
 		}
-		if err := w.Close(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, w.Close())
 		from := rapid.Uint32Range(0, 128).Draw(t, "from")
 		to := rapid.Uint32Range(0, 130).Draw(t, "to")
 		got, err := decode(b.Bytes(), from, to)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		want := slices.DeleteFunc(slices.Clone(entries), func(e entry) bool { return e.keyGroup < from || e.keyGroup >= to })
 		if !slices.Equal(got, want) {
 			t.Fatalf("key groups %d to %d: %d entries, want %d", from, to, len(got), len(want))
@@ -131,9 +118,7 @@ func TestCanonical_Header(t *testing.T) {
 	h := header(3, 9, "a", "b")
 	file := encode(t, h, []entry{{1, 3, "k", "vv"}, {1, 4, "k", ""}})
 	r, err := canonical.NewReader(bytes.NewReader(file), int64(len(file)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	h.States[1].Entries, h.States[1].Bytes = 2, 4
 	if !proto.Equal(r.Header(), h) {
 		t.Errorf("header %v, want %v", r.Header(), h)
@@ -163,12 +148,8 @@ func TestCanonical_OutOfOrder(t *testing.T) {
 		{"a state that is not declared", entry{2, 5, "z", ""}, false},
 	} {
 		w, err := canonical.NewWriter(io.Discard, header(3, 9, "a", "b"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := w.Add(1, 5, []byte("k"), nil); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
+		require.NoError(t, w.Add(1, 5, []byte("k"), nil))
 		err = w.Add(c.second.state, c.second.keyGroup, []byte(c.second.key), nil)
 		if err == nil || errors.Is(err, canonical.ErrOrder) != c.order {
 			t.Errorf("%s: %v", c.name, err)
@@ -236,13 +217,9 @@ func TestCanonical_Truncated(t *testing.T) {
 func TestCanonical_NotClosed(t *testing.T) {
 	var b bytes.Buffer
 	w, err := canonical.NewWriter(&b, header(3, 9, "a"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for i := range 40 {
-		if err := w.Add(0, 3, []byte{byte(i)}, make([]byte, 5000)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, w.Add(0, 3, []byte{byte(i)}, make([]byte, 5000)))
 	}
 	if _, err := decode(b.Bytes(), 0, 128); !errors.Is(err, storage.ErrCorrupt) {
 		t.Errorf("read: %v", err)
@@ -263,9 +240,7 @@ func (f *failing) Write(p []byte) (int, error) {
 
 func TestCanonical_WriteErrorSticks(t *testing.T) {
 	w, err := canonical.NewWriter(&failing{left: 70_000}, header(3, 9, "a"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for i := range 60 {
 		err = w.Add(0, 3, []byte{byte(i)}, make([]byte, 5000))
 	}
@@ -296,9 +271,7 @@ func TestCanonical_ReadsOnlyItsKeyGroups(t *testing.T) {
 	file := encode(t, header(0, 128, "a"), entries)
 	in := &reads{Reader: bytes.NewReader(file)}
 	r, err := canonical.NewReader(in, int64(len(file)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	in.n = 0
 	n := 0
 	for it := r.Scan(0, 64, 80); it.Next(); n++ {
@@ -323,25 +296,17 @@ func TestCanonical_NoAllocationAnEntry(t *testing.T) {
 	writing := testing.AllocsPerRun(1, func() {
 		file.Reset()
 		w, err := canonical.NewWriter(&file, h)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for i := range n {
 			binary.BigEndian.PutUint64(key, uint64(i))
-			if err := w.Add(0, 0, key, value); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, w.Add(0, 0, key, value))
 		}
-		if err := w.Close(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, w.Close())
 	})
 	in := bytes.NewReader(file.Bytes())
 	reading := testing.AllocsPerRun(1, func() {
 		r, err := canonical.NewReader(in, in.Size())
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		it := r.Scan(0, 0, math.MaxUint32)
 		for it.Next() {
 			_ = it.Key()
@@ -374,9 +339,7 @@ func readAndWriteAgain(t *testing.T, file []byte) {
 		return
 	}
 	r, err := canonical.NewReader(bytes.NewReader(file), int64(len(file)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	again, err := decode(encode(t, r.Header(), entries), 0, 1<<31)
 	if err != nil || !slices.Equal(again, entries) {
 		t.Fatalf("written again: %d entries, %v; want %d", len(again), err, len(entries))
@@ -425,9 +388,7 @@ func TestCanonical_Open(t *testing.T) {
 	file := sample(t)
 	h := storagetest.Write(t, s, "chk-1/f", file)
 	r, err := canonical.Open(t.Context(), s, storage.Handle{File: &h})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	it, n := r.Scan(1, 4, 6), 0
 	for it.Next() {
 		n++
@@ -462,9 +423,7 @@ func openFiles(t *testing.T) storage.Storage {
 	t.Helper()
 	dir := "file://" + t.TempDir()
 	s, err := storage.NewRegistry(storage.AnyRoot(), map[string]storage.Scheme{"file": filescheme.Scheme{NoFsync: true}}).Open(t.Context(), dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { s.Close() })
 	return s
 }
@@ -474,18 +433,12 @@ func BenchmarkCanonical_Write(b *testing.B) {
 	b.SetBytes(int64(len(key) + len(value)))
 	b.ReportAllocs()
 	w, err := canonical.NewWriter(io.Discard, header(0, 128, "a"))
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
 	for i := 0; b.Loop(); i++ {
 		binary.BigEndian.PutUint64(key, uint64(i))
-		if err := w.Add(0, 0, key, value); err != nil {
-			b.Fatal(err)
-		}
+		require.NoError(b, w.Add(0, 0, key, value))
 	}
-	if err := w.Close(); err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, w.Close())
 }
 
 func BenchmarkCanonical_Read(b *testing.B) {
@@ -493,22 +446,14 @@ func BenchmarkCanonical_Read(b *testing.B) {
 	key, value := make([]byte, 16), make([]byte, 8)
 	var file bytes.Buffer
 	w, err := canonical.NewWriter(&file, header(0, 128, "a"))
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
 	for i := range n {
 		binary.BigEndian.PutUint64(key, uint64(i))
-		if err := w.Add(0, uint32(i)/(n/128), key, value); err != nil {
-			b.Fatal(err)
-		}
+		require.NoError(b, w.Add(0, uint32(i)/(n/128), key, value))
 	}
-	if err := w.Close(); err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, w.Close())
 	r, err := canonical.NewReader(bytes.NewReader(file.Bytes()), int64(file.Len()))
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
 	b.SetBytes(int64(len(key) + len(value)))
 	b.ReportAllocs()
 	it := r.Scan(0, 0, math.MaxUint32)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 	"github.com/holdfast-io/holdfast/stateserver/storage/file"
 	"github.com/holdfast-io/holdfast/stateserver/storage/storagetest"
@@ -17,18 +18,14 @@ import (
 func registry(t *testing.T, roots ...string) *storage.Registry {
 	t.Helper()
 	r, err := storage.ParseRoots(roots)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return storage.NewRegistry(r, map[string]storage.Scheme{"file": file.Scheme{}})
 }
 
 func open(t *testing.T, root, dir string) storage.Storage {
 	t.Helper()
 	s, err := registry(t, "file://"+root).Open(t.Context(), "file://"+dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return s
 }
 
@@ -63,16 +60,12 @@ func TestFile_RootsHold(t *testing.T) {
 	mk := func(dir string) string {
 		t.Helper()
 		dir = filepath.Join(base, dir)
-		if err := os.MkdirAll(dir, 0o700); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.MkdirAll(dir, 0o700))
 		return dir
 	}
 	link := func(to, name string) {
 		t.Helper()
-		if err := os.Symlink(to, filepath.Join(base, name)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.Symlink(to, filepath.Join(base, name)))
 	}
 	root := mk("root")
 	mk("root/inside/deep")
@@ -82,9 +75,7 @@ func TestFile_RootsHold(t *testing.T) {
 	link("../nowhere", "root/dangling")
 	link("inside", "root/within")
 	link("root", "linked-root")
-	if err := os.WriteFile(filepath.Join(root, "plain"), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(filepath.Join(root, "plain"), nil, 0o600))
 	const leads = "leads out of the allowed root"
 	for _, c := range []struct {
 		name, dir string
@@ -136,9 +127,7 @@ func TestFile_LinkPlantedLater(t *testing.T) {
 	s := open(t, root, root+"/job")
 	defer s.Close()
 	storagetest.Write(t, s, "chk-1/f", nil)
-	if err := os.Symlink(outside, filepath.Join(root, "job", "chk-2")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Symlink(outside, filepath.Join(root, "job", "chk-2")))
 	_, err := s.Create(t.Context(), "chk-2/f")
 	if !errors.Is(err, storage.ErrRefused) {
 		t.Errorf("create behind a link out: %v", err)
@@ -154,17 +143,11 @@ func TestFile_LinkPlantedLater(t *testing.T) {
 // A user's own command follows the user's links.
 func TestFile_AnyRootFollowsLinks(t *testing.T) {
 	base := t.TempDir()
-	if err := os.Mkdir(filepath.Join(base, "real"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Symlink(filepath.Join(base, "real"), filepath.Join(base, "link")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Mkdir(filepath.Join(base, "real"), 0o700))
+	require.NoError(t, os.Symlink(filepath.Join(base, "real"), filepath.Join(base, "link")))
 	any := storage.NewRegistry(storage.AnyRoot(), map[string]storage.Scheme{"file": file.Scheme{}})
 	s, err := any.Open(t.Context(), "file://"+base+"/link/new/dir")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer s.Close()
 	storagetest.Write(t, s, "f", nil)
 	if _, err := os.Stat(filepath.Join(base, "real", "new", "dir", "f")); err != nil {
@@ -198,18 +181,14 @@ func TestFile_ReadOnlyDirectory(t *testing.T) {
 		root := t.TempDir()
 		s := open(t, root, root+"/job")
 		defer s.Close()
-		if err := os.WriteFile(filepath.Join(root, "job"), nil, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(filepath.Join(root, "job"), nil, 0o600))
 		if err := storage.Probe(t.Context(), s); err == nil || !strings.Contains(err.Error(), "probe of the checkpoint directory: write file://") {
 			t.Errorf("probe: %v", err)
 		}
 		return
 	}
 	root := t.TempDir()
-	if err := os.Chmod(root, 0o500); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Chmod(root, 0o500))
 	s := open(t, root, root+"/job")
 	defer s.Close()
 	err := storage.Probe(t.Context(), s)
@@ -224,19 +203,11 @@ func TestFile_OddEntries(t *testing.T) {
 	s := open(t, root, root)
 	defer s.Close()
 	storagetest.Write(t, s, "f", nil)
-	if err := os.Symlink("f", filepath.Join(root, "link")); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(root, "an odd name"), []byte("x"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Symlink("f", filepath.Join(root, "link")))
+	require.NoError(t, os.WriteFile(filepath.Join(root, "an odd name"), []byte("x"), 0o600))
 	for _, name := range []string{".nfs000000000123", ".snapshot/f"} { // of the file system
-		if err := os.MkdirAll(filepath.Dir(filepath.Join(root, name)), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(filepath.Join(root, name), nil, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(root, name)), 0o700))
+		require.NoError(t, os.WriteFile(filepath.Join(root, name), nil, 0o600))
 	}
 	all, err := storage.ListAll(t.Context(), s, "")
 	if err != nil || len(all) != 2 {
@@ -263,18 +234,12 @@ func (e *ending) Err() error {
 // A commit that was given up while the disk was silent leaves the place to who came after it.
 func TestFile_CommitGivenUp(t *testing.T) {
 	dir, err := storage.ParseLocation("file://" + t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	s, err := file.Scheme{}.Open(t.Context(), dir, dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer s.Close()
 	w, err := s.Create(&ending{t.Context(), 2}, "f") // Create asks once, and Commit before the disk syncs
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if err := w.Commit(); !errors.Is(err, context.Canceled) {
 		t.Errorf("committed after it was given up: %v", err)
 	}
@@ -286,13 +251,9 @@ func TestFile_CommitGivenUp(t *testing.T) {
 func TestFile_GroupThatSharesADirectoryMayWriteBelowIt(t *testing.T) {
 	for mode, shared := range map[os.FileMode]bool{os.ModeSetgid | 0o775: true, 0o775: false, os.ModeSetgid | 0o755: false} {
 		root := t.TempDir()
-		if err := os.Chmod(root, mode); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.Chmod(root, mode))
 		w, err := open(t, root, filepath.Join(root, "jobs")).Create(t.Context(), "job/shared/part")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		_ = w.Abort()
 		for _, dir := range []string{"jobs", "jobs/job", "jobs/job/shared"} {
 			if info, err := os.Stat(filepath.Join(root, dir)); err != nil {

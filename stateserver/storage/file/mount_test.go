@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 	"github.com/holdfast-io/holdfast/stateserver/storage/storagetest"
 )
@@ -17,12 +18,8 @@ import (
 func replace(t *testing.T, root string) (hidden string) {
 	t.Helper()
 	hidden = root + "-hidden-below-the-mount"
-	if err := os.Rename(root, hidden); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Mkdir(root, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Rename(root, hidden))
+	require.NoError(t, os.Mkdir(root, 0o700))
 	return hidden
 }
 
@@ -38,16 +35,12 @@ func exists(t *testing.T, elements ...string) bool {
 // A node that began before its mount was there uses the mount once it comes.
 func TestFile_MountedLater(t *testing.T) {
 	root := filepath.Join(t.TempDir(), "ckpt")
-	if err := os.Mkdir(root, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Mkdir(root, 0o700))
 	s := open(t, root, root+"/jobs")
 	defer s.Close()
 	storagetest.Write(t, s, "before", nil)
 	w, err := s.Create(t.Context(), "during")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 
 	hidden := replace(t, root)
 	if err := w.Commit(); err == nil || storage.Permanent(err) || !strings.Contains(err.Error(), "another file system was mounted there meanwhile") {
@@ -76,17 +69,11 @@ func TestFile_MountGone(t *testing.T) {
 		t.Skip("there is no " + mounted)
 	}
 	root := filepath.Join(t.TempDir(), "ckpt")
-	if err := os.Symlink(mounted, root); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Symlink(mounted, root))
 	s := open(t, root, root)
 	defer s.Close()
-	if err := os.Remove(root); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Mkdir(root, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Remove(root))
+	require.NoError(t, os.Mkdir(root, 0o700))
 	_, err := s.Create(t.Context(), "f")
 	if !errors.Is(err, storage.ErrUnavailable) || !strings.Contains(err.Error(), "the file system that was mounted there is gone; mount it again") {
 		t.Errorf("create where a mount was: %v", err)
@@ -94,15 +81,11 @@ func TestFile_MountGone(t *testing.T) {
 	if _, err := registry(t, "file://"+root).Open(t.Context(), "file://"+root); !errors.Is(err, storage.ErrUnavailable) {
 		t.Errorf("open where a mount was: %v", err)
 	}
-	if err := os.Remove(root); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Remove(root))
 	if _, err := s.Stat(t.Context(), "no-such-file"); !errors.Is(err, storage.ErrNotFound) || !strings.Contains(err.Error(), "open the root") {
 		t.Errorf("stat where nothing is: %v", err)
 	}
-	if err := os.Symlink(mounted, root); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Symlink(mounted, root))
 	if _, err := s.Stat(t.Context(), "no-such-file-of-the-test"); !errors.Is(err, storage.ErrNotFound) || strings.Contains(err.Error(), "open the root") {
 		t.Errorf("stat once it is back: %v", err)
 	}

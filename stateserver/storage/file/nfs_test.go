@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
@@ -13,25 +14,17 @@ import (
 func TestDeleteAll_LeavesOpenOnes(t *testing.T) {
 	dir := t.TempDir()
 	root, err := os.OpenRoot(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer root.Close()
 	f := &files{root: root}
 	add := func(name string) {
 		t.Helper()
-		if err := os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
 	}
 	add("chk-1/output/.nfs0001")
 	add("chk-1/1-1-1-a")
-	if err := f.DeleteAll(t.Context(), "chk-1"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, f.DeleteAll(t.Context(), "chk-1"))
 	if left, err := filepath.Glob(filepath.Join(dir, "chk-1", "*")); err != nil || len(left) != 1 || filepath.Base(left[0]) != "output" {
 		t.Errorf("%v are left (%v)", left, err)
 	}
@@ -44,9 +37,7 @@ func TestMount_StaleHandle(t *testing.T) {
 	m := &mount{root: root, dir: root}
 	defer m.Close()
 	before, err := m.now()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if again, err := m.now(); again != before || err != nil {
 		t.Errorf("a good handle is opened again: %v", err)
 	}

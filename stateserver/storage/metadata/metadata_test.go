@@ -14,6 +14,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 	"github.com/holdfast-io/holdfast/stateserver/storage/file"
@@ -36,18 +37,14 @@ func newPlace(t *testing.T) place {
 	t.Helper()
 	path := t.TempDir()
 	roots, err := storage.ParseRoots([]string{"file://" + path})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return place{path, storage.NewRegistry(roots, map[string]storage.Scheme{"file": file.Scheme{NoFsync: true}})}
 }
 
 func (p place) open(t *testing.T, dir string) storage.Storage {
 	t.Helper()
 	s, err := p.reg.Open(t.Context(), "file://"+p.path+"/"+dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { s.Close() })
 	return s
 }
@@ -91,9 +88,7 @@ func TestManifest_WrittenAndRead(t *testing.T) {
 	}
 	for _, url := range []string{"/job/chk-7", "/job/chk-7/", "/job/chk-7/_metadata"} {
 		s, err := metadata.Load(t.Context(), p.reg, "file://"+p.path+url)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if s.Dir != "chk-7" || !proto.Equal(s.Metadata, m) {
 			t.Errorf("%s: directory %q", url, s.Dir)
 		}
@@ -114,13 +109,9 @@ func TestManifest_SavepointMoves(t *testing.T) {
 	if _, err := metadata.Write(t.Context(), s, "", m); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Rename(filepath.Join(p.path, "savepoints", "savepoint-ababab-1"), filepath.Join(p.path, "elsewhere")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Rename(filepath.Join(p.path, "savepoints", "savepoint-ababab-1"), filepath.Join(p.path, "elsewhere")))
 	moved, err := metadata.Load(t.Context(), p.reg, "file://"+p.path+"/elsewhere")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer moved.Close()
 	r, err := metadata.Verify(t.Context(), moved.Files, moved.Dir, moved.Metadata)
 	if err != nil || len(r.Problems) > 0 || r.Files != 1 || r.Bytes != 1 {
@@ -139,9 +130,7 @@ func TestManifest_Missing(t *testing.T) {
 
 func TestDecode_Table(t *testing.T) {
 	good, err := metadata.Encode(manifest(checkpoint))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	change := func(f func(b []byte) []byte) []byte { return f(bytes.Clone(good)) }
 	for _, c := range []struct {
 		name string
@@ -282,9 +271,7 @@ func TestVerify_NamesWhatIsWrong(t *testing.T) {
 	if got := verify(); len(got) > 0 {
 		t.Fatalf("a whole checkpoint has problems: %q", got)
 	}
-	if err := job.Delete(t.Context(), "shared/missing"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, job.Delete(t.Context(), "shared/missing"))
 	flipped := storagetest.Contents(1, 1000)
 	flipped[500]++
 	storagetest.Write(t, job, "chk-7/flipped", flipped)
@@ -345,9 +332,7 @@ func framed(payload []byte) []byte {
 
 func FuzzManifest_Decode(f *testing.F) {
 	good, err := metadata.Encode(manifest(savepoint, fileOf("1.sst", storage.FileHandle{Path: "a", Size: 3}, false)))
-	if err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, err)
 	f.Add(good[20 : len(good)-32])
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, payload []byte) {

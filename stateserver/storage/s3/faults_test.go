@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 	"github.com/holdfast-io/holdfast/stateserver/storage/s3/s3test"
 	"github.com/holdfast-io/holdfast/stateserver/storage/storagetest"
@@ -22,18 +23,14 @@ func config(server *s3test.Server) Config {
 func openBucket(t *testing.T, c Config, url string) storage.Storage {
 	t.Helper()
 	scheme, err := NewScheme(c)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return openIn(t, scheme, url)
 }
 
 func openIn(t *testing.T, scheme *Scheme, url string) storage.Storage {
 	t.Helper()
 	s, err := storage.NewRegistry(storage.AnyRoot(), map[string]storage.Scheme{"s3": scheme}).Open(t.Context(), url)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return s
 }
 
@@ -120,9 +117,7 @@ func TestS3_NeverHeals(t *testing.T) {
 		})
 	}
 	scheme, err := NewScheme(config(s3test.New(t)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, url := range []string{"s3://My_Bucket!/p", "s3://ab/p"} {
 		_, err := storage.NewRegistry(storage.AnyRoot(), map[string]storage.Scheme{"s3": scheme}).Open(t.Context(), url)
 		if !errors.Is(err, storage.ErrInvalidName) {
@@ -135,9 +130,7 @@ func TestS3_NeverHeals(t *testing.T) {
 func TestS3_ExpiredCredentials(t *testing.T) {
 	server := s3test.New(t)
 	scheme, err := NewScheme(config(server))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	r := &role{v: key("old", time.Time{})}
 	scheme.keys.sources = []source{{name: "a role", Provider: r}}
 	s := openIn(t, scheme, "s3://bucket/p")
@@ -158,9 +151,7 @@ func TestS3_ExpiredCredentials(t *testing.T) {
 func TestS3_CredentialsHiccup(t *testing.T) {
 	server := s3test.New(t)
 	scheme, err := NewScheme(config(server))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	r := &role{err: errors.New("503 throttled")}
 	scheme.keys.sources = []source{{name: "a role", Provider: r, must: true}}
 	s := openIn(t, scheme, "s3://bucket/p")
@@ -255,13 +246,9 @@ func TestS3_Addresses(t *testing.T) {
 	} {
 		c.cfg.Region, c.cfg.AccessKey, c.cfg.SecretKey = "eu-west-1", "made", "up"
 		scheme, err := NewScheme(c.cfg)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		u, err := scheme.core.Presign(t.Context(), http.MethodGet, "bucket", "k", time.Minute, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		u.RawQuery = ""
 		if u.String() != c.want {
 			t.Errorf("%+v asks %s, want %s", c.cfg, u, c.want)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/config"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 	"github.com/holdfast-io/holdfast/stateserver/storage/schemes"
 )
@@ -12,13 +13,9 @@ import (
 func TestSchemes_New(t *testing.T) {
 	dir := t.TempDir()
 	r, err := schemes.New(schemes.Config{AllowedRoots: []string{"file://" + dir, "s3://bucket", "hdfs://nn:8020/ckpt"}, NoFsync: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	s, err := r.Open(t.Context(), "file://"+dir+"/job")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer s.Close()
 	if err := storage.Probe(t.Context(), s); err != nil {
 		t.Error(err)

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
@@ -201,9 +202,7 @@ func ranges(t *testing.T, _ Config, s storage.Storage) {
 
 func invisible(t *testing.T, _ Config, s storage.Storage) {
 	w, err := s.Create(t.Context(), "chk-1/f")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer func() { _ = w.Abort() }()
 	for i := range 3 {
 		if _, err := w.Write(Contents(uint64(i), begun)); err != nil {
@@ -215,9 +214,7 @@ func invisible(t *testing.T, _ Config, s storage.Storage) {
 	wantKind(t, "stat before commit", err, storage.ErrNotFound)
 	_, err = s.Open(t.Context(), "chk-1/f", 0, -1)
 	wantKind(t, "open before commit", err, storage.ErrNotFound)
-	if err := w.Commit(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, w.Commit())
 	if err := w.Abort(); err != nil {
 		t.Errorf("abort after commit: %v", err)
 	}
@@ -231,9 +228,7 @@ func invisible(t *testing.T, _ Config, s storage.Storage) {
 func abort(t *testing.T, _ Config, s storage.Storage) {
 	for _, n := range []int{0, 10, 20 << 20} {
 		w, err := s.Create(t.Context(), "d/f")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if _, err := w.Write(Contents(1, n)); err != nil {
 			t.Fatal(err)
 		}
@@ -287,9 +282,7 @@ func list(t *testing.T, _ Config, s storage.Storage) {
 	}
 	n := 0
 	for _, err := range s.List(t.Context(), "many") {
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if n++; n == 2 {
 			break
 		}
@@ -320,9 +313,7 @@ func deleteAll(t *testing.T, _ Config, s storage.Storage) {
 		Write(t, s, name, nil)
 	}
 	w, err := s.Create(t.Context(), "chk-1/unfinished")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if _, err := w.Write(Contents(1, begun)); err != nil {
 		t.Fatal(err)
 	}
@@ -362,9 +353,7 @@ func deleteUnfinished(t *testing.T, c Config, s storage.Storage) {
 	Write(t, s, "shared/done", nil)
 	ctx, giveUp := context.WithCancel(t.Context())
 	w, err := s.Create(ctx, "shared/left")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if _, err := w.Write(Contents(1, begun)); err != nil {
 		t.Fatal(err)
 	}
@@ -408,13 +397,9 @@ func cancels(t *testing.T, _ Config, s storage.Storage) {
 	Write(t, s, "f", Contents(1, begun))
 	ctx, cancel := context.WithCancel(t.Context())
 	w, err := s.Create(ctx, "g")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	r, err := s.Open(ctx, "f", 0, -1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer r.Close()
 	cancel()
 	_, err = w.Write(Contents(1, begun))
@@ -473,16 +458,12 @@ func otherProcess(t *testing.T, c Config, s storage.Storage) {
 		t.Errorf("another process reads %q", got)
 	}
 	mark, err := storage.PlantMark(t.Context(), s)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if err := storage.CheckMark(t.Context(), other, mark); err != nil {
 		t.Errorf("mark of another process: %v", err)
 	}
 	wantKind(t, "a mark that nobody planted", storage.CheckMark(t.Context(), other, "mark-none"), storage.ErrNotFound)
-	if err := other.DeleteAll(t.Context(), "chk-1"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, other.DeleteAll(t.Context(), "chk-1"))
 	wantListed(t, s, "", mark)
 	Write(t, s, "chk-1/g", nil) // the directory is gone, and made again
 	wantListed(t, other, "chk-1", "chk-1/g")
@@ -500,9 +481,7 @@ func subs(t *testing.T, _ Config, s storage.Storage) {
 	if want := storage.JoinURL(s.URL(), "job"); job.URL() != want {
 		t.Errorf("URL = %q, want %q", job.URL(), want)
 	}
-	if err := job.DeleteAll(t.Context(), ""); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, job.DeleteAll(t.Context(), ""))
 	wantListed(t, s, "")
 }
 

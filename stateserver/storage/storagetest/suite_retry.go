@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
@@ -64,9 +65,7 @@ func resumed(t *testing.T, s storage.Storage) {
 	fault.Op, fault.After, fault.Times = OpRead, 1, 5
 	defer f.Inject(fault)()
 	r, err := storage.Open(t.Context(), storage.WithRetry(f, quick), storage.Handle{File: &h})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer r.Close()
 	got, err := io.ReadAll(r)
 	if err != nil || !bytes.Equal(got, contents) {
@@ -96,9 +95,7 @@ func openAt(t *testing.T, _ Config, s storage.Storage) {
 	h := Write(t, s, "f", contents)
 	f := New(s)
 	r, err := storage.OpenAt(t.Context(), f, storage.Handle{File: &h})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer r.Close()
 	if r.Size() != 1<<20 {
 		t.Errorf("size = %d", r.Size())

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
 
@@ -79,9 +80,7 @@ func TestLoad_KnowsWhatItsBatchesComeTo(t *testing.T) {
 func TestCPUTime_OfAProcess(t *testing.T) {
 	for end := time.Now().Add(10 * time.Second); ; {
 		of, err := cpuOf(os.Getpid())
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if of > 0 && ownCPU() > 0 {
 			break
 		}
@@ -95,19 +94,13 @@ func TestCPUTime_OfAProcess(t *testing.T) {
 func TestHostState_CheckFindsALostChange(t *testing.T) {
 	for name, factory := range factories {
 		b, err := factory(backend.Env{Dir: t.TempDir()})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		st, err := openState(t.Context(), b, "tested")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		l := newLoad(3000)
 		l.all()
 		for _, batch := range l.batches {
-			if err := st.count(batch); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, st.count(batch))
 		}
 		if err := st.check(t.Context(), l); err != nil {
 			t.Errorf("%s: %v", name, err)
@@ -127,14 +120,10 @@ func TestHostState_CheckFindsALostChange(t *testing.T) {
 
 func TestEmbedded_CheckFindsALostChange(t *testing.T) {
 	trees, err := openEmbedded(t.TempDir(), 1, 8<<20)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	l := newLoad(3000)
 	l.all()
-	if err := trees[0].fill(t.Context(), l); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, trees[0].fill(t.Context(), l))
 	if err := trees[0].check(t.Context(), l); err != nil {
 		t.Error(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -18,12 +19,8 @@ func TestDroppedRecords_AreInTheListAndAtTheTopOfTheDescription(t *testing.T) {
 	})
 	var b strings.Builder
 	a := &Commands{&core.App{Stdout: &b}}
-	if err := a.writeDescription(&b, v); err != nil {
-		t.Fatal(err)
-	}
-	if err := a.writeJobs(&b, []listedJob{{Job: v.Job}}, listFlags{}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, a.writeDescription(&b, v))
+	require.NoError(t, a.writeJobs(&b, []listedJob{{Job: v.Job}}, listFlags{}))
 	text := strings.Join(strings.Fields(b.String()), " ")
 	for _, want := range []string{
 		"status RUNNING dropped 13 records: 1 dead-lettered at orders; 12 late at minutes notice orders: offset 7: no JSON created",

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
 	"github.com/holdfast-io/holdfast/cmd/internal/connect"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -99,9 +100,7 @@ func TestRun_FollowsTheJobThroughItsGenerations(t *testing.T) {
 		{Summary: second, Generations: generations},
 	}})
 	c, err := connect.Open([]string{address}, time.Second, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer c.Close()
 	r := &runner{app: &Commands{&core.App{}}, cluster: c, jobID: "g1"}
 	if r.look(context.Background()) || r.jobID != "g2" {
@@ -138,9 +137,7 @@ func (d describer) Describe(_ context.Context, r *holdfastv1.DescribeRequest) (*
 
 func serve(t *testing.T, d describer) (address string) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	s := grpc.NewServer()
 	holdfastv1.RegisterJobServiceServer(s, d)
 	go func() { _ = s.Serve(l) }()

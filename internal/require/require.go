@@ -1,0 +1,17 @@
+// Package require ends a test when a step that only prepares it has failed. A check of the behaviour under
+// test should instead say what it expected.
+package require
+
+// T is the part of a test that NoError needs. Tests, benchmarks and property tests all have it.
+type T interface {
+	Helper()
+	Fatal(args ...any)
+}
+
+// NoError ends the test if err is not nil.
+func NoError(t T, err error) {
+	if err != nil {
+		t.Helper()
+		t.Fatal(err)
+	}
+}
