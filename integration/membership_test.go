@@ -26,3 +26,27 @@ func TestMembership_ReplaceNode(t *testing.T) {
 func TestMembership_TransferLeadership(t *testing.T) {
 	scenario.TransferLeadership(t, harness.InProcess(t, harness.Options{}), 5)
 }
+
+func TestAddresses_AllNodesMove(t *testing.T) {
+	c := harness.InProcess(t, harness.Options{})
+	scenario.AddressesChange(t, c, 2, c.MoveAll)
+}
+
+func TestAddresses_PodsOneAfterTheOther(t *testing.T) {
+	c := harness.Pods(t, harness.Options{})
+	scenario.AddressesChange(t, c, 1, c.Reschedule)
+}
+
+// A minority that stays away after everything was killed keeps nobody from
+// coming back: the others know their cluster from their own disks.
+func TestAllNodesKilled_MajorityComesBackAlone(t *testing.T) {
+	c := harness.InProcess(t, harness.Options{})
+	f := harness.StartFlusher(c, harness.FlusherConfig{CheckpointMs: 50})
+	f.WaitAcked(20)
+	c.KillAll()
+	c.Start(0)
+	c.Start(1)
+	c.Leader()
+	f.WaitAcked(20)
+	f.Check()
+}

@@ -263,3 +263,12 @@ func (a *App) WriteField(w io.Writer, name, format string, args ...any) {
 	columns, _ := render.Size(a.Stdout)
 	fmt.Fprintf(w, "%-*s%s\n", fieldIndent, name, render.Wrap(fmt.Sprintf(format, args...), columns, fieldIndent))
 }
+
+// recovered turns a panic of a command into one line and an exit code. Those of its
+// goroutines are seen to by who starts them, package bug.
+func recovered(stderr io.Writer, value any, code *exit.Code) {
+	if value != nil {
+		bug.Tell(stderr, value)
+		*code = exit.Failure
+	}
+}

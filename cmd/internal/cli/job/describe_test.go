@@ -1,10 +1,13 @@
 package job
 
 import (
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -83,5 +86,49 @@ func TestRateMeter_FollowsTheCheckpoints(t *testing.T) {
 		if got := look(c.after, c.checkpoint, c.offset); got != c.want {
 			t.Errorf("look %d: %q, want %q", i, got, c.want)
 		}
+	}
+}
+
+func TestDroppedRecords_AreInTheListAndAtTheTopOfTheDescription(t *testing.T) {
+	v := viewDescription(&holdfastv1.JobDescription{
+		Summary: &holdfastv1.JobSummary{Name: "shop", JobId: "1", Status: holdfastv1.JobStatus_JOB_STATUS_RUNNING, Late: 12, DeadLettered: 1},
+		Totals: []*holdfastv1.OperatorTotals{
+			{OperatorUid: "orders", RecordsIn: 100, RecordsOut: 99, DeadLettered: 1, Notices: []*holdfastv1.Notice{{Kind: "failed", Text: "offset 7:\nno JSON"}}},
+			{OperatorUid: "minutes", RecordsIn: 99, RecordsOut: 5, Late: 12, Revised: 2},
+		},
+	})
+	var b strings.Builder
+	a := &Commands{&core.App{Stdout: &b}}
+	require.NoError(t, a.writeDescription(&b, v))
+	require.NoError(t, a.writeJobs(&b, []listedJob{{Job: v.Job}}, listFlags{}))
+	text := strings.Join(strings.Fields(b.String()), " ")
+	for _, want := range []string{
+		"status RUNNING dropped 13 records: 1 dead-lettered at orders; 12 late at minutes notice orders: offset 7: no JSON created",
+		"REVISED orders 100 99 0 0 1 0 minutes 99 5 12 0 0 2",
+		"shop has dropped 13 records (12 late, 1 dead-lettered)",
+	} {
+		if !strings.Contains(text, want) {
+			t.Errorf("no %q in\n%s", want, b.String())
+		}
+	}
+}
+
+func TestWriteTransfers_ShowsProgress(t *testing.T) {
+	var subtasks []subtaskView
+	for i, x := range []*holdfastv1.StateTransfer{
+		{Bytes: 1 << 30, TotalBytes: 4 << 30, ElapsedMs: 130_400},
+		nil,
+		{Bytes: 2 << 20, Entries: 5, ElapsedMs: 1000},
+		{UploadCheckpointId: 42, Bytes: 310 << 20, ElapsedMs: 35_000},
+	} {
+		subtasks = append(subtasks, viewSubtask(&holdfastv1.SubtaskDescription{OperatorUid: "counts", Index: uint32(i), RestoredCheckpoint: 41, Transfer: x}, ""))
+	}
+	var out strings.Builder
+	(&Commands{&core.App{}}).writeTransfers(&out, subtasks)
+	want := "restoring counts/0, checkpoint 41: 1.0 GiB of 4.0 GiB in 2m10s " +
+		"restoring counts/2, checkpoint 41: 2.0 MiB, 5 entries in 1s " +
+		"uploading counts/3, checkpoint 42: 310.0 MiB in 35s"
+	if got := strings.Join(strings.Fields(out.String()), " "); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }
