@@ -14,7 +14,7 @@ Selector = Callable[[Any], Any] | None
 
 
 class Count(AggregateFunction):
-    """How many values there are."""
+    """Counts the values."""
 
     def create_accumulator(self) -> int:
         return 0
@@ -86,7 +86,7 @@ class Average(_Selected):
 
 
 class Reduced(AggregateFunction):
-    """All values combined by a function of two of them."""
+    """Combines all values with a function of two values."""
 
     def __init__(self, function: Any) -> None:
         self.merge = getattr(function, "reduce", function)  # type: ignore[method-assign]
@@ -104,7 +104,7 @@ class Reduced(AggregateFunction):
 
 
 class ToList(Count):
-    """All values, those with the earliest times first. `type` is their type, as that of a list state."""
+    """Collects all values in a list, ordered by time. `type` is their type, as for a list state."""
 
     def __init__(self, type: Any = None) -> None:
         self.type = type

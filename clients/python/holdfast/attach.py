@@ -36,7 +36,7 @@ log = logging.getLogger("holdfast")
 
 
 class AttachedOperator:
-    """An operator that the program of a job leaves to this one. It gets one function."""
+    """An operator that another program's job leaves to this program. Give it exactly one function."""
 
     def __init__(self, uid: str, takes: Any, gives: Any) -> None:
         self.uid, self._takes, self._gives = uid, takes, gives
@@ -45,7 +45,7 @@ class AttachedOperator:
 
     def map(self, function: Any) -> None:
         """Applies a MapFunction, or a function that turns each value into another one. A coroutine function without state runs
-        for 100 values at a time, and their order stays."""
+        for up to 100 values at a time, and keeps their order."""
         self._set("Map", function)
 
     def flat_map(self, function: Any) -> None:
@@ -119,15 +119,16 @@ class Attached:
         self._operators: dict[str, AttachedOperator] = {}
 
     def operator(self, uid: str, takes: Any, gives: Any) -> AttachedOperator:
-        """An operator that the job's program declares with `elsewhere`, and the types of what its function takes and returns:
-        str, bytes, int, float, bool and protobuf messages; everything else is JSON. Values of a dataclass come as such."""
+        """Returns an operator that the job's program declares with `elsewhere`. Pass the types that its function takes and
+        returns. str, bytes, int, float, bool and protobuf messages travel as they are, and everything else as JSON; a dataclass
+        is restored as that class."""
         if uid in self._operators:
             raise JobProgramError(f"operator {uid!r} has a function already")
         return self._operators.setdefault(uid, AttachedOperator(uid, takes, gives))
 
     def execute(self) -> None:
-        """Waits until the job has the operators, runs their functions while it lives, and returns when it has FINISHED. New
-        versions of the job's program change nothing for this one.
+        """Waits until the job has the operators, runs their functions, and returns when the job has FINISHED. New versions of
+        the job's program do not affect this program.
 
         Signals, `stop` of the environment and the errors are as for `StreamExecutionEnvironment.execute`. A StatusError also
         tells that the job declares an operator with other types."""

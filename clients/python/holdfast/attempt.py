@@ -392,7 +392,7 @@ class Attempt:
         return self.time is not None and self.time.paused()
 
     def _full(self) -> bool:
-        """What was put out is not taken."""
+        """What was emitted is not taken."""
         return self.task.published.full() or any(output.full() for output in self.task.outputs)
 
     def _waits_for(self) -> str:

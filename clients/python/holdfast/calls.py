@@ -162,7 +162,7 @@ def columns(kind: str, operator: Operator, function: Any, out: Columns, sides: d
 
 
 def _main(values: list[Any], records: list[int], sides: dict[str, Any]) -> tuple[list[Any], list[int]]:
-    """Puts out what is for side outputs, and returns the others."""
+    """Emits what is for side outputs, and returns the others."""
     tagged = list(map(_tagged, values))
     if True in tagged:
         for tag, out in sides.items():

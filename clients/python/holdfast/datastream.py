@@ -60,9 +60,9 @@ class DataStream:
         return self
 
     def on_record_error(self, errors: RecordErrors) -> DataStream:
-        """Says what happens when the code of the operator that made this stream fails: `fail()`, `retry()`, `skip()` or
-        `dead_letter(sink)`. It overrides the policy of the job. The code of a source is its deserializer and timestamp assigner,
-        and that of a keyed operator includes its key function."""
+        """Sets what happens when the code of this operator fails: `fail()`, `retry()`, `skip()` or `dead_letter(sink)`. It
+        overrides the job's policy. A source's code is its deserializer and timestamp assigner; a keyed operator's code includes
+        its key function."""
         self._operator("policy for errors").errors = checked(errors)
         return self
 
@@ -70,38 +70,39 @@ class DataStream:
         return self._node.title or self._node.name
 
     def set_parallelism(self, parallelism: int) -> DataStream:
-        """Sets the number of subtasks of the operator that made this stream, over that of the environment. If the next one has
-        another number, its subtasks get one value after the other, as with `rebalance`."""
+        """Sets the number of subtasks of this operator, overriding the environment's. If the next operator has another number,
+        values are distributed round-robin, as with `rebalance`."""
         self._operator("parallelism").parallelism = check_parallelism("parallelism", parallelism)
         return self
 
     def start_new_chain(self) -> DataStream:
-        """Lets the operator begin a chain: its subtasks get their values from those before it through the nodes, and run beside
-        them."""
+        """Starts a new chain at this operator. Its subtasks get their values through the nodes, and run concurrently with the
+        operators upstream."""
         self._operator("chaining").starts_chain = True
         return self
 
     def disable_chaining(self) -> DataStream:
-        """The same, for the operators behind this one too: it is alone in its chain."""
+        """Puts this operator into a chain of its own, apart from the operators before and after it."""
         node = self._operator("chaining")
         node.starts_chain, node.ends_chain = node.source is None, True
         return self
 
     def set_max_parallelism(self, max_parallelism: int) -> DataStream:
-        """Sets the number of key groups of the operator that made this stream, over that of the environment."""
+        """Sets the number of key groups of this operator, overriding the environment's."""
         self._operator("max parallelism").max_parallelism = check_parallelism("max parallelism", max_parallelism)
         return self
 
     def returns(self, type: Any) -> DataStream:
-        """Says which type the values have. Where they go to other subtasks they are written as those of a state of that type, and
-        otherwise by pickle: with classes of the program, which every process must have under the same name."""
+        """Declares the type of the values. Between subtasks they are then encoded like state of that type. Without a declared
+        type they are pickled, so every process must have the program's classes under the same names."""
         self._operator("type").type = self._inputs[0].node.type = type  # the same, but for a source on the nodes
         Typed(self._node.uid, type)  # refuses a type whose values could not be kept
         return self
 
     def assign_timestamps_and_watermarks(self, watermark_strategy: WatermarkStrategy) -> DataStream:
-        """Says how a source tells the time: right behind it, or behind functions that turn each of its records into one value, or
-        none. Without this the times of the Kafka records count, which may be 5 seconds out of order."""
+        """Sets the event time and watermarks of a source. Call it right after the source, or after functions that turn each
+        record into at most one value. Without it, the timestamps of the Kafka records are used, and may be 5 seconds out of
+        order."""
         node = source = self._operator("watermark strategy")
         while source.source is None:
             (given, *others), what = source.inputs, source.name.partition(":")[0]
@@ -134,12 +135,12 @@ class DataStream:
         return operate(self._env, "FlatMap", function, uid, self._inputs)
 
     def process(self, function: Any, uid: str = "") -> DataStream:
-        """Applies a ProcessFunction, or a function of a value and its context that yields any number of values. What it yields as
-        a pair of an OutputTag and a value goes to that side output."""
+        """Applies a ProcessFunction, or a function of a value and its context that yields any number of values. A yielded pair
+        of an OutputTag and a value goes to that side output."""
         return operate(self._env, "Process", function, uid, self._inputs)
 
     def get_side_output(self, tag: OutputTag) -> DataStream:
-        """What the process function that made this stream yields with the tag."""
+        """Returns the stream of the values that this process function yields with the tag."""
         node = self._operator("side output")
         if not node.name.partition(":")[0].endswith("Process"):
             raise JobProgramError(f"only process functions have side outputs, and {node.name!r} is none")
@@ -154,17 +155,15 @@ class DataStream:
         return KeyedStream(self, selector, job.PARTITIONING_HASH, key_type)
 
     def key_by_co_partitioned(self, selector: Callable[[Any], Any], key_type: Any = None) -> KeyedStream:
-        """The same for a source that is already partitioned by this key, so that all values of a key come from one partition, and
-        none has to move. A job that finds a key in several is suspended. In Flink it is
-        DataStreamUtils.reinterpretAsKeyedStream."""
+        """Like `key_by`, for a source that is already partitioned by this key, so that no value has to move. If a key appears
+        in several partitions, the job is suspended. Flink calls this DataStreamUtils.reinterpretAsKeyedStream."""
         return KeyedStream(self, selector, job.PARTITIONING_CO_PARTITIONED, key_type)
 
     def elsewhere(
         self, uid: str, takes: Any, gives: Any, states: Iterable[StateDescriptor] = (), key_type: Any = None, timers: bool = False
     ) -> DataStream:
-        """Gives each value to a function that another program has, in any language, and goes on with what that puts out. The
-        other program attaches its function to the job, by the uid (`env.attach`, in Go `env.Attach`). Until one has, the job
-        waits.
+        """Gives each value to a function in another program, in any language, and returns the stream of its results. The other
+        program attaches its function by the uid (`env.attach`, in Go `env.Attach`). The job waits until it has.
 
         `takes` and `gives` are the types of the values: str, bytes, int, float, bool and protobuf messages; everything else is
         JSON, which `dict` stands for. `states` are the keyed states of the function, which stay when another version of its
@@ -174,7 +173,7 @@ class DataStream:
         return _Returned(operate(self._env, "Map", _same, f"{uid}-output", [back]), node)
 
     def union(self, *streams: DataStream) -> DataStream:
-        """The values of several streams as one. There is no order between them."""
+        """Merges several streams into one. Values of different streams come in no particular order."""
         return DataStream(self._env, self._node, [given for stream in (self, *streams) for given in stream._without_keys()])
 
     def connect(self, other: DataStream) -> ConnectedStreams:
@@ -182,11 +181,12 @@ class DataStream:
         return ConnectedStreams(self._env, self, other)
 
     def window_all(self, window_assigner: WindowAssigner) -> WindowedStream[DataStream]:
-        """Windows over all values, whatever their keys. One subtask has them all."""
+        """Puts all values into windows, whatever their keys. A single subtask processes them."""
         return self._all(window_assigner)
 
     def count_window_all(self, size: int, slide: int = 0) -> WindowedStream[DataStream]:
-        """Windows of as many values, whatever their keys. Another one begins after each `slide`, by default when one is full."""
+        """Puts all values into windows of a fixed count, whatever their keys. A new window starts after every `slide` values,
+        or by default when one is full."""
         return self._all(count_windows(size, slide))
 
     def _all(self, windows: Any) -> WindowedStream[DataStream]:
@@ -199,7 +199,7 @@ class DataStream:
         return found[0] if all(type_ == found[0] for type_ in found) else None
 
     def rebalance(self) -> DataStream:
-        """Gives the subtasks of the next operator one value after the other, and so the same number."""
+        """Distributes the values round-robin among the subtasks of the next operator."""
         return self._partitioned(job.PARTITIONING_REBALANCE)
 
     def broadcast(self) -> DataStream:
@@ -207,8 +207,8 @@ class DataStream:
         return self._partitioned(job.PARTITIONING_BROADCAST)
 
     def partition_custom(self, partitioner: Callable[[Any, int], int], key_selector: Callable[[Any], Any]) -> DataStream:
-        """Gives each value to the subtask of the next operator that the partitioner names for its key and the number of subtasks,
-        from 0 on. It is no key_by: there is no keyed state behind it."""
+        """Sends each value to the subtask that the partitioner returns for its key and the number of subtasks, counted from 0.
+        Unlike `key_by`, it does not allow keyed state downstream."""
         if not callable(partitioner) or not callable(key_selector):
             raise JobProgramError("partition_custom needs a partitioner and a function for the key")
         return self._partitioned(job.PARTITIONING_REBALANCE, lambda value, count: partitioner(key_selector(value), count))
@@ -227,9 +227,8 @@ class DataStream:
         return self._sink(node, lambda _: Lines(node.uid, file))
 
     def sink_to(self, sink: Any, serializer: Callable[[Any], Any] = str, uid: str = "sink") -> DataStreamSink:
-        """Writes each value to a KafkaSink. The serializer returns the value of a record (str or bytes), a pair of key and
-        value, or a ProducerRecord. Where event time goes through the job, a record has the time of its value unless it says
-        another one."""
+        """Writes each value to a KafkaSink. The serializer returns a record's value (str or bytes), a pair of key and value, or
+        a ProducerRecord. In a job with event time, a record gets the timestamp of its value unless the serializer sets one."""
         node = Node(uid, f"Sink: {uid}", sink=sink)
 
         def make(task: Task) -> Output:
@@ -277,9 +276,9 @@ class KeyedStream(DataStream):
         return [replace(given, partitioning=forward, selector=None, key_type="", key_class=None) for given in self._inputs]
 
     def through(self, topic: KafkaTopic) -> KeyedStream:
-        """Passes the stream through a Kafka topic, which becomes the border between two parts of the job: each fails, restarts
-        and lags on its own. Values and keys come back as they were, with the time and the headers of the record that they were
-        made of. The state behind it is that of the topic's partitions, so their number stays as it is.
+        """Passes the stream through a Kafka topic, which splits the job into two parts that fail, restart and lag
+        independently. Values and keys come back unchanged, with the timestamp and headers of their source record. State
+        downstream is kept by the topic's partitions, so their number must not change.
 
         The job needs checkpoints. In the mode EXACTLY_ONCE records pass when a checkpoint completes, each of them once. In the
         mode AT_LEAST_ONCE they pass at once, and some come twice after a failure. The part behind the topic has the parallelism
@@ -289,8 +288,8 @@ class KeyedStream(DataStream):
         return DataStream(self._env, reads).key_by_co_partitioned(given.selector, given.key_class)
 
     def process(self, function: Any, uid: str = "") -> DataStream:
-        """Applies a KeyedProcessFunction, or a function of a value and its context that yields any number of values. What it
-        yields as a pair of an OutputTag and a value goes to that side output."""
+        """Applies a KeyedProcessFunction, or a function of a value and its context that yields any number of values. A yielded
+        pair of an OutputTag and a value goes to that side output."""
         return operate(self._env, "KeyedProcess", function, uid, self._inputs)
 
     def process_batch(self, function: Any, uid: str = "") -> DataStream:
@@ -299,15 +298,16 @@ class KeyedStream(DataStream):
         return operate(self._env, "KeyedBatchProcess", function, uid, self._inputs)
 
     def reduce(self, function: Any, type: Any = None, uid: str = "") -> DataStream:
-        """Combines each value with the result of its key so far, by a ReduceFunction or a function of both, and puts out the new
-        result. `type` is that of the values, as of a state; by default that of `returns`."""
+        """Combines each value with its key's result so far, using a ReduceFunction or a plain function, and emits the new
+        result. `type` is the type of the values, as for a state; it defaults to the type given to `returns`."""
         reduced = operate(self._env, "Map", Rolling(function, type or self._type()), uid, self._inputs)
         reduced._node.type = type or self._type()
         return reduced
 
     def sum(self, position_to_sum: Position = 0, uid: str = "") -> DataStream:
-        """Puts out, for each value, the first value of its key with the sum so far in one field. The field is given by its index
-        in a tuple or list, by its key in a dict, or by the name of an attribute; 0 also stands for a plain number."""
+        """Keeps a running sum of one field for each key. For each value it emits the key's first value, with the sum so far in
+        that field. The field is an index of a tuple or list, a key of a dict, or the name of an attribute; 0 also stands for a
+        plain number."""
         return self.reduce(of_field("sum", position_to_sum), uid=uid)
 
     def min(self, position_to_min: Position = 0, uid: str = "") -> DataStream:
@@ -319,7 +319,7 @@ class KeyedStream(DataStream):
         return self.reduce(of_field("max", position_to_max), uid=uid)
 
     def min_by(self, position_to_min_by: Position = 0, uid: str = "") -> DataStream:
-        """Puts out, for each value, the whole value of its key whose field is the least so far; of equal ones the first."""
+        """For each value, emits the whole value of its key that has the least field so far. Among equal ones the first wins."""
         return self.reduce(by_field("min_by", position_to_min_by), uid=uid)
 
     def max_by(self, position_to_max_by: Position = 0, uid: str = "") -> DataStream:
@@ -331,7 +331,8 @@ class KeyedStream(DataStream):
         return WindowedStream(self.process, window_assigner, True, self._type())
 
     def count_window(self, size: int, slide: int = 0) -> WindowedStream[DataStream]:
-        """Windows of as many values of a key. Another one begins after each `slide`, by default when one is full."""
+        """Puts the values of each key into windows of a fixed count. A new window starts after every `slide` values, or by
+        default when one is full."""
         return WindowedStream(self.process, count_windows(size, slide), True, self._type())
 
     def join(self, other: KeyedStream, how: str = "inner") -> JoinedStreams[DataStream]:
@@ -380,7 +381,7 @@ class KeyedStream(DataStream):
 
 
 class _Returned(DataStream):
-    """What another program has put out. Its parallelism is that of the operator there."""
+    """What another program has emitted. Its parallelism is that of the operator there."""
 
     def __init__(self, taken: DataStream, there: Node) -> None:
         super().__init__(taken._env, taken._node)
@@ -405,8 +406,8 @@ def _none(value: Any) -> str:
 
 
 class ConnectedStreams:
-    """Two streams that one function takes. If both have keys, values with the same key meet in its keyed state. If one has none,
-    its values have no keyed state: with `broadcast` they change a broadcast state, which the others read."""
+    """Two streams that one function processes. If both are keyed, values with the same key share its keyed state. Values of a
+    stream without keys have no keyed state; with `broadcast` they can change a broadcast state that the others read."""
 
     def __init__(self, env: Graph, first: DataStream, second: DataStream) -> None:
         self._env, self._streams = env, (first, second)
@@ -448,7 +449,7 @@ class DataStreamSink:
         return self
 
     def set_parallelism(self, parallelism: int) -> DataStreamSink:
-        """Sets the number of subtasks of the sink, over that of the environment."""
+        """Sets the number of subtasks of the sink, overriding the environment's."""
         self._node.parallelism = check_parallelism("parallelism", parallelism)
         return self
 

@@ -57,7 +57,7 @@ class EventTimeTimer:
 
 
 class ProcessingTimeTimer(EventTimeTimer):
-    """The same for a timer that fires by the clock of the nodes, whatever times the records have."""
+    """Like EventTimeTimer, for a timer that fires by the clock of the nodes, whatever the timestamps of the records."""
 
     domain = TimeDomain.PROCESSING_TIME
 

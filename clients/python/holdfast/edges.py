@@ -1,4 +1,4 @@
-"""What a chain puts out for other subtasks (docs/protocol.md, 14.3)."""
+"""What a chain emits for other subtasks (docs/protocol.md, 14.3)."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ class EdgeOutput(Output):
         published.moves = True
 
     def add(self, values: Sequence[Any], keys: Sequence[Any], targets: Sequence[int], size: int, came: Came) -> None:
-        """Puts out records that have as many bytes together."""
+        """Emits records that have as many bytes together."""
         if self.rows and self._bytes + size > self._published.room:
             self._ends.append(len(self.rows))
             self._bytes = 0
@@ -66,7 +66,7 @@ class EdgeOutput(Output):
                 del column[length:]
 
     def send(self) -> None:
-        """Sends what was put out since the last call."""
+        """Sends what was emitted since the last call."""
         if self.rows:
             batches = [self._columns(start, end) for start, end in pairwise([0, *self._ends, len(self.rows)]) if start < end]
             self._clear()
@@ -151,7 +151,7 @@ class EdgeStage(Stage):
             first = last
 
     def each(self, value: Any) -> None:
-        """Takes a value from the record in hand of another stage."""
+        """Takes a value from the current record of another stage."""
         uid = self._edge.from_uid
         try:
             targets = [] if self._partitioner is None else [self._target(value)]

@@ -73,8 +73,8 @@ class StreamExecutionEnvironment(Settings):
         return StreamExecutionEnvironment()
 
     def set_parallelism(self, parallelism: int | str) -> StreamExecutionEnvironment:
-        """Sets the number of subtasks of every operator; it overrides HOLDFAST_PARALLELISM. "auto" leaves it to the cluster: as
-        many as the processes of the job have slots, also when their number changes."""
+        """Sets the number of subtasks of every operator, overriding HOLDFAST_PARALLELISM. With "auto" the cluster uses as many
+        subtasks as the job's processes have slots, and rescales when that number changes."""
         self._auto = parallelism == "auto"
         self._parallelism: Any = 1 if self._auto else parallelism
         return self
@@ -148,8 +148,8 @@ class StreamExecutionEnvironment(Settings):
         return policies.plan_sinks(self._parallelism, checkpoints=self._checkpoint.interval_ms > 0)
 
     def execute(self, job_name: str = "") -> None:
-        """Submits the job, or joins it if it is running already, and processes what this process is assigned until the job has
-        FINISHED. HOLDFAST_JOB_NAME overrides the name.
+        """Submits the job, or joins it if it is already running, and processes this process's share until the job has FINISHED.
+        HOLDFAST_JOB_NAME overrides the name.
 
         SIGINT and SIGTERM raise StoppedError after the current record; a second one ends the process at once. They reach the main
         thread alone: in another one `stop` does that. Raises JobError if the job was cancelled or has failed, StatusError if a
@@ -205,7 +205,8 @@ class StreamExecutionEnvironment(Settings):
             self._stopped.clear()  # it was for this call
 
     def attach(self, job_name: str) -> Attached:
-        """Gives functions to a job that another program submits, or will, for the operators that it declares with `elsewhere`:
+        """Attaches functions to the operators that another program's job declares with `elsewhere`. The job may be submitted
+        later:
 
             job = env.attach("fraud")
             job.operator("scorer", Payment, float).map(score)

@@ -73,7 +73,7 @@ def blamed(error: BaseException, operator: str) -> str:
 
 
 class ExecutionError(HoldfastError, SystemExit):
-    """The base of what `execute` raises after it has submitted the job.
+    """The base of the errors that `execute` raises after it has submitted the job.
 
     It is also a SystemExit: a program that does not catch it ends with the exit status `code`, and with one line in the log
     instead of a traceback. asyncio ends its event loop with a SystemExit, so a coroutine that awaits `execute` in another
@@ -119,8 +119,8 @@ class StatusError(ExecutionError):
 
 
 def exit_code(error: BaseException | None) -> int:
-    """The exit status for what `execute` raised: 0 for None, 78 where another start would end the same way, 130 after Ctrl-C,
-    else 1."""
+    """Returns the exit status for an exception from `execute`: 0 for None, 78 if another start would fail the same way, 130
+    after Ctrl-C, and otherwise 1."""
     if isinstance(error, JobProgramError):
         return EXIT_REFUSED
     return 0 if error is None else getattr(error, "code", 1)

@@ -87,7 +87,7 @@ class SourceTimes:
         return newest
 
     def note(self, start: int, stop: int) -> None:
-        """Takes records of the batch in hand that were processed."""
+        """Takes records of the current batch that were processed."""
         self._times.note(start, stop)
 
     def wait(self) -> float:
@@ -168,12 +168,12 @@ class EventTime:
         self._passed.state_near_limit = False  # it is said once
 
     def note(self, start: int, stop: int) -> None:
-        """Takes records of the batch in hand that were processed."""
+        """Takes records of the current batch that were processed."""
         if self._source is not None:
             self._source.note(start, stop)
 
     def revise(self) -> None:
-        """Puts out the revisions that the records of a batch have asked for."""
+        """Emits the revisions that the records of a batch have asked for."""
         self._keeper.revise()
 
     def reach(self, batch: Batch) -> None:

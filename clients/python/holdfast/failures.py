@@ -246,7 +246,7 @@ class Tolerance:
         return not isinstance(error, Failure) and self.policy(error, culprit(error, operator)).errors.passes_over()
 
     def give_up(self) -> None:
-        """Lets the error in hand end the attempt: the units around the one that was retried in vain are not tried again."""
+        """Lets the current error end the attempt: the units around the one that was retried in vain are not tried again."""
         self._default, self._own = FAIL, {}
 
     def begin(self, done: int) -> None:

@@ -39,7 +39,8 @@ class Owner(Protocol):
 
 
 class RuntimeContext:
-    """Tells a function where it runs, and gives it state. State can be declared only in `open`, and each time the same."""
+    """Tells a function where it runs, and gives it state. State can be declared only in `open`, and every call of `open` must
+    declare the same states."""
 
     def __init__(self, operator: Owner) -> None:
         self._operator = operator
@@ -83,28 +84,30 @@ class RuntimeContext:
     def get_union_list_state(
         self, name: str, type: Any, *, type_version: int = 0, migrate: Migrate = None, renamed: Mapping[str, str] | None = None
     ) -> OperatorListState[Any]:
-        """A list that every subtask restores with the elements of all subtasks; select yours with `update`."""
+        """Returns a list that every subtask restores with the elements of all subtasks. Use `update` to keep only this
+        subtask's share."""
         return self._operator.operator_state(name, UNION, (type, type_version, migrate, renamed))
 
     def get_broadcast_state(
         self, name: str, key_type: Any, type: Any, *, type_version: int = 0, migrate: Migrate = None,
         renamed: Mapping[str, str] | None = None,
     ) -> BroadcastState[Any, Any]:
-        """A map that every subtask restores as one of them had it."""
+        """Returns a map that should be the same in all subtasks. After a restore, each subtask gets the copy of one of them."""
         return self._operator.operator_state(name, BROADCAST, (type, type_version, migrate, renamed), key_type)
 
 
 class ProcessContext(RuntimeContext):
-    """What a process function gets with each value."""
+    """The context that a process function gets with each value."""
 
     _service: TimerService | None = None
 
     def timestamp(self) -> int | None:
-        """The time of the value, in ms since 1970: that of the Kafka record, or by the timestamp assigner of the source."""
+        """Returns the time of the value in ms since 1970, from the source's timestamp assigner or else from the Kafka
+        record."""
         return self._operator.time.timestamp()
 
     def timer_service(self) -> TimerService:
-        """Tells how far time has come, and sets timers for the current key."""
+        """Returns the service that reads the clocks and sets timers for the current key."""
         if self._service is None:
             self._service = TimerService(self._operator.time)
         return self._service
@@ -122,7 +125,7 @@ class AtRecord(ProcessContext):
 
 
 class OnTimerContext(ProcessContext):
-    """What a process function gets when a timer fires. The current key is that of the timer, and so is the timestamp."""
+    """The context that a process function gets when a timer fires. The current key and the timestamp are the timer's."""
 
     def __init__(self, operator: Owner, domain: TimeDomain, name: str) -> None:
         super().__init__(operator)
@@ -137,7 +140,7 @@ class OnTimerContext(ProcessContext):
 
 
 class Function:
-    """What any function may have.
+    """The base of all function classes.
 
     `open` is called before the first record of each attempt, and once by `execute`, since the job's specification lists the
     states. `close` is called at the end of each attempt. Each attempt has a shallow copy of the object. An optional method
@@ -174,7 +177,7 @@ class FlatMapFunction(Function):
 class ProcessFunction(Function):
     """A FlatMapFunction that also gets the context, on a stream with or without keys.
 
-    On a stream with keys it has timers if it has a method `on_timer(timestamp, ctx)`, which puts out values as `process_element`
+    On a stream with keys it has timers if it has a method `on_timer(timestamp, ctx)`, which emits values as `process_element`
     does. `ctx.timer_service()` sets them. Sources then tell the time by the timestamps of their records. Where all timers go by
     the clock, `time_domains = (TimeDomain.PROCESSING_TIME,)` in the class spares them that."""
 
@@ -225,8 +228,8 @@ KeyedCoProcessFunction = CoProcessFunction
 
 
 class OutputTag:
-    """Names a side output of a process function, which yields pairs of the tag and a value for it. With a `type`, values that go
-    to other subtasks are written as those of a state; see `DataStream.returns`."""
+    """Names a side output of a process function, which yields pairs of this tag and a value. With a `type`, values that go to
+    other subtasks are encoded like state of that type; see `DataStream.returns`."""
 
     def __init__(self, tag_id: str, type: Any = None) -> None:
         if not tag_id:

@@ -1,4 +1,4 @@
-"""Records that other subtasks have put out (docs/protocol.md, 14), in place of those of a source."""
+"""Records that other subtasks have emitted (docs/protocol.md, 14), in place of those of a source."""
 
 from __future__ import annotations
 

@@ -20,7 +20,7 @@ STEPS = 8  # in which the values of an interval are given up
 
 class IntervalJoin(Joining):
     """Joins values of a key whose times are not too far apart. Each is kept until data time says that no partner can come. A left
-    value without a partner is put out by the watermark."""
+    value without a partner is emitted by the watermark."""
 
     def __init__(self, join: Join, lower: int, upper: int) -> None:
         super().__init__(join)
@@ -78,7 +78,7 @@ class IntervalJoin(Joining):
         return -(-(time + self._lives[side]) // self._step) * self._step
 
     def on_timer(self, timestamp: int, domain: Any, name: str) -> None:
-        """Puts out the left values whose wait is over, gives up what is over, and sets the timers for the earliest that are left:
+        """Emits the left values whose wait is over, gives up what is over, and sets the timers for the earliest that are left:
         so a new version with other bounds strands nothing."""
         reached = self._time.reached if domain is DATA_TIME else timestamp
         if self._alone is not None:

@@ -50,11 +50,11 @@ class JoinedWindows(Generic[S]):
         self._streams, self._plan = streams, plan
 
     def allowed_lateness(self, lateness: Duration) -> JoinedWindows[S]:
-        """As that of WindowedStream."""
+        """Like WindowedStream.allowed_lateness."""
         return JoinedWindows(self._streams, dataclasses.replace(self._plan, lateness=milliseconds("lateness", lateness, 0)))
 
     def side_output_late_data(self, output_tag: OutputTag) -> JoinedWindows[S]:
-        """As that of WindowedStream, for the values of both streams."""
+        """Like WindowedStream.side_output_late_data, for the values of both streams."""
         return JoinedWindows(self._streams, dataclasses.replace(self._plan, late=output_tag))
 
     def apply(self, function: Callable[[Any, Any], Any], uid: str = "") -> S:
@@ -76,20 +76,21 @@ class IntervalJoined(Generic[S]):
         self._process, self._types, self._how, self._bounds, self._late = process, types, how, bounds, late
 
     def between(self, lower_bound: Duration, upper_bound: Duration) -> IntervalJoined[S]:
-        """By how much the time of the second value may differ from that of the first one, both bounds included: from
-        timedelta(0) to timedelta(minutes=15) for payments of orders. Values are kept for as long as the interval is."""
+        """Sets by how much the time of the second value may differ from the first one's, both bounds included. To match
+        payments to orders, you might use timedelta(0) and timedelta(minutes=15). Values are kept for the length of the
+        interval."""
         lower, upper = (milliseconds("a bound of an interval", bound, -(1 << 62)) for bound in (lower_bound, upper_bound))
         if lower > upper:
             raise JobProgramError(f"the lower bound of an interval is above the upper one: {lower} ms > {upper} ms")
         return IntervalJoined(self._process, self._types, self._how, (lower, upper), self._late)
 
     def side_output_late_data(self, output_tag: OutputTag) -> IntervalJoined[S]:
-        """Puts out values at the side that come when their interval is over."""
+        """Sends values that arrive after their interval has ended to a side output."""
         return IntervalJoined(self._process, self._types, self._how, self._bounds, output_tag)
 
     def process(self, function: Callable[[Any, Any], Any], uid: str = "") -> S:
-        """Calls a function with each pair, as soon as both are there. It returns one value, or yields any number. With how="left"
-        a value of the first stream without a partner comes with None, once none can come any more."""
+        """Calls a function with each pair, as soon as both values have arrived. The function returns one value, or yields any
+        number. With how="left", a value of the first stream that can no longer get a partner is paired with None."""
         if self._bounds is None:
             raise JobProgramError("an interval join needs its interval, such as between(timedelta(0), timedelta(minutes=15))")
         return self._process(IntervalJoin(join_of(function, self._how, self._types, self._late), *self._bounds), uid)

@@ -10,7 +10,8 @@ from .errors import JobProgramError
 
 @dataclasses.dataclass(frozen=True)
 class KafkaOffsetsInitializer:
-    """Where reading starts, or ends. It applies once, when a job finds its partitions; a restored job uses its checkpoint."""
+    """Says where reading starts or ends. It applies only when a job first finds its partitions; a restored job uses its
+    checkpoint."""
 
     mode: str
     reset: str = ""
@@ -39,7 +40,8 @@ class KafkaOffsetsInitializer:
 
     @staticmethod
     def offsets(offsets: Mapping[tuple[str, int], int]) -> KafkaOffsetsInitializer:
-        """Next offsets by (topic, partition). Others start at the group's offset, else at the first, and end at the last."""
+        """Gives the next offset for each (topic, partition). Other partitions start at the group's offset, or else at their
+        first one, and end at their last."""
         return KafkaOffsetsInitializer("specific-offsets", named=dict(offsets))
 
     def check(self, prefix: str, has_group: bool) -> None:

@@ -107,7 +107,7 @@ class Operator:
             raise StateError(f"the job has no state {name!r} of operator {self.uid!r}: declare it each time") from None
 
     def hand(self, key: Any, task: Any) -> None:
-        """Takes a key in hand, without a record."""
+        """Takes a current key, without a record."""
         self.key, self.keyless = key, False
         for table in self.tables:
             if key not in table.entries:

@@ -42,7 +42,7 @@ class Came(NamedTuple):
 
 
 class Origins:
-    """Those of the batch in hand. The columns are made when somebody asks for the first one."""
+    """Those of the current batch. The columns are made when somebody asks for the first one."""
 
     def __init__(self, assign: pb.Assign) -> None:
         self._source, self._topics = assign.operator_uid, {split.topic for split in assign.splits}

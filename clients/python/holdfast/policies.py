@@ -32,7 +32,7 @@ DEFAULT_RETRY = Retry(100, 10_000, 300_000)
 
 
 class RecordErrors(NamedTuple):
-    """What becomes of a record with which a deserializer, a key selector, a function or a serializer fails."""
+    """A policy for records on which a deserializer, a key selector, a function or a serializer fails."""
 
     action: str
     sink: Any = None  # a KafkaSink, or the name of a topic
@@ -48,19 +48,20 @@ class RecordErrors(NamedTuple):
 
 
 def fail() -> RecordErrors:
-    """A record that fails ends the attempt, and the job restarts before it: the default, for programs that want no other
-    configuration."""
+    """Returns the default policy: a failed record ends the attempt, and the job restarts from its last checkpoint. Setting it
+    explicitly overrides the configuration."""
     return RecordErrors("fail")
 
 
 def skip() -> RecordErrors:
-    """Records that fail are skipped and counted, once all that they did is undone."""
+    """Returns a policy that undoes the effects of a failed record, skips it and counts it."""
     return RecordErrors("skip")
 
 
 def dead_letter(sink: Any) -> RecordErrors:
-    """Records that fail go to a KafkaSink, once all that they did is undone: as they were read, with headers that say where and
-    why. For a result of a window, a pair of a join or a timer, the letter is JSON with the key and what failed.
+    """Returns a policy that undoes the effects of a failed record, and writes it to a KafkaSink as it was read, with headers
+    that say where and why it failed. For a window result, a joined pair or a timer, the dead letter is JSON with the key and
+    what failed.
 
     A topic's name stands for a sink on the Kafka cluster of the source, with the guarantee at-least-once if the job has
     checkpoints."""
@@ -71,7 +72,8 @@ def retry(
     *, initial_backoff: Duration | None = None, max_backoff: Duration | None = None, timeout: Duration | None = None,
     on: Errors = BaseException,
 ) -> RecordErrors:
-    """A record that fails is undone and tried again, for outages of what a function needs, such as a database:
+    """Returns a policy that undoes the effects of a failed record and tries it again. Use it for outages of a service that a
+    function needs, such as a database:
 
         rows.map(upsert).on_record_error(retry(on=psycopg.OperationalError))
 

@@ -42,7 +42,7 @@ _TIME = struct.Struct("<q")
 
 
 class SavepointError(HoldfastError):
-    """A node cannot read or write a savepoint as the program asks for it. `reason` is a name from docs/errors.md, and `metadata`
+    """A node could not read or write a savepoint as the program asked. `reason` is a name from docs/errors.md, and `metadata`
     has details."""
 
     def __init__(self, reason: str, message: str, metadata: Mapping[str, str]) -> None:
@@ -52,7 +52,7 @@ class SavepointError(HoldfastError):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Entry:
-    """The value of a key, one element of its list, or one entry of its map. It unpacks into `key, value`, of a map into
+    """The value of a key, one element of its list, or one entry of its map. It unpacks into `key, value`, or for a map into
     `key, map_key, value`."""
 
     key: Any
@@ -69,13 +69,13 @@ class Entry:
 
 
 def open(path: str, addresses: Iterable[str] = ()) -> Savepoint:
-    """Opens a savepoint or a checkpoint by its directory. The nodes are those of a program that runs a job: `addresses`, else
-    HOLDFAST_ADDRESS, else the current cluster of this machine. Raises SavepointError where there is no such savepoint."""
+    """Opens a savepoint or a checkpoint by its directory. It connects to `addresses`, or else to HOLDFAST_ADDRESS, or else to
+    this machine's current cluster. Raises SavepointError if there is no such savepoint."""
     return Savepoint(_connect(addresses), _url(path))
 
 
 def create(directory: str, addresses: Iterable[str] = ()) -> Draft:
-    """Begins a savepoint that has nothing but what the program writes. It gets a directory of its own in `directory`."""
+    """Starts an empty savepoint for the program to fill. It gets a directory of its own in `directory`."""
     channel = _connect(addresses)
     return Draft(channel, pb.BeginSnapshot(directory=_url(directory)), channel)
 
@@ -115,7 +115,7 @@ class _Closing:
 
 
 class Savepoint(_Closing):
-    """A savepoint, or a checkpoint, that is read."""
+    """A savepoint or checkpoint that is open for reading."""
 
     def __init__(self, channel: grpc.Channel, path: str) -> None:
         self._channel, self._path = channel, path
@@ -134,9 +134,9 @@ class Savepoint(_Closing):
         self._channel.close()
 
     def read(self, operator: str, state: StateDescriptor, key_type: Any = str) -> Iterator[Entry]:
-        """The entries of a state, as a job that declares `state` would have them: a TTL, wider types and migrations are as after
-        a restore. `key_type` is that of the stream's keys. Lists and maps come one element or entry at a time, those of a key
-        one after the other."""
+        """Yields the entries of a state as a job that declares `state` would restore them, with its TTL, wider types and
+        migrations applied. `key_type` is the type of the stream's keys. Lists and maps come one element or entry at a time,
+        grouped by key."""
         spec, values, keys, in_map = state.proto(), state.codec(), map_keys("the savepoint", key_type), _keys_in_map(state)
         if (known := self._key_type(operator)) not in ("", keys.name):
             raise JobProgramError(f"operator {operator!r} has keys of the type {known}, and key_type= says {keys.name}")
@@ -159,7 +159,7 @@ class Savepoint(_Closing):
         self, operator: str, name: str, type: Any, *, type_version: int = 0, migrate: Migrate = None,
         renamed: Mapping[str, str] | None = None,
     ) -> Iterator[Any]:
-        """The elements of an operator list, those of one subtask after the other."""
+        """Returns the elements of an operator list, subtask by subtask."""
         migrations = Migrations(f"operator state {name!r}", type, type_version, migrate, renamed)
         spec = job.OperatorStateDescriptor(name=name, mode=self._mode(operator, name))
         migrations.declare(spec)
@@ -171,7 +171,7 @@ class Savepoint(_Closing):
         self, operator: str, name: str, key_type: Any, type: Any, *, type_version: int = 0, migrate: Migrate = None,
         renamed: Mapping[str, str] | None = None,
     ) -> dict[Any, Any]:
-        """A broadcast map, which all subtasks have alike: that of one of them."""
+        """Returns a broadcast map. All subtasks have the same one, so a single copy is read."""
         spec, keys, values = _broadcast(name, key_type, type, type_version, migrate, renamed)
         request = pb.ReadSnapshotRequest(path=self._path, operator_uid=operator, state_name=name, declared_operator=spec)
         entries = list(self._entries(request))
@@ -202,8 +202,8 @@ class Savepoint(_Closing):
             answers.cancel()  # where not everything was read
 
     def change(self, directory: str) -> Draft:
-        """Begins a savepoint that has everything that this one has, but for what the program writes or removes: positions and
-        output that is not published, too. It gets a directory of its own in `directory`, and this one stays as it is."""
+        """Starts a new savepoint as a copy of this one, including its positions and unpublished output, for the program to
+        change. The copy gets a directory of its own in `directory`, and this savepoint stays as it is."""
         return Draft(self._channel, pb.BeginSnapshot(directory=_url(directory), base=self._path))
 
 
@@ -246,7 +246,7 @@ def _refused(error: Any) -> SavepointError:
 
 
 class Draft(_Closing):
-    """A savepoint that is being written. `commit` makes it; until then there is none. It is for one thread."""
+    """A savepoint that is being written. It does not exist until `commit`. Use it from one thread."""
 
     def __init__(self, channel: grpc.Channel, begin: pb.BeginSnapshot, own: grpc.Channel | None = None) -> None:
         self._own, self._writers, self._made = own, list[StateWriter](), ""
@@ -258,7 +258,7 @@ class Draft(_Closing):
         self._send(pb.WriteSnapshotRequest(begin=begin))
 
     def close(self) -> None:
-        """Lets go of the draft. Without `commit` nothing is left of it."""
+        """Closes the draft. Without `commit`, it is discarded."""
         self._call.cancel()
         try:
             self._messages.put_nowait(None)  # ends the thread that sends
@@ -269,16 +269,16 @@ class Draft(_Closing):
             self._own.close()
 
     def set_positions(self, source: str, offsets: Mapping[tuple[str, int], int]) -> None:
-        """Says where a source begins, in place of everything that was known of it: the next offset of each topic and partition.
-        Partitions without one are read from their first offset."""
+        """Replaces all positions of a source with the given next offset for each topic and partition. Partitions without one
+        are read from their first offset."""
         self._change(operator_uid=source, positions=[
             job.Position(topic=topic, partition=partition, next_offset=offset, leader_epoch=-1)
             for (topic, partition), offset in offsets.items()
         ])
 
     def set_max_parallelism(self, operator: str, number: int) -> None:
-        """Sets the number of key groups of an operator's state, which the job must have too. Without it they are what they were,
-        or 128."""
+        """Sets the number of key groups of an operator's state, which must match the job's. By default it stays unchanged, or
+        is 128 for a new operator."""
         self._change(operator_uid=operator, max_parallelism=number)
 
     def remove_operator(self, operator: str) -> None:
@@ -290,7 +290,7 @@ class Draft(_Closing):
         self._change(operator_uid=operator, removed_states=[name])
 
     def write(self, operator: str, state: StateDescriptor, key_type: Any = str) -> StateWriter:
-        """Begins a state as `state` declares it. What the operator had of this name is not kept."""
+        """Returns a writer for a state as `state` declares it. The operator's previous state of that name is dropped."""
         keys = map_keys("the savepoint", key_type)
         self._change(operator_uid=operator, states=[state.proto()], key_type=keys.name)
         self._writers.append(StateWriter(self, operator, state, keys))
@@ -299,7 +299,7 @@ class Draft(_Closing):
     def write_operator_list(
         self, operator: str, name: str, type: Any, values: Iterable[Any], *, type_version: int = 0, union: bool = False
     ) -> None:
-        """Writes a list that is dealt out to the subtasks, or with `union` one that each of them gets."""
+        """Writes a list that is divided among the subtasks or, with `union`, given to each of them."""
         migrations = Migrations(f"operator state {name!r}", type, type_version)
         mode = job.OPERATOR_STATE_MODE_UNION if union else job.OPERATOR_STATE_MODE_SPLIT_DISTRIBUTE
         spec = job.OperatorStateDescriptor(name=name, mode=mode)
@@ -366,8 +366,8 @@ class StateWriter:
         self._bytes = 0
 
     def put(self, key: Any, *value: Any) -> None:
-        """Sets the value of a key: `put(key, value)`. Of a list it adds an element, and of a map it sets one entry:
-        `put(key, map_key, value)`."""
+        """Sets the value of a key: `put(key, value)`. For a list it adds an element, and for a map it sets one entry: `put(key,
+        map_key, value)`."""
         if self._in_map is None:
             (only,) = value
             return self.put_entry(Entry(key, only))
@@ -392,7 +392,7 @@ class StateWriter:
             self.flush()
 
     def flush(self) -> None:
-        """Sends what waits. `commit` does it too."""
+        """Sends the buffered entries. `commit` does that too."""
         if self._batch.entries:
             message = pb.WriteSnapshotRequest()
             message.entries.CopyFrom(self._batch)

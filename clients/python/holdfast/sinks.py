@@ -229,7 +229,7 @@ class Published:
 
     @property
     def room(self) -> int:
-        """The bytes of a batch for other subtasks. What one record puts out beyond the window goes in few batches."""
+        """The bytes of a batch for other subtasks. What one record emits beyond the window goes in few batches."""
         return BATCH_BYTES if self.sent - self.kept >= self.limits.outputs_in_flight else self.pace.room
 
     def answered(self, through: int) -> None:

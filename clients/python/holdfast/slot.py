@@ -56,7 +56,7 @@ class Slot:
         self._readiness = config.readiness
 
     def stop(self) -> None:
-        """Ends the slot after the record in hand. Any thread may call it."""
+        """Ends the slot after the current record. Any thread may call it."""
         self.stopping = True
         self.inbox.put(None, "stop")
 

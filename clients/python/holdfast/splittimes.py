@@ -33,7 +33,7 @@ class SplitTimes:
         self.newest: dict[tuple[str, int], Newest] = {}
 
     def note(self, start: int, stop: int) -> None:
-        """Takes records of the batch in hand that were processed."""
+        """Takes records of the current batch that were processed."""
         origins = self._task.origins
         times, splits, offsets = origins.came(range(start, stop))
         now = self._task.copy.host_ms() if self._with_clock else -UNTIMED

@@ -254,7 +254,7 @@ class Stage:
             raise
 
     def each(self, value: Any) -> None:
-        """Takes a value from the record in hand of another stage. A key that is missing is asked for at once."""
+        """Takes a value from the current record of another stage. A key that is missing is asked for at once."""
         try:
             key = value if self.selector is None else self.operator.keys.one(self.selector(value))
             if self.grouped:

@@ -20,7 +20,7 @@ PART_BYTES = 16  # what an element of a list or an entry of a map takes beside i
 
 
 class State:
-    """What all kinds have in common. State belongs to the key of the current record, and may be used only while that is
+    """The base of all keyed states. State belongs to the key of the current record, and may be used only while that record is
     processed."""
 
     __slots__ = ("_table", "_copy", "_ttl_ms", "_ttl", "_hold", "_give", "_default", "_type", "_short")
@@ -71,7 +71,7 @@ class State:
 
 
 class ValueState(State, Generic[T]):
-    """One value, of a type that a program cannot change."""
+    """One value for each key."""
 
     __slots__ = ()
 
@@ -362,7 +362,7 @@ class MapState(State, Generic[K, V]):
         return found
 
     def iterator(self) -> Iterator[tuple[K, V]]:
-        """The same one by one. A large map is read in pages, as the iteration comes to them: it must end with the record."""
+        """Yields the entries one by one. A large map is read page by page, so the iteration must end before the record does."""
         current = self._table.current
         if type(current.value) is DividedMap:
             return self._paged(current, current.value, current.value.cells())
@@ -386,7 +386,7 @@ class MapState(State, Generic[K, V]):
         raise StateError(f"the iterator of the state {self._table.name!r} is used after its record; `items()` gives a copy")
 
     def between(self, first: K, end: K) -> list[tuple[K, V]]:
-        """The entries with keys from one on and before another, in the order of the encoded keys."""
+        """Returns the entries from a first key up to, but not including, a second one, in the order of the encoded keys."""
         keys = self._ordered().between(self._keys.encode(first), self._keys.encode(end))
         return [(key, value) for key in map(self._keys.decode, keys) if (value := self.get(key)) is not None]
 

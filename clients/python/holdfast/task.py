@@ -201,7 +201,7 @@ class Task:
         return records[at] if 0 <= at < len(records) else None
 
     def came(self) -> Came:
-        """Where the record in hand comes from. Of several the first has the time, and none is the origin."""
+        """Where the current record comes from. Of several the first has the time, and none is the origin."""
         index = self.in_hand()
         if index is None or self.revising:
             return Came([self.at or 0], [REVISED if self.revising else NOWHERE], [0])
@@ -210,14 +210,14 @@ class Task:
         return Came(times, [NOWHERE], [0]) if self.several else Came(times, came.splits, came.offsets)
 
     def revised(self) -> bool:
-        """Reports whether the value in hand comes from a revised result of a window."""
+        """Reports whether the current value comes from a revised result of a window."""
         if self.revising or not self.origins.has_revisions:
             return self.revising
         index = self.in_hand()
         return index is not None and not self.several and self.origins.is_revision(index)
 
     def timestamp(self) -> int | None:
-        """The time of what is in hand: a record, a timer, or what a function has put out with a time of its own."""
+        """The time of what is in hand: a record, a timer, or what a function has emitted with a time of its own."""
         if self.at is not None:
             return self.at
         index = self.in_hand()
@@ -228,7 +228,7 @@ class Task:
         return self.origins.time(index) or (0 if self.event_time else None)
 
     def time_and_headers(self) -> tuple[int | None, Sequence[tuple[str, bytes | None]]]:
-        """What the record in hand has beside key and value. Those of another subtask have no headers."""
+        """What the current record has beside key and value. Those of another subtask have no headers."""
         index, time = self.in_hand(), self.timestamp()
         return time, () if index is None or self._origin is not None else self.batch[index].headers() or ()
 

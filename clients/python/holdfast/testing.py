@@ -42,7 +42,7 @@ COUNTS = "records_in", "records_out", "late", "late_emitted", "skipped", "dead_l
 
 
 class DeadLetter(NamedTuple):
-    """What a job would write to its dead-letter topic."""
+    """A record that a job would write to its dead-letter topic."""
 
     unit: str
     """record, window, pair or timer."""
@@ -134,7 +134,7 @@ class _Letters:
 
 
 class StreamTest:
-    """A part of a program in a test.
+    """Runs a part of a program in a test, without a cluster.
 
     `build` gets a stream, or one for each of its parameters, and returns what is looked at: a stream, or several. The lines in it
     are those of the program. Values are sent as they are, in place of what a deserializer makes of records.
@@ -211,8 +211,8 @@ class StreamTest:
     # What happens
 
     def send(self, *values: Any, at: int | datetime | None = None, to: str = "") -> None:
-        """Sends values to the stream, or to the one that the parameter `to` of the function has. `at` is their time, in ms since
-        1970 or as a datetime: by default that of the clock. The values of one call are a batch, which revises a window once."""
+        """Sends values to the stream, or to the function's parameter named `to`. `at` is their time, in ms since 1970 or as a
+        datetime, and defaults to the test's clock. The values of one call form a batch, which revises a window at most once."""
         if to and to not in self._heads or not to and len(self._heads) > 1:
             raise JobProgramError(f"the streams of this test are {', '.join(self._heads)}: name one with to=")
         time, to = self.now if at is None else millis(at), to or self._sources[0].uid
@@ -243,7 +243,7 @@ class StreamTest:
             self._times[source].note(0, len(batch))
 
     def watermark(self, time: int | datetime, data_time: int | datetime | None = None) -> None:
-        """Says that no older values are to come, which fires what is due until then.
+        """Advances the watermark, which fires the timers and windows that are due by then.
 
         With `data_time` it is the clock that has moved the watermark, as during a pause of the producer, and the records have
         only come that far: values between the two times revise the results of their windows."""
@@ -255,7 +255,7 @@ class StreamTest:
         self._settle()
 
     def pass_time(self, duration: Duration) -> None:
-        """Lets the clock go on, by a timedelta or a number of ms."""
+        """Advances the clock by a timedelta or a number of ms."""
         self.now += milliseconds("the time that passes", duration)
         self._loading = False
         self._settle()
@@ -265,8 +265,8 @@ class StreamTest:
         self.watermark(END_OF_TIME)
 
     def restart(self, build: Callable[..., Any] | None = None) -> None:
-        """Goes on in another process, from a checkpoint: with all state and timers, and nothing that a function has in fields.
-        With `build` that process has a new version of the program. Raises JobProgramError if a cluster would refuse that."""
+        """Simulates a restart from a checkpoint: state and timers survive, but the fields of functions do not. With `build`,
+        the job continues with a new version of the program. Raises JobProgramError if a cluster would refuse that version."""
         task = self._task
         contents = {(state.operator_uid, state.state_name): state.content for state in task.snapshot(1)}
         if build is not None:
@@ -280,9 +280,8 @@ class StreamTest:
     # What is to be seen
 
     def output(self, stream: int = 0, times: bool = False) -> list[Any]:
-        """The values that have come out since the last call; where the function returned several streams, of one by its place.
-        With `times` each is a pair with its time. What timers of one moment put out for several keys is in the order of a node,
-        first those of shorter keys.
+        """Returns the values emitted since the last call. If the function returned several streams, pass the index of one. With
+        `times`, each value is paired with its time. Timers of the same moment fire in a node's order, shorter keys first.
 
         The tables of joins count as read when the test first looks at output or state, or moves time. Values that were sent
         before are joined then, with the newest rows."""
@@ -291,7 +290,7 @@ class StreamTest:
         return rows if times else [value for value, _ in rows]
 
     def state(self, key: Any, uid: str = "") -> dict[str, Any]:
-        """What a function keeps for a key, by the names of its states. The `uid` says which function, if there are several."""
+        """Returns the states that a function keeps for a key, by name. If there are several functions, `uid` selects one."""
         self._finish_loading()
         operator = self._keyed(uid)
         operator.hand(operator.keys.one(key), self._task)
@@ -309,7 +308,7 @@ class StreamTest:
         return sorted(timer.timestamp for timer in found if timer.key == held and name in (None, timer.name))
 
     def time(self) -> int | None:
-        """That of the value in hand, or of the timer."""
+        """That of the current value, or of the timer."""
         return self._task.timestamp()
 
     @property
@@ -318,7 +317,7 @@ class StreamTest:
         return sum(totals.late + totals.late_emitted for totals in self._task.totals.proto())
 
     def dead_letters(self) -> list[DeadLetter]:
-        """What has gone to dead-letter topics since the last call."""
+        """Returns the dead letters written since the last call."""
         self._finish_loading()
         rows, self._letters.rows = self._letters.rows, []
         return rows
@@ -330,7 +329,7 @@ class StreamTest:
         return {name: sum(getattr(totals, name) for totals in found) for name in COUNTS}
 
     def notices(self, uid: str) -> dict[str, str]:
-        """What `holdfast describe` would say of the results of an operator, by kinds such as late, failed or revised."""
+        """Returns the notices that `holdfast describe` would show for an operator, by kind, such as late, failed or revised."""
         return {notice.kind: notice.text for totals in reversed(self._totals(uid)) for notice in totals.notices}
 
     def _totals(self, uid: str) -> list[job.OperatorTotals]:

@@ -275,7 +275,7 @@ class Timekeeper:
         return min((timers.next for _, timers in self._of(TimeDomain.PROCESSING_TIME)), default=NEVER)
 
     def advance(self, watermark: int, data_time: int | None = None, tables_loading: bool = False) -> None:
-        """Event time has come this far. Each operator puts out its pending revisions, takes the new times, and fires its timers.
+        """Event time has come this far. Each operator emits its pending revisions, takes the new times, and fires its timers.
         `data_time` is how far the records alone have moved time, if that is less."""
         task = self._task
         for operator in self._operators:
@@ -298,7 +298,7 @@ class Timekeeper:
         self.watermark = max(self.watermark, watermark)
 
     def revise(self) -> None:
-        """Puts out the revisions that the records of a batch have asked for."""
+        """Emits the revisions that the records of a batch have asked for."""
         for operator, timers in self._of(DATA_TIME):
             self._revise(operator, timers)
 

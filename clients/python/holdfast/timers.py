@@ -32,7 +32,7 @@ class Time(Protocol):
     """What a function sees of time. An attempt has one for each operator, and a test without a cluster its own."""
 
     def timestamp(self) -> int | None:
-        """The time of the record in hand, or of the timer that fires; None if it has none."""
+        """The time of the current record, or of the timer that fires; None if it has none."""
 
     def watermark(self) -> int:
         """How far event time has come."""
@@ -78,7 +78,7 @@ class TimerService:
         return self._time.processing_time()
 
     def current_watermark(self) -> int:
-        """How far event time has come: records that are older are late."""
+        """Returns the current watermark. Records that are older are late."""
         return self._time.watermark()
 
     def register_event_time_timer(self, timestamp: int | datetime, name: str = "") -> None:
@@ -98,14 +98,14 @@ class TimerService:
 
 
 class Timer:
-    """What a function with `@stateful` gets for an EventTimeTimer or a ProcessingTimeTimer: the one timer of the current key."""
+    """The single timer of the current key, which a `@stateful` function gets for an EventTimeTimer or a ProcessingTimeTimer."""
 
     def __init__(self, domain: TimeDomain, name: str, of: Time, held: Any) -> None:
         self._domain, self._name, self._time, self._held = domain, name, of, held
 
     def set(self, at: int | datetime | timedelta) -> None:
-        """Sets the timer, or moves it: to a time in ms since 1970, a datetime with a time zone, or a timedelta after the current
-        record's time; where it goes by the clock, from now on."""
+        """Sets or moves the timer: to a time in ms since 1970, to a datetime with a time zone, or by a timedelta. A timedelta
+        counts from the current record's time, or for a processing-time timer from now."""
         if isinstance(at, timedelta):
             event = self._domain is TimeDomain.EVENT_TIME
             now = self._time.timestamp() if event else self._time.processing_time()

@@ -39,9 +39,9 @@ class _Span(NamedTuple):
 
 
 class TimeWindow(_Span):
-    """The time from `start` on and before `end`, in ms since 1970. Windows with the same start and end are equal.
+    """The time from `start` up to, but not including, `end`, in ms since 1970. Windows with the same start and end are equal.
 
-    `is_revision` is true for a result that takes the place of whatever was put out for this window before: records came after the
+    `is_revision` is true for a result that takes the place of whatever was emitted for this window before: records came after the
     clock had closed it. For a session, `replaces` has the windows of the results that it takes the place of."""
 
     is_revision = False
@@ -240,8 +240,8 @@ class TumblingEventTimeWindows:
 
     @staticmethod
     def of(size: Duration, offset: Duration = 0, time_zone: str | tzinfo | None = None) -> TimeWindows:
-        """Windows that begin at multiples of the size since 1970, and the offset later: in UTC, or with a time zone by its clock.
-        There a day has 23, 24 or 25 hours."""
+        """Returns windows that start at multiples of the size since 1970, plus the offset. They follow UTC, or the clock of a
+        given time zone, in which a day may have 23, 24 or 25 hours."""
         return _windows(size, size, offset, time_zone, True)
 
 
@@ -255,7 +255,7 @@ class SlidingEventTimeWindows:
 
 
 class EventTimeSessionWindows:
-    """A window for all records of a key between which there is no longer gap, by their timestamps."""
+    """Session windows by event time. A key's session ends after a gap without records."""
 
     @staticmethod
     def with_gap(gap: Duration) -> SessionWindows:
@@ -279,7 +279,7 @@ class SlidingProcessingTimeWindows:
 
 
 class ProcessingTimeSessionWindows:
-    """A window for all records of a key between which there is no longer gap, by the clock of the nodes."""
+    """Session windows by the clock of the nodes. A key's session ends after a gap without records."""
 
     @staticmethod
     def with_gap(gap: Duration) -> SessionWindows:

@@ -8,7 +8,7 @@ from datetime import timedelta
 
 
 class UpdateType(enum.Enum):
-    """What starts the time to live of a value again."""
+    """Says which accesses restart the time to live of a value."""
 
     ON_CREATE_AND_WRITE = enum.auto()
     ON_READ_AND_WRITE = enum.auto()

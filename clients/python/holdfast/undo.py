@@ -11,7 +11,7 @@ FIELDS = attrgetter("value"), attrgetter("change"), attrgetter("generation")  # 
 
 
 class Undo:
-    """The changes of the record in hand, or of all that a batch function has at a time."""
+    """The changes of the current record, or of all that a batch function has at a time."""
 
     def __init__(self, outputs: list[Any], counts: list[int] | None = None) -> None:
         self._counts = [] if counts is None else counts  # of the totals
@@ -20,7 +20,7 @@ class Undo:
         self.mark: Any = None  # how much was put out and counted before
 
     def counter(self) -> Callable[[], Any]:
-        """Returns what tells how much was put out and counted so far. It is asked before each record."""
+        """Returns what tells how much was emitted and counted so far. It is asked before each record."""
         outputs, counts = self._outputs, self._counts
         if len(outputs) == 1:
             (only,) = outputs

@@ -20,16 +20,18 @@ MILLISECOND = timedelta(milliseconds=1)
 
 
 class TimestampAssigner:
-    """Says when what a value tells of has happened. A function of the value, or of that and the record's time, does it too."""
+    """Extracts the event time from a value. A plain function of the value, or of the value and the record's timestamp, works
+    too."""
 
     def extract_timestamp(self, value: Any, record_timestamp: int) -> int | datetime:
-        """The time in ms since 1970, or as a datetime with a time zone. `record_timestamp` is that of the Kafka record."""
+        """Returns the time in ms since 1970, or as a datetime with a time zone. `record_timestamp` is the timestamp of the
+        Kafka record."""
         raise NotImplementedError
 
 
 @dataclasses.dataclass(frozen=True)
 class WatermarkStrategy:
-    """How far time has come by the records of a source: as far as the newest one, less by how much records may be out of order.
+    """Says how a source derives its watermark, which is the highest timestamp minus the allowed out-of-orderness.
 
     Partitions without new records hold back nobody. Start with `for_bounded_out_of_orderness` or `for_monotonous_timestamps`."""
 
@@ -42,7 +44,7 @@ class WatermarkStrategy:
 
     @staticmethod
     def for_bounded_out_of_orderness(max_out_of_orderness: timedelta) -> WatermarkStrategy:
-        """Records may be older than one before them by as much, and are not late."""
+        """Returns a strategy in which a record may be this much older than an earlier one without being late."""
         return WatermarkStrategy(max_out_of_orderness)
 
     @staticmethod
@@ -51,23 +53,24 @@ class WatermarkStrategy:
         return WatermarkStrategy(timedelta(0))
 
     def with_timestamp_assigner(self, assigner: TimestampAssigner | Callable[..., int | datetime]) -> WatermarkStrategy:
-        """Takes the times from the values. Without it those of the Kafka records count."""
+        """Takes event times from the values. Without it, the timestamps of the Kafka records are used."""
         if not callable(getattr(assigner, "extract_timestamp", assigner)):
             raise JobProgramError(f"a timestamp assigner is a function or a TimestampAssigner, not {assigner!r}")
         return dataclasses.replace(self, timestamp_assigner=assigner)
 
     def with_idleness(self, idle: timedelta) -> WatermarkStrategy:
-        """A partition that has been read to its end for so long holds back no time: 5 seconds by default."""
+        """Sets how long a partition must be without new records before it stops holding back the watermark. The default is 5
+        seconds."""
         return dataclasses.replace(self, idleness=idle)
 
     def with_quiet(self, quiet: timedelta) -> WatermarkStrategy:
-        """When all partitions have been read to their ends for so long, time goes on at the pace of the clock, so that the last
-        window closes too: 10 seconds by default. With `timedelta.max` it waits for the next record."""
+        """Sets how long all partitions must be without new records before event time continues by the clock, so that the last
+        window closes too. The default is 10 seconds. With `timedelta.max`, time waits for the next record."""
         return dataclasses.replace(self, quiet=quiet)
 
     def with_watermark_alignment(self, group: str, max_drift: timedelta) -> WatermarkStrategy:
-        """The subtasks of all sources of a job with this group wait for each other: one whose watermark is ahead of the slowest
-        by more than `max_drift` stops reading. Nobody waits for one that is idle, or whose time has not moved for 10 seconds."""
+        """Keeps the sources of a group in step: a subtask stops reading while its watermark is more than `max_drift` ahead of
+        the slowest. Subtasks that are idle, or whose time has not moved for 10 seconds, are not waited for."""
         if not isinstance(group, str) or not group:
             raise JobProgramError(f"an alignment group has a name, not {group!r}")
         return dataclasses.replace(self, alignment=(group, max_drift))

@@ -41,10 +41,10 @@ def operator_of(plan: Plan) -> WindowOperator:
 
 
 class WindowedStream(Generic[S]):
-    """A stream in windows. What is put out has the time of the last ms of its window.
+    """A stream in windows. Each result gets the last millisecond of its window as its timestamp.
 
     `window_function` is called with each result of an aggregate function: a function of the key, the window and the value, which
-    returns one value or yields any number, or a ProcessWindowFunction. Without it the results are put out as they are."""
+    returns one value or yields any number, or a ProcessWindowFunction. Without it the results are emitted as they are."""
 
     def __init__(self, process: Callable[[WindowOperator, str], S], windows: Any, keyed: bool, type: Any = None) -> None:
         self._process, self._plan, self._type = process, Plan(windows, (), keyed=keyed), type
@@ -55,37 +55,38 @@ class WindowedStream(Generic[S]):
         return changed
 
     def allowed_lateness(self, lateness: Duration) -> WindowedStream[S]:
-        """Keeps windows for as long after they have ended. Each late value that comes meanwhile gives the result once more."""
+        """Keeps windows for this long after they have ended. Each late value that arrives meanwhile emits an updated result."""
         return self._with(lateness=milliseconds("the allowed lateness", lateness, 0))
 
     def side_output_late_data(self, output_tag: OutputTag) -> WindowedStream[S]:
-        """Puts out values that are too late for their windows at the side, instead of leaving them out."""
+        """Sends values that are too late for their windows to a side output, instead of dropping them."""
         return self._with(late=output_tag)
 
     def early_results(self, every: Duration) -> WindowedStream[S]:
-        """Also puts out what a window has so far, each time that the clock has gone on by so much and something has changed."""
+        """Also emits the result so far of each window that has changed, at this interval of the clock."""
         return self._with(early=milliseconds("the time between early results", every))
 
     def aggregate(
         self, aggregate_function: AggregateFunction, window_function: Any = None, accumulator_type: Any = None, uid: str = ""
     ) -> S:
-        """Aggregates the values. `accumulator_type` is the type of the accumulator, as that of a state."""
+        """Aggregates the values. `accumulator_type` is the type of the accumulator, as for a state."""
         plan = dataclasses.replace(self._plan, aggregates=(aggregate_function,), type=accumulator_type, function=window_function)
         return self._process(operator_of(plan), uid)
 
     def reduce(self, reduce_function: Any, window_function: Any = None, type: Any = None, uid: str = "") -> S:
-        """Combines the values by a function of two of them. `type` is theirs, as of a state; by default that of `returns`."""
+        """Combines the values with a function of two values. `type` is their type, as for a state; it defaults to the type
+        given to `returns`."""
         return self.aggregate(Reduced(reduce_function), window_function, type or self._type, uid)
 
     def process(
         self, process_window_function: ProcessWindowFunction | ProcessAllWindowFunction, type: Any = None, uid: str = ""
     ) -> S:
-        """Gives a function all values of a window, those with the earliest times first. Until then the cluster keeps them one by
-        one; `type` is theirs, as of a state, and by default that of `returns`."""
+        """Gives a function all values of a window, ordered by time. Until then the cluster stores every value. `type` is their
+        type, as for a state; it defaults to the type given to `returns`."""
         return self.aggregate(ToList(type or self._type), process_window_function, None, uid)
 
     def apply(self, window_function: Callable[..., Any], type: Any = None, uid: str = "") -> S:
-        """The same for a plain function of the key, the window and the list of its values."""
+        """Like `process`, for a plain function of the key, the window and the list of its values."""
         return self.aggregate(ToList(type or self._type), window_function, None, uid)
 
     def count(self, window_function: Any = None, uid: str = "") -> S:

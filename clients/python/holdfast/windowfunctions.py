@@ -32,8 +32,8 @@ class WindowContext:
 
 
 class ProcessWindowFunction(Function):
-    """Takes all values of a window and a key, or the one that an aggregate function has made of them. It yields any number of
-    values, or returns an iterable or None."""
+    """Gets all values of one window and key, or their aggregate. It yields any number of values, or returns an iterable or
+    None."""
 
     Context = WindowContext
 
@@ -42,7 +42,7 @@ class ProcessWindowFunction(Function):
 
 
 class ProcessAllWindowFunction(Function):
-    """The same for windows over all keys."""
+    """Like ProcessWindowFunction, for windows over all keys."""
 
     Context = WindowContext
 

@@ -86,7 +86,7 @@ class SlicedWindows(WindowOperator):
         return self._windows.last_end(part) - 1 + self._lateness if end is None else end - 1
 
     def _put_window(self, held: Parts, start: int, revised: bool = False) -> None:
-        """Puts out the result of a window, if it has a value."""
+        """Emits the result of a window, if it has a value."""
         end = self._windows.end(start)
         if parts := [held[part] for part in sorted(held) if start <= part < end]:
             if revised:
@@ -198,7 +198,7 @@ class Sessions(WindowOperator):
         return end - 1 if end - 1 > reached else end - 1 + self._lateness
 
     def _put_session(self, held: Parts, start: int, revised: bool) -> None:
-        """Puts out a session that is complete. One that replaces others is a revision."""
+        """Emits a session that is complete. One that replaces others is a revision."""
         end, part = held[start]
         if start in held.changed:
             held.changed -= {start}

@@ -146,7 +146,7 @@ class WindowOperator(Builtin):
         return take
 
     def _now(self) -> int:
-        """Returns the time that counts for the value in hand."""
+        """Returns the time that counts for the current value."""
         if not self._event:
             return self._time.processing_time()
         time = self._time.timestamp()
@@ -211,7 +211,7 @@ class WindowOperator(Builtin):
         self._run(self._operator, self._describe, self._compute, window, parts, start, end)
 
     def _revision(self, window: TimeWindow, parts: list[Any], replaces: Sequence[tuple[int, int]] = ()) -> None:
-        """Puts out a result that takes the place of earlier ones. Windows and joins behind this one must not add it again."""
+        """Emits a result that takes the place of earlier ones. Windows and joins behind this one must not add it again."""
         window.is_revision, window.replaces = True, tuple(TimeWindow(*span) for span in replaces)
         if "revised" not in self._tally.notices:
             self._tally.notice("revised", (
@@ -297,16 +297,16 @@ class WindowOperator(Builtin):
             self._time.set_timer(TimeDomain.PROCESSING_TIME, at + 1, "")  # the clock has to be behind the ms
 
     def _over(self, held: Parts, at: int) -> None:
-        """Puts out the windows whose last ms this is, and tidies up."""
+        """Emits the windows whose last ms this is, and tidies up."""
 
     def _tidy(self, held: Parts, reached: int) -> None:
         """Drops what is given up, and sets the timers for what is left. Everything up to `reached` has fired."""
 
     def _revise(self, held: Parts, name: str) -> None:
-        """Puts out a pending revision."""
+        """Emits a pending revision."""
 
     def _early(self, held: Parts, reached: int) -> None:
-        """Puts out the results so far of the windows that have changed and not fired."""
+        """Emits the results so far of the windows that have changed and not fired."""
 
     # State of earlier releases
 

@@ -225,7 +225,7 @@ class Table:
         self.batch, self.found = batch, (list(batch), list(batch.values()))
 
     def entries_of(self, keys: Iterable[Any]) -> list[Entry]:
-        """The entries of keys of the batch in hand, as the program knows them. Mostly it wants all, in their order."""
+        """The entries of keys of the current batch, as the program knows them. Mostly it wants all, in their order."""
         wanted = list(keys)
         if wanted != self.found[0]:
             try:

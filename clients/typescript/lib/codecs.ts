@@ -35,7 +35,10 @@ export const bytes: Codec<Uint8Array> = {
 
 const SAFE = "a safe integer: int64 has bigints, and float64 has fractions"
 
-/** An int64 as a `number`. What a number cannot hold exactly is refused, in writing and in reading; see {@link int64}. */
+/**
+ * An int64 as a `number`. Values that a number cannot hold exactly are refused, in writing and in reading; see {@link
+ * int64}.
+ */
 export const integer: Codec<number> = fixed(
   "int64",
   8,

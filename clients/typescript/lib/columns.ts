@@ -3,7 +3,7 @@ import type { Column } from "./generated/simple.js"
 /** Bytes, or a text that stands for its UTF-8 and so needs no buffer of its own. */
 export type Encoded = Uint8Array | string
 
-/** How values of a type become bytes, and come back. */
+/** Encodes the values of a type as bytes, and decodes them. */
 export interface Codec<T> {
   /** The name that all languages know: `string`, `bytes`, `int64`, `float64`, `bool`, `json` or `proto:NAME`. */
   readonly type: string

@@ -5,14 +5,14 @@ import { type DeepPartial, type Input, Step } from "./generated/simple.js"
 import type { Instance, Pending, SideOutput, Work } from "./instance.js"
 import { type RecordErrorAction, recordErrors } from "./policies.js"
 
-/** What any operator may be given. */
+/** The options that every operator accepts. */
 export interface OperatorOptions {
-  /** State and positions belong to it, so it must stay the same from one version of a program to the next. */
+  /** The id under which state and positions are stored. It must stay the same from one version of a program to the next. */
   uid?: string
   parallelism?: number
   /** The number of key groups. */
   maxParallelism?: number
-  /** What follows when this operator's code throws, in place of the job's policy. */
+  /** What happens when this operator's code throws. It overrides the job's policy. */
   onRecordError?: RecordErrorAction
 }
 
@@ -71,7 +71,7 @@ export class Tap<T> {
     return all.length === 1 ? all[0]?.(value, at) : each(all, (consumer) => consumer(value, at))
   }
 
-  /** Puts out what a function has returned: nothing for undefined, and all that a generator yields. */
+  /** Emits what a function has returned: nothing for undefined, and all that a generator yields. */
   putResult(result: unknown, at: Instance): Pending {
     return after(result, (value) => {
       if (typeof value === "object" && types.isGeneratorObject(value)) return each(value, (one) => this.put(one as T, at))

@@ -20,12 +20,18 @@ export interface Timer {
   name?: string
 }
 
-/** Where a function runs, and the record or timer in hand. It is valid until the function returns, or its promise settles. */
+/**
+ * Tells a function where it runs, and describes the current record or timer. It is valid until the function returns, or its
+ * promise settles.
+ */
 export interface Context<K = undefined> {
   readonly key: K
   /** This and the two other times are ms since 1970. They need the option `time` or `onTimer`. */
   readonly timestamp: number
-  /** How far event time has come: -Infinity at first, Infinity at its end. In `onTimer` it is the one that fires the timer. */
+  /**
+   * The watermark: -Infinity at first, and Infinity at the end of time. In `onTimer` it is the watermark that fired the
+   * timer.
+   */
   readonly watermark: number
   /** The clock of the nodes. */
   readonly processingTime: number
@@ -63,11 +69,11 @@ export class Instance implements Context<unknown> {
   records = Records.create()
   cells = cellsOf(this.call)
   reply = new Reply(0n)
-  /** The record or timer in hand, as an index into those of the call. */
+  /** The record or current timer, as an index into those of the call. */
   row = -1
-  /** The time that the program has given the record in hand. */
+  /** The time that the program has given the current record. */
   assigned: bigint | undefined
-  /** What the function in hand has for side outputs. */
+  /** What the current function has for side outputs. */
   emitted: [SideOutput<unknown>, unknown][] = []
   /** What a sink has taken of this call. */
   taken: unknown[] = []
@@ -155,7 +161,7 @@ export class Instance implements Context<unknown> {
     return this.reply.finish([])
   }
 
-  /** A call that is under way ends after the record in hand. */
+  /** A call that is under way ends after the current record. */
   async close(): Promise<void> {
     if (this.#closed) return
     this.#closed = true

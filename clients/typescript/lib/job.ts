@@ -6,7 +6,7 @@ import { type RecordErrorAction, recordErrors, retryOf } from "./policies.js"
 import { type Gives, type ProcessFunction, type ProcessOptions, processStep } from "./process.js"
 import type { Declarations } from "./state.js"
 
-/** The settings of a job. What they leave out comes from `HOLDFAST_*` variables and the configuration file. */
+/** The settings of a job. Any that are left out come from `HOLDFAST_*` variables and the configuration file. */
 export interface JobOptions {
   name: string
   /** In ms. Operator state and the guarantees of sinks need checkpoints. */
@@ -14,11 +14,11 @@ export interface JobOptions {
   parallelism?: number | "auto"
   /** The number of key groups, 128 by default. */
   maxParallelism?: number
-  /** What follows when a function throws, in operators that have no policy of their own. By default the job restarts. */
+  /** What happens when a function throws, in operators that have no policy of their own. By default the job restarts. */
   onRecordError?: RecordErrorAction
   /** Only records move event time. Each window then has one result, and the last one waits for a later record (docs/time.md). */
   strictTime?: boolean
-  /** Functions get each other's values without a copy. None may then change or keep a value that another one sees. */
+  /** Passes values between functions without a copy. No function may then change or keep a value that another one sees. */
   objectReuse?: boolean
   /** Any other key for jobs of docs/configuration.md: `{ "state.backend.type": "rocksdb" }`. */
   settings?: Record<string, string | number | boolean | undefined>
@@ -34,7 +34,10 @@ export interface Job {
 export class Sink {
   constructor(readonly vertex: Vertex) {}
 
-  /** Makes a job of all that is connected with this sink, other sinks too. `others` are for parts that are not connected. */
+  /**
+   * Makes a job of everything that is connected to this sink, including other sinks. `others` adds parts that are not
+   * connected.
+   */
   job(options: JobOptions, ...others: Sink[]): Job {
     const { name, checkpointInterval, maxParallelism, onRecordError } = options
     const { steps, works } = compile(
@@ -72,7 +75,7 @@ export function operator<In, Out, D extends Declarations, K = undefined>(
   return new Sink(tap.vertex)
 }
 
-/** A program that submits nothing, gives the job of that name these functions, and ends with it. */
+/** Makes a program that submits no job, but supplies these functions to the job of that name, and ends with it. */
 export function attach(name: string, first: Sink, ...others: Sink[]): Job {
   const { plan, works } = first.job({ name }, ...others)
   return { plan: { ...plan, attach: true }, works }

@@ -8,7 +8,7 @@ import type { Row } from "./reply.js"
 /** How the nodes reach Kafka: they connect to it, and the program does not. */
 export interface KafkaOptions extends OperatorOptions {
   bootstrapServers: string
-  /** Those of docs/kafka.md, such as `security.protocol`. */
+  /** Kafka properties from docs/kafka.md, such as `security.protocol`. */
   properties?: Record<string, string>
 }
 
@@ -21,17 +21,17 @@ export interface KafkaSourceOptions extends KafkaOptions {
   topics: string | string[] | { pattern: string }
   groupId?: string
   /**
-   * Where a job without a checkpoint begins. By default at the group's offsets, else at `auto.offset.reset`: the end.
-   * The source of a table begins at the earliest offsets.
+   * Where a job without a checkpoint starts reading. The default is the group's offsets, or else `auto.offset.reset`, which
+   * is the end. The source of a table starts at the earliest offsets.
    */
   start?: KafkaOffsets
-  /** Makes a source that ends. */
+  /** Where the source stops reading. Setting it makes the source bounded. */
   stop?: KafkaOffsets
 }
 
 /** Where a sink writes. */
 export interface KafkaSinkOptions extends KafkaOptions {
-  /** The first is for records that name none. With exactly-once, records may name only these. */
+  /** The topics. Records that name none go to the first. With exactly-once, records may name only these. */
   topics: string | string[]
   /** The default is `none`. The others need checkpoints. */
   guarantee?: "none" | "at-least-once" | "exactly-once"

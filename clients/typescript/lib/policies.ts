@@ -2,7 +2,9 @@ import { duration } from "./codecs.js"
 import type { DeepPartial, RecordErrors } from "./generated/simple.js"
 import { type KafkaSinkOptions, kafkaSink } from "./kafka.js"
 
-/** How a record is tried again; times are in ms. What is left out comes from the keys `execution.record-errors.retry.*`. */
+/**
+ * Says how a record is retried; times are in ms. Any that are left out come from the keys `execution.record-errors.retry.*`.
+ */
 export interface RetryOptions {
   /** The first wait, 100 by default. Each further one is twice as long. */
   initialBackoff?: number
@@ -15,7 +17,7 @@ export interface RetryOptions {
 }
 
 /**
- * What follows when a function throws: the job restarts, the record is left out, it is tried again, or it goes to this dead-letter
+ * What happens when a function throws: the job restarts, or the record is skipped, retried, or sent to this dead-letter
  * topic. The same holds for the result of a window, the pair of a join and a timer.
  */
 export type RecordErrorAction = "fail" | "skip" | { retry: RetryOptions } | KafkaSinkOptions

@@ -3,27 +3,30 @@ import { after, type Edge, each, type OperatorOptions, placed, Tap, Vertex } fro
 import type { Context, Instance, Timer } from "./instance.js"
 import { type Declarations, isKeyed, type States, specs } from "./state.js"
 
-/** Takes a value. It may be async. What it returns is put out, unless that is undefined; a generator puts out any number. */
+/**
+ * Processes a value, and may be async. Its result is emitted unless that is undefined; a generator emits any number of
+ * values.
+ */
 export type ProcessFunction<K, T, D, R> = (value: T, states: States<D>, context: Context<K>) => R
 
 // biome-ignore lint/suspicious/noConfusingVoidType: it is the type of a function without a return statement
 type Nothing = undefined | void
-/** The type of what a function puts out that returns `R`. */
+/** The type of the values that a function emits if it returns `R`. */
 export type Result<R> = R extends Generator<infer T> | AsyncGenerator<infer T> ? T : Exclude<Awaited<R>, Nothing>
-/** What a function may return that puts out `T`. */
+/** The results that a function may return to emit values of type `T`. */
 export type Gives<T> = T | Nothing | Promise<T | Nothing> | Generator<T> | AsyncGenerator<T>
 
-/** What a process function may have beside its states. All these functions may be async. */
+/** The options and hooks of a process function, apart from its states. All these functions may be async. */
 export interface ProcessOptions<K, D, R> extends OperatorOptions {
   /** Lets the function set timers, and is called for each that is due, with the state of its key. */
   onTimer?: ProcessFunction<K, Timer, D, R>
   /** Lets a function without timers read the times of its context. */
   time?: boolean
-  /** Comes before the first record of each attempt of a subtask. Operator state is restored by then. */
+  /** Called before the first record of each attempt of a subtask. Operator state is restored by then. */
   open?(states: States<D>, context: Context): unknown
-  /** Comes before operator state goes into a checkpoint. */
+  /** Called before operator state goes into a checkpoint. */
   snapshot?(states: States<D>, context: Context): unknown
-  /** Comes when the attempt has ended, for whatever reason. */
+  /** Called when the attempt has ended, for whatever reason. */
   close?(states: States<D>, context: Context): unknown
 }
 

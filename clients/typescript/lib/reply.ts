@@ -1,7 +1,7 @@
 import { column, type Encoded, mostBytes } from "./columns.js"
 import { Answer, type Operation, type TimerOperation } from "./generated/simple.js"
 
-/** A record that a function puts out. Without a value it keeps that of its cause. */
+/** A record that a function emits. Without a value it keeps that of its cause. */
 export interface Row {
   cause: number
   value?: Encoded | null

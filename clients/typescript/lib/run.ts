@@ -13,7 +13,10 @@ const CLIENT = "holdfast-typescript 0.2.0"
 /** Why a program has ended without its job being finished. */
 export class HoldfastError extends Error {
   override readonly name = "HoldfastError"
-  /** One of docs/errors.md, such as `INVALID_JOB_SPEC`; `STOPPED` after the signal; `INVALID_SETTING`. It may be empty. */
+  /**
+   * A reason from docs/errors.md such as `INVALID_JOB_SPEC`, or `STOPPED` after a signal, or `INVALID_SETTING`. It may be
+   * empty.
+   */
   readonly reason: string
   /** 78 if starting again cannot help, else 1. */
   readonly exitStatus: number
@@ -92,7 +95,10 @@ export async function run(job: Job, { signal, logger = stderr, env = process.env
   }
 }
 
-/** {@link run} for a program that is nothing else: SIGTERM and SIGINT stop it, and an error ends the process with its status. */
+/**
+ * Like {@link run}, for a program that does nothing else: SIGTERM and SIGINT stop it, and an error ends the process with its
+ * status.
+ */
 export async function main(job: Job, options: Omit<RunOptions, "signal"> = {}): Promise<void> {
   const stopped = new AbortController()
   const stop = () => stopped.abort()

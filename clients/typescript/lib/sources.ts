@@ -4,15 +4,20 @@ import { behind, type OperatorOptions, placed, Tap, Vertex } from "./graph.js"
 import { type KafkaMessage, type KafkaSourceOptions, kafkaSource, message } from "./kafka.js"
 import { Stream, valuesOf } from "./stream.js"
 
-/** How a source tells event time; durations are in ms. docs/time.md explains them. */
+/** Says how a source derives event time; durations are in ms. docs/time.md explains them. */
 export interface EventTime<T> {
   /** The time of a value; by default that of its Kafka record. */
   timestamp?(value: T): number | Date
   /** By how much records may be out of order; 5000 by default. */
   outOfOrderness?: number
-  /** How long a partition must have been at its end to hold back no time; 5000 by default, and never in strict time. */
+  /**
+   * How long a partition must be without records before it stops holding back time; 5000 by default, and forever in strict
+   * time.
+   */
   idle?: number
-  /** How long all must have been idle until time goes on by the clock; 10000 by default, and never in strict time. */
+  /**
+   * How long all partitions must be idle before time continues by the clock; 10000 by default, and forever in strict time.
+   */
   quiet?: number | "never"
   /** Sources of a group wait for each other. */
   alignment?: { group: string; maxDrift: number }
@@ -38,8 +43,8 @@ function timed<T>(values: Tap<T>, { timestamp }: EventTime<T> = {}): Stream<T> {
 }
 
 /**
- * The records of Kafka topics, which the nodes read. Their values are strings, or what `format` makes of them: a codec, or a
- * function of the whole record that returns undefined to leave it out.
+ * Returns the records of Kafka topics, which the nodes read. Values are strings, unless `format` gives a codec, or a
+ * function of the whole record that may return undefined to drop it.
  */
 export function fromKafka<T = string>(
   options: KafkaSourceOptions & {

@@ -10,7 +10,7 @@ export interface ValueState<T> {
   clear(): void
 }
 
-/** What has come of the values that were added. */
+/** The result of folding all values that were added. */
 export interface FoldingState<In, Out> {
   get(): Out | undefined
   add(value: In): void
@@ -42,11 +42,11 @@ export interface Aggregate<In, Accumulator, Out> {
   create(): Accumulator
   add(accumulator: Accumulator, value: In): Accumulator
   result(accumulator: Accumulator): Out
-  /** Makes one of two. Without it, sliding windows and sessions keep every value until they close. */
+  /** Merges two accumulators. Without it, sliding windows and sessions keep every value until they close. */
   merge?(earlier: Accumulator, later: Accumulator): Accumulator
 }
 
-/** What any keyed state may have. */
+/** The options that every keyed state accepts. */
 export interface StateOptions<T> {
   /** A value, an element or an entry expires `ms` after it was written; with `refreshOnRead`, written or read. */
   ttl?: { ms: number; refreshOnRead?: boolean; returnExpired?: boolean }
@@ -63,7 +63,7 @@ export interface Declaration<S> {
 }
 /** The states of a function, by their names. */
 export type Declarations = Record<string, Declaration<unknown>>
-/** What a function gets for its declarations. */
+/** The states that a function gets for its declarations. */
 export type States<D> = { [Name in keyof D]: D[Name] extends Declaration<infer S> ? S : never }
 
 export const isKeyed = (spec: State) => spec.kind < Kind.OPERATOR_LIST
@@ -233,7 +233,7 @@ export const list = <T>(codec: Codec<T>, options: StateOptions<T> = {}): Declara
 export const map = <K, V>(keys: Codec<K>, values: Codec<V>, options: StateOptions<V> = {}): Declaration<MapState<K, V>> =>
   declare(Kind.MAP, values, options, (...access) => openMap(keys, ...access), keys.type)
 
-/** For each key, what `reduce` has made of all values that were added. */
+/** One value for each key, to which `reduce` has combined all values that were added. */
 export const reducing = <T>(codec: Codec<T>, reduce: (a: T, b: T) => T, options: StateOptions<T> = {}) =>
   folding(
     Kind.REDUCING,
@@ -243,7 +243,7 @@ export const reducing = <T>(codec: Codec<T>, reduce: (a: T, b: T) => T, options:
     (held) => held,
   )
 
-/** For each key an accumulator, which has the codec. */
+/** One accumulator for each key, stored with the codec. */
 export const aggregating = <In, A, Out>(codec: Codec<A>, f: Aggregate<In, A, Out>, options: StateOptions<A> = {}) =>
   folding(
     Kind.AGGREGATING,
@@ -253,7 +253,10 @@ export const aggregating = <In, A, Out>(codec: Codec<A>, f: Aggregate<In, A, Out
     (held) => f.result(held),
   )
 
-/** A list of the subtask. At another parallelism its elements are dealt out again; with `union` each subtask restores all. */
+/**
+ * A list for each subtask. When the parallelism changes its elements are redistributed; with `union` each subtask restores
+ * all.
+ */
 export const operatorList = <T>(codec: Codec<T>, { union = false } = {}): Declaration<ListState<T>> =>
   declare(union ? Kind.UNION_LIST : Kind.OPERATOR_LIST, codec, {}, openList<T>)
 

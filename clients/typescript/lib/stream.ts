@@ -98,7 +98,7 @@ function encodeWith<T>(codec: Codec<T>) {
 
 /** Values without keys. The functions of `map`, `filter` and `flatMap` may be async; they get one value after the other. */
 export class Stream<T> extends Flow<undefined, T> {
-  /** Puts out what `f` makes of each value. */
+  /** Emits the result of `f` for each value. */
   map<R>(f: (value: T) => R, options: FunctionOptions = {}): Stream<Awaited<R>> {
     return this.#then(options, (value, at, next) => after(f(value), (result) => next.put(result as Awaited<R>, at)))
   }
@@ -114,19 +114,22 @@ export class Stream<T> extends Flow<undefined, T> {
     )
   }
 
-  /** Puts out any number of values for each. */
+  /** Emits any number of results for each value. */
   flatMap<R>(f: (value: T) => Iterable<R> | AsyncIterable<R> | Promise<Iterable<R>>, options: FunctionOptions = {}): Stream<R> {
     return this.#then(options, (value, at, next) =>
       after<Iterable<R> | AsyncIterable<R>>(f(value), (all) => each(all, (one) => next.put(one, at))),
     )
   }
 
-  /** Says how these values go from one operator to the next, and into the state of windows and joins. */
+  /** Sets the codec with which these values travel between operators, and are stored by windows and joins. */
   as(codec: Codec<T>): Stream<T> {
     return new Stream(this.taps, codec, this.route)
   }
 
-  /** Sends each value to the subtask that has its key: a string, or of `type`. `coPartitioned`: it is there already. */
+  /**
+   * Sends each value to the subtask that has its key, which is a string or has `type`. With `coPartitioned` the source is
+   * already partitioned by that key.
+   */
   keyBy<K = string>(
     f: (value: T) => NoInfer<K>,
     options: { type?: Codec<K>; coPartitioned?: boolean } = {},
@@ -140,7 +143,7 @@ export class Stream<T> extends Flow<undefined, T> {
     return new KeyedStream(this.taps, this.codec, { partitioning, key: type, mark })
   }
 
-  /** Deals the values out evenly to the subtasks of the next operator. */
+  /** Distributes the values evenly among the subtasks of the next operator. */
   rebalance(): Stream<T> {
     return new Stream(this.taps, this.codec, { partitioning: Partitioning.REBALANCE })
   }
@@ -150,14 +153,14 @@ export class Stream<T> extends Flow<undefined, T> {
     return new Stream(this.taps, this.codec, { partitioning: Partitioning.BROADCAST })
   }
 
-  /** The values of all these streams, in no order between them. They get this stream's codec, if all have the same. */
+  /** Merges these streams, in no particular order. The result keeps this stream's codec if all streams have the same one. */
   union(...others: Stream<T>[]): Stream<T> {
     const codec = others.every((other) => other.codec === this.codec) ? this.codec : anything
     const taps = [this, ...others].flatMap((stream) => (stream.route.partitioning ? stream.#under() : stream.taps))
     return new Stream(taps, codec)
   }
 
-  /** What the function or the window that made this stream gives to a side output. */
+  /** Returns a side output of the function or window that made this stream. */
   side<S>(output: SideOutput<S>): Stream<S> {
     const taps = [...new Set(this.taps.map((tap) => tap.vertex))].map((vertex) => {
       if (!vertex.sides.has(output)) vertex.sides.set(output, new Tap(vertex))
@@ -229,21 +232,24 @@ export class Stream<T> extends Flow<undefined, T> {
   }
 }
 
-/** What windows make of their values. The node keeps a number or an accumulator; for `values`, every value. */
+/**
+ * Computes a result for each window. The node keeps a number or an accumulator for a window; only `values` keeps every
+ * value.
+ */
 export interface WindowedStream<K, T> {
   count(): Stream<WindowResult<K, number>>
   sum(of: (value: T) => number): Stream<WindowResult<K, number>>
   min(of: (value: T) => number): Stream<WindowResult<K, number>>
   max(of: (value: T) => number): Stream<WindowResult<K, number>>
   average(of: (value: T) => number): Stream<WindowResult<K, number>>
-  /** In the order of their times; in strict time, as they came. */
+  /** Gives all values of a window, ordered by time, or in strict time in order of arrival. */
   values(): Stream<WindowResult<K, T[]>>
   reduce(f: (a: T, b: T) => T): Stream<WindowResult<K, T>>
   /** `codec` is for the accumulators; `structured()` by default. */
   aggregate<A, V>(f: Aggregate<T, A, V>, codec?: Codec<A>): Stream<WindowResult<K, V>>
 }
 
-/** Values with keys: all of a key reach the same subtask, in the order in which each sender had them. */
+/** Values with keys. All values of a key reach the same subtask, and those of one sender keep their order. */
 export class KeyedStream<K, T> extends Flow<K, T> {
   /** Puts the values of each key into windows. Each gives its result when the watermark has reached its end. */
   window(windows: Windows & WindowOptions<T>): WindowedStream<K, T> {
@@ -311,12 +317,12 @@ export class KeyedStream<K, T> extends Flow<K, T> {
     }
   }
 
-  /** Puts out the pairs of values that have the same key and belong together. */
+  /** Emits the pairs of values that have the same key and match by the given options. */
   join<R>(right: KeyedStream<K, R>, how: JoinOptions<R>): Stream<{ key: K; left: T; right: R }> {
     return this.#join(right, how, false) as Stream<{ key: K; left: T; right: R }>
   }
 
-  /** As {@link join}, and a left value for which no right one can come any more is put out alone. */
+  /** Like {@link join}, but a left value that can no longer get a partner is emitted alone. */
   leftJoin<R>(right: KeyedStream<K, R>, how: JoinOptions<R>): Stream<{ key: K; left: T; right: R | undefined }> {
     return this.#join(right, how, true)
   }

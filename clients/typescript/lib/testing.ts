@@ -44,7 +44,7 @@ export class TestRun {
   readonly #times: { watermark: number; dataTime: number }[]
   readonly #strict: boolean
   #clock = 0
-  /** The record in hand comes from a revision. */
+  /** The current record comes from a revision. */
   #marked = false
   /** The current record has changed state or taken several paths, which only a node can undo. */
   #hasEffects = false
@@ -160,7 +160,7 @@ export class TestRun {
     }
   }
 
-  /** Puts out a record, a window's result or a pair, each of which fails on its own. */
+  /** Emits a record, a window's result or a pair, each of which fails on its own. */
   async #begin(from: number, output: number, item: Item): Promise<void> {
     const before = this.#hasEffects
     this.#hasEffects = false

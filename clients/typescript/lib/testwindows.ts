@@ -31,9 +31,9 @@ export interface Host {
   /** With `waits`, a time that has passed waits for the next watermark. */
   at(time: number, processingTime: boolean, fire: () => Promise<void>, waits?: boolean): void
   put(item: Item, output?: number): Promise<void>
-  /** Runs `f` with what it puts out marked as coming from a revision, or not. */
+  /** Runs `f` with what it emits marked as coming from a revision, or not. */
   marking(revision: boolean, f: () => Promise<void>): Promise<void>
-  /** Reports whether the record in hand comes from a revision. */
+  /** Reports whether the current record comes from a revision. */
   marked(): boolean
   /** The accumulator that the function of a step makes of a list of values. */
   fold(step: number, values: Buffer): Promise<Buffer>

@@ -19,7 +19,7 @@ export interface WindowOptions<T> extends OperatorOptions {
   late?: SideOutput<T>
 }
 
-/** What has come of a window, which lasts from `start` on and ends before `end`, in ms since 1970. */
+/** The result of a window that lasts from `start` up to, but not including, `end`, in ms since 1970. */
 export type WindowResult<K, V> = {
   key: K
   start: number
@@ -27,7 +27,10 @@ export type WindowResult<K, V> = {
   value: V
   /** Set where the result replaces an earlier one: the clock had closed the window, and then more of its records came in order. */
   revision?: true
-  /** Set in a revision: the sessions whose results it replaces. It is empty for other windows, where it replaces that of its own. */
+  /**
+   * Set in a revision: the sessions whose results it replaces. For other windows it is empty, since a revision replaces its
+   * own window's result.
+   */
   replaces?: { start: number; end: number }[]
 }
 
@@ -42,8 +45,9 @@ export function revision(row: Buffer | null): Pick<WindowResult<never, never>, "
 }
 
 /**
- * Which values of a key belong together: those of a `window`; those where the right one's time is the left one's plus `between`
- * two bounds; or each left one and a row of a `table`, the newest or that of its time. A row for which `deletes` holds removes it.
+ * Says which values of a key match: those in the same `window`; those whose times differ by an amount `between` two bounds;
+ * or each left value and a row of a `table`, either the newest or the one of its time. A row for which `deletes` returns
+ * true is removed.
  */
 export type JoinOptions<R> = OperatorOptions &
   ({ window: Windows } | { between: [lower: number, upper: number] } | { table: "newest" | "as-of"; deletes?(row: R): boolean })

@@ -5,7 +5,10 @@ import io.holdfast.simple.v1.Aggregate;
 import io.holdfast.types.TypeInformation;
 import io.holdfast.types.Types;
 
-/** What the nodes make of a window's values as they come, so that a window takes a few bytes of state however many it has. */
+/**
+ * An aggregate that the nodes compute as values arrive, so that a window takes only a few bytes of state however many values
+ * it has.
+ */
 public final class Aggregation<T, V> {
     final Aggregate kind;
     final TypeInformation<V> type;
@@ -22,22 +25,22 @@ public final class Aggregation<T, V> {
         return new Aggregation<>(Aggregate.AGGREGATE_COUNT, Types.LONG, any -> 1L);
     }
 
-    /** The sum of a number of each value, which has this type. */
+    /** Sums a number that is taken from each value, and has the given type. */
     public static <T, V extends Number> Aggregation<T, V> sum(MapFunction<T, V> number, TypeInformation<V> type) {
         return new Aggregation<>(Aggregate.AGGREGATE_SUM, type, number);
     }
 
-    /** The least of these numbers. */
+    /** Finds the least of the numbers that are taken from the values. */
     public static <T, V extends Number> Aggregation<T, V> min(MapFunction<T, V> number, TypeInformation<V> type) {
         return new Aggregation<>(Aggregate.AGGREGATE_MIN, type, number);
     }
 
-    /** The greatest of these numbers. */
+    /** Finds the greatest of the numbers that are taken from the values. */
     public static <T, V extends Number> Aggregation<T, V> max(MapFunction<T, V> number, TypeInformation<V> type) {
         return new Aggregation<>(Aggregate.AGGREGATE_MAX, type, number);
     }
 
-    /** Their arithmetic mean. */
+    /** Computes the arithmetic mean of the numbers that are taken from the values. */
     public static <T> Aggregation<T, Double> average(MapFunction<T, Double> number) {
         return new Aggregation<>(Aggregate.AGGREGATE_AVERAGE, Types.DOUBLE, number);
     }

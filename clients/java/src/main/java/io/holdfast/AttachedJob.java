@@ -14,12 +14,12 @@ public final class AttachedJob {
         this.name = name;
     }
 
-    /** Gives the operator a function that makes one value of each. */
+    /** Gives the operator a function that turns each value into one result. */
     public <I, O> AttachedJob map(String uid, TypeInformation<I> in, TypeInformation<O> out, MapFunction<I, O> function) {
         return add(uid, null, in, out, function, (f, value, stage) -> stage.collect(f.map(value)));
     }
 
-    /** Gives the operator a function that makes any number of values of each. */
+    /** Gives the operator a function that turns each value into any number of results. */
     public <I, O> AttachedJob flatMap(String uid, TypeInformation<I> in, TypeInformation<O> out, FlatMapFunction<I, O> function) {
         return add(uid, null, in, out, function, FlatMapFunction::flatMap);
     }

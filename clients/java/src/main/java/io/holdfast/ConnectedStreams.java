@@ -6,7 +6,7 @@ import io.holdfast.simple.v1.StateKind;
 import io.holdfast.state.MapStateDescriptor;
 import java.util.List;
 
-/** Two streams for one function. Both have keys or neither, unless the second is broadcast. */
+/** Two streams that one function processes. Either both are keyed or neither is, unless the second is broadcast. */
 public final class ConnectedStreams<A, B> {
     private final DataStream<A> first;
     private final DataStream<B> second;
@@ -21,23 +21,23 @@ public final class ConnectedStreams<A, B> {
         return new ConnectedStreams<>(first.keyBy(ofFirst), second.keyBy(ofSecond));
     }
 
-    /** One value for each of either stream. */
+    /** Turns each value of either stream into one result. */
     public <R> SingleOutputStreamOperator<R> map(CoMapFunction<A, B, R> function) {
         return transform(function, (f, a, out) -> out.collect(f.map1(a)), (f, b, out) -> out.collect(f.map2(b)));
     }
 
-    /** Any number of values for each of either stream. */
+    /** Turns each value of either stream into any number of results. */
     public <R> SingleOutputStreamOperator<R> flatMap(CoFlatMapFunction<A, B, R> function) {
         return transform(function, CoFlatMapFunction::flatMap1, CoFlatMapFunction::flatMap2);
     }
 
-    /** The same, by a function that knows the time. */
+    /** Like {@code flatMap}, with a function that also has access to time. */
     public <K, R> SingleOutputStreamOperator<R> process(KeyedCoProcessFunction<K, A, B, R> function) {
         return transform(function, (f, a, out) -> f.processElement1(a, out.context(), out),
                 (f, b, out) -> f.processElement2(b, out.context(), out));
     }
 
-    /** The same, where the second stream is broadcast. Its states need checkpoints. */
+    /** Processes the first stream together with a broadcast stream. Broadcast state needs checkpoints. */
     public <K, R> SingleOutputStreamOperator<R> process(KeyedBroadcastProcessFunction<K, A, B, R> function) {
         if (!(second instanceof BroadcastStream<B> broadcast)) {
             throw new IllegalArgumentException("a broadcast function needs connect(stream.broadcast(descriptor))");

@@ -30,27 +30,27 @@ public class DataStream<T> {
         this.type = type;
     }
 
-    /** One value for each. */
+    /** Turns each value into one result. */
     public <R> SingleOutputStreamOperator<R> map(MapFunction<T, R> function) {
         return transform(function, (f, value, out) -> out.collect(f.map(value)));
     }
 
-    /** The same, with the type of the results. */
+    /** Turns each value into one result of the given type. */
     public <R> SingleOutputStreamOperator<R> map(MapFunction<T, R> function, TypeInformation<R> resultType) {
         return map(function).returns(resultType);
     }
 
-    /** Any number of values for each. */
+    /** Turns each value into any number of results. */
     public <R> SingleOutputStreamOperator<R> flatMap(FlatMapFunction<T, R> function) {
         return transform(function, FlatMapFunction::flatMap);
     }
 
-    /** The same, with the type of the results. */
+    /** Turns each value into any number of results of the given type. */
     public <R> SingleOutputStreamOperator<R> flatMap(FlatMapFunction<T, R> function, TypeInformation<R> resultType) {
         return flatMap(function).returns(resultType);
     }
 
-    /** The values for which the function is true. */
+    /** Keeps the values for which the function returns true. */
     public SingleOutputStreamOperator<T> filter(FilterFunction<T> function) {
         return this.<FilterFunction<T>, T>transform(function, (f, value, out) -> {
             if (f.filter(value)) {
@@ -59,7 +59,7 @@ public class DataStream<T> {
         }).returns(type);
     }
 
-    /** Any number of values for each, by a function that knows the time and may have side outputs. */
+    /** Turns each value into any number of results, with a function that has access to time and side outputs. */
     public <R> SingleOutputStreamOperator<R> process(ProcessFunction<T, R> function) {
         return transform(function, (f, value, out) -> f.processElement(value, out.context(), out));
     }
@@ -69,12 +69,15 @@ public class DataStream<T> {
         return keyBy(selector, KeyedStream.keyTypeOf(selector));
     }
 
-    /** The same, with the type of the keys. */
+    /** Sends each value to the subtask that has its key, which is of the given type. */
     public <K> KeyedStream<T, K> keyBy(KeySelector<T, K> selector, TypeInformation<K> keyType) {
         return new KeyedStream<>(this, Partitioning.PARTITIONING_BY_KEY, selector, keyType);
     }
 
-    /** Keys a stream of tuples by the field at a position, from 0. Unlike in Flink 1, the key is that field and no tuple of it. */
+    /**
+     * Keys a stream of tuples by the field at a position, from 0. Unlike in Flink 1, the key is the field itself and not a
+     * tuple.
+     */
     public KeyedStream<T, Object> keyBy(int position) {
         return keyBy(value -> Fields.get(value, Fields.at(position)), Types.ANY);
     }
@@ -84,7 +87,7 @@ public class DataStream<T> {
         return new KeyedStream<>(this, Partitioning.PARTITIONING_CO_PARTITIONED, selector, KeyedStream.keyTypeOf(selector));
     }
 
-    /** Sends values to one subtask after the other. */
+    /** Distributes the values round-robin among the subtasks of the next operator. */
     public DataStream<T> rebalance() {
         return new DataStream<>(env, routed(new Node.Routing(Partitioning.PARTITIONING_REBALANCE, null, null, null)), type);
     }
@@ -99,7 +102,7 @@ public class DataStream<T> {
         return new DataStream<>(env, routed(new Node.Routing(Partitioning.PARTITIONING_CUSTOM, selector, null, partitioner)), type);
     }
 
-    /** The values of all these streams, without keys. */
+    /** Merges these streams into one without keys. */
     @SafeVarargs
     public final DataStream<T> union(DataStream<T>... others) {
         DataStream<T> all = new DataStream<>(env, new ArrayList<>(unkeyed()), type);
@@ -110,7 +113,7 @@ public class DataStream<T> {
         return all;
     }
 
-    /** This stream and one of another type, for a function that takes both. */
+    /** Connects this stream with one of another type, for a function that processes both. */
     public <B> ConnectedStreams<T, B> connect(DataStream<B> other) {
         return new ConnectedStreams<>(this, other);
     }
@@ -125,12 +128,15 @@ public class DataStream<T> {
         return keyBy(any -> 0, Types.INT).window(windows).inOneSubtask();
     }
 
-    /** Windows of so many values, in one subtask. */
+    /** Puts all values into windows of a fixed count, in one subtask. */
     public WindowedStream<T, Integer, GlobalWindow> countWindowAll(long size) {
         return keyBy(any -> 0, Types.INT).countWindow(size).inOneSubtask();
     }
 
-    /** Says how the source tells the time. Only functions without state, such as map and filter, may lie between. */
+    /**
+     * Sets the event time and watermarks of the source. Only stateless functions, such as map and filter, may come before
+     * this call.
+     */
     public SingleOutputStreamOperator<T> assignTimestampsAndWatermarks(WatermarkStrategy<T> strategy) {
         if (edges.size() > 1) { // each source of a union tells its own time
             List<Node.Edge> timed = new ArrayList<>();
@@ -142,7 +148,7 @@ public class DataStream<T> {
         return same.timed(strategy, same.node);
     }
 
-    /** The same in the form of Flink 1. */
+    /** Sets the event time and watermarks of the source, in the form of Flink 1. */
     public SingleOutputStreamOperator<T> assignTimestampsAndWatermarks(BoundedOutOfOrdernessTimestampExtractor<T> extractor) {
         // Unlike a strategy, an extractor does not keep the watermark one more millisecond behind.
         Duration bound = Duration.ofMillis(Math.max(extractor.getMaxOutOfOrdernessInMillis() - 1, 0));
@@ -163,12 +169,12 @@ public class DataStream<T> {
         return env.behind(step, out);
     }
 
-    /** Writes each value as a line of standard output, behind the number of its subtask if there are several. */
+    /** Writes each value as a line of standard output. With several subtasks, the line starts with the subtask's number. */
     public DataStreamSink<T> print() {
         return print("");
     }
 
-    /** The same, with a name before each line. */
+    /** Writes each value as a line of standard output that starts with the given name. */
     public DataStreamSink<T> print(String name) {
         return print(name, false);
     }

@@ -13,13 +13,13 @@ public final class DataStreamSink<T> {
         this.first = first;
     }
 
-    /** Names what the sink's unpublished output belongs to. */
+    /** Sets the uid under which a new version of the job finds the sink's unpublished output. */
     public DataStreamSink<T> uid(String uid) {
         step.step.setUid(uid);
         return this;
     }
 
-    /** A name for people. */
+    /** Sets the name that the console and the command line show. */
     public DataStreamSink<T> name(String name) {
         step.step.setName(name);
         return this;

@@ -2,7 +2,10 @@ package io.holdfast;
 
 import io.holdfast.simple.v1.End;
 
-/** The program ends, and its job has not finished. If it leaves {@code main}, the process ends with its exit status. */
+/**
+ * Thrown when the program ends before its job has finished. If it escapes {@code main}, the process ends with its exit
+ * status.
+ */
 public final class JobExecutionException extends Exception {
     private final int exitStatus;
     private final String reason;
@@ -13,7 +16,7 @@ public final class JobExecutionException extends Exception {
         reason = end.getReason();
     }
 
-    /** 78 if the job is refused and would be again, else 1. */
+    /** Returns 78 if the job was refused and would be refused again, and otherwise 1. */
     public int getExitStatus() {
         return exitStatus;
     }

@@ -39,7 +39,10 @@ public final class JoinedStreams<A, B> {
         return this;
     }
 
-    /** Of an interval join: by how much the time of the right value may differ from that of the left, both included. */
+    /**
+     * Sets, for an interval join, by how much the time of the right value may differ from the left one's, both bounds
+     * included.
+     */
     public JoinedStreams<A, B> between(Duration lower, Duration upper) {
         join.setLowerMs(lower.toMillis()).setUpperMs(upper.toMillis());
         return this;
@@ -57,24 +60,24 @@ public final class JoinedStreams<A, B> {
         return this;
     }
 
-    /** A left value for which no right one can come any more is joined with null. */
+    /** Makes this a left outer join: a left value that can no longer get a partner is joined with null. */
     public JoinedStreams<A, B> leftOuter() {
         join.setLeftOuter(true);
         return this;
     }
 
-    /** Of a table: a row for which the function is true deletes its key. */
+    /** Makes a row of the table delete its key if the function returns true for it. */
     public JoinedStreams<A, B> deleteWhere(FilterFunction<B> deletes) {
         row = value -> deletes.filter(value) ? null : value;
         return this;
     }
 
-    /** One value for each pair. */
+    /** Turns each pair into one result. */
     public <R> SingleOutputStreamOperator<R> apply(JoinFunction<A, B, R> function) {
         return pairs(function, (f, value, out) -> out.collect(f.join(value, out.batch().right(right.type))));
     }
 
-    /** Any number of values for each pair. */
+    /** Turns each pair into any number of results. */
     public <R> SingleOutputStreamOperator<R> process(ProcessJoinFunction<A, B, R> function) {
         return pairs(function, (f, value, out) -> f.processElement(value, out.batch().right(right.type), out.context(), out));
     }

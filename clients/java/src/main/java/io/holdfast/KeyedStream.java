@@ -15,7 +15,7 @@ import java.lang.reflect.Method;
 import java.time.Duration;
 import java.util.Arrays;
 
-/** A stream whose values have keys. The function right behind it may have keyed state and timers. */
+/** A stream whose values have keys. The next function may have keyed state and timers. */
 public final class KeyedStream<T, K> extends DataStream<T> implements Reducible<T> {
     final TypeInformation<K> keyType;
 
@@ -28,12 +28,12 @@ public final class KeyedStream<T, K> extends DataStream<T> implements Reducible<
         return env.modes().flink() ? type.asExactKey() : type.asKey();
     }
 
-    /** Any number of values for each, by a function that knows the key and the time. */
+    /** Turns each value into any number of results, with a function that has access to the key and to time. */
     public <R> SingleOutputStreamOperator<R> process(KeyedProcessFunction<K, T, R> function) {
         return transform(function, (f, value, out) -> f.processElement(value, out.context(), out));
     }
 
-    /** For each value, what the function has made of all values of its key so far. */
+    /** Combines each value with its key's result so far, and emits the new result. */
     @Override
     public SingleOutputStreamOperator<T> reduce(ReduceFunction<T> function) {
         return map(new Reducer<>(function, new ValueStateDescriptor<>("reduced", type))).returns(type);
@@ -49,17 +49,20 @@ public final class KeyedStream<T, K> extends DataStream<T> implements Reducible<
         return timeWindow(size, size);
     }
 
-    /** The same for sliding windows. */
+    /**
+     * Makes sliding windows in the form of Flink 1: by event time, unless {@code setStreamTimeCharacteristic} says
+     * otherwise.
+     */
     public WindowedStream<T, K, TimeWindow> timeWindow(Duration size, Duration slide) {
         return window(env.processingTime ? SlidingProcessingTimeWindows.of(size, slide) : SlidingEventTimeWindows.of(size, slide));
     }
 
-    /** Puts the values of each key into windows of so many. */
+    /** Puts the values of each key into windows of a fixed count. */
     public WindowedStream<T, K, GlobalWindow> countWindow(long size) {
         return countWindow(size, size);
     }
 
-    /** After each {@code slide} values of a key, a window of its last {@code size}. */
+    /** Makes a window of a key's last {@code size} values after every {@code slide} values. */
     public WindowedStream<T, K, GlobalWindow> countWindow(long size, long slide) {
         if (Math.min(size, slide) < 1 || Math.max(size, slide) > Integer.MAX_VALUE) {
             throw new IllegalArgumentException("the size and the slide of a window must be at least 1, and fit into an int");

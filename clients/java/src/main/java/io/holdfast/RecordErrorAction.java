@@ -63,7 +63,10 @@ public final class RecordErrorAction {
                 policy.retried());
     }
 
-    /** Returns a retry for only these exceptions, their subclasses and what they have caused. For others the job's policy applies. */
+    /**
+     * Returns a retry for only these exceptions, their subclasses, and exceptions caused by them. The job's policy applies
+     * to others.
+     */
     @SafeVarargs
     @SuppressWarnings("varargs")
     public final RecordErrorAction on(Class<? extends Throwable>... exceptions) {

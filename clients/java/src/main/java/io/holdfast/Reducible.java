@@ -5,20 +5,20 @@ import io.holdfast.types.Fields;
 
 /** Values that can be reduced: those of a key so far, or those of a key and window. Fields are those of tuples and POJOs. */
 public interface Reducible<T> {
-    /** What the function makes of the values. */
+    /** Combines the values with the function. */
     SingleOutputStreamOperator<T> reduce(ReduceFunction<T> function);
 
-    /** The first value, with the sum of this field. */
+    /** Emits the first value, with this field set to the sum. */
     default SingleOutputStreamOperator<T> sum(String field) {
         return reduce(new FieldReducer<>("sum", (a, b) -> with(a, field, add(Fields.get(a, field), Fields.get(b, field)))));
     }
 
-    /** The first value, with the least of this field. */
+    /** Emits the first value, with this field set to the minimum. */
     default SingleOutputStreamOperator<T> min(String field) {
         return reduce(new FieldReducer<>("min", (a, b) -> compare(b, a, field) < 0 ? with(a, field, Fields.get(b, field)) : a));
     }
 
-    /** The first value, with the greatest of this field. */
+    /** Emits the first value, with this field set to the maximum. */
     default SingleOutputStreamOperator<T> max(String field) {
         return reduce(new FieldReducer<>("max", (a, b) -> compare(b, a, field) > 0 ? with(a, field, Fields.get(b, field)) : a));
     }

@@ -23,13 +23,16 @@ public final class SingleOutputStreamOperator<T> extends DataStream<T> {
         this.named = named;
     }
 
-    /** Names what state and positions belong to. Without a uid they are lost to a version of the job with other steps. */
+    /**
+     * Sets the uid under which state and positions are stored. Without a uid, a version of the job with other steps loses
+     * them.
+     */
     public SingleOutputStreamOperator<T> uid(String uid) {
         named.step.setUid(uid);
         return this;
     }
 
-    /** A name for people. */
+    /** Sets the name that the console and the command line show. */
     public SingleOutputStreamOperator<T> name(String name) {
         named.step.setName(name);
         return this;
@@ -85,7 +88,7 @@ public final class SingleOutputStreamOperator<T> extends DataStream<T> {
         return this;
     }
 
-    /** What the function puts out under the tag, or what came too late for the window. */
+    /** Returns the values that the function emits under the tag, or the values that came too late for the window. */
     @SuppressWarnings("unchecked")
     public <X> DataStream<X> getSideOutput(OutputTag<X> tag) {
         return late.containsKey(tag.getId()) ? (DataStream<X>) late.get(tag.getId()).get()

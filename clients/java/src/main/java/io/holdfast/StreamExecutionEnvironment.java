@@ -88,7 +88,7 @@ public final class StreamExecutionEnvironment {
         processingTime = time == TimeCharacteristic.ProcessingTime;
     }
 
-    /** The number of subtasks of each operator that names none. */
+    /** Sets the number of subtasks of each operator that does not set its own. */
     public StreamExecutionEnvironment setParallelism(int parallelism) {
         return set("parallelism.default", String.valueOf(positive(parallelism)));
     }
@@ -144,12 +144,12 @@ public final class StreamExecutionEnvironment {
         return onRecordError(RecordErrorAction.skip());
     }
 
-    /** The same, and the record goes to this topic on the cluster of its source. */
+    /** Skips records on which the program's code throws, and writes them to this topic on the cluster of their source. */
     public StreamExecutionEnvironment setDeadLetterTopic(String topic) {
         return onRecordError(RecordErrorAction.deadLetter(topic));
     }
 
-    /** The same, and the record goes to this sink as it was read. */
+    /** Skips records on which the program's code throws, and writes them to this sink as they were read. */
     public StreamExecutionEnvironment setDeadLetterSink(KafkaSink<?> sink) {
         return onRecordError(RecordErrorAction.deadLetter(sink.in(modes())));
     }
@@ -168,7 +168,10 @@ public final class StreamExecutionEnvironment {
         return fromSource((KafkaSource<T>) kafka, time, name);
     }
 
-    /** The values of a Kafka source, with their times. The name is for people; positions belong to the uid. */
+    /**
+     * Returns the values of a Kafka source, with their event times. The name is only for display; positions belong to the
+     * uid.
+     */
     @SuppressWarnings("unchecked")
     public <T> SingleOutputStreamOperator<T> fromSource(KafkaSource<T> from, WatermarkStrategy<T> time, String name) {
         KafkaSource<T> source = from.in(modes());
@@ -235,7 +238,7 @@ public final class StreamExecutionEnvironment {
         return fromData(values);
     }
 
-    /** Makes this a program with functions for the job of another one, which has left operators {@code elsewhere}. */
+    /** Lets this program supply functions for the operators that another program's job has left {@code elsewhere}. */
     public AttachedJob attach(String jobName) {
         return new AttachedJob(this, jobName);
     }
@@ -269,7 +272,7 @@ public final class StreamExecutionEnvironment {
         }
     }
 
-    /** Ends {@code execute} after the batch in hand. The job waits for another process. */
+    /** Ends {@code execute} after the current batch. The job waits for another process. */
     public void stop() {
         stopped = true;
         if (session != null) {

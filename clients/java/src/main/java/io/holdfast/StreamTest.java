@@ -50,7 +50,7 @@ public final class StreamTest implements AutoCloseable {
         return new Input<>();
     }
 
-    /** A list that grows by the values of the stream. */
+    /** Returns a list to which the values of the stream are added as they come. */
     public <T> List<T> output(DataStream<T> stream) {
         Results<T> results = new Results<>(Collections.synchronizedList(new ArrayList<>()));
         stream.addSink(new SinkFunction<>() {
@@ -85,7 +85,7 @@ public final class StreamTest implements AutoCloseable {
         runner().advance(Long.MIN_VALUE, Long.MIN_VALUE, runner().clock() + time.toMillis());
     }
 
-    /** Takes a checkpoint, and goes on from it with new copies of the functions. */
+    /** Simulates a restart: takes a checkpoint, and continues from it with new copies of the functions. */
     public void restart() throws Exception {
         runner().restart();
     }

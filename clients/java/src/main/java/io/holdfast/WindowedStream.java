@@ -36,7 +36,7 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
         return this;
     }
 
-    /** Gives the result so far of each window that has changed, as often as this. */
+    /** Emits the result so far of each window that has changed, at this interval. */
     public WindowedStream<T, K, W> earlyResults(Duration every) {
         window.setEarlyResultsMs(Durations.positive("the time between early results", every));
         return this;
@@ -48,12 +48,12 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
         return this;
     }
 
-    /** What the function makes of all values of a window. */
+    /** Calls the function with all values of each window. */
     public <R> SingleOutputStreamOperator<R> process(ProcessWindowFunction<T, R, K, W> function) {
         return listed(values -> values, function);
     }
 
-    /** The same, by a function without a context. */
+    /** Calls a function without a context with all values of each window. */
     public <R> SingleOutputStreamOperator<R> apply(WindowFunction<T, R, K, W> function) {
         return process(new Applied<>(function));
     }
@@ -63,7 +63,7 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
         return reduce(function, WindowedStream.<T, K, W>asItIs()).returns(stream.type);
     }
 
-    /** What the second function makes of the one value to which the first has reduced a window. */
+    /** Reduces each window to one value with the first function, and passes that value to the second. */
     public <R> SingleOutputStreamOperator<R> reduce(ReduceFunction<T> reduce, ProcessWindowFunction<T, R, K, W> function) {
         return folded(reduce instanceof FieldReducer<T> ofField ? ofField.kind() : "reduce", new Accumulators.Reduced<>(reduce),
                 stream.type, function);
@@ -74,7 +74,7 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
         return aggregate(function, WindowedStream.<R, K, W>asItIs());
     }
 
-    /** What the second function makes of the result of the first. */
+    /** Aggregates each window with the first function, and passes the result to the second. */
     public <A, V, R> SingleOutputStreamOperator<R> aggregate(AggregateFunction<T, A, V> aggregate,
             ProcessWindowFunction<V, R, K, W> function) {
         // Flink merges no accumulators of sliding windows, so functions for them often have a merge that does not work.
@@ -83,7 +83,7 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
         return folded("aggregate", new Accumulators.Aggregated<>(aggregate), type, function);
     }
 
-    /** What the function makes of one number, which the nodes have kept up to date. */
+    /** Passes the number that the nodes have aggregated for each window to the function. */
     public <V, R> SingleOutputStreamOperator<R> aggregate(Aggregation<T, V> aggregation, WindowFunction<V, R, K, W> function) {
         if (lateTag != null) {
             throw new IllegalStateException("an Aggregation gets only numbers, so it has no late values: use an AggregateFunction");

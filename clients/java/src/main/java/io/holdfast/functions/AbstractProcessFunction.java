@@ -6,7 +6,7 @@ import io.holdfast.time.TimerService;
 
 /** What process functions share: a context with time and side outputs, and on keyed streams timers. */
 public abstract class AbstractProcessFunction<K, O> extends AbstractRichFunction {
-    /** Tells of the value or timer in hand. It is valid during the call only. */
+    /** Describes the current value or timer. It is valid only during the call. */
     public abstract class ReadOnlyContext {
         /** In ms since 1970. */
         public abstract Long timestamp();
@@ -17,7 +17,7 @@ public abstract class AbstractProcessFunction<K, O> extends AbstractRichFunction
         /** The clocks, and the timers of the key. */
         public abstract TimerService timerService();
 
-        /** Puts a value out to a side output. */
+        /** Emits a value to a side output. */
         public abstract <X> void output(OutputTag<X> tag, X value);
 
         /** A state that was named in {@code broadcast}. */

@@ -24,7 +24,7 @@ public abstract class AbstractRichFunction implements Function {
         open(new Configuration());
     }
 
-    /** The same in the form of Flink 1. The parameters are empty. */
+    /** Like {@code open(OpenContext)}, in the form of Flink 1. The parameters are empty. */
     public void open(Configuration parameters) throws Exception {}
 
     /** Called when the attempt ends, also after a failure. */

@@ -11,7 +11,7 @@ public interface AggregateFunction<I, A, O> extends Function {
     /** The result for the values that were added. */
     O getResult(A accumulator);
 
-    /** Makes one accumulator of those of two sessions. Without it, sessions keep every value until they close. */
+    /** Merges the accumulators of two sessions. Without this method, sessions keep every value until they close. */
     default A merge(A a, A b) {
         throw new UnsupportedOperationException("merge");
     }

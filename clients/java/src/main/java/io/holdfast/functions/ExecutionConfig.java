@@ -5,7 +5,7 @@ import java.util.Map;
 
 /** What {@code env.getConfig()} returns: object reuse, and parameters that all functions can read. */
 public final class ExecutionConfig {
-    /** Texts by their names, for {@link RuntimeContext#getGlobalJobParameters}. */
+    /** Named text parameters, for {@link RuntimeContext#getGlobalJobParameters}. */
     public static class GlobalJobParameters implements Serializable {
         public Map<String, String> toMap() {
             return Map.of();
@@ -16,7 +16,7 @@ public final class ExecutionConfig {
     private final java.util.function.BooleanSupplier objectReuse;
     private volatile GlobalJobParameters parameters = new GlobalJobParameters();
 
-    /** For the environment, which keeps the setting. */
+    /** Is called by the environment, which keeps the setting. */
     public ExecutionConfig(java.util.function.Consumer<Boolean> setObjectReuse, java.util.function.BooleanSupplier objectReuse) {
         this.setObjectReuse = setObjectReuse;
         this.objectReuse = objectReuse;

@@ -1,6 +1,6 @@
 package io.holdfast.functions;
 
-/** Tells which values stay. */
+/** Decides which values to keep. */
 public interface FilterFunction<T> extends Function {
     boolean filter(T value) throws Exception;
 }

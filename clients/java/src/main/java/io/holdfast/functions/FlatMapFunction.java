@@ -1,6 +1,6 @@
 package io.holdfast.functions;
 
-/** Makes any number of values of each. */
+/** Turns each value into any number of results. */
 public interface FlatMapFunction<T, O> extends Function {
     void flatMap(T value, Collector<O> out) throws Exception;
 }

@@ -2,7 +2,7 @@ package io.holdfast.functions;
 
 import io.holdfast.state.OperatorStateStore;
 
-/** What a {@link CheckpointedFunction} begins with. */
+/** Gives a {@link CheckpointedFunction} its states when an attempt starts. */
 public interface FunctionInitializationContext {
     /** Whether the attempt begins from a checkpoint or a savepoint. */
     boolean isRestored();

@@ -1,6 +1,6 @@
 package io.holdfast.functions;
 
-/** Tells the key of a value, which is never null. */
+/** Extracts the key of a value. The key must not be null. */
 public interface KeySelector<T, K> extends Function {
     K getKey(T value) throws Exception;
 }

@@ -5,6 +5,6 @@ public abstract class KeyedBroadcastProcessFunction<K, A, B, O> extends Abstract
     /** Called for each value of the first stream. */
     public abstract void processElement(A value, ReadOnlyContext ctx, Collector<O> out) throws Exception;
 
-    /** Called in every subtask for each value of the broadcast stream. There is no key in hand. */
+    /** Called in every subtask for each value of the broadcast stream. There is no current key. */
     public abstract void processBroadcastElement(B value, Context ctx, Collector<O> out) throws Exception;
 }

@@ -1,6 +1,6 @@
 package io.holdfast.functions;
 
-/** Makes one value of each. */
+/** Turns each value into one result. */
 public interface MapFunction<T, O> extends Function {
     O map(T value) throws Exception;
 }

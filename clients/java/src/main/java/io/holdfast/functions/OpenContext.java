@@ -1,4 +1,4 @@
 package io.holdfast.functions;
 
-/** The argument of {@code open}, which has nothing to tell. */
+/** The argument of {@code open}, which has no members. */
 public interface OpenContext {}

@@ -4,9 +4,9 @@ import io.holdfast.time.TimeWindow;
 import io.holdfast.time.Window;
 import java.util.List;
 
-/** Takes the values of a key and window, in the order of their times; in strict time, as they came. It has no keyed state. */
+/** Gets the values of one key and window, ordered by time, or in strict time in order of arrival. It has no keyed state. */
 public abstract class ProcessWindowFunction<I, O, K, W extends Window> extends AbstractRichFunction {
-    /** Tells of the window in hand. */
+    /** Describes the current window. */
     public abstract class Context {
         /** The window. */
         public abstract W window();
@@ -24,7 +24,7 @@ public abstract class ProcessWindowFunction<I, O, K, W extends Window> extends A
             return List.of();
         }
 
-        /** Puts a value out to a side output. */
+        /** Emits a value to a side output. */
         public abstract <X> void output(OutputTag<X> tag, X value);
     }
 

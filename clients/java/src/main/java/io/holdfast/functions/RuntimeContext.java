@@ -2,7 +2,7 @@ package io.holdfast.functions;
 
 import io.holdfast.state.*;
 
-/** Where a function runs, and its keyed states. A state belongs to the key of the value in hand. */
+/** Tells a function where it runs, and gives it keyed state. State belongs to the key of the current value. */
 public interface RuntimeContext {
     /** One value for each key. */
     <T> ValueState<T> getState(ValueStateDescriptor<T> descriptor);
@@ -13,19 +13,19 @@ public interface RuntimeContext {
     /** A map for each key. */
     <K, V> MapState<K, V> getMapState(MapStateDescriptor<K, V> descriptor);
 
-    /** For each key, what its values are reduced to. */
+    /** Returns a state that reduces the values of each key to one. */
     <T> ReducingState<T> getReducingState(ReducingStateDescriptor<T> descriptor);
 
     /** An accumulator for each key. */
     <I, A, O> AggregatingState<I, O> getAggregatingState(AggregatingStateDescriptor<I, A, O> descriptor);
 
-    /** From 0. */
+    /** Returns the index of this subtask, from 0. */
     int getIndexOfThisSubtask();
 
     /** The parallelism of the function. */
     int getNumberOfParallelSubtasks();
 
-    /** This context: Flink 2 asks it for the subtask by this way. */
+    /** Returns this context, since Flink 2 asks for the subtask through this method. */
     default RuntimeContext getTaskInfo() {
         return this;
     }

@@ -5,7 +5,7 @@ package io.holdfast.functions;
  * is flushed after each batch.
  */
 public interface SinkFunction<T> extends Function {
-    /** Tells the time of the value in hand. */
+    /** Gives the time of the current value. */
     interface Context {
         /** In ms since 1970; null if it is not known. */
         Long timestamp();
@@ -14,7 +14,7 @@ public interface SinkFunction<T> extends Function {
     /** Writes a value. */
     default void invoke(T value) throws Exception {}
 
-    /** The same, for a function that wants the context. */
+    /** Writes a value, for a function that needs the context. */
     default void invoke(T value, Context context) throws Exception {
         invoke(value);
     }

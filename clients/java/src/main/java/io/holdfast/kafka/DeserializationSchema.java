@@ -4,7 +4,7 @@ import io.holdfast.functions.Function;
 import io.holdfast.types.TypeInformation;
 import java.io.IOException;
 
-/** Makes a value of the value of a record. */
+/** Deserializes the value of a record. */
 public interface DeserializationSchema<T> extends Function {
     /** The argument of {@code open}, which a schema passes on to the schemas that it uses. */
     interface InitializationContext {}

@@ -5,7 +5,7 @@ import io.holdfast.functions.Function;
 import io.holdfast.types.TypeInformation;
 import java.io.IOException;
 
-/** Makes any number of values of a whole record. */
+/** Turns a whole record into any number of values. */
 public interface KafkaRecordDeserializationSchema<T> extends Function {
     /** Reads the values of records with a schema, and leaves out those for which it returns null. */
     static <T> KafkaRecordDeserializationSchema<T> valueOnly(DeserializationSchema<T> schema) {

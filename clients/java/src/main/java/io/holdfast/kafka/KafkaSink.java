@@ -17,12 +17,12 @@ public final class KafkaSink<T> implements Sink<T> {
         return new KafkaSink<>(new Settings<>(io.holdfast.simple.v1.KafkaSink.newBuilder()));
     }
 
-    /** The addresses are those that the nodes reach. */
+    /** Sets the brokers, by addresses that the nodes can reach. */
     public KafkaSink<T> setBootstrapServers(String servers) {
         return setProperty("bootstrap.servers", servers);
     }
 
-    /** All topics that a serializer of your own names. The first takes the records that name none. */
+    /** Declares all topics that your serializer may name. Records that name none go to the first. */
     public KafkaSink<T> setTopics(String... topics) {
         settings.change().clearTopics().addAllTopics(List.of(topics));
         return this;

@@ -30,7 +30,7 @@ public final class KafkaSource<T> implements Source<T, Object, Object> {
         return new KafkaSource<T>().setStartingOffsets(OffsetsInitializer.earliest());
     }
 
-    /** The addresses are those that the nodes reach. */
+    /** Sets the brokers, by addresses that the nodes can reach. */
     public KafkaSource<T> setBootstrapServers(String servers) {
         return setProperty("bootstrap.servers", servers);
     }
@@ -81,7 +81,7 @@ public final class KafkaSource<T> implements Source<T, Object, Object> {
         return this;
     }
 
-    /** For keys, headers and positions too, which costs more than values alone. */
+    /** Sets a deserializer that also gets keys, headers and positions, which costs more than values alone. */
     public KafkaSource<T> setDeserializer(KafkaRecordDeserializationSchema<T> schema) {
         settings.setSchema(schema);
         return this;

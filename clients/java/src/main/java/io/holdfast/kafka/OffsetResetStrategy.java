@@ -1,4 +1,4 @@
 package io.holdfast.kafka;
 
-/** Where a source begins whose group has no offset; with NONE the job fails. */
+/** Where a source starts if its group has no offset. With NONE the job fails. */
 public enum OffsetResetStrategy { EARLIEST, LATEST, NONE }

@@ -22,10 +22,10 @@ public final class Batch {
     final ColumnReader values;
     final ColumnReader keys;
     int index;
-    /** The key in hand as an index into the keys of the call; -1 without one. */
+    /** The current key as an index into the keys of the call; -1 without one. */
     int key = -1;
     long timestamp = Long.MIN_VALUE;
-    /** The value in hand, if it is a text that would be encoded as the bytes from which it was read. */
+    /** The current value, if it is a text that would be encoded as the bytes from which it was read. */
     String text;
     private final ColumnReader recordKeys;
     private final ColumnReader rights;

@@ -38,7 +38,7 @@ public final class LocalRunner {
     final long[] dataTimes;
     /** The watermark of the step that fires has just risen. */
     boolean risen;
-    /** The record in hand comes from a revision. */
+    /** The current record comes from a revision. */
     boolean revising;
     /** The current record has changed state or taken several paths, which only a node can undo. */
     boolean hasEffects;
@@ -136,7 +136,7 @@ public final class LocalRunner {
         begin(join, new Row(left.key(), left.value(), time, null, right == null ? null : right.value(), null));
     }
 
-    /** Puts out a record, a window's result or a pair, each of which fails on its own. */
+    /** Emits a record, a window's result or a pair, each of which fails on its own. */
     void begin(int from, Row row) throws Exception {
         boolean before = hasEffects;
         hasEffects = false;

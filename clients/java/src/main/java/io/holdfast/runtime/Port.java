@@ -9,7 +9,7 @@ import io.holdfast.types.Types;
 import java.io.IOException;
 import java.util.*;
 
-/** An output of a step: encodes what a function puts out, for the step that takes it. */
+/** An output of a step: encodes what a function emits, for the step that takes it. */
 final class Port {
     static final TypeInformation<List<byte[]>> BYTES_LIST = Types.BYTES.asList();
 

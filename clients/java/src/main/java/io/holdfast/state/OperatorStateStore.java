@@ -2,7 +2,7 @@ package io.holdfast.state;
 
 /** The states that belong to a subtask. */
 public interface OperatorStateStore {
-    /** A list whose elements are dealt out again when the parallelism changes. */
+    /** Returns a list whose elements are redistributed when the parallelism changes. */
     <T> ListState<T> getListState(ListStateDescriptor<T> descriptor);
 
     /** A list that has the elements of all subtasks after a restore. */

@@ -2,6 +2,6 @@ package io.holdfast.state;
 
 /** What all states can do. */
 public interface State {
-    /** Removes the content: of a keyed state, that of the key in hand. */
+    /** Removes the content. For a keyed state, that is the content for the current key. */
     void clear();
 }

@@ -5,11 +5,11 @@ import java.time.Duration;
 import java.util.function.UnaryOperator;
 
 /**
- * How long the values of a state live, by the clock of the nodes. Its setters return copies. Those of a variable of the type
- * {@code StateTtlConfig.Builder} change that builder, as in Flink, and so do all in a job with Flink's semantics.
+ * Says how long the values of a state live, by the clock of the nodes. Its setters return copies. As in Flink, they change
+ * the builder itself if the variable has the type {@code StateTtlConfig.Builder}, or if the job uses Flink's semantics.
  */
 public final class StateTtlConfig extends TtlBuilder.Builder implements TtlBuilder {
-    /** What renews a value. */
+    /** Says which accesses restart the time to live of a value. */
     public enum UpdateType { OnCreateAndWrite, OnReadAndWrite }
 
     /** Whether a value that has expired is seen until it is removed. */
@@ -23,7 +23,7 @@ public final class StateTtlConfig extends TtlBuilder.Builder implements TtlBuild
         super(declaration, asInFlink);
     }
 
-    /** Writing renews a value, and one that has expired is never seen. */
+    /** Returns a builder with the defaults: writing a value renews it, and an expired value is never returned. */
     public static StateTtlConfig newBuilder(Duration ttl) {
         return new StateTtlConfig(ttl);
     }

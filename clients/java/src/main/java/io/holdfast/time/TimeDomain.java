@@ -1,4 +1,4 @@
 package io.holdfast.time;
 
-/** The two clocks: that of the records, and that of the nodes. */
+/** The two clocks: event time from the records, and processing time from the nodes. */
 public enum TimeDomain { EVENT_TIME, PROCESSING_TIME }

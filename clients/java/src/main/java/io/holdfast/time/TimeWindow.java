@@ -1,6 +1,6 @@
 package io.holdfast.time;
 
-/** The time from the start on and before the end. */
+/** The time from the start up to, but not including, the end. */
 public record TimeWindow(long getStart, long getEnd) implements Window {
     @Override
     public long maxTimestamp() {

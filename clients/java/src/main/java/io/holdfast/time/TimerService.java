@@ -1,11 +1,14 @@
 package io.holdfast.time;
 
-/** The clocks, and the timers of the key in hand. A key has at most one timer for each clock and time. */
+/** Reads the clocks, and sets timers for the current key. A key has at most one timer for each clock and time. */
 public interface TimerService {
-    /** How far event time has come; {@code Long.MIN_VALUE} at first. In {@code onTimer} it is the watermark that fires the timer. */
+    /**
+     * Returns the watermark, which is {@code Long.MIN_VALUE} at first. In {@code onTimer} it is the watermark that fired the
+     * timer.
+     */
     long currentWatermark();
 
-    /** The clock of the nodes when they sent the batch in hand. */
+    /** Returns the time at which the nodes sent the current batch. */
     long currentProcessingTime();
 
     /** Has {@code onTimer} called once the watermark reaches the time. */

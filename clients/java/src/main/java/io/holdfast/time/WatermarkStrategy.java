@@ -5,7 +5,7 @@ import io.holdfast.simple.v1.Watermarks;
 import java.time.Duration;
 
 /**
- * How a source tells the time.
+ * Says how a source derives event time and watermarks from its records.
  *
  * @param watermarks what the plan has; null for the defaults
  * @param assigner null where the times of the Kafka records count
@@ -21,7 +21,7 @@ public record WatermarkStrategy<T>(Watermarks watermarks, SerializableTimestampA
         return forBoundedOutOfOrderness(Duration.ZERO);
     }
 
-    /** For records that may be so much older than one before them. */
+    /** For records that may be up to this much older than an earlier record. */
     public static <T> WatermarkStrategy<T> forBoundedOutOfOrderness(Duration bound) {
         long millis = Durations.atLeast(0, "the out-of-orderness", bound);
         return new WatermarkStrategy<>(Watermarks.newBuilder().setOutOfOrdernessMs(millis).build(), null);
@@ -32,12 +32,17 @@ public record WatermarkStrategy<T>(Watermarks watermarks, SerializableTimestampA
         return new WatermarkStrategy<>(watermarks, timestamps);
     }
 
-    /** A partition that has been at its end for so long holds time back no more. The default is 5 seconds; in strict time, never. */
+    /**
+     * Sets how long a partition must be without records before it stops holding back time. The default is 5 s; in strict
+     * time, forever.
+     */
     public WatermarkStrategy<T> withIdleness(Duration idle) {
         return with(change().setIdleMs(Durations.positive("the idleness", idle)));
     }
 
-    /** When all partitions have been idle for so long, time goes on by the clock; null: never, as in strict time. The default is 10 s. */
+    /**
+     * Sets how long all partitions must be idle before time continues by the clock. The default is 10 s; null means never.
+     */
     public WatermarkStrategy<T> withQuietTime(Duration quiet) {
         return with(change().setNeverQuiet(quiet == null).setQuietMs(quiet == null ? 0 : Durations.positive("quiet", quiet)));
     }
