@@ -1,4 +1,4 @@
-"""A Kafka topic between two parts of a job. internal/engine/DESIGN.md, "Through a topic", says what its records look like, and why."""
+"""A Kafka topic between two parts of a job. internal/engine/DESIGN.md, "Through a topic", describes its records."""
 
 from __future__ import annotations
 
