@@ -40,7 +40,7 @@ func chainOf(o *holdfastv1.Operator, heads map[string]string, parallelism map[st
 	return head
 }
 
-// staysInSubtask tells whether the records of an input come from the subtask itself, if both operators have this parallelism.
+// staysInSubtask reports whether the records of an input come from the subtask itself, if both operators have this parallelism.
 func staysInSubtask(in *holdfastv1.OperatorInput, parallelism uint32) bool {
 	switch in.Partitioning {
 	case holdfastv1.Partitioning_PARTITIONING_FORWARD, holdfastv1.Partitioning_PARTITIONING_CO_PARTITIONED:
@@ -66,7 +66,7 @@ func chainsAt(operators []*holdfastv1.Operator, version uint32) map[string]strin
 	return heads
 }
 
-// hasSource tells whether the chain of a vertex begins with a source. The records of others come on edges.
+// hasSource reports whether the chain of a vertex begins with a source. The records of others come on edges.
 func hasSource(v vertexState) bool { return len(v.GetInputs()) == 0 }
 
 // setRegions finds the vertices that edges connect.

@@ -22,7 +22,7 @@ func source(uid string, parallelism uint32) *holdfastv1.Operator {
 	return &holdfastv1.Operator{Uid: uid, Parallelism: parallelism, MaxParallelism: 128, Source: &holdfastv1.SourceSpec{Connector: "kafka", Topics: []string{"in"}}}
 }
 
-// step is an operator with inputs given as "uid" and how they are partitioned, in turns.
+// step returns an operator with inputs given as "uid" and how they are partitioned, in turns.
 func step(uid string, parallelism uint32, inputs ...any) *holdfastv1.Operator {
 	o := &holdfastv1.Operator{Uid: uid, Parallelism: parallelism, MaxParallelism: 128}
 	for i := 0; i < len(inputs); i += 2 {
@@ -39,7 +39,7 @@ func newChain(o *holdfastv1.Operator) *holdfastv1.Operator {
 	return o
 }
 
-// graphSpec is a normalized specification with these operators.
+// graphSpec returns a normalized specification with these operators.
 func graphSpec(t testing.TB, name string, operators ...*holdfastv1.Operator) *holdfastv1.JobSpec {
 	t.Helper()
 	s, refused := specv1.Normalize(CounterSpec(name))

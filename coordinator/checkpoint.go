@@ -325,7 +325,7 @@ func remembered(j jobState, id uint64) *holdfastv1.Checkpoint {
 // CheckpointsEnabled reports whether a job takes periodic checkpoints.
 func CheckpointsEnabled(j jobState) bool { return j.Spec.GetCheckpoint().GetIntervalMs() > 0 }
 
-// atLeastOnce tells whether checkpoints may count records twice; a job without checkpoints is cut for savepoints alone, and
+// atLeastOnce reports whether checkpoints may count records twice; a job without checkpoints is cut for savepoints alone, and
 // exactly.
 func atLeastOnce(j jobState) bool {
 	return j.Spec.GetCheckpoint().GetMode() == holdfastv1.CheckpointMode_CHECKPOINT_MODE_AT_LEAST_ONCE

@@ -196,11 +196,11 @@ func (m *Machine) finishOnHost(index uint64, ref SubtaskRef, c *internalv1.Finis
 	return m.finish(index, ref, c)
 }
 
-// tokenIsCurrent tells whether a frame is of the attempt that holds the subtask,
+// tokenIsCurrent reports whether a frame is of the attempt that holds the subtask,
 // and of its newest stream (invariant 1).
 func tokenIsCurrent(st subtaskState, token uint64) bool { return token == st.FencingToken }
 
-// waitsFor tells whether a checkpoint is the pending one (invariant 3).
+// waitsFor reports whether a checkpoint is the pending one (invariant 3).
 func waitsFor(j jobState, checkpoint uint64) bool {
 	return j.Pending != nil && j.Pending.Id == checkpoint
 }

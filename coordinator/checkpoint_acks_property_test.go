@@ -179,7 +179,7 @@ func (w *hostWorld) upload(s uint64) {
 	w.acks[s] = append(w.acks[s], whole)
 }
 
-// again is the ack of a host that takes any earlier snapshot of the subtask for the
+// again returns the ack of a host that takes any earlier snapshot of the subtask for the
 // base, however long that is subsumed.
 func (w *hostWorld) again(s uint64) *internalv1.AckCheckpoint {
 	old := proto.CloneOf(w.acks[s][rapid.IntRange(0, len(w.acks[s])-1).Draw(w.r, "old")])

@@ -106,7 +106,7 @@ func inlineBytes(handles []*holdfastv1.StateHandle) (n uint64) {
 	return n
 }
 
-// standingInline is what counts whether a checkpoint is pending or not: the ends of
+// standingInline returns what counts whether a checkpoint is pending or not: the ends of
 // subtasks, and what has come of them in parts.
 func standingInline(j jobState) (n uint64) {
 	for _, p := range j.AckParts {
@@ -116,7 +116,7 @@ func standingInline(j jobState) (n uint64) {
 	return n
 }
 
-// inlineTotal is what a job has inline of the pending checkpoint and of what stands in
+// inlineTotal returns what a job has inline of the pending checkpoint and of what stands in
 // every one. It is counted only while one is pending: acks are many then, and ends few.
 func inlineTotal(j jobState) uint64 {
 	if j.Pending == nil {
@@ -206,7 +206,7 @@ func joinHandles(have, more []*holdfastv1.StateHandle) []*holdfastv1.StateHandle
 	return append(append(slices.Clip(have[:len(have)-1]), joined), more[1:]...)
 }
 
-// namedBy tells whether the ack of a base names a file that a new ack wants to
+// namedBy reports whether the ack of a base names a file that a new ack wants to
 // share with it: only then it is there, and stays (invariant 12).
 func namedBy(base map[fileKey]bool, h *holdfastv1.StateHandle) bool {
 	return base[keyOfFile(h)]

@@ -31,7 +31,7 @@ func InlineInFlight(packed []byte) *holdfastv1.StateHandle {
 	return &holdfastv1.StateHandle{Name: InFlightFormat, Format: InFlightFormat, Size: uint64(len(packed)), Inline: packed}
 }
 
-// inFlightLimit is how many bytes may be on their way to a subtask at its cut of the pending checkpoint; 0: it is aligned, so that a
+// inFlightLimit returns how many bytes may be on their way to a subtask at its cut of the pending checkpoint; 0: it is aligned, so that a
 // savepoint, and what another version begins from, has state alone.
 func (m *Machine) inFlightLimit(ref SubtaskRef) int {
 	j, p := ref.Job, ref.Job.Pending
@@ -51,7 +51,7 @@ func (m *Machine) inFlightLimit(ref SubtaskRef) int {
 	return InFlightNoLimit
 }
 
-// goesOnInFlight tells whether what is on its way at the cut of a job can go on in the one that takes over: the same program reads it,
+// goesOnInFlight reports whether what is on its way at the cut of a job can go on in the one that takes over: the same program reads it,
 // on the same edges. With event time it does not: all subtasks have come equally far at an aligned cut, so that none fires again what
 // another one has.
 func (m *Machine) goesOnInFlight(j jobState) bool {
@@ -83,7 +83,7 @@ func InputFor(spec *holdfastv1.JobSpec, uid string, input uint32, from string) (
 // Where a job has an operator in one chain with its input, records that were in flight between the two have no edge. Then that
 // operator begins a chain of its own, for as long as the job has this parallelism.
 
-// lostEdges are the operators of a specification to which vertices of an earlier job have an edge, and its own vertices have not.
+// lostEdges returns the operators of a specification to which vertices of an earlier job have an edge, and its own vertices have not.
 func lostEdges(spec *holdfastv1.JobSpec, vertices, earlier []vertexState, version uint32) (uids []string) {
 	for _, v := range earlier {
 		for _, e := range v.Inputs {
@@ -106,7 +106,7 @@ func lostEdges(spec *holdfastv1.JobSpec, vertices, earlier []vertexState, versio
 	return uids
 }
 
-// withChains is a specification in which these operators begin chains, nil if it cannot be.
+// withChains returns a specification in which these operators begin chains, nil if it cannot be.
 func withChains(spec *holdfastv1.JobSpec, uids []string, version uint32) *holdfastv1.JobSpec {
 	out := proto.CloneOf(spec)
 	for _, o := range out.Operators {

@@ -32,7 +32,7 @@ func (m *Machine) subsume(j jobState) {
 	}
 }
 
-// pinned tells whether a savepoint of this checkpoint is still to be written.
+// pinned reports whether a savepoint of this checkpoint is still to be written.
 func pinned(c *holdfastv1.Checkpoint) bool {
 	return c.Retained && c.Kind == holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT && c.SavepointPath == "" && c.ExportError == nil
 }
@@ -142,7 +142,7 @@ func (m *Machine) applyFilesDeleted(c *internalv1.FilesDeleted) *internalv1.Comm
 	return &internalv1.CommandResult{}
 }
 
-// keepsCheckpoints tells whether the checkpoints of a job that has ended stay, as
+// keepsCheckpoints reports whether the checkpoints of a job that has ended stay, as
 // Flink's retention has it: never those of a job that came to its own end.
 func keepsCheckpoints(j jobState) bool {
 	switch j.Spec.Checkpoint.GetRetention() {
@@ -194,13 +194,13 @@ func (m *Machine) settleEnded(j jobState) {
 	})
 }
 
-// directoryGoes tells whether the directory of a job that has ended is to be deleted, now
+// directoryGoes reports whether the directory of a job that has ended is to be deleted, now
 // or once its output is published.
 func (m *Machine) directoryGoes(j jobState) bool {
 	return j.DeleteDirectory || (outputWaits(j) || m.stateNeeded(j)) && (!keepsCheckpoints(j) || len(kept(j)) == 0)
 }
 
-// outstanding tells whether files of a job are still to be written or deleted, or output
+// outstanding reports whether files of a job are still to be written or deleted, or output
 // of it is still to be published.
 func outstanding(j jobState) bool {
 	return outputWaits(j) || j.DeleteDirectory || j.DeleteRestored || j.DeleteTopics || len(j.Deletions) > 0 ||
@@ -324,13 +324,13 @@ func (m *Machine) OrphansOfEnded(jobID string, files []string, named map[string]
 	return out
 }
 
-// keepsDirectory tells whether a job has ended and keeps checkpoints, all with their
+// keepsDirectory reports whether a job has ended and keeps checkpoints, all with their
 // manifests, and nothing of it is still to be written or deleted.
 func keepsDirectory(j jobState) bool {
 	return Ended(j.Status) && keepsCheckpoints(j) && !outstanding(j) && len(kept(j)) > 0
 }
 
-// kept are the checkpoints that are retained.
+// kept returns the checkpoints that are retained.
 func kept(j jobState) (ids []uint64) {
 	for _, c := range j.History {
 		if c.Retained {
@@ -340,7 +340,7 @@ func kept(j jobState) (ids []uint64) {
 	return ids
 }
 
-// decided tells whether nothing is written for a checkpoint any more.
+// decided reports whether nothing is written for a checkpoint any more.
 func decided(j jobState, id uint64) bool { return id < j.NextCheckpointId && id != j.Pending.GetId() }
 
 // checkpointOf reads the checkpoint in whose directory a file is.

@@ -12,7 +12,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// oneFile is a checkpoint of one new file a subtask.
+// oneFile returns a checkpoint of one new file a subtask.
 func oneFile(token uint64) func(n, subtask uint64) []*holdfastv1.StateHandle {
 	return func(n, subtask uint64) []*holdfastv1.StateHandle {
 		return []*holdfastv1.StateHandle{file(sst(token, n, subtask, "a"), false)}

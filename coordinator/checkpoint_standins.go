@@ -42,7 +42,7 @@ func StandIns(j jobState, version uint32) map[uint64]*holdfastv1.SubtaskAck {
 	return out
 }
 
-// absentFrom are the stand-ins of a checkpoint, by the ids of their subtasks. Only periodic ones do without a process.
+// absentFrom returns the stand-ins of a checkpoint, by the ids of their subtasks. Only periodic ones do without a process.
 func (m *Machine) absentFrom(j jobState, c *internalv1.BeginCheckpoint) map[uint64]*holdfastv1.SubtaskAck {
 	if c.Trigger != holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_PERIODIC {
 		return nil

@@ -33,7 +33,7 @@ func addStat(s *holdfastv1.StatsSummary, v uint64) {
 	s.Sum += v
 }
 
-// sectionBytes is the size of keys and values of a flush.
+// sectionBytes returns the size of keys and values of a flush.
 func sectionBytes(sections []*holdfastv1.FlushSection) (n uint64) {
 	for _, s := range sections {
 		n += uint64(len(s.Keys) + len(s.Values))

@@ -8,7 +8,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// tolerant is a counter job that tolerates n failed checkpoints and restarts
+// tolerant returns a counter job that tolerates n failed checkpoints and restarts
 // without bound.
 func tolerant(n uint32) *holdfastv1.JobSpec {
 	spec := CounterSpec("count")

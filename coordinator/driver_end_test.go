@@ -21,7 +21,7 @@ func (l *leader) ends(session string, after uint64) {
 	}
 }
 
-// on is the subtask that a stream holds.
+// on returns the subtask that a stream holds.
 func (l *leader) on(session string) coordinator.SubtaskView {
 	l.T.Helper()
 	v, ok := l.M.SubtaskOfSession(session)
@@ -31,7 +31,7 @@ func (l *leader) on(session string) coordinator.SubtaskView {
 	return v
 }
 
-// hourly is a job with a checkpoint an hour, on two slots.
+// hourly returns a job with a checkpoint an hour, on two slots.
 func hourly(t *testing.T) *leader {
 	t.Helper()
 	l := newLeader(t)

@@ -11,7 +11,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// hostLeader is a leader with a job on the node n1 and a standby on n2.
+// hostLeader returns a leader with a job on the node n1 and a standby on n2.
 func hostLeader(t *testing.T, change func(*holdfastv1.JobSpec)) *leader {
 	t.Helper()
 	l := newLeader(t)

@@ -34,7 +34,7 @@ func (c *crowd) work(d time.Duration) {
 	}
 }
 
-// newRegions is a crowd of jobs with an exchange. Each has one process, "first", whose streams are on n1.
+// newRegions returns a crowd of jobs with an exchange. Each has one process, "first", whose streams are on n1.
 func newRegions(t *testing.T, jobs int, version uint32) *crowd {
 	c := newCrowd(t, 0, asIs)
 	c.SetVersion(version)

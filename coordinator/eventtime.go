@@ -234,7 +234,7 @@ func (m *Machine) WrittenTimes(jobID, sinkUID string) (times []SinkTime) {
 	return times
 }
 
-// newestWritten is the newest completed checkpoint of whose output to a sink nothing waits to be published. all: nothing at all does.
+// newestWritten returns the newest completed checkpoint of whose output to a sink nothing waits to be published. all: nothing at all does.
 func newestWritten(j jobState, sinkUID string) (newest *holdfastv1.Checkpoint, all bool) {
 	waits := uint64(math.MaxUint64)
 	for _, s := range j.Sinks {

@@ -151,7 +151,7 @@ func CoPartitioned(s *holdfastv1.JobSpec, parallelism uint32) *holdfastv1.JobSpe
 	return s
 }
 
-// Submit is what a node proposes that has taken a specification.
+// Submit returns what a node proposes that has taken a specification.
 func Submit(spec *holdfastv1.JobSpec, submission, id string) *internalv1.Command {
 	c := &internalv1.SubmitJob{Spec: spec, SubmissionId: submission, JobId: id, TimeMs: 1}
 	if normalized, refused := specv1.Normalize(spec); refused == "" {

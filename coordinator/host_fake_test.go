@@ -59,13 +59,13 @@ func onHosts(t *testing.T, change func(*holdfastv1.JobSpec)) (l *Log, token uint
 	return l, r.FencingToken
 }
 
-// file is a handle of a file that an attempt wrote.
+// file returns a handle of a file that an attempt wrote.
 func file(name string, shared bool) *holdfastv1.StateHandle {
 	sum := sha256.Sum256([]byte(name))
 	return &holdfastv1.StateHandle{File: name, Size: 7, Sha256: sum[:], Format: "sst", Name: "n", Shared: shared}
 }
 
-// sst is a file that may be shared, written for checkpoint n.
+// sst returns a file that may be shared, written for checkpoint n.
 func sst(token, n, subtask uint64, name string) string {
 	return SharedDir + FilePrefix(token, n, subtask) + name
 }

@@ -86,7 +86,7 @@ func (m *Machine) submitNext(index uint64, c *internalv1.SubmitJob, spec *holdfa
 	return m.add(j)
 }
 
-// submitted is a new job that a program has submitted, with the overrides of the one before it, if that is not nil.
+// submitted returns a new job that a program has submitted, with the overrides of the one before it, if that is not nil.
 func (m *Machine) submitted(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, before jobState) jobState {
 	if !m.Has(feature.LiveRescale) {
 		return m.newJob(c, spec)
@@ -98,7 +98,7 @@ func (m *Machine) submitted(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, b
 	return j
 }
 
-// newJob is a job as it is submitted, from empty state.
+// newJob returns a job as it is submitted, from empty state.
 func (m *Machine) newJob(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec) jobState {
 	owner := ""
 	if m.Has(feature.Quotas) {

@@ -14,7 +14,7 @@ import (
 // A job may begin from what another one of this cluster has, without any directory: the log has its positions, its output
 // and the handles of its state, and that itself of the memory backend. It stays until the new job has a checkpoint.
 
-// restoreOfJob is what a job begins from that continues j: from a completed checkpoint, 0 being the newest. Where there is
+// restoreOfJob returns what a job begins from that continues j: from a completed checkpoint, 0 being the newest. Where there is
 // none it is what j itself began from, else empty state and the starting offsets that are recorded.
 func (m *Machine) restoreOfJob(j jobState, checkpoint uint64) (*internalv1.Restore, *holdfastv1.Error) {
 	c := completedCheckpoint(j)
@@ -150,7 +150,7 @@ func continueKeyGroups(j, from jobState) {
 	}
 }
 
-// beginsFromRestore tells whether an attempt of a job would begin from what the job was submitted with.
+// beginsFromRestore reports whether an attempt of a job would begin from what the job was submitted with.
 func beginsFromRestore(j jobState) (yes bool) {
 	switch {
 	case j.Restore == nil || j.LatestCompleted != 0:
@@ -167,7 +167,7 @@ func everAssigned(j jobState) (yes bool) {
 	return yes
 }
 
-// originOf is the ended job whose state another one still needs: it begins from there, or who continues it would. "": none.
+// originOf returns the ended job whose state another one still needs: it begins from there, or who continues it would. "": none.
 func originOf(j jobState) string {
 	if id := j.Restore.GetFrom().GetJob(); id != "" && (!Ended(j.Status) || j.StateKept) && beginsFromRestore(j) {
 		return id
@@ -175,7 +175,7 @@ func originOf(j jobState) string {
 	return ""
 }
 
-// stateNeeded tells whether the checkpoints of a job that has ended are still there for others.
+// stateNeeded reports whether the checkpoints of a job that has ended are still there for others.
 func (m *Machine) stateNeeded(j jobState) bool {
 	if next := m.byID[j.ReplacedByJobId]; next != nil && !Ended(next.Status) && !wasRescaled(j, next) {
 		return true // that can go back to where it began
@@ -191,7 +191,7 @@ func (m *Machine) settleOrigin(j jobState) {
 	}
 }
 
-// restoreFor is what a submission begins from: what the node that took it has read, or what a job of this cluster has.
+// restoreFor returns what a submission begins from: what the node that took it has read, or what a job of this cluster has.
 func (m *Machine) restoreFor(c *internalv1.SubmitJob, last jobState) (r *internalv1.Restore, from jobState, e *holdfastv1.Error) {
 	said := c.Restore.GetFrom()
 	if m.continuesLast(c, last) {
@@ -230,7 +230,7 @@ func stateDropped(j jobState) *holdfastv1.Error {
 }
 
 // checkContinued refuses to continue a job beside another one that does, or before that one's output is published: it would
-// appear again after what the new job puts out.
+// appear again after what the new job emits.
 func (m *Machine) checkContinued(r *internalv1.Restore, from jobState) *holdfastv1.Error {
 	for _, heir := range m.jobs {
 		if from.OutputHeir != "" && m.goesOnWith(heir, from.JobId) && (!Ended(heir.Status) || outputWaits(heir)) {

@@ -26,7 +26,7 @@ func (l *Log) begins(job string) (subtask, token uint64) {
 	return subtask, l.Must(Assign(job, Target(subtask, 0, "s-"+job))).FencingToken
 }
 
-// counted is a job that has counted "a" and completed a checkpoint at 150.
+// counted returns a job that has counted "a" and completed a checkpoint at 150.
 func counted(t *testing.T, change func(*holdfastv1.JobSpec)) (l *Log, checkpoint uint64) {
 	t.Helper()
 	l = NewLog(t)

@@ -20,7 +20,7 @@ const MaxGenerations = 10
 // GenerationOf returns the generation of a job. Jobs from cluster versions below 4 have no number.
 func GenerationOf(j jobState) uint32 { return max(j.GetGeneration(), 1) }
 
-// IsWaitingCandidate tells whether a job is a candidate that may still take over.
+// IsWaitingCandidate reports whether a job is a candidate that may still take over.
 func IsWaitingCandidate(j jobState) bool { return j.Candidate && !Ended(j.Status) }
 
 // CandidateOf finds the candidate that is to take over from a job, nil if there is none.
@@ -49,7 +49,7 @@ func (m *Machine) generationsOf(cur jobState) (out []jobState) {
 	return out
 }
 
-// sameVersion tells whether a submission is of the version that a job has. Programs of earlier releases do not say theirs:
+// sameVersion reports whether a submission is of the version that a job has. Programs of earlier releases do not say theirs:
 // then the specification alone counts, unless exact.
 func (m *Machine) sameVersion(j jobState, spec *holdfastv1.JobSpec, release string, exact bool) bool {
 	known := exact || j.Release != "" && release != ""
@@ -103,7 +103,7 @@ func (m *Machine) follow(j, last jobState) {
 	}
 }
 
-// stoodBy tells whether a submission is of a process of an earlier version of a job that a person has ended: that one, too, must
+// stoodBy reports whether a submission is of a process of an earlier version of a job that a person has ended: that one, too, must
 // not bring it back.
 func (m *Machine) stoodBy(c *internalv1.SubmitJob, last jobState) bool {
 	if last == nil || last.Status != holdfastv1.JobStatus_JOB_STATUS_CANCELED && !stops(completedCheckpoint(last)) {
@@ -116,7 +116,7 @@ func locked(j jobState, why string) *holdfastv1.Error {
 	return Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_LOCKED, why, "job_id", j.JobId, "generation", fmt.Sprint(GenerationOf(j)))
 }
 
-// rankOf is the number of the newest generation of a version that did not just stand in for a newer one. The job belongs to
+// rankOf returns the number of the newest generation of a version that did not just stand in for a newer one. The job belongs to
 // the version of the highest rank that has its processes.
 func (m *Machine) rankOf(cur, of jobState) uint32 {
 	rank := uint32(0)
@@ -128,7 +128,7 @@ func (m *Machine) rankOf(cur, of jobState) uint32 {
 	return rank
 }
 
-// standsIn tells whether there is a version of a higher rank, whose processes are gone.
+// standsIn reports whether there is a version of a higher rank, whose processes are gone.
 func (m *Machine) standsIn(cur, was jobState) bool {
 	rank := m.rankOf(cur, was)
 	return slices.ContainsFunc(m.generationsOf(cur), func(x jobState) bool { return m.rankOf(cur, x) > rank })
@@ -161,7 +161,7 @@ func (m *Machine) standBy(c *internalv1.SubmitJob, was, cur, next jobState) *int
 	return refusal(e)
 }
 
-// givenUp is a state that one generation has and a later one does not, "" for none.
+// givenUp returns a state that one generation has and a later one does not, "" for none.
 func givenUp(was, cur jobState) string {
 	has := map[string]bool{}
 	for _, o := range cur.Spec.Operators {
@@ -336,7 +336,7 @@ func (m *Machine) applyRollback(index uint64, c *internalv1.Rollback) *internalv
 	return res
 }
 
-// thenIsThere tells whether another job could begin from what this one began from.
+// thenIsThere reports whether another job could begin from what this one began from.
 func (m *Machine) thenIsThere(j jobState) bool {
 	r := tookOver(j)
 	switch from := m.byID[r.GetFrom().GetJob()]; {
@@ -372,12 +372,12 @@ func (m *Machine) rollbackTo(cur jobState, number uint32) (was jobState, e *hold
 	return nil, jobStateError(cur, fmt.Sprintf("the job cannot go back to generation %d; choose one of these:%s", number, shown))
 }
 
-// provedBad tells whether an earlier generation never had the job, or only failed with it.
+// provedBad reports whether an earlier generation never had the job, or only failed with it.
 func provedBad(j jobState) bool {
 	return j.Candidate || j.OnTrial && (j.TrialFailures > 0 || gaveWay(j))
 }
 
-// gaveWay tells whether a generation failed on trial and the version before it continued.
+// gaveWay reports whether a generation failed on trial and the version before it continued.
 func gaveWay(j jobState) bool {
 	return j.ReplacedByJobId != "" && j.Reason != nil && j.Reason.Reason != holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED
 }
@@ -407,7 +407,7 @@ func (m *Machine) failTrial(j jobState) {
 	}
 }
 
-// hasMoved tells whether a checkpoint has more than what its job began from.
+// hasMoved reports whether a checkpoint has more than what its job began from.
 func hasMoved(j jobState, c *holdfastv1.Checkpoint) bool {
 	began := map[splitKey]int64{}
 	for _, v := range j.Vertices {

@@ -16,7 +16,7 @@ const (
 	lockedReason     = holdfastv1.ErrorReason_ERROR_REASON_JOB_LOCKED
 )
 
-// Deploy is what a node proposes of a program with a release, which it has compared with the job that works.
+// Deploy returns what a node proposes of a program with a release, which it has compared with the job that works.
 func (l *Log) Deploy(spec *holdfastv1.JobSpec, release, id string) *internalv1.Command {
 	c := Submit(spec, "s-"+id, id)
 	c.GetSubmitJob().Release, c.GetSubmitJob().TimeMs = release, l.Now
@@ -40,7 +40,7 @@ func TakeOver(old, next string, checkpoint uint64) *internalv1.Command {
 	}}}
 }
 
-// Working is the job that has the name.
+// Working returns the job that has the name.
 func (l *Log) Working(want string) jobState {
 	l.T.Helper()
 	j := l.M.byName["count"]

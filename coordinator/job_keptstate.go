@@ -50,7 +50,7 @@ func (m *Machine) completeEnd(j jobState, timeMs int64) {
 	ForSubtasks(j, func(v vertexState, st subtaskState) { m.ackFinished(SubtaskRef{j, v, st}, timeMs) })
 }
 
-// leavesAnything tells whether there is something that another job could continue: a checkpoint, what the job itself began
+// leavesAnything reports whether there is something that another job could continue: a checkpoint, what the job itself began
 // from, or the offsets at which its sources began.
 func (m *Machine) leavesAnything(j jobState) bool {
 	r, e := m.restoreOfJob(j, 0)
@@ -79,7 +79,7 @@ func (m *Machine) boundKept(newest jobState) {
 	}
 }
 
-// keptBytes is what the retained checkpoints of a job take in the log.
+// keptBytes returns what the retained checkpoints of a job take in the log.
 func keptBytes(j jobState) (n uint64) {
 	for _, c := range j.History {
 		if !c.Retained {
@@ -96,7 +96,7 @@ func keptBytes(j jobState) (n uint64) {
 	return n
 }
 
-// ranOut tells whether a job came to its own end, and not by a person.
+// ranOut reports whether a job came to its own end, and not by a person.
 func ranOut(j jobState) bool {
 	return j.Status == holdfastv1.JobStatus_JOB_STATUS_FINISHED && !stops(completedCheckpoint(j))
 }
@@ -122,7 +122,7 @@ func (m *Machine) KeepsUntilNextRun(j jobState) bool {
 	return j.Status == holdfastv1.JobStatus_JOB_STATUS_FAILED && from != nil && from.Spec.Name == j.Spec.Name && m.KeepsUntilNextRun(from)
 }
 
-// hasEnd tells whether the sources of a job come to an end by themselves.
+// hasEnd reports whether the sources of a job come to an end by themselves.
 func hasEnd(j jobState) bool {
 	ends := false
 	for _, v := range j.Vertices {

@@ -8,7 +8,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// StartOf is a submission of a run of release v1, which declares a parallelism for the counter.
+// StartOf returns a submission of a run of release v1, which declares a parallelism for the counter.
 func (l *Log) StartOf(run, id string, counter uint32) *internalv1.Command {
 	c := SubmitNormalized(graphSpec(l.T, "count", source("source", 2), step("counter", counter, "source", byKey)), id)
 	s := c.GetSubmitJob()
@@ -42,7 +42,7 @@ func newLog6(t *testing.T) *Log {
 	return l
 }
 
-// begun is the job "one" of run a with two sources and two counters.
+// begun returns the job "one" of run a with two sources and two counters.
 func begun(t *testing.T) (*Log, uint64) {
 	l := newLog6(t)
 	l.Must(l.StartOf("a", "one", 2))

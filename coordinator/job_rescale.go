@@ -28,7 +28,7 @@ func OverrideOf(list []*holdfastv1.ParallelismOverride, uid string) *holdfastv1.
 	return nil
 }
 
-// DeclaredBy is the parallelism that the program of a job declares for an operator.
+// DeclaredBy returns the parallelism that the program of a job declares for an operator.
 func DeclaredBy(j jobState, o *holdfastv1.Operator) uint32 {
 	if x := OverrideOf(j.Overrides, o.Uid); x != nil {
 		return x.Declared
@@ -36,7 +36,7 @@ func DeclaredBy(j jobState, o *holdfastv1.Operator) uint32 {
 	return o.Parallelism
 }
 
-// Declared is the specification of a job as its program has submitted it.
+// Declared returns the specification of a job as its program has submitted it.
 func Declared(spec *holdfastv1.JobSpec, overrides []*holdfastv1.ParallelismOverride) *holdfastv1.JobSpec {
 	out := proto.CloneOf(spec)
 	for _, o := range out.Operators {
@@ -102,7 +102,7 @@ func keptOverrides(spec *holdfastv1.JobSpec, before []*holdfastv1.ParallelismOve
 	return out
 }
 
-// shape is a specification without what changes with the parallelism alone.
+// shape returns a specification without what changes with the parallelism alone.
 func shape(spec *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 	out := proto.CloneOf(spec)
 	for _, o := range out.Operators {
@@ -116,7 +116,7 @@ func shape(spec *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 	return out
 }
 
-// sameProgram tells whether two specifications differ in parallelism at most. Below version 6 that is another version, too.
+// sameProgram reports whether two specifications differ in parallelism at most. Below version 6 that is another version, too.
 func (m *Machine) sameProgram(a, b *holdfastv1.JobSpec) bool {
 	if !m.Has(feature.LiveRescale) {
 		return proto.Equal(a, b)
@@ -129,7 +129,7 @@ func SameShape(a, b *holdfastv1.JobSpec) bool {
 	return len(a.Operators) == len(b.Operators) && proto.Equal(shape(a), shape(b))
 }
 
-// declaresAlike tells whether a submission of the version of a job declares the same parallelism.
+// declaresAlike reports whether a submission of the version of a job declares the same parallelism.
 func declaresAlike(j jobState, spec *holdfastv1.JobSpec) bool {
 	for i, o := range spec.Operators {
 		if is := j.Spec.Operators[i]; DeclaredBy(j, is) != o.Parallelism || is.AutoParallelism != o.AutoParallelism {
@@ -181,7 +181,7 @@ func (m *Machine) joinedBy(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, cu
 	})
 }
 
-// rescales tells whether a submission that joins no job is of the version that works, at another parallelism.
+// rescales reports whether a submission that joins no job is of the version that works, at another parallelism.
 func (m *Machine) rescales(c *internalv1.SubmitJob, cur jobState, spec *holdfastv1.JobSpec) bool {
 	return m.Has(feature.LiveRescale) && !c.Fresh && m.sameVersion(cur, spec, c.Release, false)
 }
@@ -256,7 +256,7 @@ func (m *Machine) continueGeneration(next, old jobState) {
 	}
 }
 
-// tookOver is what the generation of a job began from, nil for empty state.
+// tookOver returns what the generation of a job began from, nil for empty state.
 func tookOver(j jobState) *internalv1.Restore {
 	if j.TookOver != nil {
 		return j.TookOver
@@ -264,7 +264,7 @@ func tookOver(j jobState) *internalv1.Restore {
 	return j.Restore
 }
 
-// wasRescaled tells whether the job that took over from another one is the same generation.
+// wasRescaled reports whether the job that took over from another one is the same generation.
 func wasRescaled(old, by jobState) bool {
 	return by != nil && old.ReplacedByJobId == by.JobId && by.ReplacesJobId != old.JobId
 }

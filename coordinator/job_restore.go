@@ -150,7 +150,7 @@ func stillLoading() *holdfastv1.Error {
 	return notApplied(holdfastv1.ErrorReason_ERROR_REASON_JOB_STATE, "the state of the attempt is still being loaded")
 }
 
-// fromRestore tells whether an attempt begins from what the job was submitted with,
+// fromRestore reports whether an attempt begins from what the job was submitted with,
 // or would, if there is none yet.
 func fromRestore(j jobState, st subtaskState) bool {
 	switch {

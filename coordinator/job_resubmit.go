@@ -42,7 +42,7 @@ func (m *Machine) judgeEnded(c *internalv1.SubmitJob, n *internalv1.EndedName, j
 	return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_TERMINATED, why, "job_id", n.JobId, "status", status))
 }
 
-// isNewer tells whether a submission is of another release than the last job: who has stopped that to deploy a new one starts it.
+// isNewer reports whether a submission is of another release than the last job: who has stopped that to deploy a new one starts it.
 func isNewer(c *internalv1.SubmitJob, last jobState) bool {
 	return c.Release != "" && last.Release != "" && c.Release != last.Release
 }
@@ -55,17 +55,17 @@ func savedIn(j jobState) string {
 	return ", with the savepoint " + completedCheckpoint(j).SavepointPath
 }
 
-// leftNothing tells whether a job ended before it had any state or position.
+// leftNothing reports whether a job ended before it had any state or position.
 func leftNothing(j jobState) bool {
 	return j.LatestCompleted == 0 && j.Restore == nil && len(continuedPositions(j, nil)) == 0
 }
 
-// endedName is what outlives the record of a job.
+// endedName returns what outlives the record of a job.
 func endedName(j jobState) *internalv1.EndedName {
 	return &internalv1.EndedName{Name: j.Spec.Name, SubmissionId: j.SubmissionId, JobId: j.JobId, Status: j.Status}
 }
 
-// lastOf is the newest job of a name, if it has ended and is remembered.
+// lastOf returns the newest job of a name, if it has ended and is remembered.
 func (m *Machine) lastOf(name string) jobState {
 	if j := m.byName[name]; j != nil && Ended(j.Status) {
 		return j
@@ -73,7 +73,7 @@ func (m *Machine) lastOf(name string) jobState {
 	return nil
 }
 
-// continuesLast tells whether a submission that does not say what its job begins from continues the last one of the name. A
+// continuesLast reports whether a submission that does not say what its job begins from continues the last one of the name. A
 // savepoint that is named since the first of them says nothing: it is still in the program's environment.
 func (m *Machine) continuesLast(c *internalv1.SubmitJob, last jobState) bool {
 	path := c.Restore.GetFrom().GetPath()
@@ -91,7 +91,7 @@ func (m *Machine) WouldContinue(c *internalv1.SubmitJob) string {
 	return last.JobId
 }
 
-// withoutGroups tells whether a new job leaves state behind that was there of its name, by itself or because it is gone. What
+// withoutGroups reports whether a new job leaves state behind that was there of its name, by itself or because it is gone. What
 // was committed for display then says nothing of what its state has.
 func (m *Machine) withoutGroups(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, last jobState) bool {
 	n := m.endedNames.byName[spec.Name]

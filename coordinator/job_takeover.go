@@ -16,7 +16,7 @@ import (
 // ends that generation for another reason, or TakeOver. So no leader can die in between, and there is always one of the two
 // that may have its subtasks assigned.
 
-// IsCut tells whether a checkpoint is the cut at which a candidate takes over.
+// IsCut reports whether a checkpoint is the cut at which a candidate takes over.
 func IsCut(c *holdfastv1.Checkpoint) bool {
 	return c.GetTrigger() == holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_TAKE_OVER
 }
@@ -86,7 +86,7 @@ func (m *Machine) takeOver(index uint64, old, next jobState, timeMs int64) *hold
 	return nil
 }
 
-// cutOnly tells whether a job can be taken over at a cut alone: without checkpoints only its hosts have its state.
+// cutOnly reports whether a job can be taken over at a cut alone: without checkpoints only its hosts have its state.
 func cutOnly(j jobState) bool {
 	return HasHome(j) && everAssigned(j) && !Ended(j.Status) && !standsStill(j)
 }
@@ -95,7 +95,7 @@ func needsCut(j jobState) *holdfastv1.Error {
 	return jobStateError(j, "it runs without checkpoints, and its state is on its hosts: a new version takes over once all its processes run and come to a cut. If they are gone, start the earlier version again")
 }
 
-// stoppedAt is when a job processed its last record: at its cut, or when it lost or failed the attempt that ran last.
+// stoppedAt returns when a job processed its last record: at its cut, or when it lost or failed the attempt that ran last.
 func stoppedAt(j jobState, timeMs int64) int64 {
 	switch c := completedCheckpoint(j); {
 	case IsCut(c):
@@ -106,7 +106,7 @@ func stoppedAt(j jobState, timeMs int64) int64 {
 	return j.Exceptions[len(j.Exceptions)-1].TimeMs
 }
 
-// then is what old began from. What it has completed since is published all the same, and that time begins again.
+// then returns what old began from. What it has completed since is published all the same, and that time begins again.
 func then(old jobState, newest *internalv1.Restore) *internalv1.Restore {
 	r := proto.CloneOf(tookOver(old))
 	if r == nil {
@@ -131,7 +131,7 @@ func (m *Machine) saveAsItIs(j jobState, timeMs int64) {
 	})
 }
 
-// standsStill tells whether nothing was processed after the newest cut of a job without checkpoints.
+// standsStill reports whether nothing was processed after the newest cut of a job without checkpoints.
 func standsStill(j jobState) bool {
 	still := j.LatestCompleted != 0
 	ForSubtasks(j, func(_ vertexState, st subtaskState) { still = still && st.StandsAt == j.LatestCompleted })
@@ -141,7 +141,7 @@ func standsStill(j jobState) bool {
 // missingTopic is set in the metadata of a sink's problem if its topic is not there.
 const missingTopic = "missing_topic"
 
-// withoutTopic are the sinks of a job whose topic is not there, by their ids.
+// withoutTopic returns the sinks of a job whose topic is not there, by their ids.
 func withoutTopic(j jobState) map[string]bool {
 	out := map[string]bool{}
 	for _, s := range j.Sinks {
@@ -227,7 +227,7 @@ func (m *Machine) createState(j jobState, v vertexState) {
 // boundedBy begins the names of the properties of a Kafka source that say where it ends.
 const boundedBy = "scan.bounded"
 
-// readsAlike tells whether two sources have the same splits. Where they begin is in the positions. The properties of
+// readsAlike reports whether two sources have the same splits. Where they begin is in the positions. The properties of
 // connectors that programs bring may say anything.
 func readsAlike(a, b *holdfastv1.SourceSpec) bool {
 	ends := func(s *holdfastv1.SourceSpec) map[string]string {

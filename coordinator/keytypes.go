@@ -17,7 +17,7 @@ import (
 // KeyTypes lists the types that the keys of an operator can have.
 var KeyTypes = []string{"bytes", "string", "int64", "float64", "bool", "json"}
 
-// DeclaredKeyType is the type of an operator's keys as a specification has it, "" where the program does not know it.
+// DeclaredKeyType returns the type of an operator's keys as a specification has it, "" where the program does not know it.
 func DeclaredKeyType(o *holdfastv1.Operator) string {
 	for _, in := range o.GetInputs() {
 		if in.GetKeyType() != "" {
@@ -90,7 +90,7 @@ func (m *Machine) KeyTypesOf(jobID string) []*holdfastv1.KeyType {
 	return cloneKeyTypes(j.Restore.GetKeyTypes())
 }
 
-// keyTypesOf are the types of the keys by which the current attempt of a subtask has state. Without checkpoints nothing is known
+// keyTypesOf returns the types of the keys by which the current attempt of a subtask has state. Without checkpoints nothing is known
 // but what the job began with.
 func (m *Machine) keyTypesOf(ref SubtaskRef) (out []*holdfastv1.KeyType) {
 	j, st := ref.Job, ref.Subtask

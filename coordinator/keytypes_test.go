@@ -6,7 +6,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// assignedKeys is the type that the keys of the counter have where a subtask begins.
+// assignedKeys returns the type that the keys of the counter have where a subtask begins.
 func (l *Log) assignedKeys(subtask uint64) string {
 	l.T.Helper()
 	types := l.M.AssignFrame(subtask).KeyTypes

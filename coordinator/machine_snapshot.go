@@ -146,7 +146,7 @@ func handlesOf(j jobState) (out []*[]*holdfastv1.StateHandle) {
 	return out
 }
 
-// jobRecord is the whole of a job as a snapshot keeps it (invariant 8). Handles
+// jobRecord returns the whole of a job as a snapshot keeps it (invariant 8). Handles
 // and units of output are shared with the job and not copied: they may be many megabytes,
 // and nothing changes them once they are recorded. The caller keeps everybody else from the
 // machine meanwhile.

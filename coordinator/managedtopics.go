@@ -52,7 +52,7 @@ func createdTopicIDs(j jobState) (ids [][]byte) {
 	return ids
 }
 
-// managedTopics are the sinks of a job that have them.
+// managedTopics returns the sinks of a job that have them.
 func managedTopics(j jobState) (out []*holdfastv1.SinkSpec) {
 	for _, o := range j.Spec.Operators {
 		if exactlyOnce(o) && o.Sink.Managed {
@@ -62,7 +62,7 @@ func managedTopics(j jobState) (out []*holdfastv1.SinkSpec) {
 	return out
 }
 
-// sharesTopic tells whether a job writes to a topic of these sinks.
+// sharesTopic reports whether a job writes to a topic of these sinks.
 func sharesTopic(j jobState, sinks []*holdfastv1.SinkSpec) bool {
 	return slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool {
 		return o.Sink != nil && slices.ContainsFunc(sinks, func(s *holdfastv1.SinkSpec) bool {

@@ -9,7 +9,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// topicSpec is a job that writes to a topic of its own.
+// topicSpec returns a job that writes to a topic of its own.
 func topicSpec() *holdfastv1.JobSpec {
 	s := WithSink(CounterSpec("count"))
 	s.Operators[2].Sink.Managed = true

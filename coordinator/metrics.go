@@ -244,7 +244,7 @@ type enumValue struct {
 	name   string
 }
 
-// values are the members of an enumeration but the unspecified one.
+// values returns the members of an enumeration but the unspecified one.
 func values(d protoreflect.EnumDescriptor) []enumValue {
 	var out []enumValue
 	for i := range d.Values().Len() {
@@ -282,7 +282,7 @@ type StateRef struct {
 	Subtasks []uint64
 }
 
-// JobName is the name of a job, empty if it is not known.
+// JobName returns the name of a job, empty if it is not known.
 func (m *Machine) JobName(id string) string { return m.byID[id].GetSpec().GetName() }
 
 // States lists the named states of the memory backend, of jobs that have not ended.

@@ -71,7 +71,7 @@ func (m *Machine) NodeRecord(id string) *internalv1.Node {
 	return nil
 }
 
-// NodeName is the name that a member registered, "" if it has not.
+// NodeName returns the name that a member registered, "" if it has not.
 func (m *Machine) NodeName(id string) string {
 	for _, n := range m.nodes {
 		if n.NodeId == id {
@@ -100,7 +100,7 @@ const MemoryBackend = "memory"
 // oldNames are told beside the names that they stand for.
 var oldNames = map[string]string{MemoryBackend: "jobmanager", "filesystem": "hashmap"}
 
-// OnHost tells whether the working state of a job is on the hosts of its subtasks.
+// OnHost reports whether the working state of a job is on the hosts of its subtasks.
 func OnHost(j jobState) bool { return j.Spec.GetStateBackend().GetName() != MemoryBackend }
 
 // checkBackend refuses a job whose backend a registered node does not have: each of
@@ -194,7 +194,7 @@ func (m *Machine) Refound(index uint64) {
 		func(subtaskState) bool { return true })
 }
 
-// SubtasksOf are the ids of a job's subtasks, none of an ended job.
+// SubtasksOf returns the ids of a job's subtasks, none of an ended job.
 func (m *Machine) SubtasksOf(jobID string) []uint64 {
 	j := m.byID[jobID]
 	if j == nil || Ended(j.Status) {
@@ -205,7 +205,7 @@ func (m *Machine) SubtasksOf(jobID string) []uint64 {
 	return ids
 }
 
-// Nodes are the ids of the nodes that have a record.
+// Nodes returns the ids of the nodes that have a record.
 func (m *Machine) Nodes() []string {
 	var ids []string
 	for _, n := range m.nodes {

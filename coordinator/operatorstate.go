@@ -20,7 +20,7 @@ const (
 // the operator state of a subtask. No state backend may use it.
 const OperatorStateFormat = "operator-state"
 
-// OperatorStateLimit is the bound for jobs on a state backend.
+// OperatorStateLimit returns the bound for jobs on a state backend.
 func OperatorStateLimit(backend string) int {
 	if backend == MemoryBackend {
 		return MaxOperatorStateInLog
@@ -88,7 +88,7 @@ func BackendParts(handles []*holdfastv1.StateHandle) []*holdfastv1.StateHandle {
 	return out
 }
 
-// InlineOperatorState is the part of a snapshot that has an operator state inline.
+// InlineOperatorState returns the part of a snapshot that has an operator state inline.
 func InlineOperatorState(packed []byte) *holdfastv1.StateHandle {
 	return &holdfastv1.StateHandle{Name: OperatorStateFormat, Format: OperatorStateFormat, Size: uint64(len(packed)), Inline: packed}
 }

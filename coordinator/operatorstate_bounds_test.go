@@ -8,7 +8,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// partOf is the operator state of a subtask, as a file of n bytes.
+// partOf returns the operator state of a subtask, as a file of n bytes.
 func partOf(token, checkpoint, subtask, n uint64) *holdfastv1.StateHandle {
 	h := file(sst(token, checkpoint, subtask, OperatorStateFormat), false)
 	h.Name, h.Format, h.Size = OperatorStateFormat, OperatorStateFormat, n

@@ -205,7 +205,7 @@ func UnpackOperatorStates(packed []byte) (*holdfastv1.OperatorStates, error) {
 	return out, nil
 }
 
-// OperatorStateBytes is the size of contents, as the bounds count it.
+// OperatorStateBytes returns the size of contents, as the bounds count it.
 func OperatorStateBytes(states []*holdfastv1.OperatorState) (n int) {
 	for _, s := range states {
 		n += len(s.GetContent())

@@ -125,7 +125,7 @@ func (m *Machine) Quotas() []*holdfastv1.Quota {
 	return slices.SortedFunc(slices.Values(append(rest, all...)), func(a, b *holdfastv1.Quota) int { return strings.Compare(a.Subject, b.Subject) })
 }
 
-// QuotaLimit is how much of a resource a subject may use, 0 for any amount.
+// QuotaLimit returns how much of a resource a subject may use, 0 for any amount.
 func (m *Machine) QuotaLimit(subject string, r holdfastv1.Resource) uint64 {
 	if !m.Has(feature.Quotas) {
 		return 0
@@ -179,7 +179,7 @@ func QuotaExceeded(u *holdfastv1.Usage, message string) *holdfastv1.Error {
 		"subject", u.Subject, "resource", ResourceName(u.Resource), "used", fmt.Sprint(u.Used), "limit", fmt.Sprint(u.Limit))
 }
 
-// ResourceName is the name of a resource in metadata and metrics, such as log_bytes.
+// ResourceName returns the name of a resource in metadata and metrics, such as log_bytes.
 func ResourceName(r holdfastv1.Resource) string {
 	return strings.ToLower(strings.TrimPrefix(r.String(), "RESOURCE_"))
 }
@@ -195,7 +195,7 @@ func SubjectText(subject string) string {
 	return "the job"
 }
 
-// RaiseCommand is the command line that raises a quota. It has placeholders, so that no name of a user's choice gets into a shell.
+// RaiseCommand returns the command line that raises a quota. It has placeholders, so that no name of a user's choice gets into a shell.
 func RaiseCommand(u *holdfastv1.Usage) string {
 	subject, value := u.Subject, "SIZE"
 	if kind, _, named := strings.Cut(subject, ":"); named {

@@ -30,7 +30,7 @@ func QuotaSubjects(j jobState) []string {
 	return []string{JobSubject + j.Spec.Name, UserSubject + j.Owner, ClusterSubject}
 }
 
-// QuotaUse is how much of a resource a job has.
+// QuotaUse returns how much of a resource a job has.
 func (m *Machine) QuotaUse(j jobState, r holdfastv1.Resource) (n uint64) {
 	switch {
 	case r == subtaskCount:
@@ -43,7 +43,7 @@ func (m *Machine) QuotaUse(j jobState, r holdfastv1.Resource) (n uint64) {
 	return n
 }
 
-// storedBytes is the size of the files of retained checkpoints, each counted once, and of output that is not published yet.
+// storedBytes returns the size of the files of retained checkpoints, each counted once, and of output that is not published yet.
 func storedBytes(j jobState) (n uint64) {
 	seen := map[string]bool{"": true}
 	for _, c := range j.History {

@@ -128,7 +128,7 @@ func (m *Machine) countEnds(j jobState, lost []*internalv1.LostSubtask, timeMs i
 	return SubtaskRef{}, nil
 }
 
-// takesFromOthers tells whether the process of a subtask also runs one of the region that gets its records on edges. If it dies
+// takesFromOthers reports whether the process of a subtask also runs one of the region that gets its records on edges. If it dies
 // that one may have done it, and no record of a source is to be blamed: in the end it would be left out.
 func takesFromOthers(j jobState, ref SubtaskRef) (yes bool) {
 	ForRegion(j, ref.Vertex, func(v vertexState, st subtaskState) {

@@ -21,7 +21,7 @@ func beginName(c *internalv1.BeginCheckpoint) string {
 	return "begin"
 }
 
-// savepointDirectory tells where the savepoint goes that a command begins; "" for a
+// savepointDirectory returns where the savepoint goes that a command begins; "" for a
 // checkpoint.
 func (m *Machine) savepointDirectory(j jobState, c *internalv1.BeginCheckpoint) (string, *holdfastv1.Error) {
 	known := c.Then >= 0 && c.Then <= holdfastv1.BarrierThen_BARRIER_THEN_DRAIN
@@ -70,7 +70,7 @@ func mayBeginSavepoint(j jobState) *holdfastv1.Error {
 		fmt.Sprintf("%d savepoints of job %q are still to be written; wait for them (`holdfast checkpoints` shows which)", waiting, j.Spec.Name))
 }
 
-// savesNewest tells whether a savepoint is made of the newest completed checkpoint: of a job that does not run, whatever keeps
+// savesNewest reports whether a savepoint is made of the newest completed checkpoint: of a job that does not run, whatever keeps
 // it from running. Below version 4 it has to be suspended, or to wait for a restart.
 func (m *Machine) savesNewest(j jobState, c *internalv1.BeginCheckpoint) bool {
 	if c.Kind != holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT || !m.Has(feature.IdleSavepoints) ||
@@ -127,12 +127,12 @@ func (m *Machine) saveRestored(index uint64, j jobState, c *internalv1.BeginChec
 	return &internalv1.CommandResult{CheckpointId: chk.Id}
 }
 
-// stops tells whether a job ends with a checkpoint.
+// stops reports whether a job ends with a checkpoint.
 func stops(c *holdfastv1.Checkpoint) bool {
 	return c.GetThen() > holdfastv1.BarrierThen_BARRIER_THEN_CONTINUE
 }
 
-// HasStopped tells whether the last checkpoint of a job is completed and only its
+// HasStopped reports whether the last checkpoint of a job is completed and only its
 // savepoint is to be written: nothing is processed any more.
 func HasStopped(j jobState) bool { return j.Stopping && j.Pending == nil }
 
@@ -180,7 +180,7 @@ func OperationOf(c *holdfastv1.Checkpoint) (holdfastv1.OperationStatus, *holdfas
 // filesThreshold is up to which size hosts leave the state of such a cut in the log.
 const filesThreshold = 20 << 10
 
-// cutsWithout tells whether a checkpoint may be taken of a job that runs without them.
+// cutsWithout reports whether a checkpoint may be taken of a job that runs without them.
 func (m *Machine) cutsWithout(c *internalv1.BeginCheckpoint) bool {
 	return m.Has(feature.WaitingSavepoints) &&
 		(c.Kind == holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT || c.Then > holdfastv1.BarrierThen_BARRIER_THEN_CONTINUE)
@@ -198,7 +198,7 @@ func standAt(j jobState, c *holdfastv1.Checkpoint) {
 	})
 }
 
-// stands tells whether subtasks stand at a cut.
+// stands reports whether subtasks stand at a cut.
 func stands(j jobState) (found bool) {
 	ForSubtasks(j, func(_ vertexState, st subtaskState) { found = found || st.StandsAt != 0 })
 	return found
@@ -215,7 +215,7 @@ func FilesOf(job *holdfastv1.CheckpointConfig, c *holdfastv1.Checkpoint) *holdfa
 	}
 }
 
-// Unfinishable tells whether the pending checkpoint waits for a subtask that has no process.
+// Unfinishable reports whether the pending checkpoint waits for a subtask that has no process.
 func Unfinishable(j jobState) (found bool) {
 	if j.Pending == nil {
 		return false
@@ -239,7 +239,7 @@ func anyFinishedOf(j jobState) (found bool) {
 	return found
 }
 
-// metadataDue tells whether the _metadata of a checkpoint is still to be written.
+// metadataDue reports whether the _metadata of a checkpoint is still to be written.
 func metadataDue(j jobState, c *holdfastv1.Checkpoint) bool {
 	stays := !Ended(j.Status) || keepsCheckpoints(j)
 	return c.Retained && stays && c.ExternalPath == "" && j.Spec.Checkpoint.GetDirectory() != ""

@@ -34,7 +34,7 @@ func SinkID(jobID, operatorUID string, index uint32) string {
 	return fmt.Sprintf("%s/%s/%d", jobID, operatorUID, index)
 }
 
-// exactlyOnce tells whether the hosts publish what an operator gets.
+// exactlyOnce reports whether the hosts publish what an operator gets.
 func exactlyOnce(o *holdfastv1.Operator) bool {
 	return o.GetSink().GetDeliveryGuarantee() == holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE
 }
@@ -49,7 +49,7 @@ func sinksOf(j jobState, v vertexState) (out []*holdfastv1.Operator) {
 	return out
 }
 
-// hasOutput tells whether a subtask puts out what hosts publish.
+// hasOutput reports whether a subtask emits what hosts publish.
 func hasOutput(ref SubtaskRef) bool { return len(sinksOf(ref.Job, ref.Vertex)) > 0 }
 
 // Resumable reports whether another stream may continue an attempt. That requires an attempt with nothing tied to its stream: no working state
@@ -82,7 +82,7 @@ func sinkOf(j jobState, id string) sinkState {
 // IsTakenOver reports whether a sink came from a job that this one was restored from. Such a sink keeps that job's specification.
 func IsTakenOver(s sinkState) bool { return s.Spec != nil }
 
-// sinkSpec is what a sink publishes with.
+// sinkSpec returns what a sink publishes with.
 func sinkSpec(j jobState, s sinkState) *holdfastv1.SinkSpec {
 	if s.Redirected != nil {
 		return s.Redirected
@@ -98,13 +98,13 @@ func sinkSpec(j jobState, s sinkState) *holdfastv1.SinkSpec {
 	return nil
 }
 
-// lineage is the job that a sink was made for.
+// lineage returns the job that a sink was made for.
 func lineage(sinkID string) string {
 	job, _, _ := strings.Cut(sinkID, "/")
 	return job
 }
 
-// newestUnit is the end of a sink's sequence, 0 for none.
+// newestUnit returns the end of a sink's sequence, 0 for none.
 func newestUnit(s sinkState) uint64 {
 	if n := len(s.Units); n > 0 {
 		return s.Units[n-1].CheckpointId
@@ -112,7 +112,7 @@ func newestUnit(s sinkState) uint64 {
 	return s.Published
 }
 
-// newestHash is the hash of a sink's whole sequence; nil for none, or where it is not known.
+// newestHash returns the hash of a sink's whole sequence; nil for none, or where it is not known.
 func newestHash(s sinkState) []byte {
 	if n := len(s.Units); n > 0 {
 		return s.Units[n-1].SequenceSha256
@@ -130,7 +130,7 @@ func Publishes(j jobState, s sinkState) bool {
 	return !Ended(j.Status) || len(s.Units) > 0
 }
 
-// outputWaits tells whether a job has sinks that are not finished. What they need stays,
+// outputWaits reports whether a job has sinks that are not finished. What they need stays,
 // whatever became of the job.
 func outputWaits(j jobState) bool {
 	return slices.ContainsFunc(j.Sinks, func(s sinkState) bool { return IsTakenOver(s) || len(s.Units) > 0 })

@@ -7,7 +7,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// publishedSink is a sink whose output the hosts publish.
+// publishedSink returns a sink whose output the hosts publish.
 func publishedSink(topics ...string) *holdfastv1.SinkSpec {
 	return &holdfastv1.SinkSpec{Connector: "kafka", Topics: topics, DeliveryGuarantee: holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE}
 }
@@ -32,7 +32,7 @@ func fileOutput(uid string, records uint64, name, content string) *internalv1.Si
 	return o
 }
 
-// AckOutput is the whole output of a subtask in one part.
+// AckOutput returns the whole output of a subtask in one part.
 func AckOutput(subtask, token, n uint64, outputs ...*internalv1.SinkOutputHandle) *internalv1.Command {
 	return outputPart(subtask, token, n, 0, true, outputs...)
 }

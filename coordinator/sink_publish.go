@@ -190,10 +190,10 @@ func (m *Machine) applyResolveSink(index uint64, c *internalv1.ResolveSink) *int
 	return res
 }
 
-// handedOut tells whether the units of a sink may be published: those of the jobs that
+// handedOut reports whether the units of a sink may be published: those of the jobs that
 // came before are finished first (rule E14), and they stand first in the record.
 func handedOut(j jobState, s sinkState) bool { return lineage(s.Id) == lineage(j.Sinks[0].Id) }
 
-// sinkTokenIsCurrent tells whether a publisher is the one that a sink was given to last
+// sinkTokenIsCurrent reports whether a publisher is the one that a sink was given to last
 // (rule E14).
 func sinkTokenIsCurrent(s sinkState, token uint64) bool { return token != 0 && s.Token == token }

@@ -15,7 +15,7 @@ import (
 // from it finishes the sinks of the job that made it, under their own ids and up to the
 // snapshot, before it publishes anything itself (rule E15).
 
-// forks tells whether the job that made a snapshot goes on beside the restored one.
+// forks reports whether the job that made a snapshot goes on beside the restored one.
 func forks(r *internalv1.Restore) bool {
 	return r.From.GetOutputMode() == holdfastv1.OutputMode_OUTPUT_MODE_FORK
 }
@@ -71,7 +71,7 @@ func (m *Machine) checkHeir(r *internalv1.Restore, from jobState) *holdfastv1.Er
 	return nil
 }
 
-// goesOnWith tells whether a job was restored from another one to go on in its place,
+// goesOnWith reports whether a job was restored from another one to go on in its place,
 // directly or by way of others that did.
 func (m *Machine) goesOnWith(j jobState, from string) bool {
 	for range m.jobs { // a chain is no longer
@@ -150,7 +150,7 @@ func (m *Machine) takeOverSinks(j jobState, r *internalv1.Restore) {
 	m.touch(from)
 }
 
-// sinkTakenOver is the record of a sink that a restored job finishes, nil if that is
+// sinkTakenOver returns the record of a sink that a restored job finishes, nil if that is
 // done. What jobs of this cluster have published of it since is known.
 func (m *Machine) sinkTakenOver(r *internalv1.Restore, from jobState, x *holdfastv1.SinkSnapshot) sinkState {
 	if slices.Contains(m.byID[lineage(x.Id)].GetSettledSinks(), x.Id) {
@@ -192,7 +192,7 @@ func (m *Machine) sinkTakenOver(r *internalv1.Restore, from jobState, x *holdfas
 	return s
 }
 
-// openedUnknown tells whether a sink may have been opened in another cluster without any of
+// openedUnknown reports whether a sink may have been opened in another cluster without any of
 // its records here knowing: there are none, or one that does not know, and none that does.
 func openedUnknown(same []sinkState) bool {
 	unknown := len(same) == 0
@@ -216,12 +216,12 @@ func (m *Machine) sinksOfID(id string) (out []sinkState) {
 	return out
 }
 
-// inherited tells whether the job that made a snapshot had itself taken a sink over.
+// inherited reports whether the job that made a snapshot had itself taken a sink over.
 func inherited(r *internalv1.Restore, x *holdfastv1.SinkSnapshot) bool {
 	return lineage(x.Id) != r.JobId
 }
 
-// withoutSinks is a restore as its job keeps it: the sinks have records of their own.
+// withoutSinks returns a restore as its job keeps it: the sinks have records of their own.
 func withoutSinks(r *internalv1.Restore) *internalv1.Restore {
 	if len(r.GetSinks()) == 0 {
 		return r
@@ -231,7 +231,7 @@ func withoutSinks(r *internalv1.Restore) *internalv1.Restore {
 	return out
 }
 
-// closesTakenOver tells whether nobody is to publish for a sink any more once it is
+// closesTakenOver reports whether nobody is to publish for a sink any more once it is
 // finished up to the border: the job that it was made for has ended (rule E15).
 func closesTakenOver(r *internalv1.Restore, x *holdfastv1.SinkSnapshot) bool {
 	if inherited(r, x) {

@@ -102,7 +102,7 @@ func (m *Machine) unpublishedIn(path, owner string) jobState {
 	return nil
 }
 
-// manifestMayName tells whether the manifest of a retained checkpoint may name the file of
+// manifestMayName reports whether the manifest of a retained checkpoint may name the file of
 // a published unit (rule E12).
 func manifestMayName(j jobState, k *internalv1.KeptOutput) bool {
 	return slices.ContainsFunc(j.History, func(c *holdfastv1.Checkpoint) bool { return c.Retained && c.Id >= k.From && c.Id <= k.Through })

@@ -50,7 +50,7 @@ func (m *Machine) OutputBoundsOf(subtask uint64) OutputBounds {
 // OutputInlineOf is OutputBounds.Inline of the subtasks of a job.
 func (m *Machine) OutputInlineOf(jobID string) int { return outputInlineOf(m.byID[jobID]) }
 
-// outputInlineOf is the share of a subtask in what a job may have in the log.
+// outputInlineOf returns the share of a subtask in what a job may have in the log.
 func outputInlineOf(j jobState) int {
 	putOut := 0
 	for _, v := range j.GetVertices() {
@@ -81,7 +81,7 @@ type Publication struct {
 	Units []*holdfastv1.OutputUnit
 	// Newest is the end of the sequence, handed out or not; 0: none.
 	Newest uint64
-	// Border is where a sink that was taken over ends, and Close tells whether it is to be
+	// Border is where a sink that was taken over ends, and Close reports whether it is to be
 	// closed then.
 	Border uint64
 	Close  bool
@@ -134,7 +134,7 @@ func publicationOf(j jobState, s sinkState) Publication {
 	return p
 }
 
-// baseURL is the directory that files of a sink's units are relative to.
+// baseURL returns the directory that files of a sink's units are relative to.
 func baseURL(j jobState, s sinkState) string {
 	switch {
 	case IsTakenOver(s):
@@ -145,7 +145,7 @@ func baseURL(j jobState, s sinkState) string {
 	return j.Spec.Checkpoint.Directory + "/" + j.JobId
 }
 
-// snapshotSinks is what the manifest of a completed checkpoint names of the job's output:
+// snapshotSinks returns what the manifest of a completed checkpoint names of the job's output:
 // what of it is not published now. Paths of sinks that were taken over are URLs.
 func snapshotSinks(j jobState, checkpoint uint64) []*holdfastv1.SinkSnapshot {
 	var out []*holdfastv1.SinkSnapshot
@@ -167,7 +167,7 @@ func snapshotSinks(j jobState, checkpoint uint64) []*holdfastv1.SinkSnapshot {
 	return out
 }
 
-// absolute is a unit whose file, if it has one, is named by its URL.
+// absolute returns a unit whose file, if it has one, is named by its URL.
 func absolute(base string, u *holdfastv1.OutputUnit) *holdfastv1.OutputUnit {
 	f := u.Content.GetFile()
 	if f == nil {
@@ -188,7 +188,7 @@ func (m *Machine) SinkSpecOf(jobID, sinkID string) *holdfastv1.SinkSpec {
 	return nil
 }
 
-// describeSinks is what people see of a job's sinks.
+// describeSinks returns what people see of a job's sinks.
 func (m *Machine) describeSinks(j jobState) []*holdfastv1.SinkDescription {
 	var out []*holdfastv1.SinkDescription
 	for _, s := range j.Sinks {
@@ -209,7 +209,7 @@ func (m *Machine) describeSinks(j jobState) []*holdfastv1.SinkDescription {
 	return out
 }
 
-// held is the sink for which no periodic checkpoint begins; nil: there is none.
+// held returns the sink for which no periodic checkpoint begins; nil: there is none.
 func held(j jobState) sinkState {
 	if i := slices.IndexFunc(j.Sinks, func(s sinkState) bool { return len(s.Units) >= MaxUnits }); i >= 0 {
 		return j.Sinks[i]

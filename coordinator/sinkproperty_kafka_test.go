@@ -199,7 +199,7 @@ func (w *sinkWorld) noMarker(p *sinkPublisher, commit func(*kafkaCommit, *intern
 	}
 }
 
-// follow tells whether the marker is known, and does what follows.
+// follow reports whether the marker is known, and does what follows.
 func (w *sinkWorld) follow(p *sinkPublisher, v Publication, commit func(*kafkaCommit, *internalv1.Command)) bool {
 	n := p.marker.marker
 	said := SinkPublished(p.job, p.sink, p.token, n)

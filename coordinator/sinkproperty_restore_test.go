@@ -72,7 +72,7 @@ func (w *sinkWorld) written(s *sinkManifest, v *Snapshot) bool {
 	return true
 }
 
-// named are the files that manifests of a job's retained checkpoints name, as URLs.
+// named returns the files that manifests of a job's retained checkpoints name, as URLs.
 func (w *sinkWorld) named(job string) map[string]bool {
 	out := map[string]bool{}
 	for _, s := range w.snapshot {

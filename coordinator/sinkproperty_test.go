@@ -139,7 +139,7 @@ func (w *sinkWorld) apply(c *internalv1.Command) *internalv1.CommandResult {
 	return r
 }
 
-// view is the machine as a node sees it that may be behind.
+// view returns the machine as a node sees it that may be behind.
 func (w *sinkWorld) view() *Machine {
 	if len(w.older) > 0 && rapid.Bool().Draw(w.r, "behind") {
 		return w.older[rapid.IntRange(0, len(w.older)-1).Draw(w.r, "copy")]
@@ -147,7 +147,7 @@ func (w *sinkWorld) view() *Machine {
 	return w.M
 }
 
-// host is the newest attempt of a subtask, or one that is over and does not know it.
+// host returns the newest attempt of a subtask, or one that is over and does not know it.
 func (w *sinkWorld) host(s uint64) *outputHost {
 	if len(w.zombies) > 0 && rapid.IntRange(0, 2).Draw(w.r, "zombie") == 0 {
 		return w.zombies[rapid.IntRange(0, len(w.zombies)-1).Draw(w.r, "which")]

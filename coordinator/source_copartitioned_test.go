@@ -8,7 +8,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// byPartition is a co-partitioned job that runs with two subtasks of a partition each, and the token of both.
+// byPartition returns a co-partitioned job that runs with two subtasks of a partition each, and the token of both.
 func byPartition(t *testing.T) (*Log, uint64) {
 	l := NewLog(t)
 	l.Must(Submit(CoPartitioned(CounterSpec("count"), 2), "s1", "job"))

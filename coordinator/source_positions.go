@@ -32,7 +32,7 @@ func (o *origins) next(topic string, topicID []byte, cluster string) ([]byte, st
 	return o.topics[topic], o.cluster
 }
 
-// short are the ids that one needs in the list after those before it.
+// short returns the ids that one needs in the list after those before it.
 func (o *origins) short(topic string, topicID []byte, cluster string) ([]byte, string) {
 	lastTopic, lastCluster := o.next(topic, nil, "")
 	o.next(topic, topicID, cluster)

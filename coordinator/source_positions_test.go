@@ -10,10 +10,10 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// oneID is an id of a topic.
+// oneID returns an id of a topic.
 func oneID(b byte) []byte { return append(make([]byte, 15), b) }
 
-// from are the splits of Assign with what they are of, as "partition@offset epoch topic cluster".
+// from returns the splits of Assign with what they are of, as "partition@offset epoch topic cluster".
 func (l *Log) from(subtask uint64) string {
 	var out []string
 	for _, s := range l.M.AssignFrame(subtask).Splits {

@@ -245,7 +245,7 @@ func (m *Machine) PositionsOf(jobID, uid string) (positions []*holdfastv1.Positi
 	return positions, chk.GetId()
 }
 
-// MovedFrom are the positions that a seek has replaced, until the next checkpoint completes.
+// MovedFrom returns the positions that a seek has replaced, until the next checkpoint completes.
 func (m *Machine) MovedFrom(jobID string) []*holdfastv1.Position {
 	if j := m.byID[jobID]; j != nil && j.SoughtUid == "" {
 		return FullPositions(j.Sought)

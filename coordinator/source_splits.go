@@ -244,7 +244,7 @@ func (m *Machine) refuseSplits(index uint64, j jobState, v vertexState, added []
 	return refusal(e)
 }
 
-// partitioningOf is the problem that a suspended job has with its partitions, "" for none. Clients of this release may
+// partitioningOf returns the problem that a suspended job has with its partitions, "" for none. Clients of this release may
 // report one to a cluster of an earlier version, whose other nodes do not know it.
 func (m *Machine) partitioningOf(j jobState) string {
 	if !m.Has(feature.PartitionChecks) {
@@ -253,7 +253,7 @@ func (m *Machine) partitioningOf(j jobState) string {
 	return j.Reason.GetMetadata()[partitioningKey]
 }
 
-// partitioningAccepted tells whether clients are not to look for keys in several partitions: a person knows of them, or
+// partitioningAccepted reports whether clients are not to look for keys in several partitions: a person knows of them, or
 // nobody could accept them yet.
 func (m *Machine) partitioningAccepted(j jobState) bool {
 	return j.PartitioningAccepted || !m.Has(feature.PartitionChecks)

@@ -22,7 +22,7 @@ func splitAt(partition uint32, start int64) *holdfastv1.Split {
 	return &holdfastv1.Split{Topic: "in", Partition: partition, StartOffset: proto.Int64(start)}
 }
 
-// starts are the splits of Assign, as "partition@offset".
+// starts returns the splits of Assign, as "partition@offset".
 func (l *Log) starts(subtask uint64) string {
 	var out []string
 	for _, s := range l.M.AssignFrame(subtask).Splits {

@@ -373,7 +373,7 @@ func (m *Machine) restart(index uint64, j jobState, e *holdfastv1.Error, at fail
 	m.settleStatus(j)
 }
 
-// anyFailed tells whether a subtask of the job waits for its restart.
+// anyFailed reports whether a subtask of the job waits for its restart.
 func anyFailed(j jobState) (found bool) {
 	ForSubtasks(j, func(_ vertexState, st subtaskState) {
 		found = found || st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FAILED
@@ -412,7 +412,7 @@ func (m *Machine) remember(ref SubtaskRef, e *holdfastv1.Error, class holdfastv1
 	}
 }
 
-// suspends tells whether a failure is one that no restart can mend.
+// suspends reports whether a failure is one that no restart can mend.
 func (m *Machine) suspends(j jobState, e *holdfastv1.Error) bool {
 	switch e.GetReason() {
 	case holdfastv1.ErrorReason_ERROR_REASON_OFFSET_OUT_OF_RANGE,

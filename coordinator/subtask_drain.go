@@ -12,7 +12,7 @@ import (
 // that completes the checkpoint ends it. So the next attempt processes no record again. It came with cluster version 7.
 // From version 8 on subtasks that the driver moves to another node or process leave in the same way.
 
-// LeavesAtCheckpoint tells whether a node that stops should keep the attempt of a subtask until a checkpoint.
+// LeavesAtCheckpoint reports whether a node that stops should keep the attempt of a subtask until a checkpoint.
 func (m *Machine) LeavesAtCheckpoint(ref SubtaskRef) bool {
 	j := ref.Job
 	return m.Has(feature.Draining) && CheckpointsEnabled(j) && !Resumable(ref) && !OutputBacklog(j) &&
@@ -39,7 +39,7 @@ func anyLeavesAt(j jobState, checkpoint uint64) (found bool) {
 	return found
 }
 
-// thenOf is what a subtask does after its cut of the pending checkpoint.
+// thenOf returns what a subtask does after its cut of the pending checkpoint.
 func thenOf(j jobState, st subtaskState) holdfastv1.BarrierThen {
 	if st.LeavesAt == j.Pending.Id {
 		return holdfastv1.BarrierThen_BARRIER_THEN_SUSPEND

@@ -17,7 +17,7 @@ import (
 const (
 	// silentEnds is how many attempts may end without a word before the next one reports its records.
 	silentEnds = 2
-	// culpritEnds is how many ends with one record in hand are no chance any more.
+	// culpritEnds is how many ends with one current record are no chance any more.
 	culpritEnds = 3
 	// outageMs is how long a record that the program itself reports is tried: what its code needs may be away.
 	outageMs = 10 * 60 * 1000
@@ -110,7 +110,7 @@ func recordEndsAttempts(ref SubtaskRef, s *internalv1.SuspectedRecord, why *hold
 		"topic", p.Topic, "partition", fmt.Sprint(p.Partition), "offset", fmt.Sprint(p.Offset))
 }
 
-// ReportsRecords tells whether the next attempt of a subtask says which record it takes.
+// ReportsRecords reports whether the next attempt of a subtask says which record it takes.
 func ReportsRecords(st subtaskState) bool { return st.EndsWithoutCheckpoint >= silentEnds }
 
 // passRecords forgets what a completed checkpoint has got past, before it becomes the newest one. One that has the positions
@@ -147,7 +147,7 @@ func isPast(positions []*holdfastv1.Position, r *holdfastv1.RecordPlace) bool {
 	})
 }
 
-// regionMoved tells whether a source from which a vertex gets its records is further in a checkpoint than in the one before.
+// regionMoved reports whether a source from which a vertex gets its records is further in a checkpoint than in the one before.
 func regionMoved(j jobState, v vertexState, p *holdfastv1.Checkpoint) (yes bool) {
 	ForRegion(j, v, func(v vertexState, st subtaskState) {
 		if yes || !hasSource(v) {
@@ -159,7 +159,7 @@ func regionMoved(j jobState, v vertexState, p *holdfastv1.Checkpoint) (yes bool)
 	return yes
 }
 
-// moved tells whether positions are beyond those at which a new attempt would begin.
+// moved reports whether positions are beyond those at which a new attempt would begin.
 func moved(from []*holdfastv1.Split, to []*holdfastv1.Position) bool {
 	return slices.ContainsFunc(to, func(p *holdfastv1.Position) bool {
 		return slices.ContainsFunc(from, func(s *holdfastv1.Split) bool {
@@ -168,7 +168,7 @@ func moved(from []*holdfastv1.Split, to []*holdfastv1.Position) bool {
 	})
 }
 
-// silentlyEnded are the subtasks for which a checkpoint that is given up still waits.
+// silentlyEnded returns the subtasks for which a checkpoint that is given up still waits.
 func silentlyEnded(j jobState) (refs []SubtaskRef) {
 	ForSubtasks(j, func(v vertexState, st subtaskState) {
 		if st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED && !HasAcked(j.Pending, st.Id) {

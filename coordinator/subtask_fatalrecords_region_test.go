@@ -8,12 +8,12 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// fromSource is a record behind an edge, named by that of partition 0 from which it comes.
+// fromSource returns a record behind an edge, named by that of partition 0 from which it comes.
 func fromSource(offset int64) *holdfastv1.RecordPlace {
 	return &holdfastv1.RecordPlace{Topic: "in", Offset: offset, OperatorUid: "source"}
 }
 
-// allDied is the end of the process that has all subtasks of a wideSpec, some of which had records in hand.
+// allDied returns the end of the process that has all subtasks of a wideSpec, some of which had records in hand.
 func allDied(token uint64, inHand map[uint64]*holdfastv1.RecordPlace) *internalv1.Command {
 	c := died(1, token, inHand[1])
 	for id := uint64(2); id <= WideSubtasks; id++ {

@@ -10,14 +10,14 @@ import (
 
 func At5() *holdfastv1.RecordPlace { return &holdfastv1.RecordPlace{Topic: "in", Offset: 105} }
 
-// died is the end of a process that had a record in hand, nil for one that nobody knows.
+// died returns the end of a process that had a current record, nil for one that nobody knows.
 func died(subtask, token uint64, in *holdfastv1.RecordPlace) *internalv1.Command {
 	c := Lose(subtask, token)
 	c.GetLoseSubtask().Died, c.GetLoseSubtask().InHand = true, in
 	return c
 }
 
-// reports tells whether the next attempt of the subtask says which records it takes.
+// reports reports whether the next attempt of the subtask says which records it takes.
 func (l *Log) reports(subtask uint64) bool { return l.M.AssignFrame(subtask).ReportRecords }
 
 func TestSuspects_OneThatKillsItsProcessSuspendsTheJob(t *testing.T) {

@@ -133,7 +133,7 @@ func (m *Machine) HomeElsewhere(jobID, nodeID string, operatorUIDs []string) (ad
 	return address, ok
 }
 
-// leadsAway tells whether a client of one node gets to another one by its address. Many agents have the same one, of loopback.
+// leadsAway reports whether a client of one node gets to another one by its address. Many agents have the same one, of loopback.
 func (m *Machine) leadsAway(to *internalv1.Node, from string) bool {
 	own := m.NodeRecord(from)
 	return to.NodeId != from && (own == nil || own.ClientAddress != to.ClientAddress)

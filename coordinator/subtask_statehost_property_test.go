@@ -28,7 +28,7 @@ type homeWorld struct {
 // stream is where a stream of a client ends.
 type stream struct{ node, incarnation string }
 
-// host is the process that runs the current attempt of a subtask, nil if there is
+// host returns the process that runs the current attempt of a subtask, nil if there is
 // none (any more).
 func (w *homeWorld) host(v SubtaskView) *process {
 	at, ok := w.streams[v.SessionID]

@@ -25,7 +25,7 @@ var ErrClusterVersion = errors.New("the cluster version is not supported")
 // Versions is a range of cluster versions, both ends included.
 type Versions struct{ Min, Max uint32 }
 
-// Supported is the range of this build.
+// Supported returns the range of this build.
 func Supported() Versions { return Versions{MinVersion, MaxVersion} }
 
 // String renders the range for people.
@@ -50,7 +50,7 @@ func (v Versions) Check(cluster uint32) error {
 	return nil
 }
 
-// ClusterVersion is the committed cluster version: commands of a higher one are
+// ClusterVersion returns the committed cluster version: commands of a higher one are
 // not in the log and must not be proposed.
 func (m *Machine) ClusterVersion() uint32 { return max(m.clusterVersion, FirstVersion) }
 
@@ -66,7 +66,7 @@ func (m *Machine) wording(version1, later string) string {
 	return version1
 }
 
-// requiredVersion is the cluster version from which on a command may be in the
+// requiredVersion returns the cluster version from which on a command may be in the
 // log. 0: this build does not know the command.
 func requiredVersion(c *internalv1.Command) uint32 {
 	switch c.GetCommand().(type) {
@@ -118,7 +118,7 @@ func (m *Machine) ClusterVersionDue(members []string) *internalv1.Command {
 	return &internalv1.Command{Command: &internalv1.Command_SetClusterVersion{SetClusterVersion: &internalv1.SetClusterVersion{Version: to}}}
 }
 
-// VersionRises tells whether the cluster version is about to be raised, as in a cluster that was just made.
+// VersionRises reports whether the cluster version is about to be raised, as in a cluster that was just made.
 func (m *Machine) VersionRises(members []string) bool {
 	for _, id := range members {
 		if m.NodeRecord(id) == nil {

@@ -51,7 +51,7 @@ func SetVersion(v uint32) *internalv1.Command {
 	return &internalv1.Command{Command: &internalv1.Command_SetClusterVersion{SetClusterVersion: &internalv1.SetClusterVersion{Version: v}}}
 }
 
-// nobodysCommand is a command that no build knows.
+// nobodysCommand returns a command that no build knows.
 func nobodysCommand() *internalv1.Command {
 	c := &internalv1.Command{}
 	c.ProtoReflect().SetUnknown(protowire.AppendVarint(protowire.AppendTag(nil, 9999, protowire.VarintType), 1))

@@ -61,7 +61,7 @@ func CheckGraph(s *holdfastv1.JobSpec, version uint32) *holdfastv1.Error {
 	return nil
 }
 
-// fits tells whether an operator may follow those before it.
+// fits reports whether an operator may follow those before it.
 func fits(o *holdfastv1.Operator, seen map[string]*holdfastv1.Operator, heads map[string]string, version uint32) bool {
 	if !feature.Exchange.EnabledAt(version) {
 		if o.Source != nil {
@@ -82,7 +82,7 @@ func fits(o *holdfastv1.Operator, seen map[string]*holdfastv1.Operator, heads ma
 	return true
 }
 
-// isAckOf tells whether an ack is of a subtask of the vertex.
+// isAckOf reports whether an ack is of a subtask of the vertex.
 func isAckOf(v vertexState, a *holdfastv1.SubtaskAck) bool {
 	return int(a.SubtaskIndex) < len(v.Subtasks) && v.Subtasks[a.SubtaskIndex].Id == a.SubtaskId
 }
@@ -177,7 +177,7 @@ func splitsOf(v vertexState, st subtaskState) []*holdfastv1.Split {
 	return out
 }
 
-// hasSplit tells whether a split is of a subtask. It is for ever: splits are only added
+// hasSplit reports whether a split is of a subtask. It is for ever: splits are only added
 // after the others.
 func hasSplit(v vertexState, st subtaskState, i int) bool {
 	if v.CoPartitioned {

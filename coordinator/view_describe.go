@@ -200,7 +200,7 @@ func (m *Machine) StateSizes(jobID string, d *holdfastv1.JobDescription, size fu
 	})
 }
 
-// describeGenerations is the history of a job, oldest first.
+// describeGenerations returns the history of a job, oldest first.
 func (m *Machine) describeGenerations(j jobState) (out []*holdfastv1.Generation) {
 	cur := j
 	if x := m.byName[j.Spec.Name]; x != nil {

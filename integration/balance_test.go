@@ -84,7 +84,7 @@ func (b *balanced) start(job, process string, backend holdfast.StateBackend) {
 	b.t.Cleanup(func() { stop(); b.t.Log(job, "stopped:", <-ended) })
 }
 
-// numbering puts out the key of each record and how many the key has had.
+// numbering emits the key of each record and how many the key has had.
 type numbering struct {
 	counting
 	called func(record string)

@@ -109,7 +109,7 @@ func (r wordcount) start(t *testing.T, c *harness.Cluster, job string, log *slog
 	}
 }
 
-// everydayChanges are what people change from one release to the next, one thing at a time.
+// everydayChanges returns what people change from one release to the next, one thing at a time.
 func everydayChanges(brokers []string) []struct {
 	name string
 	do   func(r *wordcount)

@@ -54,7 +54,7 @@ func TestFlinkConf_StartsAJob(t *testing.T) {
 	}
 }
 
-// flinkConf is a file of testdata/flinkconf with directories of the test's own.
+// flinkConf returns a file of testdata/flinkconf with directories of the test's own.
 func flinkConf(t *testing.T, name string) (file, dir string) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("testdata", "flinkconf", name+".yaml"))

@@ -15,7 +15,7 @@ import (
 // joinedRecords are in each split of both streams of threeJoins.
 const joinedRecords = 1500
 
-// joined is a line without spaces.
+// joined returns a line without spaces.
 func joined(parts ...any) string { return strings.Join(strings.Fields(fmt.Sprintln(parts...)), ",") }
 
 // threeJoins joins two streams in windows, in an interval, and as a table. The right one is slower, so values wait in the state.
@@ -43,7 +43,7 @@ func threeJoins(env *holdfast.StreamExecutionEnvironment, out *lines) {
 	})).PrintTo(out)
 }
 
-// threeJoined is what threeJoins puts out. Each event is in two splits.
+// threeJoined returns what threeJoins emits. Each event is in two splits.
 func threeJoined() (want []string) {
 	add := func(times int, line ...any) { want = append(want, slices.Repeat([]string{joined(line...)}, times)...) }
 	for l := range joinedRecords {

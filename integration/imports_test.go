@@ -247,7 +247,7 @@ func TestImports_CommandLineHasNoBenchmarks(t *testing.T) {
 	}
 }
 
-// linked are all packages that those of the patterns need without cgo, themselves among them.
+// linked returns all packages that those of the patterns need without cgo, themselves among them.
 func linked(t *testing.T, patterns ...string) []string {
 	t.Helper()
 	cmd := exec.Command("go", append([]string{"list", "-deps", "-f", "{{.ImportPath}}"}, patterns...)...)
@@ -312,7 +312,7 @@ func violations(f sourceFile) []string {
 	return found
 }
 
-// roomOf is the room of the server that a directory is in, "" for the server itself.
+// roomOf returns the room of the server that a directory is in, "" for the server itself.
 func roomOf(dir string) (room string, ours bool) {
 	rest, ours := strings.CutPrefix(dir, "stateserver")
 	room, _, _ = strings.Cut(strings.TrimPrefix(rest, "/"), "/")
@@ -432,7 +432,7 @@ func parseSource(name, src string) (sourceFile, error) {
 	return f, nil
 }
 
-// moduleRoot is the nearest directory above with a go.mod.
+// moduleRoot returns the nearest directory above with a go.mod.
 func moduleRoot(t *testing.T) string {
 	t.Helper()
 	dir, err := os.Getwd()
@@ -458,5 +458,5 @@ func under(name, dir string) bool {
 	return name == dir || strings.HasPrefix(name, dir+"/")
 }
 
-// use is an import of a package of the project.
+// use returns an import of a package of the project.
 func use(dir string) string { return fmt.Sprintf("import _ %q", modulePath+"/"+dir) }

@@ -45,7 +45,7 @@ func TestPages_MessagesAreInTheSource(t *testing.T) {
 	}
 }
 
-// productionCode is the text of all Go files but tests and generated ones, and that of the
+// productionCode returns the text of all Go files but tests and generated ones, and that of the
 // certificate errors of Go.
 func productionCode(t *testing.T, root string) string {
 	t.Helper()

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/daemon"
 )
 
-// sinkCluster is a cluster whose publishers write into a broker in memory.
+// sinkCluster returns a cluster whose publishers write into a broker in memory.
 func sinkCluster(t *testing.T, tune func(*daemon.Config)) (*harness.Cluster, *harness.SinkBroker, scenario.SinkTarget) {
 	t.Helper()
 	b := harness.NewSinkBroker()

@@ -93,7 +93,7 @@ func atVersion(c *harness.Cluster, version uint32) error {
 	return err
 }
 
-// writing is a job that reads one topic and writes to another.
+// writing returns a job that reads one topic and writes to another.
 func writing(name string, g holdfastv1.DeliveryGuarantee) *holdfastv1.JobSpec {
 	kafka := map[string]string{"bootstrap.servers": "127.0.0.1:1"}
 	return &holdfastv1.JobSpec{

@@ -54,7 +54,7 @@ type Cursor struct {
 	Key      []byte
 }
 
-// Add appends a row unless it would pass MaxBytes, and tells whether there was
+// Add appends a row unless it would pass MaxBytes, and reports whether there was
 // room. from is the length of v.Values when the call of Get began.
 func (v *Values) Add(value []byte, found bool, from int) bool {
 	if v.MaxBytes > 0 && len(v.Values) > from && len(v.Values)+len(value) > v.MaxBytes {

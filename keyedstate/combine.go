@@ -16,7 +16,7 @@ import (
 // or before each element of a list or entry of a map (docs/protocol.md, 5.10). An
 // empty list or map is no value: the key is absent.
 
-// rules are what of the configuration the functions need.
+// rules returns what of the configuration the functions need.
 func (c *StateConfig) rules() statevalue.State {
 	return statevalue.State{Kind: c.Kind, Type: c.Type, TTLMs: c.TTLMs}
 }

@@ -49,24 +49,24 @@ func SplitRow(row []byte) (key []byte, kind byte, which []byte, ok bool) {
 	return row[entryKeyAt:n], row[n], row[n+1:], true
 }
 
-// IsRow tells whether a key is that of a row of a list or map.
+// IsRow reports whether a key is that of a row of a list or map.
 func IsRow(key []byte) bool {
 	_, _, _, ok := SplitRow(key)
 	return ok
 }
 
-// BeforeRows is a key that comes right before all rows in the order of keys.
+// BeforeRows returns a key that comes right before all rows in the order of keys.
 func BeforeRows() []byte { return []byte(entryMagic) }
 
 // BehindRows reports whether an ordinary key sorts after all rows.
 func BehindRows(key []byte) bool { return string(key) > entryMagic }
 
-// HasRowPrefix tells whether a key is that of a row of the list or map with this RowPrefix.
+// HasRowPrefix reports whether a key is that of a row of the list or map with this RowPrefix.
 func HasRowPrefix(row, prefix []byte) bool {
 	return bytes.HasPrefix(row, prefix) && len(row) > len(prefix)
 }
 
-// hashKey is the hash of a key: the high half says its key group, the low half its place in a table. Of a row the high
+// hashKey returns the hash of a key: the high half says its key group, the low half its place in a table. Of a row the high
 // half is that of its list or map, of a timer that of its key.
 func hashKey(key []byte) uint64 {
 	hash := xxhash.Sum64(key)

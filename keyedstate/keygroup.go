@@ -25,7 +25,7 @@ func (c *SpaceConfig) GroupOf(hash uint64) int {
 	return int(groupOf(hash, c.NumGroups)) - int(c.Start)
 }
 
-// ForeignKey is the error of a key whose key group the subtask does not have.
+// ForeignKey returns the error of a key whose key group the subtask does not have.
 func (c *SpaceConfig) ForeignKey(hash uint64) error {
 	_, err := c.OwnGroup(hash)
 	return err
@@ -64,7 +64,7 @@ func (c *SpaceConfig) CheckKeys(keyGroup int64, lengths []uint32, keys []byte) (
 	return group, c.checkKeys(lengths, keys)
 }
 
-// KeyFits tells whether a key is within the limit; rows of a list or map, and timers, may be longer by what they add to a key.
+// KeyFits reports whether a key is within the limit; rows of a list or map, and timers, may be longer by what they add to a key.
 func (c *SpaceConfig) KeyFits(key []byte) bool {
 	return len(key) <= int(c.MaxKeyBytes) || c.rowFits(key)
 }

@@ -55,7 +55,7 @@ func SplitTimer(key []byte) (t Timer, ok bool) {
 	return Timer{int64(binary.BigEndian.Uint64(key[len(timerMagic):]) ^ 1<<63), key[timerKeyAt:n], key[n:]}, true
 }
 
-// TimerTime is the time in the key of a timer, in ms since 1970.
+// TimerTime returns the time in the key of a timer, in ms since 1970.
 func TimerTime(key string) int64 {
 	return int64(binary.BigEndian.Uint64([]byte(key[len(timerMagic):TimerTimeEnd])) ^ 1<<63)
 }
@@ -85,7 +85,7 @@ func timerHash(hash uint64, key []byte) uint64 {
 	return hash
 }
 
-// String is the timer for people.
+// String returns the timer for people.
 func (t Timer) String() string {
 	return fmt.Sprintf("%d %s %q", t.TimeMs, ShowKey(t.Key), t.Name)
 }

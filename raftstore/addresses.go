@@ -95,7 +95,7 @@ func (b *addressBook) each(f func(id string)) {
 	}
 }
 
-// hints are the addresses of a node beside the one that Raft's configuration has.
+// hints returns the addresses of a node beside the one that Raft's configuration has.
 func (b *addressBook) hints(id, configured string) []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -108,7 +108,7 @@ func (b *addressBook) hints(id, configured string) []string {
 	return out
 }
 
-// order is where to dial a node: first where it answered last.
+// order returns where to dial a node: first where it answered last.
 func (b *addressBook) order(id, configured string) []string {
 	hints := b.hints(id, configured)
 	b.mu.Lock()
@@ -233,7 +233,7 @@ func (n *Node) recordAddress(ctx context.Context, s raft.Server) {
 	}
 }
 
-// movedFrom tells whether a member is at an address no more. This node may not reach itself
+// movedFrom reports whether a member is at an address no more. This node may not reach itself
 // by the one that leads the others to it, as behind NAT: that nothing comes back proves
 // nothing then.
 func (n *Node) movedFrom(ctx context.Context, id, address string) bool {
@@ -247,7 +247,7 @@ func (n *Node) movedFrom(ctx context.Context, id, address string) bool {
 	return err != nil
 }
 
-// lookFor is an error if a node is not at an address now.
+// lookFor returns an error if a node is not at an address now.
 func (n *Node) lookFor(ctx context.Context, id, address string) error {
 	ctx, cancel := context.WithTimeout(ctx, helloLimit)
 	defer cancel()
@@ -255,7 +255,7 @@ func (n *Node) lookFor(ctx context.Context, id, address string) error {
 	return err
 }
 
-// isLoopback tells whether an address leads to this machine on every machine.
+// isLoopback reports whether an address leads to this machine on every machine.
 func isLoopback(address string) bool {
 	host, _, err := net.SplitHostPort(address)
 	ip := net.ParseIP(host)

@@ -29,10 +29,10 @@ func checkRole(path string, rec identityRecord, cfg Config) error {
 	return fmt.Errorf("%w: %s is the data directory of a node that may have a vote: start it without --agent, or give the agent a directory of its own", ErrRole, path)
 }
 
-// IsAgent tells whether this node never has a vote.
+// IsAgent reports whether this node never has a vote.
 func (n *Node) IsAgent() bool { return n.cfg.Agent }
 
-// isAgent tells whether a node was started as one.
+// isAgent reports whether a node was started as one.
 func (h hello) isAgent() bool { return h.List == agentList }
 
 // DialMember opens an rpc connection to the member that answers at a peer address. It is for an agent that is not a member yet.

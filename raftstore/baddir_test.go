@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/require"
 )
 
-// goodDir is the data directory of a node that has a log and a snapshot, and this
+// goodDir returns the data directory of a node that has a log and a snapshot, and this
 // many entries of the log before the snapshot.
 func goodDir(t *testing.T, trailing uint64) Config {
 	t.Helper()
@@ -247,7 +247,7 @@ func TestLogStore_DamagedAnywhere(t *testing.T) {
 	}
 }
 
-// damages is how many log stores are damaged, 400 unless HOLDFAST_TEST_DAMAGES
+// damages returns how many log stores are damaged, 400 unless HOLDFAST_TEST_DAMAGES
 // says so.
 func damages() uint64 {
 	if n, err := strconv.ParseUint(os.Getenv("HOLDFAST_TEST_DAMAGES"), 10, 64); err == nil {
@@ -336,7 +336,7 @@ func TestOpen_BadSeed(t *testing.T) {
 	}
 }
 
-// otherSeed is a directory made from a snapshot of nothing.
+// otherSeed returns a directory made from a snapshot of nothing.
 func otherSeed(t *testing.T, like []byte) string {
 	t.Helper()
 	r, err := newSnapshotReader(bytes.NewReader(like))

@@ -99,7 +99,7 @@ func (b *boltFile) meta() (root uint64, err error) {
 	return root, nil
 }
 
-// metaPlaces are where the second meta may be, which is behind the first page
+// metaPlaces returns where the second meta may be, which is behind the first page
 // whatever size that has.
 func (b *boltFile) metaPlaces() []int64 {
 	places := []int64{0}
@@ -168,7 +168,7 @@ func (b *boltFile) page(id uint64, depth int) (boltPage, error) {
 
 func (p *boltPage) bad() error { return fmt.Errorf("%w: page %d is damaged", errBoltFile, p.id) }
 
-// key is the key of an element, size bytes at place in the page.
+// key returns the key of an element, size bytes at place in the page.
 func (b *boltFile) key(p *boltPage, place, size int64) ([]byte, error) {
 	if p.whole != nil {
 		return p.whole[place : place+size], nil

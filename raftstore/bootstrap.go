@@ -131,7 +131,7 @@ func (f *formation) round(ctx context.Context, found map[string]initialRecord) (
 	return nil, nil
 }
 
-// meant tells whether an answer can be of the cluster that this node's list names.
+// meant reports whether an answer can be of the cluster that this node's list names.
 // A cluster that is settled is another one if its first members are neither all in
 // the list nor have this node's entry: then somebody else has the address, perhaps
 // not for long, and nothing is said about this node.

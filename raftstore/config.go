@@ -212,7 +212,7 @@ func (c Config) validate() error {
 // than this only get slower.
 const maxInitialMembers = 15
 
-// listedAddress is the address of this node in InitialCluster.
+// listedAddress returns the address of this node in InitialCluster.
 func (c Config) listedAddress() string {
 	for _, m := range c.InitialCluster {
 		if m.Name == c.NodeName {

@@ -49,7 +49,7 @@ func TestFSM_CheckpointsLeaveNothingBehind(t *testing.T) {
 	}
 }
 
-// recordBytes is the size of the coordinator's records in a snapshot.
+// recordBytes returns the size of the coordinator's records in a snapshot.
 func recordBytes(f *fsm) (n int) {
 	f.read(func(m *coordinator.Machine, _ *keyed.Store) {
 		for _, r := range m.Records() {

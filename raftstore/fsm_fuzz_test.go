@@ -32,7 +32,7 @@ func script(tb testing.TB, cmds ...*internalv1.Command) []byte {
 	return out
 }
 
-// seedCommands is the life of two jobs, in commands of every kind.
+// seedCommands returns the life of two jobs, in commands of every kind.
 func seedCommands(tb testing.TB) []*internalv1.Command {
 	tb.Helper()
 	spec := func(name string, parallelism uint32, interval uint64) *holdfastv1.JobSpec {
@@ -245,7 +245,7 @@ func viewHash(tb testing.TB, f *fsm) string {
 	return h
 }
 
-// reloaded is a state machine that loaded the snapshot of another one.
+// reloaded returns a state machine that loaded the snapshot of another one.
 func reloaded(tb testing.TB, f *fsm) *fsm {
 	tb.Helper()
 	v, err := f.Snapshot()

@@ -103,7 +103,7 @@ func (g *goldenLog) recordExport(job string, checkpoint uint64, savepoint bool, 
 	}}})
 }
 
-// hostSeeds are the lives of the jobs of this file, each in a log of its own.
+// hostSeeds returns the lives of the jobs of this file, each in a log of its own.
 func hostSeeds(tb testing.TB) (out [][]*internalv1.Command) {
 	tb.Helper()
 	for _, life := range []func(*goldenLog){(*goldenLog).onHosts, (*goldenLog).atHome, (*goldenLog).restored} {

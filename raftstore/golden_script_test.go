@@ -153,7 +153,7 @@ func (g *goldenLog) start(name string, interval uint64) goldenSubtask {
 	return g.discover(name, interval > 0)
 }
 
-// goldenSubmit is what a node proposes that has taken a specification.
+// goldenSubmit returns what a node proposes that has taken a specification.
 func goldenSubmit(spec *holdfastv1.JobSpec, restore *internalv1.Restore) *internalv1.Command {
 	c := goldenVersion1(spec)
 	s := c.GetSubmitJob()
@@ -164,7 +164,7 @@ func goldenSubmit(spec *holdfastv1.JobSpec, restore *internalv1.Restore) *intern
 	return c
 }
 
-// goldenVersion1 is the same at cluster version 1, by a node of that release.
+// goldenVersion1 returns the same at cluster version 1, by a node of that release.
 func goldenVersion1(spec *holdfastv1.JobSpec) *internalv1.Command {
 	return &internalv1.Command{Command: &internalv1.Command_SubmitJob{SubmitJob: &internalv1.SubmitJob{
 		Spec: spec, SubmissionId: "golden", JobId: spec.Name, TimeMs: goldenTime,

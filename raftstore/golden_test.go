@@ -141,7 +141,7 @@ func commandName(c *internalv1.Command) string {
 	return ""
 }
 
-// goldenVersions is the highest version that has golden files: that of this build,
+// goldenVersions returns the highest version that has golden files: that of this build,
 // but for the build of the version after it.
 func goldenVersions(t *testing.T) uint32 {
 	t.Helper()

@@ -58,7 +58,7 @@ func newIdentity(dir *dataDir, cfg Config) (*identity, error) {
 	return id, nil
 }
 
-// clusterVersion is the committed cluster version as far as this node has
+// clusterVersion returns the committed cluster version as far as this node has
 // applied it; 0 for a node that has no cluster yet.
 func (i *identity) clusterVersion() uint32 {
 	rec := i.record()
@@ -147,7 +147,7 @@ func (i *identity) allNames() map[string]string {
 	return maps.Clone(i.names)
 }
 
-// hello is what this node answers to everyone.
+// hello returns what this node answers to everyone.
 func (i *identity) hello(applied uint64) hello {
 	rec := i.record()
 	return hello{

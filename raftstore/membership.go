@@ -138,7 +138,7 @@ func (n *Node) RemoveMember(ctx context.Context, id string) error {
 	return n.changeConfig(ctx, "remove", func() raft.Future { return n.raft.RemoveServer(raft.ServerID(id), 0, untilDeadline(ctx)) })
 }
 
-// untilDeadline is the time that a change may wait for its turn; zero is
+// untilDeadline returns the time that a change may wait for its turn; zero is
 // without end.
 func untilDeadline(ctx context.Context) time.Duration {
 	deadline, ok := ctx.Deadline()

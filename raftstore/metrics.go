@@ -184,7 +184,7 @@ func (c nodeCollector) Collect(ch chan<- prometheus.Metric) {
 	gauge(snapshotsBytesDesc, float64(bytesBelow(c.n.dir.file("snapshots"))))
 }
 
-// contactAge is the age of the newest message of this leader that a member
+// contactAge returns the age of the newest message of this leader that a member
 // answered.
 func (n *Node) contactAge(id string) (time.Duration, bool) {
 	if !n.IsLeader() || id == n.ID() {

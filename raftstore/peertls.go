@@ -108,7 +108,7 @@ func mustBeNode(s tls.ConnectionState) error {
 	return fmt.Errorf("%w: it has the DNS names [%s], but a node's certificate must have NAME%s", ErrWrongCertificate, strings.Join(c.DNSNames, ", "), nodeDomain)
 }
 
-// certificateOf is what the other end has shown, nil without TLS.
+// certificateOf returns what the other end has shown, nil without TLS.
 func certificateOf(conn net.Conn) *x509.Certificate {
 	p, ok := conn.(*peerConn)
 	if !ok {
@@ -142,7 +142,7 @@ func (i *identity) nameOf(id string) string {
 	return i.names[id]
 }
 
-// plaintext tells whether a handshake failed because a dialer that is one of ours
+// plaintext reports whether a handshake failed because a dialer that is one of ours
 // does not speak TLS.
 func plaintext(err error) bool {
 	var header tls.RecordHeaderError

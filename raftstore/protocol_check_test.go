@@ -37,7 +37,7 @@ func newOracle(subtasks int) oracle {
 	}
 }
 
-// fold is what the records before a position leave in the state.
+// fold returns what the records before a position leave in the state.
 func fold(records []int, pos int) (out [2][]int) {
 	for o, key := range records[:pos] {
 		out[key] = append(out[key], o)
@@ -94,7 +94,7 @@ type applied struct {
 	stale bool
 }
 
-// frameOf is the subtask of a frame, 0 of anything else.
+// frameOf returns the subtask of a frame, 0 of anything else.
 func frameOf(c *internalv1.Command) (subtask uint64) {
 	return c.GetFlush().GetSubtaskId() + c.GetReady().GetSubtaskId()
 }
@@ -300,7 +300,7 @@ func (w *world) finish() {
 	w.r.Fatalf("C6: although nothing fails any more, no checkpoint after %d completes, or what was read is not counted", target-1)
 }
 
-// describe tells where everybody is.
+// describe returns where everybody is.
 func (w *world) describe() string {
 	var b strings.Builder
 	w.truth.read(func(m *coordinator.Machine, _ *keyed.Store) {
@@ -338,7 +338,7 @@ func (w *world) settled() bool {
 	return true
 }
 
-// holder is the process that holds the current token of a subtask.
+// holder returns the process that holds the current token of a subtask.
 func (w *world) holder(subtask int) *process {
 	for _, p := range w.procs {
 		if p.subtask == subtask && p.token != 0 && p.token == w.tokens[subtask] {
@@ -382,7 +382,7 @@ func (w *world) faultless(round int) {
 	w.delivered = len(w.net)
 }
 
-// comesBack tells whether a process still has the attempt and will resume it.
+// comesBack reports whether a process still has the attempt and will resume it.
 func (w *world) comesBack(v coordinator.SubtaskView) bool {
 	return v.Attempt != 0 && slices.ContainsFunc(w.procs, func(p *process) bool { return p.attempt == v.Attempt })
 }

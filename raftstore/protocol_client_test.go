@@ -355,7 +355,7 @@ func (p *process) section(fr frame) *holdfastv1.FlushSection {
 
 func keyName(key int) byte { return "ab"[key] }
 
-// group is the key group of a subtask's only partition.
+// group returns the key group of a subtask's only partition.
 func (w *world) group(subtask int) *uint32 {
 	if w.subtasks == 1 {
 		return nil

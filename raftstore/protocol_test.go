@@ -270,7 +270,7 @@ func (w *world) step() {
 	}
 }
 
-// anyView is the state of a node, behind or not: a leader that was replaced
+// anyView returns the state of a node, behind or not: a leader that was replaced
 // and does not know it proposes too.
 func (w *world) anyView() *fsm {
 	views := []*fsm{w.truth, w.hosts[0].f, w.hosts[1].f}

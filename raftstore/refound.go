@@ -183,7 +183,7 @@ func (n *Node) copySeed(out io.Writer, r *snapshotReader, seed *seedRecord) erro
 	return w.finish()
 }
 
-// badSeed is a seedFile that cannot be read, with the remedy: nothing is lost with
+// badSeed returns a seedFile that cannot be read, with the remedy: nothing is lost with
 // it, since it was made from a file that is still there.
 func badSeed(path string, found error) error {
 	return fmt.Errorf("%w: %w: empty the directory and make it again with `holdfast snapshot restore`", ErrDataDirCorrupt, &snapshotFault{path, found})

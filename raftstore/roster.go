@@ -42,7 +42,7 @@ func (n *Node) MarkAdmitted() error {
 	return n.self.update(func(r *identityRecord) { r.Admitted = true })
 }
 
-// Admitted tells whether [Node.MarkAdmitted] was called, ever.
+// Admitted reports whether [Node.MarkAdmitted] was called, ever.
 func (n *Node) Admitted() bool { return n.self.record().Admitted }
 
 // MarkRemoved records on disk that this node is no longer a member. The caller must have learned that from a leader that proved its

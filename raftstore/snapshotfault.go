@@ -117,7 +117,7 @@ func checkSnapshotFile(path string, crc []byte, clusterID string) error {
 	return nil
 }
 
-// wrongSnapshot is a whole snapshot that another cluster made.
+// wrongSnapshot returns a whole snapshot that another cluster made.
 func wrongSnapshot(of, own string) error {
 	return fmt.Errorf("%w: the snapshot belongs to cluster %q, but this node belongs to %q", ErrWrongCluster, of, own)
 }

@@ -51,7 +51,7 @@ func (n *Node) Stats() Stats {
 	return s
 }
 
-// snapshotIndex is the index of the newest snapshot, which Raft tells only as
+// snapshotIndex returns the index of the newest snapshot, which Raft tells only as
 // text.
 func (n *Node) snapshotIndex() uint64 {
 	index, _ := strconv.ParseUint(n.raft.Stats()["last_snapshot_index"], 10, 64)

@@ -71,10 +71,10 @@ func (s *Store) Do(ctx context.Context, c *internalv1.Command) (*internalv1.Comm
 	return s.Begin(ctx, c).Wait(ctx)
 }
 
-// ClusterVersion is the committed cluster version that this node has applied.
+// ClusterVersion returns the committed cluster version that this node has applied.
 func (s *Store) ClusterVersion() uint32 { return s.fsm.ClusterVersion() }
 
-// Versions are the cluster versions that this node supports.
+// Versions returns the cluster versions that this node supports.
 func (s *Store) Versions() coordinator.Versions { return s.cfg.Versions }
 
 // Read runs fn on this node's state with nothing applied meanwhile. fn must be

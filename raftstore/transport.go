@@ -111,7 +111,7 @@ func newTransport(port *peerPort, cfg Config) *transport {
 	return t
 }
 
-// to is the transport for messages to one member.
+// to returns the transport for messages to one member.
 func (t *transport) to(id raft.ServerID) *raft.NetworkTransport {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -154,7 +154,7 @@ func closeTransport(out *raft.NetworkTransport) {
 	out.CloseStreams()
 }
 
-// skipBeat tells whether a message is a heartbeat to an agent that was sent one lately. The library
+// skipBeat reports whether a message is a heartbeat to an agent that was sent one lately. The library
 // sends all followers a heartbeat ten times in a heartbeat timeout, and one more for each linearizable read.
 // Nobody counts on an answer of an agent.
 func (t *transport) skipBeat(id raft.ServerID, args *raft.AppendEntriesRequest) bool {

@@ -50,7 +50,7 @@ func pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// isOut tells whether this agent is no member, or may be none any more.
+// isOut reports whether this agent is no member, or may be none any more.
 func (s *Server) isOut() bool {
 	since := s.leaderless.Load()
 	return s.node.Membership() != raftstore.IsMember || since != nil && time.Since(*since) > leaderlessDoubt

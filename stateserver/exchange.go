@@ -26,7 +26,7 @@ func (s *Server) sweepExchange(ctx context.Context) {
 	}
 }
 
-// epochOf is the epoch of the newest entry for a subtask that this node has applied. For one that is not to run it is how far the node
+// epochOf returns the epoch of the newest entry for a subtask that this node has applied. For one that is not to run it is how far the node
 // has applied the log: an entry that is still to come is a later one.
 func (s *Server) epochOf(subtask uint64) (epoch uint64) {
 	epoch = s.node.AppliedIndex()

@@ -37,7 +37,7 @@ func (p *progress) told(leader string, applied uint64) {
 	p.before, p.last = p.last, applied
 }
 
-// goal is an index that a node which keeps up has applied by now: what the
+// goal returns an index that a node which keeps up has applied by now: what the
 // leader had applied one report ago, so that a follower that is some
 // milliseconds late does not go in and out.
 func (p *progress) goal(leader string) (index uint64, ok bool) {
@@ -49,7 +49,7 @@ func (p *progress) goal(leader string) (index uint64, ok bool) {
 	return p.before, true
 }
 
-// silence is how long this node has heard nothing of a leader; false if it
+// silence returns how long this node has heard nothing of a leader; false if it
 // knows one.
 func (s *Server) silence() (time.Duration, bool) {
 	since := s.leaderless.Load()
@@ -115,7 +115,7 @@ func (s *Server) Ready() error {
 	return nil
 }
 
-// cutOff tells whether this node has heard of no leader for half the session
+// cutOff reports whether this node has heard of no leader for half the session
 // timeout. It can do nothing for its operators then; on another node they resume
 // before the leader, if there is one, gives their subtasks away.
 func (s *Server) cutOff() bool {

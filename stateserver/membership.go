@@ -22,7 +22,7 @@ const (
 	leaderlessDoubt = time.Second
 )
 
-// unfit tells why this node cannot serve operators now, nil if it can.
+// unfit returns why this node cannot serve operators now, nil if it can.
 func (s *Server) unfit() *holdfastv1.Error {
 	if e := s.node.NotMember(); e != nil {
 		return e
@@ -73,7 +73,7 @@ func (s *Server) watchMembership(ctx context.Context) {
 	}
 }
 
-// doubtsMembership tells whether a node that was a member may have been removed:
+// doubtsMembership reports whether a node that was a member may have been removed:
 // the configuration it knows lacks it, or no leader has spoken to it of late.
 func (s *Server) doubtsMembership() bool {
 	if !s.admitted() {
@@ -83,7 +83,7 @@ func (s *Server) doubtsMembership() bool {
 	return !s.listed() || since != nil && time.Since(*since) > leaderlessDoubt
 }
 
-// admitted tells whether the log has a record of this node, or once had: the end
+// admitted reports whether the log has a record of this node, or once had: the end
 // of the record may be the last thing that a removed node is sent.
 func (s *Server) admitted() bool {
 	if s.node.Admitted() {
@@ -100,7 +100,7 @@ func (s *Server) admitted() bool {
 	return true
 }
 
-// listed tells whether the configuration that this node knows has it.
+// listed reports whether the configuration that this node knows has it.
 func (s *Server) listed() bool {
 	for _, m := range s.node.Members() {
 		if m.ID == s.node.ID() {

@@ -27,7 +27,7 @@ func (s *Server) Local() grpc.ClientConnInterface { return s.localConn }
 // Access returns the guard that authorizes the callers of this node.
 func (s *Server) Access() *access.Guard { return s.access }
 
-// Memory is the budget of this node, nil if it has none.
+// Memory returns the budget of this node, nil if it has none.
 func (s *Server) Memory() *budget.Budget { return s.cfg.Memory }
 
 // Gate returns the gate that limits this node's memory for requests.

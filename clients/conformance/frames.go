@@ -28,7 +28,7 @@ type Frame struct {
 	Bytes   []byte
 }
 
-// Frames are the golden messages of frames.json, up and down.
+// Frames returns the golden messages of frames.json, up and down.
 func Frames() (up, down []Frame, err error) {
 	type entry struct {
 		Name    string

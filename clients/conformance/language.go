@@ -55,7 +55,7 @@ type Language struct {
 	root string
 }
 
-// Chosen are the languages to test, with their operators made: those of some modes, or of all.
+// Chosen returns the languages to test, with their operators made: those of some modes, or of all.
 func Chosen(modes ...Mode) ([]Language, error) {
 	all, err := known()
 	if err != nil {
@@ -98,7 +98,7 @@ func Named(names ...string) ([]Language, error) {
 	return named, nil
 }
 
-// known are the languages of languages.json.
+// known returns the languages of languages.json.
 func known() (all []Language, err error) {
 	root, err := moduleRoot()
 	if err != nil {
@@ -146,7 +146,7 @@ func (l Language) run(cmd *exec.Cmd) error {
 	return nil
 }
 
-// withBug is the language with a planted bug. Its operator is started once, since it may
+// withBug returns the language with a planted bug. Its operator is started once, since it may
 // have to be made first.
 func (l Language) withBug(bug string) (Language, error) {
 	l.Bug, l.Command = bug, []string{filepath.Join("clients", "conformance", "planted", l.Name)}
@@ -155,7 +155,7 @@ func (l Language) withBug(bug string) (Language, error) {
 	return l, l.run(cmd)
 }
 
-// Operator is how the test operator is started, without its flags.
+// Operator returns how the test operator is started, without its flags.
 func (l Language) Operator() (path string, args []string) {
 	path = l.Command[0]
 	if strings.Contains(path, "/") {
@@ -170,7 +170,7 @@ func (l Language) Operator() (path string, args []string) {
 	return path, args
 }
 
-// Env is what the operator's environment needs beside what every program has.
+// Env returns what the operator's environment needs beside what every program has.
 func (l Language) Env() []string {
 	if l.Bug == "" {
 		return nil
@@ -178,7 +178,7 @@ func (l Language) Env() []string {
 	return []string{EnvPlantedBug + "=" + l.Bug}
 }
 
-// moduleRoot is the nearest directory above with a go.mod.
+// moduleRoot returns the nearest directory above with a go.mod.
 func moduleRoot() (string, error) {
 	dir, err := os.Getwd()
 	if err != nil {

@@ -49,7 +49,7 @@ func (l Language) Start(t testing.TB, env []string, args ...string) *Process {
 	return p
 }
 
-// Lines are what it has printed, without half a line at the end.
+// Lines returns what it has printed, without half a line at the end.
 func (p *Process) Lines() []string {
 	b, err := os.ReadFile(p.stdout)
 	if err != nil {
@@ -59,13 +59,13 @@ func (p *Process) Lines() []string {
 	return all[:len(all)-1]
 }
 
-// Log is the end of what it wrote to standard error.
+// Log returns the end of what it wrote to standard error.
 func (p *Process) Log() string {
 	b, _ := os.ReadFile(p.stderr) // for display
 	return string(b[max(0, len(b)-4000):])
 }
 
-// Ended tells whether the process is gone.
+// Ended reports whether the process is gone.
 func (p *Process) Ended() bool {
 	select {
 	case <-p.Done():
@@ -83,7 +83,7 @@ func (p *Process) Release(name string) {
 	}
 }
 
-// Held tells whether the record hold:NAME has come.
+// Held reports whether the record hold:NAME has come.
 func (p *Process) Held(name string) bool {
 	_, err := os.Stat(filepath.Join(p.control, name+".held"))
 	return err == nil
@@ -97,7 +97,7 @@ func (p *Process) Terminate() {
 	}
 }
 
-// Patience is how long a scenario waits for what must come: a process of a language with a slow start on a busy machine.
+// Patience returns how long a scenario waits for what must come: a process of a language with a slow start on a busy machine.
 // HOLDFAST_TEST_PATIENCE, a duration, changes it.
 func Patience() time.Duration {
 	if d, err := time.ParseDuration(os.Getenv("HOLDFAST_TEST_PATIENCE")); err == nil && d > 0 {

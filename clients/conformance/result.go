@@ -48,7 +48,7 @@ func (l Language) Hold(t *testing.T, level, scenario string, run func(testing.TB
 	}
 }
 
-// exclusions are the reasons by scenario: a line has both, with " | " between them.
+// exclusions returns the reasons by scenario: a line has both, with " | " between them.
 func (l Language) exclusions() (map[string]string, error) {
 	b, err := os.ReadFile(filepath.Join(l.root, "clients", "conformance", "exclusions", l.Name))
 	if err != nil {

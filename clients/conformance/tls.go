@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/tlstest"
 )
 
-// MutualTLS is a node's side of mutual TLS, and the operator's, as the variables for the
+// MutualTLS returns a node's side of mutual TLS, and the operator's, as the variables for the
 // authorities, the certificate and its key.
 func MutualTLS(t testing.TB) (env []string, server *tls.Config) {
 	t.Helper()

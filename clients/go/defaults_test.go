@@ -15,7 +15,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// configured is an environment with that configuration file.
+// configured returns an environment with that configuration file.
 func configured(t *testing.T, text string) *StreamExecutionEnvironment {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "hf.yaml")

@@ -165,7 +165,7 @@ func elsewhere(s *holdfast.DataStream[reading]) *holdfast.DataStream[reading] {
 	return holdfast.PartitionCustom(s, func(int64, int) int { return 0 }, sensor)
 }
 
-// What a source puts out comes to the operator behind KeyBy as it was, with its key, in another subtask.
+// What a source emits comes to the operator behind KeyBy as it was, with its key, in another subtask.
 func TestKeyBy_ValuesGoToOtherSubtasks(t *testing.T) {
 	g := startGraph(t, 3, func(env *holdfast.StreamExecutionEnvironment, g *graph) {
 		env.SetParallelism(2)

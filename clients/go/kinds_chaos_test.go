@@ -166,7 +166,7 @@ func (k *kindsOracle) visit(o int64) {
 	k.last = fmt.Sprint(o)
 }
 
-// states are the texts by the number of the state, in the order of Open.
+// states returns the texts by the number of the state, in the order of Open.
 func (k *kindsOracle) states() []string {
 	mean, _ := json.Marshal(k.mean)
 	return []string{

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/await"
 )
 
-// environmentOf is what a program gets that says nothing, beside this file of the current
+// environmentOf returns what a program gets that says nothing, beside this file of the current
 // local cluster.
 func environmentOf(t *testing.T, local string, options ...Option) (*StreamExecutionEnvironment, *safeBuffer) {
 	t.Helper()

@@ -74,7 +74,7 @@ func runProgram(t *testing.T, records log, program func(env *holdfast.StreamExec
 	return *c.Final
 }
 
-// texts are the keys and values of published records.
+// texts returns the keys and values of published records.
 func texts(v faketest.Version, uid string) (out []string) {
 	for _, r := range v.Output[uid] {
 		value := "null"

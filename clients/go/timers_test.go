@@ -10,7 +10,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// reminder counts the values of a key and puts out the number a while after the first one.
+// reminder counts the values of a key and emits the number a while after the first one.
 type reminder struct {
 	timers *TimerService
 	count  *ValueState[int]

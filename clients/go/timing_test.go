@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/holdfasttest"
 )
 
-// orders do what a value says: "set 5", "clock 5", "delete 5", "fail" and "set-named x", one after the other. What it puts out tells of timers.
+// orders do what a value says: "set 5", "clock 5", "delete 5", "fail" and "set-named x", one after the other. What it emits tells of timers.
 type orders struct {
 	timers *holdfast.TimerService
 	fired  *holdfast.ValueState[int]

@@ -21,7 +21,7 @@ func (joinedWords) Process(key string, w holdfast.TimeWindow, words []string, ou
 	return nil
 }
 
-// first is the key of a word, its first letter.
+// first returns the key of a word, its first letter.
 func first(w string) string { return w[:1] }
 
 // windowTest looks at the texts of windows.

@@ -222,7 +222,7 @@ func (p *program) printTopics(r *bench.TopicReport) error {
 	return p.printBench(r.Machine, r, t, append(after, ratios...)...)
 }
 
-// benchCounterCommand is the operator process of `bench count`.
+// benchCounterCommand returns the operator process of `bench count`.
 func (p *program) benchCounterCommand() *cobra.Command {
 	var f bench.CounterConfig
 	cmd := &cobra.Command{Use: "counter", Hidden: true, Short: "The operator of bench count", Args: cobra.NoArgs}

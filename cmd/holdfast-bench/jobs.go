@@ -63,7 +63,7 @@ func (p *program) printJobs(r *bench.JobsReport) error {
 		"the streams are those of the node with the most, relative to all; the counts of every job were compared with its positions", r.IntervalMs, r.Nodes))
 }
 
-// benchJobsOperatorCommand is the operator process of `bench jobs`.
+// benchJobsOperatorCommand returns the operator process of `bench jobs`.
 func (p *program) benchJobsOperatorCommand() *cobra.Command {
 	var f bench.JobsOperatorConfig
 	cmd := &cobra.Command{Use: jobsOperatorName, Hidden: true, Short: "The operator of bench jobs", Args: cobra.NoArgs}

@@ -55,7 +55,7 @@ func (p *program) operatorCommand() *cobra.Command {
 	}
 }
 
-// operatorCommand is the command line of such a process: this program's own, or another
+// operatorCommand returns the command line of such a process: this program's own, or another
 // program that HOLDFAST_BENCH_OPERATOR names.
 func operatorCommand() ([]string, error) {
 	if os.Getenv("HOLDFAST_BENCH_OPERATOR") == "" {
@@ -65,7 +65,7 @@ func operatorCommand() ([]string, error) {
 	return []string{other}, err
 }
 
-// self is the command line of a command of this program.
+// self returns the command line of a command of this program.
 func self(command string) ([]string, error) {
 	path, err := os.Executable()
 	return []string{path, command}, err

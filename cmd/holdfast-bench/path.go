@@ -126,7 +126,7 @@ from the node and compared with what the generator gives.`,
 	return cmd
 }
 
-// benchMapCounterCommand is the operator process of `bench map`.
+// benchMapCounterCommand returns the operator process of `bench map`.
 func (p *program) benchMapCounterCommand() *cobra.Command {
 	var f bench.PlainMapConfig
 	cmd := &cobra.Command{Use: "map-counter", Hidden: true, Short: "The operator of bench map", Args: cobra.NoArgs}

@@ -155,7 +155,7 @@ func (d *Driver) Agents(node string) (out []*internalv1.StreamAgent) {
 	return out
 }
 
-// allBack tells whether the agents of all streams of a job that are elsewhere have been back for the session timeout: in a
+// allBack reports whether the agents of all streams of a job that are elsewhere have been back for the session timeout: in a
 // rolling restart of the agents, a region would begin again for each of them.
 func (d *Driver) allBack(now time.Time, m *coordinator.Machine, job string) bool {
 	since := time.Time{}

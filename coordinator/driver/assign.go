@@ -74,7 +74,7 @@ func (d *Driver) waiting(now time.Time, j *internalv1.Job, t *jobTimers) (region
 	return regions, alone
 }
 
-// enough tells whether there is a slot for every subtask of a job that begins.
+// enough reports whether there is a slot for every subtask of a job that begins.
 func (d *Driver) enough(now time.Time, m *coordinator.Machine, j *internalv1.Job) bool {
 	for _, v := range j.Vertices {
 		if !v.SplitsRecorded && !j.Candidate {
@@ -84,7 +84,7 @@ func (d *Driver) enough(now time.Time, m *coordinator.Machine, j *internalv1.Job
 	return len(d.unmatched(now, m, j)) == 0
 }
 
-// restartDue tells whether the backoff of a failed subtask has passed. It is as long
+// restartDue reports whether the backoff of a failed subtask has passed. It is as long
 // as it was set, from when this leader first saw it: the times in the log are
 // another node's, whose wall clock may be ahead or behind.
 func (d *Driver) restartDue(now time.Time, j *internalv1.Job, t *jobTimers) bool {

@@ -51,7 +51,7 @@ func (d *Driver) checkpoint(now time.Time, m *coordinator.Machine, j *internalv1
 // cutTimeout is that of a savepoint of a job without checkpoints, which has no setting for it.
 const cutTimeout = 10 * time.Minute
 
-// expired tells why the pending checkpoint is to be aborted: it takes too long without progress, or it waits for a process
+// expired returns why the pending checkpoint is to be aborted: it takes too long without progress, or it waits for a process
 // that is gone and had time to come back.
 func (d *Driver) expired(now time.Time, j *internalv1.Job, t *jobTimers) *holdfastv1.Error {
 	if t.pendingID != j.Pending.Id {
@@ -75,7 +75,7 @@ func (d *Driver) expired(now time.Time, j *internalv1.Job, t *jobTimers) *holdfa
 	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_PROPOSAL_TIMEOUT, fmt.Sprintf("the checkpoint expired: not every subtask acked in %d ms", timeout.Milliseconds()))
 }
 
-// stuck proposes to end an attempt that has had one record in hand for as long as the checkpoint was pending. While a host of the job
+// stuck proposes to end an attempt that has had one current record for as long as the checkpoint was pending. While a host of the job
 // is silent none is accused: it may wait for that one.
 func (d *Driver) stuck(now time.Time, j *internalv1.Job, timeout time.Duration) (c *internalv1.Command) {
 	heard := true
@@ -112,7 +112,7 @@ func (d *Driver) Yield(jobID string, pending uint64) {
 	}
 }
 
-// yields tells whether the next periodic checkpoint gives way now.
+// yields reports whether the next periodic checkpoint gives way now.
 func (t *jobTimers) yields(now time.Time, j *internalv1.Job) bool {
 	if t.yieldAfter == 0 || j.NextCheckpointId != t.yieldAfter+1 {
 		return false
@@ -126,7 +126,7 @@ func (t *jobTimers) yields(now time.Time, j *internalv1.Job) bool {
 // endRetry is the pause after a last checkpoint that failed.
 const endRetry = time.Second
 
-// lastCheckpointDue tells whether a checkpoint begins early: every subtask that still
+// lastCheckpointDue reports whether a checkpoint begins early: every subtask that still
 // runs is at the end of its input and waits for one whose cut is after it (protocol
 // 8.2). Soft state is enough: a host repeats what it reports, and a checkpoint too many
 // does no harm.
@@ -146,7 +146,7 @@ func (d *Driver) lastCheckpointDue(now time.Time, j *internalv1.Job, t *jobTimer
 	return true
 }
 
-// endOfInput tells whether every subtask that still runs is at the end of its input,
+// endOfInput reports whether every subtask that still runs is at the end of its input,
 // and the checkpoint above which all of them finish.
 func (d *Driver) endOfInput(now time.Time, j *internalv1.Job) (after uint64, ok bool) {
 	ok = true
@@ -175,7 +175,7 @@ func (d *Driver) streamOf(now time.Time, st *internalv1.Subtask) *internalv1.Ope
 	return r.bySession[st.SessionId]
 }
 
-// goesOn tells whether a job may have periodic checkpoints: all of it runs, or what does not had time to come back.
+// goesOn reports whether a job may have periodic checkpoints: all of it runs, or what does not had time to come back.
 func (d *Driver) goesOn(now time.Time, m *coordinator.Machine, j *internalv1.Job, t *jobTimers) bool {
 	if j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING {
 		t.waitsSince = time.Time{}
@@ -214,7 +214,7 @@ const drainRetry = time.Second
 // ends it.
 const ReportedFor = 30 * time.Second
 
-// anyReports tells whether an attempt of the job says which records it takes.
+// anyReports reports whether an attempt of the job says which records it takes.
 func anyReports(j *internalv1.Job) (found bool) {
 	coordinator.ForSubtasks(j, func(_ *internalv1.Vertex, st *internalv1.Subtask) { found = found || coordinator.ReportsRecords(st) })
 	return found

@@ -14,7 +14,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// unmatched are the subtasks of a job that wait and for which there is no stream, if every other one takes one.
+// unmatched returns the subtasks of a job that wait and for which there is no stream, if every other one takes one.
 func (d *Driver) unmatched(now time.Time, m *coordinator.Machine, j *internalv1.Job) []coordinator.SubtaskRef {
 	var want []coordinator.SubtaskRef
 	done := coordinator.FinishedForGood(j)

@@ -64,7 +64,7 @@ type Driver struct {
 	spread   spread
 }
 
-// some tells whether any report has an entry of a kind: hosts rarely have one, and each step would look for those of
+// some reports whether any report has an entry of a kind: hosts rarely have one, and each step would look for those of
 // every job.
 type some struct{ exited, full, atEnd, draining bool }
 

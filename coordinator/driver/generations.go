@@ -92,7 +92,7 @@ func (d *Driver) candidate(now time.Time, m *coordinator.Machine, next *internal
 	}}}
 }
 
-// whole tells whether a candidate has all streams that it needs. One that rescales the job gets those of the job.
+// whole reports whether a candidate has all streams that it needs. One that rescales the job gets those of the job.
 func (d *Driver) whole(now time.Time, m *coordinator.Machine, old, next *internalv1.Job) bool {
 	if next.Rescales {
 		return d.enoughAt(now, m, old, next)
@@ -130,7 +130,7 @@ func (d *Driver) attended(now time.Time, m *coordinator.Machine, j *internalv1.J
 	}}}
 }
 
-// begunAt is when the last subtask of a job had begun, 0 if one has not.
+// begunAt returns when the last subtask of a job had begun, 0 if one has not.
 func (d *Driver) begunAt(now time.Time, j *internalv1.Job) (last int64) {
 	all := j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING
 	coordinator.ForSubtasks(j, func(_ *internalv1.Vertex, st *internalv1.Subtask) {
@@ -152,7 +152,7 @@ type presence struct {
 	asked time.Time // when something was proposed for a candidate
 }
 
-// goneFor is how long no process was seen.
+// goneFor returns how long no process was seen.
 func (p *presence) goneFor(now time.Time) time.Duration {
 	if p.seen.IsZero() {
 		return now.Sub(p.since)

@@ -44,7 +44,7 @@ func (d *Driver) findLostHomes(now time.Time, m *coordinator.Machine) (out []*in
 	return out
 }
 
-// silent tells whether nothing was heard of a node for the session timeout.
+// silent reports whether nothing was heard of a node for the session timeout.
 func (d *Driver) silent(now time.Time, node string) bool {
 	return d.unheard(now, node) >= d.cfg.SessionTimeout
 }
@@ -57,7 +57,7 @@ func (d *Driver) unheard(now time.Time, node string) time.Duration {
 	return now.Sub(d.since)
 }
 
-// waitForOthers are the processes of which some streams have ended, while of others that is not known yet. Where attempts report their
+// waitForOthers returns the processes of which some streams have ended, while of others that is not known yet. Where attempts report their
 // records a loss waits a moment for all of them, since any may have had the one that ended the process.
 func (d *Driver) waitForOthers(now time.Time, j *internalv1.Job) map[string]bool {
 	if !anyReports(j) {
@@ -132,13 +132,13 @@ func (d *Driver) findLost(now time.Time, j *internalv1.Job) []*internalv1.Comman
 	return out
 }
 
-// leftSilentHost tells whether an attempt has ended with a stream that its host cannot report on. A slot has one stream at a time, so
+// leftSilentHost reports whether an attempt has ended with a stream that its host cannot report on. A slot has one stream at a time, so
 // one that is elsewhere has left the host, and there is no need to wait for the session timeout.
 func (d *Driver) leftSilentHost(now time.Time, ref coordinator.SubtaskRef) bool {
 	return d.unheard(now, ref.Subtask.NodeId) > d.cfg.NodeSilence && !coordinator.Resumable(ref) && !coordinator.HasHome(ref.Job) && d.isBack(now, ref.Job, ref.Subtask)
 }
 
-// isBack tells whether the slot that had a subtask has a stream again: so its process has not died.
+// isBack reports whether the slot that had a subtask has a stream again: so its process has not died.
 func (d *Driver) isBack(now time.Time, j *internalv1.Job, st *internalv1.Subtask) bool {
 	for node, r := range d.reports {
 		if d.fresh(now, node) && slices.ContainsFunc(r.byJob[j.JobId], func(s *internalv1.OperatorStream) bool {
@@ -166,12 +166,12 @@ func (d *Driver) findBack(now time.Time, j *internalv1.Job) []*internalv1.Comman
 	return out
 }
 
-// reported tells whether a fresh report of its host names a subtask's stream.
+// reported reports whether a fresh report of its host names a subtask's stream.
 func (d *Driver) reported(now time.Time, st *internalv1.Subtask) bool {
 	return d.streamOf(now, st) != nil
 }
 
-// lost tells why a running subtask counts as lost now, or nothing.
+// lost returns why a running subtask counts as lost now, or nothing.
 func (d *Driver) lost(now time.Time, ref coordinator.SubtaskRef) string {
 	st := ref.Subtask
 	r, fresh := d.reports[st.NodeId], d.fresh(now, st.NodeId)
@@ -200,13 +200,13 @@ func (d *Driver) lost(now time.Time, ref coordinator.SubtaskRef) string {
 	return ""
 }
 
-// fresh tells whether a host has reported of late.
+// fresh reports whether a host has reported of late.
 func (d *Driver) fresh(now time.Time, node string) bool {
 	r, known := d.reports[node]
 	return known && now.Sub(r.at) <= d.cfg.NodeSilence
 }
 
-// inHand is the record that the attempt of a subtask took last, nil if it does not say so.
+// inHand returns the record that the attempt of a subtask took last, nil if it does not say so.
 func (d *Driver) inHand(st *internalv1.Subtask) *internalv1.RecordInHand {
 	if x := d.reports[st.NodeId].inHand[st.SessionId]; x.GetFencingToken() == st.FencingToken {
 		return x

@@ -39,7 +39,7 @@ func (d *Driver) assignPublishers(now time.Time, m *coordinator.Machine) (out []
 	return out
 }
 
-// hasPublisher tells whether the process that a sink was given to is there, as far as
+// hasPublisher reports whether the process that a sink was given to is there, as far as
 // anybody knows.
 func (d *Driver) hasPublisher(now time.Time, m *coordinator.Machine, s *internalv1.Sink) bool {
 	n := m.NodeRecord(s.NodeId)
@@ -84,7 +84,7 @@ func choosePublisher(nodes []*internalv1.Node, load map[string]int, host string)
 	return best
 }
 
-// hostOf is the node that has the subtask of a sink, "" if none has.
+// hostOf returns the node that has the subtask of a sink, "" if none has.
 func hostOf(j *internalv1.Job, s *internalv1.Sink) string {
 	if coordinator.IsTakenOver(s) {
 		return ""
@@ -97,7 +97,7 @@ func hostOf(j *internalv1.Job, s *internalv1.Sink) string {
 	return ""
 }
 
-// outputAsks tells whether a host asks for a checkpoint of a job before it is due: what a
+// outputAsks reports whether a host asks for a checkpoint of a job before it is due: what a
 // subtask put out since the newest one takes half of its room.
 func (d *Driver) outputAsks(now time.Time, j *internalv1.Job) bool {
 	if !d.some.full {

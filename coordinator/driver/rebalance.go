@@ -235,7 +235,7 @@ func (d *Driver) spreadOverNodes(now time.Time, m *coordinator.Machine, b *balan
 	}
 }
 
-// ownSlack is the imbalance that is not worth a pause of this subtask. State on a host weighs more than output does, unless a whole
+// ownSlack returns the imbalance that is not worth a pause of this subtask. State on a host weighs more than output does, unless a whole
 // region would pause for it.
 func ownSlack(x place) int {
 	if coordinator.OnHost(x.Job) && x.Vertex.Region == 0 {

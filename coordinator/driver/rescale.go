@@ -16,7 +16,7 @@ import (
 // A job is rescaled by the processes that it has: they join it again, each with the slots that it was given, or with as many as
 // the job has subtasks by then.
 
-// enoughAt tells whether a job will have a slot for each subtask at another parallelism, once its processes have joined that. One
+// enoughAt reports whether a job will have a slot for each subtask at another parallelism, once its processes have joined that. One
 // without any process waits for them at the new one as it does at the old.
 func (d *Driver) enoughAt(now time.Time, m *coordinator.Machine, old, next *internalv1.Job) bool {
 	return len(d.missingAt(now, m, old, next)) == 0
@@ -35,7 +35,7 @@ func (d *Driver) missingAt(now time.Time, m *coordinator.Machine, old, next *int
 	return missing
 }
 
-// offers are the slots that processes will have, each as a stream of theirs.
+// offers returns the slots that processes will have, each as a stream of theirs.
 func (d *Driver) offers(now time.Time, old, next *internalv1.Job) (out []standby) {
 	byProcess := map[string][]standby{}
 	for node, r := range d.reports {
@@ -57,7 +57,7 @@ func (d *Driver) offers(now time.Time, old, next *internalv1.Job) (out []standby
 	return out
 }
 
-// slotsOf is how many slots a process will have when the job needs so many. Older clients do not say whether they have a number of
+// slotsOf returns how many slots a process will have when the job needs so many. Older clients do not say whether they have a number of
 // their own: those that offer fewer than the job has subtasks do.
 func slotsOf(streams []standby, had, need int) int {
 	switch n := streams[0].TaskSlots; {
@@ -122,7 +122,7 @@ func (d *Driver) autoscale(now time.Time, m *coordinator.Machine, j *internalv1.
 	}}}
 }
 
-// isAuto tells whether the parallelism of an operator is that of the slots. A person may have given it another one.
+// isAuto reports whether the parallelism of an operator is that of the slots. A person may have given it another one.
 func isAuto(j *internalv1.Job, o *holdfastv1.Operator) bool {
 	if !o.AutoParallelism {
 		return false
@@ -162,7 +162,7 @@ func autoOverrides(j *internalv1.Job, parallelism uint32) (out []*holdfastv1.Par
 	return out
 }
 
-// fitting is the highest parallelism that the slots of a job's processes and its quotas allow; 0: it has no process. One without a number of
+// fitting returns the highest parallelism that the slots of a job's processes and its quotas allow; 0: it has no process. One without a number of
 // its own has one for each chain, so that the parallelism is the number of processes.
 func (d *Driver) fitting(now time.Time, m *coordinator.Machine, j *internalv1.Job) uint32 {
 	fixed, processes := 0, map[string]int{}

@@ -74,7 +74,7 @@ func newSlots(free []standby) *slots { return &slots{free: free, load: map[strin
 
 func (s *slots) copy() *slots { return &slots{slices.Clone(s.free), maps.Clone(s.load), s.planned} }
 
-// before tells whether x is the better choice: the newer release, then who has the code of fewer operators, for others need those that have more, then
+// before reports whether x is the better choice: the newer release, then who has the code of fewer operators, for others need those that have more, then
 // whose process was given fewer subtasks.
 func (s *slots) before(x, y standby) bool {
 	if x.outdated != y.outdated {
@@ -117,13 +117,13 @@ func (s *slots) pick(m *coordinator.Machine, want []coordinator.SubtaskRef) (out
 	return out, missing
 }
 
-// runs tells whether a stream can have a subtask: its program has the code, and its client knows how where records come from other
+// runs reports whether a stream can have a subtask: its program has the code, and its client knows how where records come from other
 // subtasks or go to them, and where time goes through the job.
 func runs(s standby, w coordinator.SubtaskRef) bool {
 	return coordinator.RunsAll(s.OperatorUids, w.Vertex.Chain) && (w.Vertex.Region == 0 || s.AcceptsEdges) && (s.AcceptsTime || !coordinator.EventTime(w.Job.Spec))
 }
 
-// mayHost tells whether the state of a subtask can be where a stream is.
+// mayHost reports whether the state of a subtask can be where a stream is.
 func mayHost(m *coordinator.Machine, w coordinator.SubtaskRef, s standby) bool {
 	if !coordinator.OnHost(w.Job) {
 		return true

@@ -138,7 +138,7 @@ func leastLoaded(hosts []*internalv1.Node, load map[string]int) *internalv1.Node
 	return slices.MinFunc(hosts, func(a, b *internalv1.Node) int { return load[a.NodeId] - load[b.NodeId] })
 }
 
-// slack is how many more streams a node may have than another one: a quarter of what each has on average. Jobs come and
+// slack returns how many more streams a node may have than another one: a quarter of what each has on average. Jobs come and
 // go, and each move costs something.
 func slack(load map[string]int, hosts int) int {
 	all := 0
@@ -159,7 +159,7 @@ func (d *Driver) staying(now time.Time, free []standby) []standby {
 	return slices.DeleteFunc(free, func(s standby) bool { return d.onItsWay(now, s.OperatorStream, s.node) })
 }
 
-// graceOf is how long the stream of a subtask may be missing. One that moves because it was asked to gets more time than one that broke.
+// graceOf returns how long the stream of a subtask may be missing. One that moves because it was asked to gets more time than one that broke.
 func (d *Driver) graceOf(now time.Time, ref coordinator.SubtaskRef) time.Duration {
 	if a, ok := d.spread.asked[ref.Subtask.InstanceId]; ok && now.Sub(a.at) < moveTime && coordinator.Resumable(ref) {
 		return max(moveTime, d.cfg.ReconnectGrace)

@@ -59,7 +59,7 @@ func Attach(s *holdfastv1.JobSpec, wanted []*holdfastv1.AttachedOperator) (found
 	return found, "", nil
 }
 
-// unlike tells how what a program has for an operator differs from what the job says of it, "" for not at all.
+// unlike returns how what a program has for an operator differs from what the job says of it, "" for not at all.
 func unlike(o *holdfastv1.Operator, w *holdfastv1.AttachedOperator) string {
 	types, given := o.Elsewhere, w.GetTypes()
 	switch key := KeyType(o); {

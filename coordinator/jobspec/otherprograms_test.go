@@ -13,7 +13,7 @@ func byKey(uid, keyType string) *holdfastv1.OperatorInput {
 	return &holdfastv1.OperatorInput{OperatorUid: uid, Partitioning: hash, KeyType: keyType}
 }
 
-// scored is a job with a scorer in another program.
+// scored returns a job with a scorer in another program.
 func scored(change func(scorer *holdfastv1.Operator)) *holdfastv1.JobSpec {
 	scorer := step("scorer", 1, byKey("a", "string"))
 	scorer.Elsewhere = &holdfastv1.Elsewhere{InputType: "json", OutputType: "float64"}

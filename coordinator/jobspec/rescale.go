@@ -50,7 +50,7 @@ func Rescale(j Running, uid string, parallelism uint32) ([]*holdfastv1.Paralleli
 	return out, nil
 }
 
-// wanted are the operators that a rescale is about.
+// wanted returns the operators that a rescale is about.
 func (j Running) wanted(declared *holdfastv1.JobSpec, uid string) (map[string]bool, *holdfastv1.Error) {
 	groups, wanted := coordinator.ScaleGroups(declared.Operators), map[string]bool{}
 	var uids []string

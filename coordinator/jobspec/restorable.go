@@ -54,7 +54,7 @@ type Typed interface {
 // Widens reports whether values of one type are converted to another automatically. Only int64 is, to the nearest float64.
 func Widens(from, to string) bool { return from == "int64" && to == "float64" }
 
-// TypeOf is the type that values of a version have, "" for a version that the descriptor does not know.
+// TypeOf returns the type that values of a version have, "" for a version that the descriptor does not know.
 func TypeOf(d Typed, version uint32) string {
 	if version == d.GetTypeVersion() {
 		return d.GetType()

@@ -49,7 +49,7 @@ const (
 	maxPropertyBytes = 16 << 10
 )
 
-// CheckPublished tells whether the hosts could publish to a sink that was redirected.
+// CheckPublished reports whether the hosts could publish to a sink that was redirected.
 func CheckPublished(k *holdfastv1.SinkSpec) *holdfastv1.Error {
 	return checkPublished(&holdfastv1.Operator{Sink: k}, "topics")
 }

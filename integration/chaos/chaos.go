@@ -50,7 +50,7 @@ type Report struct {
 	Verdict
 }
 
-// String is the one line.
+// String returns the one line.
 func (r Report) String() string {
 	b, err := json.Marshal(r)
 	if err != nil {
@@ -226,7 +226,7 @@ func (x *Chaos) Report() Report {
 	}
 }
 
-// Print is the first steps of a plan.
+// Print returns the first steps of a plan.
 func (p Plan) Print(n int) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "seed %d\n", p.Seed)

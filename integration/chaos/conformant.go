@@ -18,7 +18,7 @@ func Patient() []string {
 	}
 }
 
-// Conformant is the test operator of a language (clients/conformance/DESIGN.md), by its command.
+// Conformant returns the test operator of a language (clients/conformance/DESIGN.md), by its command.
 func Conformant(path string, words []string, feed *Feed) Program {
 	return Program{
 		Path: path, State: "count",

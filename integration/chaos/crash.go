@@ -144,7 +144,7 @@ func (x *Crashes) followed(p crashpoint.Point) (out []crashpoint.Meeting) {
 	return out
 }
 
-// nodeOf is the node with a pid, -1 if it is an operator.
+// nodeOf returns the node with a pid, -1 if it is an operator.
 func (x *Crashes) nodeOf(pid int) int {
 	for _, i := range x.C.RunningNodes() {
 		if x.C.Pid(i) == pid {

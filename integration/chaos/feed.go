@@ -76,7 +76,7 @@ func (f *Feed) Recreate(settle func(Input)) {
 	clear(f.next)
 }
 
-// Whole is the input of the present topic after that of those before it.
+// Whole returns the input of the present topic after that of those before it.
 func (f *Feed) Whole(in Input) Input {
 	whole := Input{}
 	for p := range int32(f.Partitions) {
@@ -149,7 +149,7 @@ func (f *Feed) Flush() {
 	}
 }
 
-// Written is how many records were written, or are on their way.
+// Written returns how many records were written, or are on their way.
 func (f *Feed) Written() (n int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -159,7 +159,7 @@ func (f *Feed) Written() (n int64) {
 	return n
 }
 
-// Counts are what the records up to some positions must have left.
+// Counts returns what the records up to some positions must have left.
 func (f *Feed) Counts(to map[uint32]int64) map[string]int64 {
 	counts := harness.RecordCounts(f.Seed, nil, to, f.Keys)
 	for key, n := range f.base {

@@ -29,7 +29,7 @@ type Verdict struct {
 	// Disordered are results that come, for the first time, before one that belongs before
 	// them.
 	Disordered int64 `json:"order_violations"`
-	// Wrong are results that no run without faults puts out: the state was wrong.
+	// Wrong are results that no run without faults emits: the state was wrong.
 	Wrong int64 `json:"wrong"`
 	// Why names the first of each.
 	Why []string `json:"why,omitempty"`

@@ -86,7 +86,7 @@ type Plan struct {
 	Longest time.Duration
 }
 
-// Step is the i-th step, from 0.
+// Step returns the i-th step, from 0.
 func (p Plan) Step(i int) Step {
 	r := rand.New(rand.NewPCG(p.Seed, uint64(i)))
 	first := choose(r, func(int) bool { return true })
@@ -118,7 +118,7 @@ func choose(r *rand.Rand, allowed func(int) bool) int {
 	return 0 // never: the weights add up to their sum
 }
 
-// Kinds are all kinds in their order.
+// Kinds returns all kinds in their order.
 func Kinds() []Kind {
 	var out []Kind
 	for _, w := range weights {

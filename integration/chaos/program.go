@@ -8,7 +8,7 @@ import (
 )
 
 // Program is what runs the job. It counts the records of the input by key under
-// job.OperatorUID, and puts out each with its number.
+// job.OperatorUID, and emits each with its number.
 type Program struct {
 	Path string
 	// Args are the flags that say what the job is.
@@ -19,7 +19,7 @@ type Program struct {
 	Parse func(value string) (job.Result, error)
 }
 
-// ownProgram is the operator of the chaos.
+// ownProgram returns the operator of the chaos.
 func ownProgram(t testing.TB) Program {
 	t.Helper()
 	return Program{Path: harness.Binary(t, harness.ChaosOperator), Args: job.Job.Args, State: job.State, Parse: job.ParseResult}

@@ -248,7 +248,7 @@ func (x *Releases) back(kill int) {
 	x.replace(x.startAs(x.before.name, x.before.job), kill)
 }
 
-// WithoutOutput is the longest time that a take-over took, as the cluster tells it.
+// WithoutOutput returns the longest time that a take-over took, as the cluster tells it.
 func (x *Releases) WithoutOutput() time.Duration {
 	x.T.Helper()
 	longest := uint64(0)

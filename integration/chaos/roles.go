@@ -36,7 +36,7 @@ func (r *Run) KillEachRole(session time.Duration) {
 	}
 }
 
-// busiest is the node that has most streams of the job.
+// busiest returns the node that has most streams of the job.
 func (r *Run) busiest() (node int) {
 	r.T.Helper()
 	streams := map[int]int{}

@@ -257,7 +257,7 @@ func (r *Run) counts(checkpoint uint64) (map[string]int64, error) {
 	return r.C.ReadCounts(ref)
 }
 
-// Positions are the next offsets of a checkpoint.
+// Positions returns the next offsets of a checkpoint.
 func Positions(k *holdfastv1.Checkpoint) map[uint32]int64 {
 	out := map[uint32]int64{}
 	for _, a := range k.GetAcks() {

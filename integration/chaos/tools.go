@@ -12,7 +12,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// ShownByKafka are the offsets of the job's group as Kafka's own command shows them.
+// ShownByKafka returns the offsets of the job's group as Kafka's own command shows them.
 func (r *Run) ShownByKafka() map[uint32]int64 {
 	r.T.Helper()
 	text := r.K.Tool("org.apache.kafka.tools.consumer.group.ConsumerGroupCommand", "--bootstrap-server", r.K.Bootstrap, "--describe", "--group", r.Job.Group)
@@ -78,7 +78,7 @@ func (r *Run) CheckConsoleConsumer(in Input) {
 	r.T.Logf("the console consumer of Kafka sees %d results with read_committed, %d again", len(got), again)
 }
 
-// wanted are all results that an input leads to, as lines.
+// wanted returns all results that an input leads to, as lines.
 func wanted(in Input) map[string]bool {
 	out, counts := map[string]bool{}, map[string]int64{}
 	for _, p := range slices.Sorted(maps.Keys(in)) {

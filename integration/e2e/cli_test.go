@@ -65,7 +65,7 @@ func startLocalTLS(t *testing.T, tlsDir string) *local {
 	return l
 }
 
-// env is what a person exports. The tests run at the same time, and each has its own
+// env returns what a person exports. The tests run at the same time, and each has its own
 // current cluster.
 func (l *local) env() []string {
 	env := []string{"XDG_CONFIG_HOME=" + l.home, "XDG_DATA_HOME=" + l.home}
@@ -188,7 +188,7 @@ func (l *local) startExample(b *broker, job, topic string, runFlags []string, pr
 	return e
 }
 
-// operatorPid is the newest operator process that the run has started.
+// operatorPid returns the newest operator process that the run has started.
 func (e *example) operatorPid() int {
 	e.l.t.Helper()
 	pid := 0
@@ -232,7 +232,7 @@ type printed struct {
 
 var linePattern = regexp.MustCompile(`^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}:\d{2}\.\d{3}: \((.*),(\d+)\)$`)
 
-// outFile is the file of the n-th process of a job, as its name says.
+// outFile returns the file of the n-th process of a job, as its name says.
 func (l *local) outFile(job string, n int) string {
 	files, _ := filepath.Glob(filepath.Join(l.logs, fmt.Sprintf("holdfast-*-%s-%d-*.out", job, n)))
 	if len(files) == 0 {
@@ -241,7 +241,7 @@ func (l *local) outFile(job string, n int) string {
 	return files[0]
 }
 
-// printedBy are the lines that the n-th process of a job has printed so far.
+// printedBy returns the lines that the n-th process of a job has printed so far.
 func (l *local) printedBy(job string, n int) ([]printed, error) {
 	name := l.outFile(job, n)
 	if name == "" {

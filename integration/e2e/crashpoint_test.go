@@ -32,7 +32,7 @@ func TestCrashPoints_OnlyInTheirBuild(t *testing.T) {
 	}
 }
 
-// pointsIn tells whether a program can be told to crash, and which of some crash points
+// pointsIn reports whether a program can be told to crash, and which of some crash points
 // it has.
 func pointsIn(t *testing.T, program string, points []crashpoint.Point) (reachable bool, found []crashpoint.Point) {
 	t.Helper()

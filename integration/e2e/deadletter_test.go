@@ -120,7 +120,7 @@ func (o *orders) write(b *broker, topic string, n int) {
 	require.NoError(b.t, b.client.ProduceSync(ctx, records...).FirstErr())
 }
 
-// letter is what a dead letter says, without what each language has for its errors.
+// letter returns what a dead letter says, without what each language has for its errors.
 func letter(r *kgo.Record) string {
 	h := map[string]string{}
 	for _, x := range r.Headers {

@@ -38,7 +38,7 @@ func TestSink_ExactlyOnceThroughKills(t *testing.T) {
 	}
 }
 
-// sinkTarget is a topic of real brokers, read as everybody reads it.
+// sinkTarget returns a topic of real brokers, read as everybody reads it.
 func sinkTarget(k *kafka.Cluster, partitions int32) scenario.SinkTarget {
 	topic := k.Topic("out", partitions)
 	return scenario.SinkTarget{

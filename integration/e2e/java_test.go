@@ -121,7 +121,7 @@ func (e *javaExample) start() *harness.Operator {
 
 var javaLine = regexp.MustCompile(`(?m)^\d{4}-\d\d-\d\dT[\d:.]+: (\(.*,\d+\))\n`)
 
-// javaLines are what a process has printed, without the times, and without probes, which are counted.
+// javaLines returns what a process has printed, without the times, and without probes, which are counted.
 func javaLines(o *harness.Operator) (lines []string, probes int) {
 	for _, m := range javaLine.FindAllStringSubmatch(o.Output(), -1) {
 		if strings.HasPrefix(m[1], "(probe-") {
@@ -190,7 +190,7 @@ func TestJava_QuickStart(t *testing.T) {
 	})
 }
 
-// repositoryWithoutHoldfast is a local repository of Maven that shares what the user's has downloaded, and has no io.holdfast.
+// repositoryWithoutHoldfast returns a local repository of Maven that shares what the user's has downloaded, and has no io.holdfast.
 func repositoryWithoutHoldfast(t *testing.T) string {
 	t.Helper()
 	home, err := os.UserHomeDir()

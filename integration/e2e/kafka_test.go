@@ -29,7 +29,7 @@ type broker struct {
 	port int
 }
 
-// sharedBroker is the one that the tier has started.
+// sharedBroker returns the one that the tier has started.
 func sharedBroker(t *testing.T) *broker {
 	t.Helper()
 	address := harness.RequireEnv(t, harness.EnvKafka, harness.EnvBin)[0]
@@ -203,7 +203,7 @@ func (b *broker) counts(topic string, partitions int32) map[string]int64 {
 	return out
 }
 
-// ends are the next offsets to be written. Topics here have no transactions and
+// ends returns the next offsets to be written. Topics here have no transactions and
 // no compaction, so offsets have no gaps.
 func (b *broker) ends(topic string, partitions int32) map[int32]int64 {
 	b.t.Helper()

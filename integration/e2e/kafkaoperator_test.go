@@ -143,7 +143,7 @@ func parseOffsets(text string) (kafka.OffsetsInitializer, error) {
 	return kafka.OffsetsInitializer{}, fmt.Errorf("unknown offsets %q", text)
 }
 
-// valueCounter puts out "value count".
+// valueCounter emits "value count".
 type valueCounter struct {
 	pause time.Duration
 	count *holdfast.ValueState[int64]
@@ -206,7 +206,7 @@ func startKafkaJob(t *testing.T, c *harness.Cluster, j kafkaJob, env ...string) 
 	return p
 }
 
-// printedNumbers are the numbers that processes have printed of each value.
+// printedNumbers returns the numbers that processes have printed of each value.
 func printedNumbers(t *testing.T, processes ...*kafkaProcess) map[string]map[int64]bool {
 	t.Helper()
 	out := map[string]map[int64]bool{}

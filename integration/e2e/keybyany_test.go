@@ -93,7 +93,7 @@ func (k *keyedAny) produce() (values []string) {
 	return values
 }
 
-// printed is what all processes have printed, one after the other.
+// printed returns what all processes have printed, one after the other.
 func (k *keyedAny) printed() (all []printed) {
 	k.t.Helper()
 	for _, name := range k.out {

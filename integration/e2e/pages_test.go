@@ -35,7 +35,7 @@ type block struct {
 
 func (b *block) commands() bool { return b.language == "bash" }
 
-// runs tells whether the block does something on this machine.
+// runs reports whether the block does something on this machine.
 func (b *block) runs() bool { return b.commands() && b.mark != "reader" }
 
 var (
@@ -100,7 +100,7 @@ func (b *block) wrong() string {
 	return ""
 }
 
-// pages are the manual, by their paths in the repository.
+// pages returns the manual, by their paths in the repository.
 func pages(t *testing.T) []string {
 	t.Helper()
 	root := harness.ModuleRoot(t)
@@ -220,7 +220,7 @@ var (
 	helmRelease = regexp.MustCompile(`\bhelm \w+ holdfast `)
 )
 
-// ourCommands are the command lines of holdfast and holdfastd in a text, up to the program that
+// ourCommands returns the command lines of holdfast and holdfastd in a text, up to the program that
 // they run.
 func ourCommands(text string) [][]string {
 	text = strings.ReplaceAll(comment.ReplaceAllString(text, ""), "\\\n", " ")

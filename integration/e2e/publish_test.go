@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/publish/publishtest"
 )
 
-// publishRig is a broker as the suite of publishers takes it.
+// publishRig returns a broker as the suite of publishers takes it.
 func (b *broker) publishRig() publishtest.Rig {
 	return publishtest.Rig{Servers: b.address, Topic: func(t testing.TB, partitions int32) string {
 		t.Helper()

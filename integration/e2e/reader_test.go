@@ -70,7 +70,7 @@ func (r *reader) follow(blocks []*block) {
 
 var created = regexp.MustCompile(`--create --topic (\S+)`)
 
-// names are what the page calls things, and what they are here: Kafka, and topics that no other
+// names returns what the page calls things, and what they are here: Kafka, and topics that no other
 // page or run has.
 func (r *reader) names(blocks []*block) *strings.Replacer {
 	pairs := []string{"localhost:9092", r.kafka}
@@ -184,7 +184,7 @@ func TestMatches(t *testing.T) {
 	}
 }
 
-// pythonClient is the folder that has the package holdfast.
+// pythonClient returns the folder that has the package holdfast.
 func pythonClient(root string) string {
 	for _, dir := range []string{"clients/python/src", "clients/python"} {
 		if _, err := os.Stat(filepath.Join(root, dir, "holdfast")); err == nil {

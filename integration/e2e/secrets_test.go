@@ -88,7 +88,7 @@ func TestSecrets_AreNowhere(t *testing.T) {
 	w.commandLine(c, topic)
 }
 
-// saslBroker is an embedded Kafka that asks for a password, with three records.
+// saslBroker returns an embedded Kafka that asks for a password, with three records.
 func saslBroker(t *testing.T) (address, topic string) {
 	t.Helper()
 	topic = harness.RandomName("input")
@@ -117,7 +117,7 @@ func waitText(t *testing.T, file, text string) {
 	})
 }
 
-// keysOf are a line of each private key of the cluster, as it stands in its file and
+// keysOf returns a line of each private key of the cluster, as it stands in its file and
 // as bytes.
 func keysOf(t *testing.T, c *harness.Cluster) []string {
 	t.Helper()

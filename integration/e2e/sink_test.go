@@ -12,13 +12,13 @@ import (
 
 var resultPattern = regexp.MustCompile(`: \((.*),(\d+)\)$`)
 
-// results are how often each result of the example is in a topic.
+// results returns how often each result of the example is in a topic.
 func (b *broker) results(topic string) map[printed]int {
 	b.t.Helper()
 	return b.parsed(b.counts(topic, 1))
 }
 
-// parsed are the results in lines of the example.
+// parsed returns the results in lines of the example.
 func (b *broker) parsed(lines map[string]int64) map[printed]int {
 	b.t.Helper()
 	out := map[printed]int{}

@@ -29,7 +29,7 @@ func (r restoreRig) away(away bool) {
 	}
 }
 
-// config is a load that one small broker follows: a checkpoint costs each subtask one
+// config returns a load that one small broker follows: a checkpoint costs each subtask one
 // transaction.
 func (r restoreRig) config(c *harness.Cluster) harness.FlusherConfig {
 	return harness.FlusherConfig{Directory: c.CheckpointDir("sink"), CheckpointMs: 500, Pause: 5 * time.Millisecond}

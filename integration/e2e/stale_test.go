@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/require"
 )
 
-// shown is the offset of partition 0 that Kafka shows for a group.
+// shown returns the offset of partition 0 that Kafka shows for a group.
 func (b *broker) shown(group, topic string) (int64, error) {
 	ctx, cancel := limited()
 	defer cancel()
@@ -38,7 +38,7 @@ func (b *broker) shown(group, topic string) (int64, error) {
 	return 0, fmt.Errorf("no offset of group %s: %v", group, r)
 }
 
-// topicID is how newer requests name a topic.
+// topicID returns how newer requests name a topic.
 func (b *broker) topicID(topic string) [16]byte {
 	b.t.Helper()
 	ctx, cancel := limited()

@@ -150,7 +150,7 @@ func TestThrough_AtLeastOnce(t *testing.T) {
 	}
 }
 
-// TestThrough_OnePartIsGone: while no process has the second part, the first one has checkpoints, and puts out what they cover.
+// TestThrough_OnePartIsGone: while no process has the second part, the first one has checkpoints, and emits what they cover.
 func TestThrough_OnePartIsGone(t *testing.T) {
 	for _, backend := range []string{"memory", "filesystem", "rocksdb"} {
 		t.Run(backend, func(t *testing.T) {

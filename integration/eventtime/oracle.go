@@ -21,13 +21,13 @@ type Record struct {
 	Late bool
 }
 
-// Result is what a program puts out: a line, and the time that it has.
+// Result is what a program emits: a line, and the time that it has.
 type Result struct {
 	Text string
 	Time int64
 }
 
-// Want computes what a program of a shape puts out, once each. It holds whatever the watermarks were, as long as each record is
+// Want computes what a program of a shape emits, once each. It holds whatever the watermarks were, as long as each record is
 // either in time or so late that nobody waits for it.
 func Want(shape program.Shape, orders, payments []Record) []Result {
 	customer := func(r Record) string { return r.Customer }
@@ -48,7 +48,7 @@ func Want(shape program.Shape, orders, payments []Record) []Result {
 	panic("no shape has the name " + string(shape))
 }
 
-// windows puts out "shape key start end count". Windows begin at the multiples of slide.
+// windows emits "shape key start end count". Windows begin at the multiples of slide.
 func windows(shape program.Shape, records []Record, size, slide int64, key func(Record) string) (out []Result) {
 	type window struct {
 		key   string
@@ -74,7 +74,7 @@ func windows(shape program.Shape, records []Record, size, slide int64, key func(
 	return out
 }
 
-// late puts out "late order" for each that is in no window.
+// late emits "late order" for each that is in no window.
 func late(records []Record) (out []Result) {
 	for _, r := range records {
 		if r.Late {
@@ -88,7 +88,7 @@ func span(shape program.Shape, key string, start, end int64, n int) Result {
 	return Result{fmt.Sprintf("%s %s %d %d %d", shape, key, start, end, n), end - 1}
 }
 
-// sessions puts out "sessions customer start end count": records of which none is further than the gap from the one before it.
+// sessions emits "sessions customer start end count": records of which none is further than the gap from the one before it.
 func sessions(records []Record) (out []Result) {
 	for customer, times := range timesOf(records) {
 		first := 0
@@ -103,7 +103,7 @@ func sessions(records []Record) (out []Result) {
 	return out
 }
 
-// timesOf are the times of each customer's records in their order.
+// timesOf returns the times of each customer's records in their order.
 func timesOf(records []Record) map[string][]int64 {
 	out := map[string][]int64{}
 	for _, r := range records {
@@ -117,7 +117,7 @@ func timesOf(records []Record) map[string][]int64 {
 	return out
 }
 
-// unpaid puts out "unpaid order deadline" for each order without a payment up to its deadline. The timer of a late one is due at once:
+// unpaid emits "unpaid order deadline" for each order without a payment up to its deadline. The timer of a late one is due at once:
 // its payment has come before or never.
 func unpaid(orders, payments []Record) (out []Result) {
 	paid := map[string]int64{} // the time of the first payment
@@ -135,7 +135,7 @@ func unpaid(orders, payments []Record) (out []Result) {
 	return out
 }
 
-// joined puts out "joined order payment" for each order and payment of a customer whose times are near enough.
+// joined emits "joined order payment" for each order and payment of a customer whose times are near enough.
 func joined(orders, payments []Record) (out []Result) {
 	of := map[string][]Record{}
 	for _, p := range payments {

@@ -188,7 +188,7 @@ func Completed(r *holdfastv1.ListCheckpointsResponse) *holdfastv1.Checkpoint {
 	return nil
 }
 
-// Completed is the id of the newest completed checkpoint of a job, 0 if there is
+// Completed returns the id of the newest completed checkpoint of a job, 0 if there is
 // none.
 func (c *Cluster) Completed(job string) uint64 {
 	c.t.Helper()

@@ -63,7 +63,7 @@ type Cluster struct {
 	t testing.TB
 }
 
-// For is the cluster as a subtest sees it: what cannot be done ends that one.
+// For returns the cluster as a subtest sees it: what cannot be done ends that one.
 func (c *Cluster) For(t testing.TB) *Cluster { return &Cluster{c.members, t} }
 
 // members is what a cluster has, whichever test uses it.
@@ -179,33 +179,33 @@ func tail(name string, lines int) string {
 	return strings.Join(all[max(0, len(all)-lines):], "\n")
 }
 
-// CheckpointDir is a directory for checkpoints, the same on every node, below a root
+// CheckpointDir returns a directory for checkpoints, the same on every node, below a root
 // that they allow.
 func (c *Cluster) CheckpointDir(name string) string { return checkpointRoot(c.dir) + "/" + name }
 
-// checkpointRoot is the root that nodes allow.
+// checkpointRoot returns the root that nodes allow.
 func checkpointRoot(dir string) string { return "file://" + filepath.Join(dir, "checkpoints") }
 
-// Dir is the cluster's directory: data of the nodes, and their logs.
+// Dir returns the cluster's directory: data of the nodes, and their logs.
 func (c *Cluster) Dir() string { return c.dir }
 
-// LogFile is what a node logs to.
+// LogFile returns what a node logs to.
 func (c *Cluster) LogFile(i int) string { return filepath.Join(c.dir, c.nodes[i].Name+".log") }
 
-// Size is the number of members, running or not.
+// Size returns the number of members, running or not.
 func (c *Cluster) Size() int { return len(c.all()) }
 
-// Node is the i-th member, from 0.
+// Node returns the i-th member, from 0.
 func (c *Cluster) Node(i int) Node { return c.all()[i] }
 
-// all are the nodes, those that were removed too.
+// all returns the nodes, those that were removed too.
 func (c *Cluster) all() []Node {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.nodes
 }
 
-// Addresses are the client addresses of all members, first those named.
+// Addresses returns the client addresses of all members, first those named.
 func (c *Cluster) Addresses(first ...int) []string {
 	var out []string
 	for _, i := range first {
@@ -224,14 +224,14 @@ func (c *Cluster) IndexOfAddress(addr string) int {
 	return slices.IndexFunc(c.all(), func(n Node) bool { return n.ClientAddress == addr })
 }
 
-// Running tells whether a node was started and not killed since.
+// Running reports whether a node was started and not killed since.
 func (c *Cluster) Running(i int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.running[i]
 }
 
-// RunningNodes are the indexes of the nodes that run.
+// RunningNodes returns the indexes of the nodes that run.
 func (c *Cluster) RunningNodes() []int {
 	var out []int
 	for i := range c.all() {
@@ -317,7 +317,7 @@ func (c *Cluster) Restart(i int) {
 	c.Start(i)
 }
 
-// Conn is a connection to one node, past its proxy. It is the cluster's to close.
+// Conn returns a connection to one node, past its proxy. It is the cluster's to close.
 func (c *Cluster) Conn(i int) *grpc.ClientConn {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -393,7 +393,7 @@ func (c *Cluster) describe(i int) (*holdfastv1.ClusterServiceDescribeResponse, e
 	return d, err
 }
 
-// Term is the term that a node is in.
+// Term returns the term that a node is in.
 func (c *Cluster) Term(i int) (uint64, error) {
 	d, err := c.describe(i)
 	return d.GetTerm(), err
@@ -410,7 +410,7 @@ func (c *Cluster) Leader() Leadership {
 	return l
 }
 
-// Followers are the indexes of the running nodes other than the leader.
+// Followers returns the indexes of the running nodes other than the leader.
 func (c *Cluster) Followers() []int {
 	c.t.Helper()
 	leader := c.Leader().Index
@@ -478,7 +478,7 @@ func (c *Cluster) WaitCaughtUp(i int) {
 	})
 }
 
-// Until is the function of that name, for the test that the cluster belongs to.
+// Until returns the function of that name, for the test that the cluster belongs to.
 func (c *Cluster) Until(what string, f func() error) {
 	c.t.Helper()
 	Until(c.t, what, f)

@@ -23,7 +23,7 @@ func (c *Cluster) CommandLine() CommandLine {
 	return NewCommandLine(c.t, c.ClientEnv())
 }
 
-// NewCommandLine is the command line with what a person has exported.
+// NewCommandLine returns the command line with what a person has exported.
 func NewCommandLine(t testing.TB, env []string) CommandLine {
 	t.Helper()
 	return CommandLine{t: t, path: Binary(t, "holdfast"), env: env}

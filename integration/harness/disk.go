@@ -17,7 +17,7 @@ type Disk struct {
 	mount string
 }
 
-// HangingDisk is an ext4 in a file, which can be stopped. Without the right to
+// HangingDisk returns an ext4 in a file, which can be stopped. Without the right to
 // mount the test is skipped; nodes in process show the same with a hook.
 func HangingDisk(t testing.TB) *Disk {
 	t.Helper()
@@ -26,7 +26,7 @@ func HangingDisk(t testing.TB) *Disk {
 	return d
 }
 
-// OwnDisk is an ext4 in a file, which can be stopped and filled; nil without the right to
+// OwnDisk returns an ext4 in a file, which can be stopped and filled; nil without the right to
 // mount.
 func OwnDisk(t testing.TB) *Disk {
 	t.Helper()
@@ -37,7 +37,7 @@ func OwnDisk(t testing.TB) *Disk {
 	return d
 }
 
-// image is how an ext4 of a number of MiB is made and mounted.
+// image returns how an ext4 of a number of MiB is made and mounted.
 func (d *Disk) image(mib int64) [][]string {
 	d.t.Helper()
 	name := filepath.Join(d.t.TempDir(), "image")
@@ -46,7 +46,7 @@ func (d *Disk) image(mib int64) [][]string {
 	return [][]string{{"mkfs.ext4", "-q", name}, {"mount", "-o", "loop", name, d.mount}}
 }
 
-// SmallDisk is a tmpfs of a number of MiB.
+// SmallDisk returns a tmpfs of a number of MiB.
 func SmallDisk(t testing.TB, mib int) *Disk {
 	t.Helper()
 	d := &Disk{t: t, mount: t.TempDir()}
@@ -93,7 +93,7 @@ func (d *Disk) must(err error) {
 	}
 }
 
-// Dir is a data directory on the disk.
+// Dir returns a data directory on the disk.
 func (d *Disk) Dir() string { return filepath.Join(d.mount, "data") }
 
 // Hang stops the disk: whoever writes waits, until Unhang.

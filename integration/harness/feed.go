@@ -75,7 +75,7 @@ func (f *Feed) put(at int, v int64) {
 	}
 }
 
-// Heads are the next offsets to be written.
+// Heads returns the next offsets to be written.
 func (f *Feed) Heads() map[uint32]int64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -15,27 +15,27 @@ import (
 // reaches every package of a tier. make passes variables of its command line
 // on, as in: make test-integration HOLDFAST_TEST_KILLS=30
 
-// Kills is how many leaders the leader-kill scenarios kill
+// Kills returns how many leaders the leader-kill scenarios kill
 // (HOLDFAST_TEST_KILLS, default 5; 30 for the acceptance).
 func Kills() int { return number("HOLDFAST_TEST_KILLS", 5) }
 
-// Stale is how often a side is stopped with SIGSTOP, for each of operator, host
+// Stale returns how often a side is stopped with SIGSTOP, for each of operator, host
 // and leader (HOLDFAST_TEST_STALE, default 2; 20 for the acceptance).
 func Stale() int { return number("HOLDFAST_TEST_STALE", 2) }
 
-// PartitionTimeouts is how many election timeouts each partition lasts at least
+// PartitionTimeouts returns how many election timeouts each partition lasts at least
 // (HOLDFAST_TEST_PARTITION_TIMEOUTS, default 8; 25 for the acceptance).
 func PartitionTimeouts() int { return number("HOLDFAST_TEST_PARTITION_TIMEOUTS", 8) }
 
-// Restarts is how often the restart scenarios kill all nodes
+// Restarts returns how often the restart scenarios kill all nodes
 // (HOLDFAST_TEST_RESTARTS, default 3; 10 for the acceptance).
 func Restarts() int { return number("HOLDFAST_TEST_RESTARTS", 3) }
 
-// Rolls is how often the rolling scenarios go through all nodes
+// Rolls returns how often the rolling scenarios go through all nodes
 // (HOLDFAST_TEST_ROLLS, default 1; 5 for the acceptance).
 func Rolls() int { return number("HOLDFAST_TEST_ROLLS", 1) }
 
-// Faults is how many steps the random faults take (HOLDFAST_TEST_FAULTS,
+// Faults returns how many steps the random faults take (HOLDFAST_TEST_FAULTS,
 // default 10), and Seed where they begin (HOLDFAST_TEST_SEED, default the time).
 func Faults() int { return number("HOLDFAST_TEST_FAULTS", 10) }
 
@@ -44,15 +44,15 @@ func Seed() uint64 {
 	return uint64(number("HOLDFAST_TEST_SEED", int(time.Now().UnixNano()>>10)))
 }
 
-// CrashRuns is how often each crash point is met with each action
+// CrashRuns returns how often each crash point is met with each action
 // (HOLDFAST_TEST_CRASHPOINTS, default 3; 20 for the acceptance).
 func CrashRuns() int { return number("HOLDFAST_TEST_CRASHPOINTS", 3) }
 
-// Sink is the guarantee of the sink of the jobs that go from Kafka to Kafka
+// Sink returns the guarantee of the sink of the jobs that go from Kafka to Kafka
 // (HOLDFAST_TEST_SINK: none, at-least-once or exactly-once).
 func Sink() string { return cmp.Or(os.Getenv("HOLDFAST_TEST_SINK"), "exactly-once") }
 
-// Records is how many records the long run from Kafka to Kafka has (HOLDFAST_TEST_RECORDS,
+// Records returns how many records the long run from Kafka to Kafka has (HOLDFAST_TEST_RECORDS,
 // default 20000; 1000000 for the acceptance), and Victims how many operators, leaders, hosts
 // and brokers are killed meanwhile (HOLDFAST_TEST_VICTIMS, default 4,2,1,1; 100,50,20,10 for
 // the acceptance).
@@ -67,7 +67,7 @@ func Victims() (operators, leaders, hosts, brokers int) {
 	return operators, leaders, hosts, brokers
 }
 
-// BrokerOutage is how long all brokers are away each time that Victims names one, with
+// BrokerOutage returns how long all brokers are away each time that Victims names one, with
 // transactions that time out in a third of it (HOLDFAST_TEST_BROKER_OUTAGE, a duration; default 0: one
 // broker is away until a checkpoint is complete; 30s for the acceptance).
 func BrokerOutage() time.Duration {
@@ -75,7 +75,7 @@ func BrokerOutage() time.Duration {
 	return d
 }
 
-// ChaosTime is how long a chaos does harm (HOLDFAST_TEST_CHAOS_TIME, a duration, default
+// ChaosTime returns how long a chaos does harm (HOLDFAST_TEST_CHAOS_TIME, a duration, default
 // 3m). It ends with the step that it is in.
 func ChaosTime() time.Duration {
 	if d, err := time.ParseDuration(os.Getenv("HOLDFAST_TEST_CHAOS_TIME")); err == nil && d > 0 {
@@ -84,7 +84,7 @@ func ChaosTime() time.Duration {
 	return 3 * time.Minute
 }
 
-// Releases is how many versions of a program take its job over (HOLDFAST_TEST_RELEASES, default 11: each
+// Releases returns how many versions of a program take its job over (HOLDFAST_TEST_RELEASES, default 11: each
 // change once; 30 for the acceptance), and Overlap how long the processes of two of them live side by side
 // (HOLDFAST_TEST_OVERLAP, a duration, default 1s; 10s for the acceptance).
 func Releases() int { return number("HOLDFAST_TEST_RELEASES", 11) }
@@ -106,11 +106,11 @@ func Shapes[S ~string](all []S) []S {
 	})
 }
 
-// Checkpoints is how many checkpoints in a row a test takes
+// Checkpoints returns how many checkpoints in a row a test takes
 // (HOLDFAST_TEST_CHECKPOINTS, default 500; 100000 for the acceptance).
 func Checkpoints() int { return number("HOLDFAST_TEST_CHECKPOINTS", 500) }
 
-// Histories is how many histories are recorded and checked for linearizability
+// Histories returns how many histories are recorded and checked for linearizability
 // (HOLDFAST_TEST_HISTORIES, default 6; 200 for the acceptance).
 func Histories() int { return number("HOLDFAST_TEST_HISTORIES", 6) }
 
@@ -126,7 +126,7 @@ func AllRestores() bool { return number("HOLDFAST_TEST_RESTORES", 0) != 0 }
 // (HOLDFAST_TEST_LARGE_STATE, 0 or 1).
 func LargeState() bool { return number("HOLDFAST_TEST_LARGE_STATE", 0) != 0 }
 
-// Outage is how long a checkpoint storage is away at least (HOLDFAST_TEST_OUTAGE, a
+// Outage returns how long a checkpoint storage is away at least (HOLDFAST_TEST_OUTAGE, a
 // duration, by default until a checkpoint has failed; 1m for the acceptance).
 func Outage() time.Duration {
 	d, _ := time.ParseDuration(os.Getenv("HOLDFAST_TEST_OUTAGE")) // the default is 0

@@ -27,7 +27,7 @@ type FlusherConfig struct {
 	Retention holdfastv1.CheckpointRetention
 	// InlineThreshold is up to which size state needs no file; 0: the cluster's default.
 	InlineThreshold uint64
-	// Sink, if set, is a sink of the guarantee EXACTLY_ONCE: each flush also puts out a
+	// Sink, if set, is a sink of the guarantee EXACTLY_ONCE: each flush also emits a
 	// record for each of its operations. OutputSize is what a value has at least.
 	Sink       *holdfastv1.SinkSpec
 	OutputSize int
@@ -100,7 +100,7 @@ func (c *FlusherConfig) setDefaults() {
 	}
 }
 
-// Spec is the flusher's job.
+// Spec returns the flusher's job.
 func (c FlusherConfig) Spec() *holdfastv1.JobSpec {
 	c.setDefaults()
 	part := holdfastv1.Partitioning_PARTITIONING_HASH
@@ -186,7 +186,7 @@ func (f *Flusher) Close() {
 	}
 }
 
-// Err is the first violation of the protocol that a slot has seen.
+// Err returns the first violation of the protocol that a slot has seen.
 func (f *Flusher) Err() error {
 	for _, s := range f.slots {
 		s.mu.Lock()
@@ -322,7 +322,7 @@ func (f *Flusher) waitMoment(slot int, what string, set func(*flusherSlot, chan 
 	}
 }
 
-// Attempt is the attempt that a slot runs, 0 if none.
+// Attempt returns the attempt that a slot runs, 0 if none.
 func (f *Flusher) Attempt(slot int) uint64 {
 	s := f.slots[slot]
 	s.mu.Lock()
@@ -330,7 +330,7 @@ func (f *Flusher) Attempt(slot int) uint64 {
 	return s.attempt
 }
 
-// HostIndex is the node that a slot's stream is on, -1 while there is none.
+// HostIndex returns the node that a slot's stream is on, -1 while there is none.
 func (f *Flusher) HostIndex(slot int) int {
 	s := f.slots[slot]
 	s.mu.Lock()
@@ -387,7 +387,7 @@ func (f *Flusher) made() map[uint32]int64 {
 	return out
 }
 
-// Sums is the flusher's state: live, or of a checkpoint.
+// Sums returns the flusher's state: live, or of a checkpoint.
 func (f *Flusher) Sums(checkpoint uint64) map[string]int64 {
 	f.t.Helper()
 	return f.c.Counts(StateRef{Job: f.JobID, Operator: FlusherOperator, State: FlusherState, Checkpoint: checkpoint})

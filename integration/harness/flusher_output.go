@@ -11,14 +11,14 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Output of a flusher: flush n of partition p puts out a record "p" -> "n/i" for each of
+// Output of a flusher: flush n of partition p emits a record "p" -> "n/i" for each of
 // its operations. A new attempt goes back to the positions of its checkpoint and puts the
 // same out again, so what is in the topics tells what was lost, doubled or turned around.
 
 // outputWindow is what a slot has put out and not been told of.
 type outputWindow struct{ sent, acked, limit uint64 }
 
-// uids are what a slot has code for.
+// uids returns what a slot has code for.
 func (f *Flusher) uids() []string {
 	out := []string{flusherSource, FlusherOperator}
 	if f.Config.Sink != nil {
@@ -27,7 +27,7 @@ func (f *Flusher) uids() []string {
 	return out
 }
 
-// outputFull tells that the slot must wait for SinkAck.
+// outputFull reports whether the slot must wait for SinkAck.
 func (s *flusherSlot) outputFull() bool {
 	if s.f.Config.Sink == nil || s.out.sent-s.out.acked < s.out.limit {
 		return false
@@ -84,7 +84,7 @@ func (f *Flusher) KillOperator(slot int) {
 // Output is a record in a topic.
 type Output struct{ Key, Value string }
 
-// OutputOf is the record of operation i of a flush.
+// OutputOf returns the record of operation i of a flush.
 func OutputOf(partition uint32, n int64, i int) Output {
 	return Output{Key: fmt.Sprint(partition), Value: fmt.Sprintf("%d/%d", n, i)}
 }

@@ -15,7 +15,7 @@ import (
 // memberCall bounds a change of the members.
 const memberCall = 30 * time.Second
 
-// beginning are the flags that say how a node gets its cluster.
+// beginning returns the flags that say how a node gets its cluster.
 func (n Node) beginning(initialCluster string) []string {
 	if n.JoinAt != "" {
 		return []string{"--agent", "--join", n.JoinAt, "--listen-socket", n.Socket}

@@ -10,10 +10,10 @@ import (
 	"time"
 )
 
-// ResidentBytes is the memory of a process that is in use now.
+// ResidentBytes returns the memory of a process that is in use now.
 func ResidentBytes(pid int) (int64, error) { return statusBytes(pid, "VmRSS") }
 
-// statusBytes is a line of /proc/PID/status in kB.
+// statusBytes returns a line of /proc/PID/status in kB.
 func statusBytes(pid int, name string) (int64, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
@@ -28,7 +28,7 @@ func statusBytes(pid int, name string) (int64, error) {
 	return kb << 10, err
 }
 
-// withDataLimit is how to start a program that has RLIMIT_DATA from the first moment, since
+// withDataLimit returns how to start a program that has RLIMIT_DATA from the first moment, since
 // holdfastd looks at it; 0 is none.
 func withDataLimit(bytes uint64, program string) (path string, args []string) {
 	if bytes == 0 {

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// MetricsAddress is where a node that runs serves /metrics, /healthz and /readyz.
+// MetricsAddress returns where a node that runs serves /metrics, /healthz and /readyz.
 func (c *Cluster) MetricsAddress(i int) (string, error) {
 	b, err := os.ReadFile(filepath.Join(c.nodes[i].DataDir, "daemon.json"))
 	if err != nil {

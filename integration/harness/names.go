@@ -5,7 +5,7 @@ import (
 	"encoding/hex"
 )
 
-// RandomName is a prefix with random digits.
+// RandomName returns a prefix with random digits.
 func RandomName(prefix string) string {
 	var b [6]byte
 	rand.Read(b[:])

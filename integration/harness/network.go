@@ -245,7 +245,7 @@ func (c *Cluster) Heal() {
 	}
 }
 
-// Proxied tells whether links can be cut and slowed.
+// Proxied reports whether links can be cut and slowed.
 func (c *Cluster) Proxied() bool { return c.network != nil }
 
 // Deafen ends every connection that other nodes have to a node, and those that

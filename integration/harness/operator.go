@@ -64,7 +64,7 @@ func StartProgram(t testing.TB, path string, args, addresses []string, env ...st
 	return o
 }
 
-// beginsAtTheFirst is the id of a process whose first stream goes to the first address: programs choose by a hash of it.
+// beginsAtTheFirst returns the id of a process whose first stream goes to the first address: programs choose by a hash of it.
 func beginsAtTheFirst(addresses []string) (id string) {
 	for id = RandomName("process"); crc32.ChecksumIEEE([]byte(id))%uint32(2*len(addresses)) != 0; {
 		id = RandomName("process")
@@ -83,13 +83,13 @@ func reportCrash(t testing.TB, who, log string) {
 	}
 }
 
-// Output is what the operator has printed so far.
+// Output returns what the operator has printed so far.
 func (o *Operator) Output() string { return read(o.stdout) }
 
-// Log is what it has logged so far.
+// Log returns what it has logged so far.
 func (o *Operator) Log() string { return read(o.stderr) }
 
-// Head is the next offset after the highest one of partition 0 that it has
+// Head returns the next offset after the highest one of partition 0 that it has
 // processed; 0 before the first. The configuration must have HeadFile.
 func (o *Operator) Head() int64 {
 	if b, err := os.ReadFile(o.head); err == nil && len(b) == 8 {

@@ -34,12 +34,12 @@ const (
 	RestoredLine = "restored"
 )
 
-// KeptRecord is an element of SplitState.
+// KeptRecord returns an element of SplitState.
 func KeptRecord(partition uint32, offset int64) string {
 	return fmt.Sprintf("%d@%d", partition, offset)
 }
 
-// KeptRecords are the elements of SplitState of all subtasks, sorted, behind the records
+// KeptRecords returns the elements of SplitState of all subtasks, sorted, behind the records
 // up to positions.
 func KeptRecords(to map[uint32]int64) (kept []string) {
 	for p, end := range to {
@@ -54,7 +54,7 @@ func KeptRecords(to map[uint32]int64) (kept []string) {
 // RuleName and GenerationName are keys of BroadcastState.
 func RuleName(i int) string { return fmt.Sprintf("rule-%d", i) }
 
-// GenerationName is the key of a job of a row that was restored one from another.
+// GenerationName returns the key of a job of a row that was restored one from another.
 func GenerationName(n int) string { return fmt.Sprintf("generation-%d", n) }
 
 // OperatorStateEntry is an entry of an operator state in a snapshot. Of a list the key

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// flusherOp is what the i-th operation of the n-th flush (from 0) of a
+// flusherOp returns what the i-th operation of the n-th flush (from 0) of a
 // partition adds to which of its keys. Deltas are positive, so that the value
 // of a key only rises.
 func flusherOp(partition uint32, n int64, i, keys int) (key string, delta int64) {
@@ -32,7 +32,7 @@ func FlusherSums(flushes map[uint32]int64, ops, keys int) map[string]int64 {
 	return sums
 }
 
-// RecordKey is the key of the record at an offset of a partition of the
+// RecordKey returns the key of the record at an offset of a partition of the
 // generated source with a seed. A key occurs in one partition only, as
 // co-partitioned jobs need it.
 func RecordKey(seed uint64, partition uint32, offset int64, keys int) string {
@@ -57,7 +57,7 @@ func RecordCounts(seed uint64, from, to map[uint32]int64, keys int) map[string]i
 	return counts
 }
 
-// RecordValue is what an operator with OperatorConfig.ValueBytes keeps of a record:
+// RecordValue returns what an operator with OperatorConfig.ValueBytes keeps of a record:
 // bytes that nobody can compress.
 func RecordValue(seed uint64, partition uint32, offset int64, size int) []byte {
 	var s [32]byte

@@ -76,7 +76,7 @@ func (c *Cluster) startPods() {
 	}
 }
 
-// probe is a readiness probe.
+// probe returns a readiness probe.
 func probe(url string) error {
 	client := http.Client{Timeout: time.Second}
 	answer, err := client.Get(url)

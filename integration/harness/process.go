@@ -144,7 +144,7 @@ func (b *processes) Freeze(n Node) bool { return b.get(n).Signal(syscall.SIGSTOP
 // Thaw implements Backend.
 func (b *processes) Thaw(n Node) { _ = b.get(n).Signal(syscall.SIGCONT) }
 
-// Pid is the process id of a running node, 0 in process.
+// Pid returns the process id of a running node, 0 in process.
 func (c *Cluster) Pid(i int) int {
 	if b, ok := c.Backend.(*processes); ok {
 		return b.get(c.nodes[i]).Pid()
@@ -193,7 +193,7 @@ func (c *Cluster) WaitRefused(i int) (status int, said string) {
 	return p.ExitCode(), tail(c.LogFile(i), 25)
 }
 
-// Ended tells whether the process of a node that was started has ended by itself,
+// Ended reports whether the process of a node that was started has ended by itself,
 // and its status.
 func (c *Cluster) Ended(i int) (status int, ended bool) {
 	b, ok := c.Backend.(*processes)
@@ -227,7 +227,7 @@ func (c *Cluster) WaitExit(i int) int {
 	return p.ExitCode()
 }
 
-// Log is what a node has logged so far.
+// Log returns what a node has logged so far.
 func (c *Cluster) Log(i int) string { return read(c.LogFile(i)) }
 
 func (b *processes) get(n Node) *Process {
@@ -298,7 +298,7 @@ var built struct {
 	dir string
 }
 
-// Binary is the path of a program: in HOLDFAST_TEST_BIN, or else built once for
+// Binary returns the path of a program: in HOLDFAST_TEST_BIN, or else built once for
 // this test run.
 func Binary(t testing.TB, name string) string {
 	t.Helper()
@@ -361,7 +361,7 @@ func removeBuilt() {
 	}
 }
 
-// ModuleRoot is the nearest directory above with a go.mod.
+// ModuleRoot returns the nearest directory above with a go.mod.
 func ModuleRoot(t testing.TB) string {
 	t.Helper()
 	dir, err := os.Getwd()

@@ -87,7 +87,7 @@ func (c *Cluster) Refusals(i int) (Refusals, error) {
 	return out, nil
 }
 
-// Unread is how many bytes operators have sent to a node's port that the node
+// Unread returns how many bytes operators have sent to a node's port that the node
 // has not read: what a stopped process finds when it goes on. Linux only.
 func (c *Cluster) Unread(i int) (int, error) {
 	_, port, _ := strings.Cut(c.nodes[i].ListenAddress, ":")

@@ -43,7 +43,7 @@ const (
 	// ShufflerCounter and ShufflerState name the shuffler's state.
 	ShufflerCounter = "counter"
 	ShufflerState   = "count"
-	// shufflerBatch is how many records a source puts out at a time.
+	// shufflerBatch is how many records a source emits at a time.
 	shufflerBatch = 20
 )
 
@@ -67,7 +67,7 @@ func (c *ShufflerConfig) setDefaults() {
 	}
 }
 
-// Spec is the shuffler's job.
+// Spec returns the shuffler's job.
 func (c ShufflerConfig) Spec() *holdfastv1.JobSpec {
 	c.setDefaults()
 	spec := &holdfastv1.JobSpec{
@@ -138,7 +138,7 @@ func (f *Shuffler) Close() {
 	}
 }
 
-// Err is the first violation of the protocol that a slot has seen.
+// Err returns the first violation of the protocol that a slot has seen.
 func (f *Shuffler) Err() error {
 	for _, s := range f.slots {
 		s.mu.Lock()
@@ -197,7 +197,7 @@ func (f *Shuffler) BreakSource() int { return f.Break(shufflerSource) }
 // BreakCounter is for the other operator.
 func (f *Shuffler) BreakCounter() int { return f.Break(ShufflerCounter) }
 
-// HostOf is a node that has a subtask of the counter.
+// HostOf returns a node that has a subtask of the counter.
 func (f *Shuffler) HostOf(operator string) (node int) {
 	f.t.Helper()
 	Until(f.t, "a node that has "+operator, func() error {
@@ -212,7 +212,7 @@ func (f *Shuffler) HostOf(operator string) (node int) {
 	return node
 }
 
-// Want are the counts once every record is counted once.
+// Want returns the counts once every record is counted once.
 func (f *Shuffler) Want() map[string]int64 {
 	out := map[string]int64{}
 	for p := range f.Config.Partitions {

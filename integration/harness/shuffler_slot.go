@@ -50,7 +50,7 @@ func (s *shufflerSlot) where() string {
 		s.number, s.address, a.OperatorUid, a.SubtaskIndex, a.FencingToken, a.at, a.newest, len(a.inputs), a.putAcked, a.put, a.barrier, a.completed, a.atEnd)
 }
 
-// runs is the address of the node if the slot has a subtask of an operator.
+// runs returns the address of the node if the slot has a subtask of an operator.
 func (s *shufflerSlot) runs(operator string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -368,7 +368,7 @@ func (s *shufflerSlot) goOn(st *Stream) {
 	}}})
 }
 
-// ends tells whether everything is processed.
+// ends reports whether everything is processed.
 func (a *shufflerAttempt) ends() bool {
 	if len(a.Inputs) > 0 {
 		return a.lastProcessed

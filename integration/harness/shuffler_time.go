@@ -92,7 +92,7 @@ func (a *shufflerAttempt) tellTimes(st *Stream, last bool) {
 	}
 }
 
-// timeEnds tells whether time is at its end, which a source asks for.
+// timeEnds reports whether time is at its end, which a source asks for.
 func (a *shufflerAttempt) timeEnds(st *Stream) bool {
 	a.tellTimes(st, true)
 	return !a.EventTime || a.time == math.MaxInt64

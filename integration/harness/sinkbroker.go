@@ -51,7 +51,7 @@ func (b *SinkBroker) Records(topic string) []Output {
 	return slices.Clone(b.topics[topic])
 }
 
-// Err is the first thing that a publisher was given and must not be.
+// Err returns the first thing that a publisher was given and must not be.
 func (b *SinkBroker) Err() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()

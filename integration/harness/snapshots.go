@@ -239,7 +239,7 @@ func (c *Cluster) VerifySnapshot(node int, path string) (problems []*holdfastv1.
 	return problems, done, err
 }
 
-// LocalDir is the directory of a file URL on this machine.
+// LocalDir returns the directory of a file URL on this machine.
 func LocalDir(url string) string { return strings.TrimPrefix(url, "file://") }
 
 // Unmount takes the directory away that all nodes have their checkpoints in, as if it were

@@ -38,5 +38,5 @@ func WatchStalls(t testing.TB, least time.Duration) *Stalls {
 	return s
 }
 
-// Count is how many there were.
+// Count returns how many there were.
 func (s *Stalls) Count() uint64 { return uint64(s.count.Load()) }

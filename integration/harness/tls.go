@@ -42,7 +42,7 @@ func NewSecurity(t testing.TB, dir string, nodes ...string) *Security {
 // Dir has ca.crt, and NAME.crt and NAME.key of each node and of "client".
 func (s *Security) Dir() string { return s.dir }
 
-// File is the name of a file in Dir.
+// File returns the name of a file in Dir.
 func (s *Security) File(name string) string { return filepath.Join(s.dir, name) }
 
 // Trust makes nodes and clients accept certificates of these authorities only.
@@ -64,17 +64,17 @@ func (s *Security) Issue(nodes ...string) {
 	s.CA.Write(s.dir, "client", ClientLeaf())
 }
 
-// NodeLeaf is the certificate of a node on this machine, for both of its ports.
+// NodeLeaf returns the certificate of a node on this machine, for both of its ports.
 func NodeLeaf(name string) tlstest.Leaf {
 	return tlstest.Leaf{Name: name, Hosts: []string{name + ".node.holdfast", name + podDomain, "localhost", "127.0.0.1"}}
 }
 
-// ClientLeaf is the certificate of a client.
+// ClientLeaf returns the certificate of a client.
 func ClientLeaf() tlstest.Leaf {
 	return tlstest.Leaf{Name: "client", Uses: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
 }
 
-// config is what a node is told.
+// config returns what a node is told.
 func (s *Security) config(node string) config.TLS {
 	cert, key, ca := s.File(node+".crt"), s.File(node+".key"), s.File("ca.crt")
 	return config.TLS{
@@ -91,7 +91,7 @@ func (s *Security) flags(node string) []string {
 	}
 }
 
-// Settings are a client's.
+// Settings returns a client's.
 func (s *Security) Settings() grpctls.Settings {
 	file := func(setting, name string) tlsfiles.File { return tlsfiles.File{Setting: setting, Name: s.File(name)} }
 	return grpctls.Settings{Files: tlsfiles.Files{
@@ -99,7 +99,7 @@ func (s *Security) Settings() grpctls.Settings {
 	}}
 }
 
-// Environment are the variables of a client process.
+// Environment returns the variables of a client process.
 func (s *Security) Environment() []string { return s.Settings().Environment() }
 
 // secured are the clusters with TLS, by the client addresses of their nodes, so
@@ -120,7 +120,7 @@ func secureAddresses(t testing.TB, s *Security, addresses ...string) {
 // Secure tells the harness that nodes at these client addresses have TLS.
 func (s *Security) Secure(addresses ...string) { secureAddresses(s.t, s, addresses...) }
 
-// SecurityEnv are the variables of TLS for a process that is told addresses.
+// SecurityEnv returns the variables of TLS for a process that is told addresses.
 func SecurityEnv(addresses []string) []string {
 	for _, a := range addresses {
 		if s, ok := secured.Load(a); ok {
@@ -130,7 +130,7 @@ func SecurityEnv(addresses []string) []string {
 	return nil
 }
 
-// ClientEnv are the variables of a client process of the cluster.
+// ClientEnv returns the variables of a client process of the cluster.
 func (c *Cluster) ClientEnv() []string {
 	return append(SecurityEnv(c.Addresses()), "HOLDFAST_ADDRESS="+strings.Join(c.Addresses(), ","))
 }
@@ -160,7 +160,7 @@ func DialWith(addr string, settings grpctls.Settings) (*grpc.ClientConn, error) 
 	return dial(addr, client.Credentials())
 }
 
-// AllTLS tells whether every cluster has TLS (HOLDFAST_TEST_TLS, 0 or 1).
+// AllTLS reports whether every cluster has TLS (HOLDFAST_TEST_TLS, 0 or 1).
 func AllTLS() bool { return number("HOLDFAST_TEST_TLS", 0) != 0 }
 
 func (c *Cluster) secure() {

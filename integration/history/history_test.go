@@ -7,7 +7,7 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// op is an operation between two moments; to 0 is one without an answer.
+// op returns an operation between two moments; to 0 is one without an answer.
 func op(from, to int64, input Input, output any) porcupine.Operation {
 	if to == 0 {
 		to = math.MaxInt64

@@ -65,7 +65,7 @@ func (c *Call) Drop() {
 	c.none = true
 }
 
-// operations is the history as porcupine reads it.
+// operations returns the history as porcupine reads it.
 func (r *Recorder) operations() (ops []porcupine.Operation, open int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -39,7 +39,7 @@ type Cluster struct {
 	env  []string // of kafka.sh
 }
 
-// Shared are the brokers that the tier has started.
+// Shared returns the brokers that the tier has started.
 func Shared(t testing.TB) *Cluster {
 	t.Helper()
 	k := &Cluster{t: t, Bootstrap: harness.RequireEnv(t, harness.EnvKafka)[0], Replication: 1}
@@ -144,12 +144,12 @@ func (k *Cluster) connect() {
 	k.t.Cleanup(client.Close)
 }
 
-// Client is a client whose records name their partition.
+// Client returns a client whose records name their partition.
 func (k *Cluster) Client() *kgo.Client { return k.client }
 
 func (k *Cluster) admin() *kadm.Client { return kadm.NewClient(k.client) }
 
-// Size is how many brokers of its own the test has.
+// Size returns how many brokers of its own the test has.
 func (k *Cluster) Size() int { return k.size }
 
 // script runs a command of kafka.sh.

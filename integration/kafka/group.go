@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// Committed are the offsets that Kafka shows for a group, by partition of a topic.
+// Committed returns the offsets that Kafka shows for a group, by partition of a topic.
 func (k *Cluster) Committed(group, topic string) (map[int32]int64, error) {
 	ctx, cancel := limited()
 	defer cancel()

@@ -104,7 +104,7 @@ func (k *Cluster) Recreate(topic string, partitions int) {
 	k.forget(topic, partitions)
 }
 
-// Ends are the next offsets of a topic: those that a reader of committed records sees, or
+// Ends returns the next offsets of a topic: those that a reader of committed records sees, or
 // those to be written.
 func (k *Cluster) Ends(topic string, committed bool) (map[int32]int64, error) {
 	ctx, cancel := limited()

@@ -35,7 +35,7 @@ type badFrame struct {
 	coPartitioned bool
 }
 
-// violates is what a frame that breaks a rule of docs/protocol.md is told.
+// violates returns what a frame that breaks a rule of docs/protocol.md is told.
 func violates(rule, text string) failure {
 	return failure{
 		code: codes.InvalidArgument, reason: violation, outcome: "final",
@@ -43,7 +43,7 @@ func violates(rule, text string) failure {
 	}
 }
 
-// exceeds is what a frame above a limit is told.
+// exceeds returns what a frame above a limit is told.
 func exceeds(text string) failure {
 	return failure{code: codes.ResourceExhausted, reason: tooLarge, outcome: "final", message: text}
 }

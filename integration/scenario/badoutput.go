@@ -7,7 +7,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// output is a batch of one record.
+// output returns a batch of one record.
 func (s *rawSlot) output(seq uint64, change func(*holdfastv1.SinkOutput)) *holdfastv1.OperatorMessage {
 	o := &holdfastv1.SinkOutput{FencingToken: s.assign.FencingToken, OutputSeq: seq, SinkId: 1, Batch: &holdfastv1.OutputBatch{
 		KeyLengths: []uint32{2}, Keys: []byte("k"), ValueLengths: []uint32{2}, Values: []byte("v"), TimestampsMs: []int64{1},

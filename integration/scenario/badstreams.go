@@ -16,7 +16,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// full is what a stream above the bound of a node is told.
+// full returns what a stream above the bound of a node is told.
 func full(limit int) failure {
 	return failure{
 		code: codes.ResourceExhausted, reason: "OVERLOADED", outcome: "not_applied", retry: true,
@@ -127,7 +127,7 @@ func (j *rawJob) tryStandby(conn *grpc.ClientConn) (*rawSlot, error) {
 	return s, err
 }
 
-// memoryOf is the memory of a node in bytes: of its process, or, where it is part
+// memoryOf returns the memory of a node in bytes: of its process, or, where it is part
 // of this one, of this one.
 func memoryOf(t *testing.T, c *harness.Cluster, node int) int64 {
 	t.Helper()

@@ -58,7 +58,7 @@ func ConfiguredBackend(t *testing.T, c *harness.Cluster, job string, f Configure
 	}
 }
 
-// formatOf is what a backend writes.
+// formatOf returns what a backend writes.
 func formatOf(backend string) string {
 	if backend == "memory" {
 		return "canonical"
@@ -66,7 +66,7 @@ func formatOf(backend string) string {
 	return backend
 }
 
-// formatIn is the one format of the state in a checkpoint.
+// formatIn returns the one format of the state in a checkpoint.
 func formatIn(t *testing.T, path string) (format string, err error) {
 	s, err := loadManifest(t, path)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// twoSlots is a co-partitioned job with two raw slots, in the order of their
+// twoSlots returns a co-partitioned job with two raw slots, in the order of their
 // subtasks.
 func twoSlots(t *testing.T, c *harness.Cluster) (*rawJob, [2]*rawSlot) {
 	t.Helper()

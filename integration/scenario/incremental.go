@@ -110,7 +110,7 @@ func namedBy(t *testing.T, path string, into map[string]bool) error {
 	return nil
 }
 
-// missing are the names of a that b has not.
+// missing returns the names of a that b has not.
 func missing(a, b map[string]bool) (out []string) {
 	for name := range a {
 		if !b[name] {
@@ -241,7 +241,7 @@ func checkNewest(t *testing.T, c *harness.Cluster, m *cellRun) {
 	})
 }
 
-// bytesIn is what the files below a directory have.
+// bytesIn returns what the files below a directory have.
 func bytesIn(dir string) (n int64) {
 	for _, name := range files(dir) {
 		if info, err := os.Stat(name); err == nil { // it may be deleted meanwhile

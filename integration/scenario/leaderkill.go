@@ -77,7 +77,7 @@ func marksInFlight(t *testing.T, moment func(slot int), flushers []*harness.Flus
 	return nil
 }
 
-// leaderFirst are all addresses, the leader's first if there is one.
+// leaderFirst returns all addresses, the leader's first if there is one.
 func leaderFirst(c *harness.Cluster) []string {
 	if l, err := c.LeaderNow(); err == nil {
 		return c.Addresses(l.Index)
@@ -85,7 +85,7 @@ func leaderFirst(c *harness.Cluster) []string {
 	return c.Addresses()
 }
 
-// leaderLast are all addresses, the leader's last if there is one.
+// leaderLast returns all addresses, the leader's last if there is one.
 func leaderLast(c *harness.Cluster) []string {
 	l, err := c.LeaderNow()
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// twoFlushers are the load of the scenarios about members: one operator with
+// twoFlushers returns the load of the scenarios about members: one operator with
 // checkpoints, one without.
 func twoFlushers(c *harness.Cluster) (with, without *harness.Flusher) {
 	with = harness.StartFlusher(c, harness.FlusherConfig{Job: "with-checkpoints", CheckpointMs: 100, Pause: traffic})

@@ -62,7 +62,7 @@ func QuorumLost(t *testing.T, c *harness.Cluster) {
 	c.VerifyReplicas()
 }
 
-// everyCall is a call of each kind that needs a leader.
+// everyCall returns a call of each kind that needs a leader.
 func everyCall(job string) map[string]func(context.Context, *grpc.ClientConn) error {
 	ref := &holdfastv1.StateSelector{Job: job, OperatorUid: harness.FlusherOperator, StateName: harness.FlusherState}
 	jobs := func(f func(context.Context, holdfastv1.JobServiceClient) error) func(context.Context, *grpc.ClientConn) error {

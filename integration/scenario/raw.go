@@ -168,7 +168,7 @@ func up(m proto.Message) *holdfastv1.OperatorMessage {
 	return &holdfastv1.OperatorMessage{}
 }
 
-// flush is a flush that puts one value; change makes it a bad one.
+// flush returns a flush that puts one value; change makes it a bad one.
 func (s *rawSlot) flush(seq uint64, change func(*holdfastv1.Flush, *holdfastv1.FlushSection)) *holdfastv1.OperatorMessage {
 	f := &holdfastv1.Flush{FencingToken: s.assign.FencingToken, Seq: seq, Sections: []*holdfastv1.FlushSection{{
 		StateId: s.assign.StateIds[0].Id, Ops: []byte{byte(holdfastv1.FlushOp_FLUSH_OP_PUT)},

@@ -63,10 +63,10 @@ func Releases(t *testing.T, c *harness.Cluster, first harness.OperatorConfig, f 
 	t.Logf("%d releases, at most %d ms without output", harness.Releases(), longest)
 }
 
-// release is what a process has in its environment.
+// release returns what a process has in its environment.
 func release(n int) string { return fmt.Sprintf("HOLDFAST_RELEASE=r%d", n) }
 
-// works tells whether a generation has the job and all its processes.
+// works reports whether a generation has the job and all its processes.
 func works(number uint32) func(*holdfastv1.JobDescription) error {
 	return func(d *holdfastv1.JobDescription) error {
 		if d.Summary.Generation != number || d.Summary.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING {

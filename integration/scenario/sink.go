@@ -102,7 +102,7 @@ type sinkKills struct {
 	err func() error
 }
 
-// published is the checkpoint through which every sink is published.
+// published returns the checkpoint through which every sink is published.
 func (k *sinkKills) published() uint64 {
 	k.t.Helper()
 	low := ^uint64(0)

@@ -40,7 +40,7 @@ func SinkFork(t *testing.T, c *harness.Cluster, cfg harness.FlusherConfig, targe
 	c.VerifyReplicas()
 }
 
-// outputBefore is the output of a flusher before a cut.
+// outputBefore returns the output of a flusher before a cut.
 func outputBefore(cfg harness.FlusherConfig, cut map[uint32]int64) (out []harness.Output) {
 	for p, flushes := range cut {
 		for n := range flushes {

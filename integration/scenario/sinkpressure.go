@@ -86,7 +86,7 @@ func waitStill(t *testing.T, f *harness.Flusher) {
 	})
 }
 
-// SinkEarlyCheckpoint puts out many times of what a spool may have, in a job whose
+// SinkEarlyCheckpoint emits many times of what a spool may have, in a job whose
 // checkpoints are an hour apart: each half a spool begins one, nobody waits for the hour.
 func SinkEarlyCheckpoint(t *testing.T, c *harness.Cluster, cfg harness.FlusherConfig, target SinkTarget, spool int64) {
 	cfg.Sink, cfg.CheckpointMs = target.spec(), 3_600_000

@@ -27,7 +27,7 @@ type damage struct {
 
 const metadataName = "_metadata"
 
-// stateFile is the one file of the savepoint's state.
+// stateFile returns the one file of the savepoint's state.
 func stateFile(dir string) string {
 	names, _ := filepath.Glob(filepath.Join(dir, "1-0-*"))
 	if len(names) != 1 {

@@ -220,7 +220,7 @@ func SavepointLeaderStopped(t *testing.T, c *harness.Cluster, backend string, st
 	c.VerifyReplicas()
 }
 
-// stamps are the files of a directory with the time at which each was written.
+// stamps returns the files of a directory with the time at which each was written.
 func stamps(t *testing.T, url string) map[string]time.Time {
 	t.Helper()
 	out := map[string]time.Time{}

@@ -76,7 +76,7 @@ func (h *histories) splitOff(old harness.Leadership, overlap func(old harness.Le
 	h.c.Heal()
 }
 
-// believes tells whether a node still says that it leads in the term in which it did.
+// believes reports whether a node still says that it leads in the term in which it did.
 func (h *histories) believes(old harness.Leadership) bool {
 	d, err := h.c.DescribeNode(old.Index)
 	return err == nil && d.LeaderId == d.NodeId && d.Term == old.Term

@@ -215,7 +215,7 @@ func (s *staleOperator) round(withHost bool) harness.Refusals {
 	return got
 }
 
-// toldFenced is how many streams of all nodes were told that they are fenced.
+// toldFenced returns how many streams of all nodes were told that they are fenced.
 func (s *staleOperator) toldFenced() uint64 {
 	sum := uint64(0)
 	for i := range s.c.Size() {

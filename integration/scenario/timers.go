@@ -99,7 +99,7 @@ func dueTimers(s *rawSlot) (left keyedstate.Timer, flushed uint64) {
 	return third, seq
 }
 
-// groups are the key groups of a co-partitioned subtask, or none.
+// groups returns the key groups of a co-partitioned subtask, or none.
 func (s *rawSlot) groups() (out []*uint32) {
 	if !s.assign.CoPartitioned {
 		return []*uint32{nil}

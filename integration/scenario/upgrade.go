@@ -277,7 +277,7 @@ func describeCluster(c *harness.Cluster, i int) *holdfastv1.ClusterServiceDescri
 	return d
 }
 
-// recorded is how many leaderships the new command has recorded; an old build
+// recorded returns how many leaderships the new command has recorded; an old build
 // says nothing of it.
 func recorded(d *holdfastv1.ClusterServiceDescribeResponse) uint64 {
 	b := d.ProtoReflect().GetUnknown()

@@ -55,16 +55,16 @@ func New(node string, limit int64) *Budget {
 	return &Budget{node: node, limit: limit, found: make(chan struct{}, 1), accounts: map[*Account]struct{}{}}
 }
 
-// Limit is the size of the budget in bytes.
+// Limit returns the size of the budget in bytes.
 func (b *Budget) Limit() int64 { return b.limit }
 
-// quarter is what all caches may hold together, and so may all requests.
+// quarter returns what all caches may hold together, and so may all requests.
 func (b *Budget) quarter() int64 { return max(b.limit/4, 1) }
 
 // Tight reports whether jobs need so much of the budget that buffers should stay small.
 func (b *Budget) Tight() bool { return b != nil && b.needed.Load() >= b.limit/100*WarnPercent }
 
-// ForRequests is how many bytes all requests may hold together.
+// ForRequests returns how many bytes all requests may hold together.
 func (b *Budget) ForRequests() int64 {
 	if b == nil {
 		return math.MaxInt64
@@ -89,7 +89,7 @@ type Holding struct {
 // Needed returns how much of the budget is held by memory that cannot be evicted.
 func (b *Budget) Needed() int64 { return b.needed.Load() }
 
-// Largest is the job that needs most, with its bytes.
+// Largest returns the job that needs most, with its bytes.
 func (b *Budget) Largest() (job string, bytes int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -62,7 +62,7 @@ func Start(c Command) (*Process, error) {
 	return p, nil
 }
 
-// Pid is the process id.
+// Pid returns the process id.
 func (p *Process) Pid() int { return p.cmd.Process.Pid }
 
 // Signal sends a signal; one that comes too late is no error.
@@ -83,7 +83,7 @@ func (p *Process) Kill() {
 // Done is closed when the process has ended.
 func (p *Process) Done() <-chan struct{} { return p.done }
 
-// ExitCode is the status of a process that has ended: -1 if a signal ended it.
+// ExitCode returns the status of a process that has ended: -1 if a signal ended it.
 func (p *Process) ExitCode() int {
 	<-p.done
 	return p.cmd.ProcessState.ExitCode()

@@ -74,7 +74,7 @@ func CheckNode(n Node) []Conflict {
 	return out
 }
 
-// Joins tells whether the node is to become a member of a cluster that runs.
+// Joins reports whether the node is to become a member of a cluster that runs.
 func (n Node) Joins() bool { return n.Join != "" && n.Join != "false" }
 
 // JoinAddresses returns the peer addresses at which an agent asks to join.

@@ -75,7 +75,7 @@ func plainError(err error) string {
 	return err.Error()
 }
 
-// remedyOf is what to do about a file that cannot be opened.
+// remedyOf returns what to do about a file that cannot be opened.
 func remedyOf(err error) string {
 	switch {
 	case errors.Is(err, os.ErrNotExist):
@@ -114,7 +114,7 @@ func parseFile(name string, data []byte) *file {
 	return f
 }
 
-// plainText is a text in UTF-8, also of a file in UTF-16, which is what the editors and
+// plainText returns a text in UTF-8, also of a file in UTF-16, which is what the editors and
 // shells of Windows write under the name of Unicode.
 func plainText(data []byte) []byte {
 	var order binary.ByteOrder
@@ -138,7 +138,7 @@ func plainText(data []byte) []byte {
 var ignoredLineRE = regexp.MustCompile(`^([\w$][\w$.-]*):[ \t]+(\S.*)`)
 
 // retry reads a file that is no YAML without the lines of keys that have no effect, and
-// tells whether it is one then. They keep their lines, as comments.
+// reports whether it is one then. They keep their lines, as comments.
 func (f *file) retry(data []byte) bool {
 	again := &file{name: f.name, seen: map[string]int{}}
 	var rest []byte
@@ -165,7 +165,7 @@ func (f *file) retry(data []byte) bool {
 	return true
 }
 
-// firstBinary is the index of the first byte that no text has, or -1.
+// firstBinary returns the index of the first byte that no text has, or -1.
 func firstBinary(data []byte) int {
 	for i := 0; i < len(data); {
 		r, size := utf8.DecodeRune(data[i:])
@@ -248,7 +248,7 @@ func (f *file) mapping(n *yaml.Node, prefix string) {
 	}
 }
 
-// isFamily tells whether keys with that prefix exist, here or in Flink.
+// isFamily reports whether keys with that prefix exist, here or in Flink.
 func isFamily(name string) bool {
 	for spelling := range bySpelling() {
 		if strings.HasPrefix(spelling, name+".") {

@@ -86,7 +86,7 @@ func flinkVariable(name string) (key string, ok bool) {
 	return key, length > 0
 }
 
-// isFlinkFamily tells whether the table has keys below a name.
+// isFlinkFamily reports whether the table has keys below a name.
 func isFlinkFamily(name string) bool {
 	t := flinkKeys()
 	for pattern := range t.Ignored {

@@ -98,19 +98,19 @@ var byVariable = sync.OnceValue(func() map[string]string {
 	return m
 })
 
-// Spellings are the name and the old names.
+// Spellings returns the name and the old names.
 func (k *Key) Spellings() []string { return append([]string{k.Name}, k.Old...) }
 
-// Summary is the first sentence of About, without its full stop.
+// Summary returns the first sentence of About, without its full stop.
 func (k *Key) Summary() string {
 	first, _, _ := strings.Cut(k.About, ". ")
 	return strings.TrimSuffix(first, ".")
 }
 
-// IsDirectory tells whether the value is the URL of a directory of checkpoints or savepoints.
+// IsDirectory reports whether the value is the URL of a directory of checkpoints or savepoints.
 func (k *Key) IsDirectory() bool { return k.syntax == "directory" }
 
-// MayBeBare tells whether the flag of the key means true without a value.
+// MayBeBare reports whether the flag of the key means true without a value.
 func (k *Key) MayBeBare() bool { return k.Type == "bool" || k.syntax == "join" }
 
 // Flag returns the name of the key's flag without dashes, or "". Only keys of holdfastd have flags, and secrets have none, because other users
@@ -122,7 +122,7 @@ func (k *Key) Flag() string {
 	return strings.ReplaceAll(k.Name, ".", "-")
 }
 
-// Variable is the environment's name of a key: HOLDFAST_STATE_BACKEND_TYPE for
+// Variable returns the environment's name of a key: HOLDFAST_STATE_BACKEND_TYPE for
 // state.backend.type.
 func Variable(key string) string {
 	return variablePrefix + strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(key))

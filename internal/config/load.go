@@ -74,7 +74,7 @@ type Result struct {
 	unread map[string]bool
 }
 
-// Default is the configuration without any source.
+// Default returns the configuration without any source.
 func Default() Config {
 	return Load(Sources{Reader: ForProgram}).Config
 }
@@ -107,7 +107,7 @@ func (r *Result) Err() error {
 	return r.Problems
 }
 
-// Settings are the effective values of the keys, in the order of Keys.
+// Settings returns the effective values of the keys, in the order of Keys.
 func (r *Result) Settings() []Setting {
 	var out []Setting
 	for _, k := range Keys() {
@@ -116,7 +116,7 @@ func (r *Result) Settings() []Setting {
 	return out
 }
 
-// IsSet tells whether a source has the key.
+// IsSet reports whether a source has the key.
 func (r *Result) IsSet(key string) bool { return r.settings[key].Source.Kind != SourceDefault }
 
 func (r *Result) file(name string, text []byte) {
@@ -221,7 +221,7 @@ func (r *Result) layer(entries []entry, parse func(*Key, string) (reflect.Value,
 	}
 }
 
-// hide is the message of a value that was not read, without the value of a
+// hide returns the message of a value that was not read, without the value of a
 // secret.
 func (k *Key) hide(err error) string {
 	if k.Secret {

@@ -19,7 +19,7 @@ type group struct {
 	Keys  []*Key
 }
 
-// Reference is the text of docs/configuration.md.
+// Reference returns the text of docs/configuration.md.
 func Reference() string {
 	data := struct {
 		Node, Job []group
@@ -127,7 +127,7 @@ func ClientKeys() []byte {
 	return b.Bytes()
 }
 
-// DefaultCell is the default as the reference page has it.
+// DefaultCell returns the default as the reference page has it.
 func (k *Key) DefaultCell() string {
 	if k.Derived != "" {
 		return k.Derived

@@ -62,7 +62,7 @@ func NewControl(dir string) (*Control, error) {
 	return &Control{dir: dir}, nil
 }
 
-// Env is what a process needs in its environment to be reached.
+// Env returns what a process needs in its environment to be reached.
 func (c *Control) Env() string { return EnvDir + "=" + c.dir }
 
 // Arm gives an order to current and future processes. It replaces an order for the same point that no process has followed yet.
@@ -87,7 +87,7 @@ func (c *Control) Disarm(p Point) (was bool, err error) {
 // Release releases the process that is held at a point. After Stop, the process also needs SIGCONT.
 func (c *Control) Release(m Meeting) error { return os.Remove(c.holdFile(m)) }
 
-// Meetings are all meetings so far, in their order.
+// Meetings returns all meetings so far, in their order.
 func (c *Control) Meetings() ([]Meeting, error) {
 	f, err := os.Open(c.logFile())
 	if errors.Is(err, fs.ErrNotExist) {
@@ -109,7 +109,7 @@ func (c *Control) Meetings() ([]Meeting, error) {
 	return out, lines.Err()
 }
 
-// Followed is the newest meeting of a point at which an order was followed, if there is one.
+// Followed returns the newest meeting of a point at which an order was followed, if there is one.
 func (c *Control) Followed(p Point) (m Meeting, ok bool, err error) {
 	all, err := c.Meetings()
 	for _, x := range all {
@@ -157,7 +157,7 @@ func (c *Control) note(m Meeting) error {
 	return errors.Join(err, f.Close())
 }
 
-// read is the order for a point, nil if there is none.
+// read returns the order for a point, nil if there is none.
 func (c *Control) read(p Point) (*Order, error) {
 	raw, err := os.ReadFile(c.orderFile(p))
 	if errors.Is(err, fs.ErrNotExist) {

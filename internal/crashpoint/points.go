@@ -77,7 +77,7 @@ const (
 	ClosedWritten Point = "publisher-closed-written"
 )
 
-// OfCheckpoints are the points of a checkpoint in their order.
+// OfCheckpoints returns the points of a checkpoint in their order.
 func OfCheckpoints() []Point {
 	return []Point{
 		BeginCommitted, BarrierSent, BarrierReceived, Sealed, BarrierPassed, OutputSafe, ReadySent, ReadyReceived,
@@ -85,7 +85,7 @@ func OfCheckpoints() []Point {
 	}
 }
 
-// OfSinks are the points of exactly-once output in their order.
+// OfSinks returns the points of exactly-once output in their order.
 func OfSinks() []Point {
 	return []Point{
 		SpoolWritten, OutputUploaded, OutputAcked, UnitCompleted, ProducerInitialized, MarkerRead, Producing, OffsetsSent,
@@ -93,11 +93,11 @@ func OfSinks() []Point {
 	}
 }
 
-// Recurring are the points that a job meets with each checkpoint. The others of OfSinks are met when
+// Recurring returns the points that a job meets with each checkpoint. The others of OfSinks are met when
 // a sink begins or is closed.
 func Recurring() []Point {
 	return slices.DeleteFunc(All(), func(p Point) bool { return p == BeginningWritten || p == OpenedRecorded || p == ClosedWritten })
 }
 
-// All are all points.
+// All returns all points.
 func All() []Point { return slices.Concat(OfCheckpoints(), OfSinks()) }

@@ -34,7 +34,7 @@ func TestDashboard_IsCurrent(t *testing.T) {
 	}
 }
 
-// queriesOf are the expressions of all panels and variables of a dashboard.
+// queriesOf returns the expressions of all panels and variables of a dashboard.
 func queriesOf(t *testing.T, file []byte) (all []string) {
 	t.Helper()
 	type panel struct {

@@ -46,7 +46,7 @@ func (g *grid) panel(v view) object {
 	return g.place(panel, columns/3, 8)
 }
 
-// dashboard is the whole file. Each panel is a line of it.
+// dashboard returns the whole file. Each panel is a line of it.
 func dashboard(metrics []metric) ([]byte, error) {
 	if len(metrics) == 0 {
 		return nil, errors.New("the page has no table of metrics")

@@ -67,7 +67,7 @@ func legend(labels []string) string {
 	return "{{" + strings.Join(labels, "}} {{") + "}}"
 }
 
-// view is the panel of a metric, by its type and its name.
+// view returns the panel of a metric, by its type and its name.
 func (m metric) view() view {
 	_, title, _ := strings.Cut(strings.TrimPrefix(m.name, "holdfast_"), "_")
 	v := view{description: m.help + "\n\n`" + m.name + "`", kind: "timeseries", unit: m.unit()}

@@ -34,7 +34,7 @@ type Settings struct {
 	Token Token
 }
 
-// FromEnvironment are the settings of TLS of a process.
+// FromEnvironment returns the settings of TLS of a process.
 func FromEnvironment(getenv func(string) string) Settings {
 	file := func(name string) tlsfiles.File { return tlsfiles.File{Setting: name, Name: getenv(name)} }
 	return Settings{
@@ -43,10 +43,10 @@ func FromEnvironment(getenv func(string) string) Settings {
 	}
 }
 
-// On tells whether connections are to be secured.
+// On reports whether connections are to be secured.
 func (s Settings) On() bool { return s.Files.CA.Name != "" }
 
-// Environment are the variables that make another process use the same settings.
+// Environment returns the variables that make another process use the same settings.
 func (s Settings) Environment() []string {
 	var out []string
 	for _, v := range [][2]string{
@@ -143,7 +143,7 @@ type Credentials struct {
 	refusal *atomic.Pointer[error]
 }
 
-// Refusal is why the newest handshake failed, nil if it did not.
+// Refusal returns why the newest handshake failed, nil if it did not.
 func (c *Credentials) Refusal() error {
 	if c.refusal == nil {
 		return nil

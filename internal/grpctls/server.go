@@ -34,7 +34,7 @@ type server struct {
 	log *slog.Logger
 }
 
-// NewServer are the credentials of a server's port. Refused connections are
+// NewServer returns the credentials of a server's port. Refused connections are
 // logged.
 func NewServer(files *tlsfiles.Source, log *slog.Logger) credentials.TransportCredentials {
 	return &server{credentials.NewTLS(files.Server(protocol)), log}
@@ -127,7 +127,7 @@ func (c *heldConn) Close() error {
 // needsTLS is what a client without TLS is told.
 const needsTLS = "this port needs TLS: see HOLDFAST_TLS_CA_FILE in docs/security.md"
 
-// NeedsTLS tells whether a call failed because it came without TLS to a port that
+// NeedsTLS reports whether a call failed because it came without TLS to a port that
 // has it.
 func NeedsTLS(err error) bool { return err != nil && strings.Contains(err.Error(), needsTLS) }
 

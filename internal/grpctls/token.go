@@ -32,15 +32,15 @@ type Token struct {
 	ValueSetting, FileSetting string
 }
 
-// TokenFromEnvironment is the token of a process.
+// TokenFromEnvironment returns the token of a process.
 func TokenFromEnvironment(getenv func(string) string) Token {
 	return Token{Value: getenv(TokenVariable), File: getenv(TokenFileVariable), ValueSetting: TokenVariable, FileSetting: TokenFileVariable}
 }
 
-// IsSet tells whether there is a token.
+// IsSet reports whether there is a token.
 func (t Token) IsSet() bool { return t.Value != "" || t.File != "" }
 
-// Environment are the variables that make another process use the same token, whatever it has inherited and wherever it runs.
+// Environment returns the variables that make another process use the same token, whatever it has inherited and wherever it runs.
 func (t Token) Environment() []string {
 	if !t.IsSet() {
 		return nil

@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/require"
 )
 
-// echo is what a server in memory answers to a call without TLS that believes to go to an address: the header that came.
+// echo returns what a server in memory answers to a call without TLS that believes to go to an address: the header that came.
 func echo(t *testing.T, b *Bearer, address string) *status.Status {
 	lis := bufconn.Listen(1 << 16)
 	server := grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, s grpc.ServerStream) error {

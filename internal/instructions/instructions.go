@@ -80,7 +80,7 @@ type Meter struct {
 	allocations uint64 // the fewest of all rounds
 }
 
-// More tells whether another batch is wanted.
+// More reports whether another batch is wanted.
 func (m *Meter) More() bool { return m.begun < rounds }
 
 // Begin is called right before a batch, and End right after it, in the same goroutine. Extra batches do no harm.

@@ -48,7 +48,7 @@ func NewConnection() Connection {
 	}
 }
 
-// Setters are the properties that librdkafka has for every client. Java has most of them.
+// Setters returns the properties that librdkafka has for every client. Java has most of them.
 func (c *Connection) Setters() map[string]Setter {
 	setters := map[string]Setter{
 		"bootstrap.servers": c.setServers,
@@ -83,7 +83,7 @@ func (c *Connection) JavaSetters() map[string]Setter {
 	return setters
 }
 
-// Servers are the brokers that are asked first.
+// Servers returns the brokers that are asked first.
 func (c *Connection) Servers() string { return strings.Join(c.servers, ",") }
 
 func (c *Connection) setServers(value string) error {

@@ -78,7 +78,7 @@ func TestConsumer_Options(t *testing.T) {
 	}
 }
 
-// optionOf is what a client with the options has of one of them.
+// optionOf returns what a client with the options has of one of them.
 func optionOf(t *testing.T, opts []kgo.Opt, err error, option any) any {
 	t.Helper()
 	require.NoError(t, err)

@@ -113,7 +113,7 @@ func whole(tab []byte) []byte {
 	return tab
 }
 
-// refusedByKerberos tells that the KDC does not know the principal or the service, or that its answer is for another key. gokrb5
+// refusedByKerberos reports whether the KDC does not know the principal or the service, or that its answer is for another key. gokrb5
 // leaves only the text of such an error.
 func refusedByKerberos(err error) bool {
 	if err == nil {

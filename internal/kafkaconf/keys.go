@@ -13,7 +13,7 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 )
 
-// keySetters are the properties of librdkafka for keys that are not in clear.
+// keySetters returns the properties of librdkafka for keys that are not in clear.
 func (c *Connection) keySetters() map[string]Setter {
 	return map[string]Setter{
 		"ssl.key.password":      Text(&c.keyPassword),

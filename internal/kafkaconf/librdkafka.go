@@ -66,7 +66,7 @@ func withEffect(t Table, properties map[string]string, without []string) map[str
 	return given
 }
 
-// IgnoredByConsumer are the names of properties that librdkafka has and [Consumer] ignores, although they may
+// IgnoredByConsumer returns the names of properties that librdkafka has and [Consumer] ignores, although they may
 // have an effect there.
 func IgnoredByConsumer(properties map[string]string) []string {
 	return ignored(newConsumer().table(), properties, consumerWithoutEffect)
@@ -86,7 +86,7 @@ func ignored(t Table, properties map[string]string, without []string) (names []s
 	return names
 }
 
-// ofLibrdkafka tells whether librdkafka has a property, for whichever client: each ignores those of the other.
+// ofLibrdkafka reports whether librdkafka has a property, for whichever client: each ignores those of the other.
 func ofLibrdkafka(name string) bool {
 	_, consumers := newConsumer().table().Setters[name]
 	_, producers := newProducer().table().Setters[name]

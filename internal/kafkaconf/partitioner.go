@@ -82,7 +82,7 @@ func (p partitioner) ForTopic(topic string) kgo.TopicPartitioner {
 type placingOfTopic struct {
 	Placing
 	sticky kgo.TopicPartitioner
-	// chosen is the partition of the record in hand, where it has chosen. kgo asks for the partition of a
+	// chosen is the partition of the current record, where it has chosen. kgo asks for the partition of a
 	// record twice if that begins a batch, and has put its first answer into the record by then.
 	chosen int32
 	free   bool // the record in hand may go anywhere
@@ -112,7 +112,7 @@ func (p *placingOfTopic) OnNewBatch() {
 	}
 }
 
-// Murmur2 is the hash of Kafka's default partitioner (org.apache.kafka.common.utils.Utils).
+// Murmur2 returns the hash of Kafka's default partitioner (org.apache.kafka.common.utils.Utils).
 func Murmur2(b []byte) uint32 {
 	const m, r = 0x5bd1e995, 24
 	h := 0x9747b28c ^ uint32(len(b))

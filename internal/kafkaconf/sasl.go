@@ -34,7 +34,7 @@ type login struct {
 	aws            awsLogin
 }
 
-// setters are the properties of SASL. Those of librdkafka have its names; it has none for AWS.
+// setters returns the properties of SASL. Those of librdkafka have its names; it has none for AWS.
 func (l *login) setters() map[string]Setter {
 	return map[string]Setter{
 		"sasl.mechanism":  OneOf(&l.mechanism, mechanisms...),

@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
 )
 
-// mechanism is what a consumer with the properties logs in with.
+// mechanism returns what a consumer with the properties logs in with.
 func mechanism(t *testing.T, given string, change ...func(*kafkaconf.Connection)) sasl.Mechanism {
 	t.Helper()
 	p := map[string]string{"bootstrap.servers": "a:1", "security.protocol": "sasl_plaintext"}
@@ -29,7 +29,7 @@ func mechanism(t *testing.T, given string, change ...func(*kafkaconf.Connection)
 	return optionOf(t, opts, err, kgo.SASL).([]sasl.Mechanism)[0]
 }
 
-// first is what a client writes first to a broker of AWS.
+// first returns what a client writes first to a broker of AWS.
 func first(t *testing.T, m sasl.Mechanism) (string, error) {
 	t.Helper()
 	_, b, err := m.Authenticate(t.Context(), "b-1.x.kafka.eu-west-1.amazonaws.com:9098")

@@ -32,7 +32,7 @@ func (c *Connection) addMaterial(setters map[string]Setter, names ...string) {
 	}
 }
 
-// security are the options for TLS and SASL.
+// security returns the options for TLS and SASL.
 func (c *Connection) security() ([]kgo.Opt, error) {
 	var opts []kgo.Opt
 	var secure *tls.Config
@@ -151,7 +151,7 @@ func anyName(c *tls.Config) {
 	}
 }
 
-// first is the first of the properties that is given: its text, or that of the file that it
+// first returns the first of the properties that is given: its text, or that of the file that it
 // names. Nothing of it is in an error.
 func (c *Connection) first(names ...string) (pem []byte, name string, err error) {
 	for _, name := range names {

@@ -112,7 +112,7 @@ func privateKey(t *testing.T, file string) any {
 	return key
 }
 
-// encryptedKey is the key as `openssl pkcs8 -topk8` writes it.
+// encryptedKey returns the key as `openssl pkcs8 -topk8` writes it.
 func encryptedKey(t *testing.T, dir, file string) string {
 	t.Helper()
 	der, err := pkcs8.MarshalPrivateKey(privateKey(t, file), []byte("sesame"), nil)

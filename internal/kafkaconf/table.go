@@ -103,7 +103,7 @@ func (p problems) Error() string {
 // Unwrap is for errors.Is.
 func (p problems) Unwrap() []error { return p }
 
-// shown is a value as an error may show it.
+// shown returns a value as an error may show it.
 func shown(name, value string) string {
 	if strings.Contains(name, "password") || strings.Contains(name, "key") || strings.Contains(name, "pem") || strings.Contains(name, "username") ||
 		strings.Contains(name, "secret") || strings.HasSuffix(name, "token") {
@@ -161,7 +161,7 @@ func (t Table) together(given map[string]string) error {
 	return nil
 }
 
-// needs are the protocols with which a property would have an effect, if it has none with
+// needs returns the protocols with which a property would have an effect, if it has none with
 // this one.
 func needs(name, protocol string) string {
 	switch {

@@ -35,7 +35,7 @@ type TLS struct {
 	ServerName string `json:"tls_server_name"`
 }
 
-// Path is where the file is: holdfast/local.json in the person's configuration directory
+// Path returns where the file is: holdfast/local.json in the person's configuration directory
 // ($XDG_CONFIG_HOME, else ~/.config on Linux).
 func Path() (string, error) {
 	dir, err := os.UserConfigDir()

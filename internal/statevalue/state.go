@@ -33,7 +33,7 @@ func (t Type) Numeric() bool { return t == Int64 || t == Float64 }
 // Fits reports whether bytes can be a value of the type.
 func (t Type) Fits(value []byte) bool { return !t.Numeric() || len(value) == NumberBytes }
 
-// size is the length of every value of the type, 0 where it varies.
+// size returns the length of every value of the type, 0 where it varies.
 func (t Type) size() int {
 	if t.Numeric() {
 		return NumberBytes

@@ -36,7 +36,7 @@ func (s *Source) server(protocols []string) *tls.Config {
 	return c
 }
 
-// Client is the configuration of one dialed connection, from the files as they
+// Client returns the configuration of one dialed connection, from the files as they
 // are now.
 func (s *Source) Client(serverName string, protocols ...string) *tls.Config {
 	m := s.Current()

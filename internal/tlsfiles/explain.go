@@ -78,7 +78,7 @@ func explained(err error, format string, args ...any) error {
 	return &HandshakeError{text: fmt.Sprintf(format, args...), err: err}
 }
 
-// IsAlert tells whether the other end broke the connection off with an alert: in
+// IsAlert reports whether the other end broke the connection off with an alert: in
 // TLS 1.3 that is how it refuses a certificate, after the dialing end's handshake
 // is over.
 func IsAlert(err error) bool { return alert(err) != "" }

@@ -107,7 +107,7 @@ func (f File) errorf(format string, args ...any) error {
 	return fmt.Errorf("%s: %s: %w", f.Setting, f.Name, fmt.Errorf(format, args...))
 }
 
-// Errorf is an error about the file, which it names with its setting.
+// Errorf returns an error about the file, which it names with its setting.
 func (f File) Errorf(format string, args ...any) error { return f.errorf(format, args...) }
 
 // VerifiedBy checks that peers with the same CAs accept the certificate for each of the uses.

@@ -51,7 +51,7 @@ func buildOf(info *debug.BuildInfo) Build {
 	return b
 }
 
-// String is the version, the commit and the version of Go.
+// String returns the version, the commit and the version of Go.
 func (b Build) String() string {
 	commit := "commit unknown"
 	if b.Commit != "" {

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
-// number is a number of a row of a list, in the order of bytes.
+// number returns a number of a row of a list, in the order of bytes.
 func number(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
 
 // additions are what a batch adds to lists and maps, in the order of the batch.
@@ -30,7 +30,7 @@ func (a *additions) add(p place, n int) {
 	a.bytes[p] += n
 }
 
-// above are the places to which more than a limit is added.
+// above returns the places to which more than a limit is added.
 func (a *additions) above(limit int) map[place]bool {
 	out := map[place]bool{}
 	for p, n := range a.bytes {
@@ -41,7 +41,7 @@ func (a *additions) above(limit int) map[place]bool {
 	return out
 }
 
-// grown is what a batch adds to lists and maps, at most.
+// grown returns what a batch adds to lists and maps, at most.
 func (s *State) grown(sections []keyedstate.Section) *additions {
 	var grown additions
 	for i := range sections {
@@ -133,7 +133,7 @@ func (s *State) divideLonger(added *additions, limit int, nowMs int64) (n int, e
 	return len(out), s.store.Apply(out, nowMs)
 }
 
-// divided is what makes rows of a value.
+// divided returns what makes rows of a value.
 func (s *State) divided(p *place, value []byte) (out keyedstate.Section, err error) {
 	st := s.config(p)
 	s.found(p.state)

@@ -198,7 +198,7 @@ func stopped(more bool) error {
 // ErrTooLong means that a divided list or map does not fit into one answer.
 var ErrTooLong = errors.New("the list or map is too large to be read as one value")
 
-// Whole is a divided list or map as one value of at most limit bytes. Errors: ErrTooLong.
+// Whole returns a divided list or map as one value of at most limit bytes. Errors: ErrTooLong.
 func (s *State) Whole(stateID uint32, keyGroup int64, key []byte, limit int, nowMs int64) (value []byte, err error) {
 	var after []byte
 	for {

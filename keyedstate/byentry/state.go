@@ -49,7 +49,7 @@ func (s *State) WithValues() *State {
 	return s
 }
 
-// mayDivide tells whether what is of the state may be divided.
+// mayDivide reports whether what is of the state may be divided.
 func (s *State) mayDivide(i int) bool {
 	st := &s.cfg.States[i]
 	return st.Kind != keyedstate.KindValue || s.values && st.TTLMs == 0 && !st.Type.Numeric()
@@ -72,7 +72,7 @@ func (s *State) Survey() error {
 	return nil
 }
 
-// look tells whether a state has rows, by a look at each key group that has any key.
+// look reports whether a state has rows, by a look at each key group that has any key.
 func (s *State) look(state int) (some bool, err error) {
 	if !s.mayDivide(state) {
 		return false, nil
@@ -95,7 +95,7 @@ func (s *State) look(state int) (some bool, err error) {
 // rowsKnown is a store that knows where there are no rows.
 type rowsKnown interface{ MayHaveRows(state int) bool }
 
-// mayHave tells whether a state may have divided lists or maps.
+// mayHave reports whether a state may have divided lists or maps.
 func (s *State) mayHave(i int) bool {
 	if !s.mayDivide(i) || s.none != nil && s.none[i] {
 		return false
@@ -120,7 +120,7 @@ type place struct {
 
 func (s *State) config(p *place) *keyedstate.StateConfig { return &s.cfg.States[p.state] }
 
-// group is the key group of a place.
+// group returns the key group of a place.
 func (s *State) group(p *place) uint32 {
 	if p.named != keyedstate.ByHash {
 		return uint32(p.named)
@@ -147,7 +147,7 @@ type head struct {
 	size int    // of it, in bytes
 }
 
-// value is the stored value of a head. It never expires.
+// value returns the stored value of a head. It never expires.
 func (h head) value(st *keyedstate.StateConfig) []byte {
 	number := binary.LittleEndian.AppendUint64(nil, h.row<<24|uint64(min(h.size, 1<<24-1)))
 	var value []byte

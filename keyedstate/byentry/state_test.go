@@ -80,7 +80,7 @@ func (r *rig) apply(state uint32, key string, op byte, operand []byte) {
 	}
 }
 
-// read is a whole value, however it is kept.
+// read returns a whole value, however it is kept.
 func (r *rig) read(state uint32, key string) (value []byte, divided bool) {
 	r.t.Helper()
 	vals := keyedstate.Values{NowMs: r.now}

@@ -115,13 +115,13 @@ func (r *runs) after(key string) cursor {
 	return c
 }
 
-// above is the index of the first timer whose key is greater.
+// above returns the index of the first timer whose key is greater.
 func above(run []timer, key string) int {
 	at, _ := slices.BinarySearchFunc(run, key, func(t timer, key string) int { return cmp.Or(strings.Compare(t.key, key), -1) })
 	return at
 }
 
-// next is the newest change of the next timer, nil at the end.
+// next returns the newest change of the next timer, nil at the end.
 func (c cursor) next() (first *timer) {
 	var have uint64 // the runs that begin with it; each is more than twice as long as the next one
 	for i, run := range c {

@@ -21,7 +21,7 @@ import (
 func clusterChart(t *testing.T) string { return result(t, "holdfast-[0-9]*.tgz") }
 func jobChart(t *testing.T) string     { return result(t, "holdfast-job-*.tgz") }
 
-// example is the flag for a file of values that a chart comes with.
+// example returns the flag for a file of values that a chart comes with.
 func example(chart, name string) string {
 	return fmt.Sprintf("--values=../charts/%s/examples/%s.yaml", chart, name)
 }

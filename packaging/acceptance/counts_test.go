@@ -129,7 +129,7 @@ func (c *counts) keepUp(t *testing.T, after string) {
 	t.Logf("after %s: each word is counted from 1 to %d, once", after, want)
 }
 
-// unless is an error if something does not hold.
+// unless returns an error if something does not hold.
 func unless(holds bool, format string, args ...any) error {
 	if holds {
 		return nil

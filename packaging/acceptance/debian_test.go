@@ -91,7 +91,7 @@ func (s *system) start(u unit) *process {
 	return p
 }
 
-// restarts tells whether systemd starts a unit again whose process has ended.
+// restarts reports whether systemd starts a unit again whose process has ended.
 func (u unit) restarts(p *process) bool {
 	code := strconv.Itoa(p.exitCode())
 	return u["Restart"] == "on-failure" && !slices.Contains(strings.Fields("0 "+u["SuccessExitStatus"]+" "+u["RestartPreventExitStatus"]), code)

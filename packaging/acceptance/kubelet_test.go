@@ -128,7 +128,7 @@ func (k *kubelet) loseAll() {
 	check(k.t, k.api.call(http.MethodDelete, k.path("pods", ""), object{"gracePeriodSeconds": 0}, nil))
 }
 
-// takeMostDown tells how many nodes were down at a time since the last call.
+// takeMostDown returns how many nodes were down at a time since the last call.
 func (k *kubelet) takeMostDown() (n int) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -114,7 +114,7 @@ func until(t *testing.T, what string, ask func() error) {
 	}
 }
 
-// result is the one file of `make packages` that matches a pattern.
+// result returns the one file of `make packages` that matches a pattern.
 func result(t *testing.T, pattern string) string {
 	t.Helper()
 	found, _ := filepath.Glob(filepath.Join(packages, pattern))
@@ -124,7 +124,7 @@ func result(t *testing.T, pattern string) string {
 	return found[0]
 }
 
-// tail is the end of a log.
+// tail returns the end of a log.
 func tail(path string) string {
 	text, _ := os.ReadFile(path)
 	lines := strings.Split(string(text), "\n")

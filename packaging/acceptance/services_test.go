@@ -148,7 +148,7 @@ func (s *services) forward(client net.Conn, front string, affinity corev1.Servic
 	_, _ = io.Copy(client, server)
 }
 
-// resolve is an address of a name, as a pod gets it.
+// resolve returns an address of a name, as a pod gets it.
 func (s *services) resolve(name string) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -39,7 +39,7 @@ func (r *release) compile(p platform) (tree, error) {
 	return files, nil
 }
 
-// sharedFiles are the same on every platform: all below share/ but what depends on the modules that are linked.
+// sharedFiles returns the same on every platform: all below share/ but what depends on the modules that are linked.
 func (r *release) sharedFiles() (tree, error) {
 	dir := filepath.Join(r.work, "manual")
 	if _, err := command(r.source, goEnvironment, "go", "run", "./cmd/internal/manual", dir, fmt.Sprint(r.date.Unix())); err != nil {

@@ -92,7 +92,7 @@ func (r *release) image(p platformFiles) (v1.Image, error) {
 	return mutate.Append(image, mutate.Addendum{Layer: layer, History: v1.History{Created: v1.Time{Time: r.date}, CreatedBy: "make packages"}})
 }
 
-// imageBase is all that the programs need of a system: their user, places to write, and the authorities of S3's and
+// imageBase returns all that the programs need of a system: their user, places to write, and the authorities of S3's and
 // other public servers.
 func imageBase() tree {
 	var authorities []byte

@@ -28,7 +28,7 @@ type module struct {
 // standardLibrary is the name by which scanners know the library and the runtime of Go.
 const standardLibrary = "stdlib"
 
-// url is the package URL, by which databases of vulnerabilities know the module.
+// url returns the package URL, by which databases of vulnerabilities know the module.
 func (m *module) url() string {
 	return "pkg:golang/" + m.path + "@" + strings.ReplaceAll(m.version, "+", "%2B")
 }
@@ -113,7 +113,7 @@ func (r *release) billOfMaterials(p platform, files tree, linked []*module) ([]b
 
 var licenseFile = regexp.MustCompile(`(?i)^(licen[cs]e|copying|notice|unlicense)([-_.](?:txt|md|rst|mit|apache.*|bsd.*))?$`)
 
-// licenseTexts are the licenses and notices of the modules, most of which demand to be passed on with a binary.
+// licenseTexts returns the licenses and notices of the modules, most of which demand to be passed on with a binary.
 func licenseTexts(linked []*module) ([]byte, error) {
 	text := []byte("Holdfast's programs contain the following software of others. The source of each Go module can be had with\n" +
 		"`go mod download PATH@VERSION`.\n")

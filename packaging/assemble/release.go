@@ -102,7 +102,7 @@ func (r *release) findCommit() error {
 
 var resultName = regexp.MustCompile(`^holdfast(-job)?[-_]\d.*\.(tar\.gz|cdx\.json|deb|rpm|oci\.tar|tgz)$`)
 
-// results are the names of the files in the directory for results that a run makes, sorted. Others are left alone.
+// results returns the names of the files in the directory for results that a run makes, sorted. Others are left alone.
 func (r *release) results() (names []string, err error) {
 	entries, err := os.ReadDir(r.out)
 	for _, e := range entries {

@@ -68,7 +68,7 @@ func sourceFiles(dir, pattern string) (tree, error) {
 	return t, nil
 }
 
-// whole is the tree with all its directories, and its paths with each directory before its content.
+// whole returns the tree with all its directories, and its paths with each directory before its content.
 func (t tree) whole() (tree, []string) {
 	all := maps.Clone(t)
 	for name := range t {
@@ -107,7 +107,7 @@ func (t tree) unpack(dir string, date time.Time) error {
 	return nil
 }
 
-// tar is the tree as an archive, which is the same for the same files and date.
+// tar returns the tree as an archive, which is the same for the same files and date.
 func (t tree) tar(date time.Time) ([]byte, error) {
 	var b bytes.Buffer
 	w := tar.NewWriter(&b)

@@ -55,7 +55,7 @@ func (o operand) encode(k Kind) (b []byte) {
 	return b
 }
 
-// apply is the oracle of Combine.
+// apply returns the oracle of Combine.
 func (c cell) apply(cfg *StateConfig, o operand, now int64) cell {
 	dead := func(t timed) bool { return cfg.TTLMs > 0 && t.at+cfg.TTLMs <= now }
 	at := int64(0)
@@ -100,7 +100,7 @@ func (c cell) apply(cfg *StateConfig, o operand, now int64) cell {
 	return next
 }
 
-// live is the oracle of Live.
+// live returns the oracle of Live.
 func (c cell) live(cfg *StateConfig, now int64) cell {
 	dead := func(t timed) bool { return cfg.TTLMs > 0 && t.at+cfg.TTLMs <= now }
 	next := cell{found: c.found, value: c.value, m: map[string]timed{}}
@@ -120,7 +120,7 @@ func (c cell) live(cfg *StateConfig, now int64) cell {
 	return next
 }
 
-// encode is the stored value of a cell.
+// encode returns the stored value of a cell.
 func (c cell) encode(cfg *StateConfig) (b []byte) {
 	ttl := cfg.TTLMs > 0
 	add := func(t timed, f func(dst, v []byte) []byte) {
@@ -144,7 +144,7 @@ func (c cell) encode(cfg *StateConfig) (b []byte) {
 	return b
 }
 
-// stateKinds are the configurations that tests run over.
+// stateKinds returns the configurations that tests run over.
 func stateKinds() (out []StateConfig) {
 	for _, ttl := range []int64{0, 10} {
 		for _, kind := range []Kind{KindValue, KindList, KindMap} {

@@ -98,7 +98,7 @@ func (t *table) sum() uint64 {
 	return total
 }
 
-// mix is the finalizer of splitmix64 (Steele, Lea, Flood 2014): a bijection
+// mix returns the finalizer of splitmix64 (Steele, Lea, Flood 2014): a bijection
 // in which each bit of x reaches every bit of the result, so that sums of
 // hashes of keys do not cancel sums of hashes of values.
 func mix(x uint64) uint64 {

@@ -52,7 +52,7 @@ func f64(v float64) string {
 	return string(binary.LittleEndian.AppendUint64(nil, math.Float64bits(v)))
 }
 
-// elementsOf is a list without times.
+// elementsOf returns a list without times.
 func elementsOf(values ...string) string {
 	var b []byte
 	for _, v := range values {
@@ -61,7 +61,7 @@ func elementsOf(values ...string) string {
 	return string(b)
 }
 
-// entriesOf is a map without times, of keys and values in turn.
+// entriesOf returns a map without times, of keys and values in turn.
 func entriesOf(pairs ...string) string {
 	var b []byte
 	for i := 0; i < len(pairs); i += 2 {

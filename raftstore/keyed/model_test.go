@@ -33,7 +33,7 @@ func (im modelImage) clone() modelImage {
 	return out
 }
 
-// stored is what the state must show at now: without what is over.
+// stored returns what the state must show at now: without what is over.
 func (im modelImage) stored(cfg *StateConfig, now int64) map[string]string {
 	out := map[string]string{}
 	for key, c := range im[cfg.ID] {

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/require"
 )
 
-// snapshotSample is a store with everything that a snapshot can hold.
+// snapshotSample returns a store with everything that a snapshot can hold.
 func snapshotSample(t testing.TB) *Store {
 	s := filled(t)
 	require.NoError(t, s.Freeze(1, 5))

@@ -103,6 +103,6 @@ func (sp *space) states(version uint64) ([]stateData, error) {
 	return sp.versions[i].states, nil
 }
 
-// isShared tells whether a version or a View may refer to a live table: then the
+// isShared reports whether a version or a View may refer to a live table: then the
 // writer copies it first (invariant 8).
 func isShared(t *table, epoch uint64) bool { return t.epoch != epoch }

@@ -19,7 +19,7 @@ func (s *Store) Subtask(id, version uint64) (Subtask, *keyedstate.SpaceConfig, e
 	return Subtask{s, id, version}, &sp.cfg, nil
 }
 
-// MayHaveRows tells whether there may be rows of divided lists or maps in a state, by its index in the configuration.
+// MayHaveRows reports whether there may be rows of divided lists or maps in a state, by its index in the configuration.
 func (t Subtask) MayHaveRows(state int) bool {
 	sp, err := t.store.space(t.id)
 	if err != nil {

@@ -57,7 +57,7 @@ func (t *table) clone(epoch uint64) *table {
 	return &c
 }
 
-// logicalBytes is what maxTableBytes bounds.
+// logicalBytes returns what maxTableBytes bounds.
 func (t *table) logicalBytes() int64 { return t.bytes + int64(t.entries)*entryHeader }
 
 // find returns the slot of a key and the entry's offset, or the free slot
@@ -187,7 +187,7 @@ func (t *table) extend(hash uint32, key, tail []byte) {
 // full reports whether the table is above what it may hold. A nil table is empty.
 func (t *table) full() bool { return t != nil && t.logicalBytes() > maxTableBytes }
 
-// valueRoom is the largest capacity that a value of n bytes may occupy.
+// valueRoom returns the largest capacity that a value of n bytes may occupy.
 func valueRoom(n int) int { return 2*n + 32 }
 
 // remove deletes a key if it is there. It closes the gap in

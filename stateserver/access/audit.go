@@ -96,7 +96,7 @@ func changedNothing(request, response any, outcome string) bool {
 	return submitted.GetJoined() || outcome == "SUPERSEDED" || seek.GetDryRun()
 }
 
-// describe is a request without what may be secret or large: properties, and state.
+// describe returns a request without what may be secret or large: properties, and state.
 func (c *caller) describe(request, response any) string {
 	switch r := request.(type) {
 	case *holdfastv1.SetRulesRequest:

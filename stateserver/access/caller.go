@@ -67,7 +67,7 @@ func RequireSecrets(ctx context.Context, job string, sink *holdfastv1.SinkSpec) 
 	return nil
 }
 
-// User is the name of the caller of ctx, empty if nobody has signed in.
+// User returns the name of the caller of ctx, empty if nobody has signed in.
 func User(ctx context.Context) string {
 	if c := callerOf(ctx); c != nil && !c.identity().Anonymous {
 		return c.identity().Name
@@ -145,7 +145,7 @@ func (g *Guard) lookAgain(ctx context.Context) {
 	}
 }
 
-// find is the name of the job with this id or name, by all that is committed if need be.
+// find returns the name of the job with this id or name, by all that is committed if need be.
 func (g *Guard) find(ctx context.Context, job string) (name string, known bool, e *holdfastv1.Error) {
 	if name, known = g.nameOf(job); known || !jobID.MatchString(job) {
 		return name, known, nil

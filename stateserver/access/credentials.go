@@ -60,7 +60,7 @@ func (id Identity) String() string {
 	return fmt.Sprintf("user %q", id.Name)
 }
 
-// ofCertificate is the common name and the organizations, as in Kubernetes. Certificates of workloads often have only a URI
+// ofCertificate returns the common name and the organizations, as in Kubernetes. Certificates of workloads often have only a URI
 // or a DNS name.
 func ofCertificate(c *x509.Certificate) Identity {
 	id := Identity{Name: c.Subject.CommonName, Groups: c.Subject.Organization, Expires: c.NotAfter, Source: ByCertificate}
@@ -105,7 +105,7 @@ func FromConnection(ctx context.Context) (c Credentials) {
 	return c
 }
 
-// header is the first value of a header of a call.
+// header returns the first value of a header of a call.
 func header(ctx context.Context, name string) string {
 	if values := metadata.ValueFromIncomingContext(ctx, name); len(values) > 0 {
 		return values[0]

@@ -64,7 +64,7 @@ func New(node *link.Node, cfg Config) (g *Guard, err error) {
 	return g, nil
 }
 
-// OIDC is the issuer that this node trusts, if there is one.
+// OIDC returns the issuer that this node trusts, if there is one.
 func (g *Guard) OIDC() (OIDC, bool) {
 	if g.issuer == nil {
 		return OIDC{}, false
@@ -80,7 +80,7 @@ func (g *Guard) Identify(ctx context.Context, c Credentials) (Identity, error) {
 	return id, failure.Status(e)
 }
 
-// takesTokens tells whether this node can know anybody by a token. One that cannot ignores them, as older releases do.
+// takesTokens reports whether this node can know anybody by a token. One that cannot ignores them, as older releases do.
 func (g *Guard) takesTokens() bool { return g.tokens != nil || g.issuer != nil }
 
 func (g *Guard) identify(ctx context.Context, c Credentials) (Identity, *holdfastv1.Error) {
@@ -99,7 +99,7 @@ func (g *Guard) identify(ctx context.Context, c Credentials) (Identity, *holdfas
 	return Identity{}, g.nobody()
 }
 
-// nobody is the answer to a caller who has presented nothing that this node takes.
+// nobody returns the answer to a caller who has presented nothing that this node takes.
 func (g *Guard) nobody() *holdfastv1.Error {
 	const certificate, token = "a client certificate (HOLDFAST_TLS_CERT_FILE)", "a token (HOLDFAST_TOKEN or HOLDFAST_TOKEN_FILE)"
 	switch {
@@ -147,7 +147,7 @@ func (g *Guard) rules() (r *holdfastv1.Rules) {
 	return r
 }
 
-// restricts tells whether only what is granted is allowed.
+// restricts reports whether only what is granted is allowed.
 func (g *Guard) restricts(r *holdfastv1.Rules) bool {
 	return !rules.Empty(r) || len(g.administrators) > 0
 }

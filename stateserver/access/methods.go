@@ -87,12 +87,12 @@ var methods = map[string]method{
 	holdfastv1.AccessService_SetRules_FullMethodName: {role: Administer, audited: true},
 }
 
-// isWorker tells whether a call is the stream of a process that works for a job.
+// isWorker reports whether a call is the stream of a process that works for a job.
 func isWorker(name string) bool {
 	return name == holdfastv1.OperatorService_Run_FullMethodName || name == simplev1.SimpleService_Run_FullMethodName
 }
 
-// jobOf is the id or name of the job that a request is about.
+// jobOf returns the id or name of the job that a request is about.
 func jobOf(request any) (job string, named bool) {
 	switch r := request.(type) {
 	case *holdfastv1.SubmitRequest:

@@ -73,7 +73,7 @@ type user struct {
 	token string
 }
 
-// via is the node that users call: a follower, where there is one.
+// via returns the node that users call: a follower, where there is one.
 func (r *rig) via() int { return append(r.Followers(), 0)[0] }
 
 func (r *rig) admin() user { return user{conn: r.Conn(r.via())} }
@@ -214,7 +214,7 @@ func counter(name string) *holdfastv1.JobSpec {
 	}}
 }
 
-// draft is a savepoint of a counter with one key, or a copy of base.
+// draft returns a savepoint of a counter with one key, or a copy of base.
 func (r *rig) draft(job, base string) []proto.Message {
 	parts := []proto.Message{
 		&holdfastv1.WriteSnapshotRequest{Part: &holdfastv1.WriteSnapshotRequest_Begin{Begin: &holdfastv1.BeginSnapshot{Directory: r.CheckpointDir("savepoints"), JobName: job, Base: base}}},
@@ -282,7 +282,7 @@ func (i *issuer) rotate() {
 	i.with(func() { i.key = key })
 }
 
-// token is a valid one, but for these claims.
+// token returns a valid one, but for these claims.
 func (i *issuer) token(claims map[string]any) string {
 	return i.signed(jose.SigningKey{Algorithm: jose.ES256, Key: i.key}, claims)
 }

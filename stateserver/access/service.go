@@ -58,7 +58,7 @@ func (s *service) GetRules(ctx context.Context, _ *holdfastv1.GetRulesRequest) (
 	return &holdfastv1.GetRulesResponse{Rules: r, NodeGrants: s.g.administrators}, nil
 }
 
-// committed are the newest rules, for a caller who administers by them.
+// committed returns the newest rules, for a caller who administers by them.
 func (s *service) committed(ctx context.Context) (*holdfastv1.Rules, *holdfastv1.Error) {
 	if e := s.g.catchUp(ctx); e != nil {
 		return nil, e

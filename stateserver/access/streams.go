@@ -92,7 +92,7 @@ func (s *stream) end(e *holdfastv1.Error) {
 	s.cancel(failure.Status(e))
 }
 
-// review tells why a stream must end, nil if it need not. An operator's stream outlives the expiry of its token, as it does that of
+// review returns why a stream must end, nil if it need not. An operator's stream outlives the expiry of its token, as it does that of
 // a certificate: tokens of workloads last minutes, and the end of a stream is that of its attempt.
 func (s *stream) review(changed bool) *holdfastv1.Error {
 	c := s.caller

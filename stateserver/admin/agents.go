@@ -48,7 +48,7 @@ func (s *Services) RemoveAgent(ctx context.Context, id string) error {
 	return nil
 }
 
-// getsVote tells whether a member without a vote was added to get one: it has registered as no agent.
+// getsVote reports whether a member without a vote was added to get one: it has registered as no agent.
 func (s *Services) getsVote(id string) (yes bool) {
 	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
 		n := m.NodeOf(id)

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/snapshots"
 )
 
-// continued is what a job begins from that continues another one of this cluster. The log has all of it; here the other one
+// continued returns what a job begins from that continues another one of this cluster. The log has all of it; here the other one
 // is found by its name, and its states must fit the specification. was are its operators.
 func (s *Services) continued(ctx context.Context, spec *holdfastv1.JobSpec, from *holdfastv1.RestoreFrom) (r *internalv1.Restore, was []*holdfastv1.Operator, e *holdfastv1.Error) {
 	if e := s.catchUp(ctx); e != nil {
@@ -44,7 +44,7 @@ func (s *Services) continued(ctx context.Context, spec *holdfastv1.JobSpec, from
 	}}, has[0].Spec.Operators, nil
 }
 
-// withKeyTypes is the specification of a job, with the types that its keys have had where it does not say them.
+// withKeyTypes returns the specification of a job, with the types that its keys have had where it does not say them.
 func (s *Services) withKeyTypes(d *holdfastv1.JobDescription) *holdfastv1.JobSpec {
 	spec := proto.CloneOf(d.GetSpec())
 	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
@@ -95,7 +95,7 @@ func (s *Services) fitsLast(ctx context.Context, c *internalv1.SubmitJob, last *
 	return e
 }
 
-// beginning is what a program is told of the state and the positions that a new job begins with.
+// beginning returns what a program is told of the state and the positions that a new job begins with.
 func (s *Services) beginning(r *internalv1.CommandResult) (notes []string) {
 	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
 		if note := m.BeginningOf(r.JobId); note != "" && !r.Joined {
@@ -105,7 +105,7 @@ func (s *Services) beginning(r *internalv1.CommandResult) (notes []string) {
 	return notes
 }
 
-// keptUntil is when the state of a job goes that has ended, 0 if it has none.
+// keptUntil returns when the state of a job goes that has ended, 0 if it has none.
 func (s *Services) keptUntil(job string) (ms int64) {
 	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
 		if ended, kept := m.KeptState(job); kept && s.cfg.KeepState > 0 {

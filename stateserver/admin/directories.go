@@ -99,7 +99,7 @@ func (s *Services) askDirectories(ctx context.Context, url, mark string) *holdfa
 	return nil
 }
 
-// goesOn tells whether a job of this name is there to be joined.
+// goesOn reports whether a job of this name is there to be joined.
 func (s *Services) goesOn(name string) (there bool) {
 	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
 		id, e := m.JobID(name)
@@ -131,7 +131,7 @@ func (s *Services) askDirectory(ctx context.Context, node, url, mark string) *ho
 	return s.unusable(" on node "+cmp.Or(r.NodeName, node), url, r.Problem, !r.Transient)
 }
 
-// unusable is the answer to who submits a job with a directory that will not do.
+// unusable returns the answer to who submits a job with a directory that will not do.
 func (s *Services) unusable(where, url, problem string, forGood bool) *holdfastv1.Error {
 	if !forGood {
 		s.log.Warn("a checkpoint directory does not answer"+where, "path", url, "err", problem)

@@ -161,7 +161,7 @@ func atRisk(m raftstore.Member, left raftstore.Quorum, answers, force bool) *hol
 	return refuse(holdfastv1.ErrorReason_ERROR_REASON_QUORUM_AT_RISK, m.ID, fmt.Sprintf("node %s is not removed: %s", m.Name, why))
 }
 
-// refuse is the answer to a change that was not begun.
+// refuse returns the answer to a change that was not begun.
 func refuse(r holdfastv1.ErrorReason, node, message string) *holdfastv1.Error {
 	e := coordinator.Failure(r, message, "node", node)
 	e.Outcome = holdfastv1.Outcome_OUTCOME_NOT_APPLIED

@@ -73,7 +73,7 @@ func (j *jobService) DiscardOutput(ctx context.Context, r *holdfastv1.DiscardOut
 	return &holdfastv1.DiscardOutputResponse{}, nil
 }
 
-// asked is the job that a call is about, and the id by which it is applied once.
+// asked returns the job that a call is about, and the id by which it is applied once.
 func (j *jobService) asked(ctx context.Context, job, given string) (id, request string, err error) {
 	if request, err = requestID(given); err != nil {
 		return "", "", err
@@ -82,7 +82,7 @@ func (j *jobService) asked(ctx context.Context, job, given string) (id, request 
 	return id, request, err
 }
 
-// sinkSpec is what a sink has now, as far as the log is committed.
+// sinkSpec returns what a sink has now, as far as the log is committed.
 func (j *jobService) sinkSpec(ctx context.Context, job, sink string) (k *holdfastv1.SinkSpec, err error) {
 	index, err := j.s.node.ReadIndex(ctx)
 	if err == nil {
@@ -98,7 +98,7 @@ func (j *jobService) sinkSpec(ctx context.Context, job, sink string) (k *holdfas
 	return k, nil
 }
 
-// redirected is a sink with the changes of a request.
+// redirected returns a sink with the changes of a request.
 func redirected(r *holdfastv1.RedirectSinkRequest, k *holdfastv1.SinkSpec, version uint32) (*holdfastv1.SinkSpec, *holdfastv1.Error) {
 	invalid := func(field, format string, args ...any) *holdfastv1.Error {
 		return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf(format, args...), "field", field)

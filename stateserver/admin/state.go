@@ -220,7 +220,7 @@ func appendPage(out *holdfastv1.ScanResponse, p keyedstate.Page, keysOnly bool, 
 	}
 }
 
-// repeats tells whether the newest entry has this key, too: a large list or map comes in parts.
+// repeats reports whether the newest entry has this key, too: a large list or map comes in parts.
 func repeats(entries []*holdfastv1.StateEntry, key []byte) bool {
 	n := len(entries)
 	return n > 0 && bytes.Equal(entries[n-1].Key, key)

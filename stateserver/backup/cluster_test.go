@@ -20,7 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/daemon"
 )
 
-// every is a cluster that keeps two backups.
+// every returns a cluster that keeps two backups.
 func every(t *testing.T, interval time.Duration, size int, prepare func(dir string)) *harness.Cluster {
 	return harness.InProcess(t, harness.Options{Size: size, Tune: func(_ harness.Node, cfg *daemon.Config) {
 		cfg.Backup.Directory, cfg.Backup.Interval, cfg.Backup.Retained = cfg.AllowedRoots[0]+"/backups", interval, 2

@@ -2,7 +2,7 @@ package backup
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// Collectors are the metrics of the schedule.
+// Collectors returns the metrics of the schedule.
 func (s *Schedule) Collectors() []prometheus.Collector {
 	return []prometheus.Collector{
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{

@@ -37,7 +37,7 @@ type Config struct {
 	// Storages opens the directory; nil: the node has no checkpoint storage.
 	Storages *storage.Registry
 	Jobs     Jobs
-	// Leads tells whether this node leads and has applied all that was committed before.
+	// Leads reports whether this node leads and has applied all that was committed before.
 	Leads  func() bool
 	Logger *slog.Logger
 }
@@ -62,7 +62,7 @@ type status struct {
 // New creates the backup schedule of a node. Call Run to start it.
 func New(node *link.Node, cfg Config) *Schedule { return &Schedule{cfg: cfg, node: node} }
 
-// after is the first time of the schedule that is later than t.
+// after returns the first time of the schedule that is later than t.
 func after(s config.Backup, t time.Time) time.Time {
 	since := t.Sub(time.Unix(0, 0).Add(s.Offset%s.Interval-s.Interval)) % s.Interval
 	return t.Add(s.Interval - since)
@@ -186,7 +186,7 @@ func (s *Schedule) now() status {
 	return s.status
 }
 
-// problem is why the schedule is not met, also while a backup is overdue that is still being written.
+// problem returns why the schedule is not met, also while a backup is overdue that is still being written.
 func (s *Schedule) problem() string {
 	st := s.now()
 	if st.problem == "" && !st.began.IsZero() {

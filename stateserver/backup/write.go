@@ -137,7 +137,7 @@ func (s *Schedule) prune(ctx context.Context, dir directory, newest *backup, oth
 	return nil
 }
 
-// needed tells whether a job has begun from a savepoint and still depends on it.
+// needed reports whether a job has begun from a savepoint and still depends on it.
 func (s *Schedule) needed(sp savepoint) (yes bool) {
 	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
 		yes = sp.Path != "" && m.SnapshotNeeded(sp.Path, "") != nil

@@ -27,7 +27,7 @@ const (
 type action struct {
 	name, button string
 	tone         tone
-	// offered tells whether the header of a job has the button.
+	// offered reports whether the header of a job has the button.
 	offered  func(*job) bool
 	question func(*job) (block, error)
 	// do returns the id of an operation, if it has begun one. Else the person goes to the tab, and reads done.
@@ -106,7 +106,7 @@ func act(j *job, p *page) error {
 	return errAnswered
 }
 
-// receipt is the query by which the next page says that an action was done. It is signed, so that no link can claim that.
+// receipt returns the query by which the next page says that an action was done. It is signed, so that no link can claim that.
 func (j *job) receipt(a *action) string {
 	until := strconv.FormatInt(nowMs()+receiptLife.Milliseconds(), 10)
 	return "?" + url.Values{"done": {a.name}, "until": {until}, "receipt": {j.signReceipt(a, until)}}.Encode()
@@ -116,7 +116,7 @@ func (j *job) signReceipt(a *action, until string) string {
 	return j.sessions.sign("receipt", j.name()+"/"+a.name+"/"+until)
 }
 
-// justDone is the action of which the address has a receipt, or nil.
+// justDone returns the action of which the address has a receipt, or nil.
 func (j *job) justDone() *action {
 	a := actionNamed(j.query("done"))
 	until, err := strconv.ParseInt(j.query("until"), 10, 64)

@@ -18,7 +18,7 @@ func text(s string) cell { return cell{Text: cmp.Or(s, absent)} }
 
 func textf(format string, args ...any) cell { return cell{Text: fmt.Sprintf(format, args...)} }
 
-// code is a cell with a user's text.
+// code returns a cell with a user's text.
 func code(s string) cell {
 	if s == "" {
 		return text("")
@@ -31,7 +31,7 @@ func (c cell) noted(note string) cell {
 	return c
 }
 
-// known is a cell of a value that may be absent.
+// known returns a cell of a value that may be absent.
 func known[T any](value *T, format func(T) string) cell {
 	if value == nil {
 		return text("")
@@ -39,7 +39,7 @@ func known[T any](value *T, format func(T) string) cell {
 	return text(format(*value))
 }
 
-// plain is a user's text as it is, or quoted with escapes, as on the command line, if some of it could not be seen.
+// plain returns a user's text as it is, or quoted with escapes, as on the command line, if some of it could not be seen.
 func plain(s string) string {
 	if utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) {
 		return s
@@ -47,7 +47,7 @@ func plain(s string) string {
 	return strconv.Quote(s)
 }
 
-// lines is a message or a stack with escapes for what could not be seen.
+// lines returns a message or a stack with escapes for what could not be seen.
 func lines(s string) string {
 	var b strings.Builder
 	for _, r := range strings.ReplaceAll(s, "\r\n", "\n") {
@@ -83,7 +83,7 @@ func count[T integer](n T) string {
 
 func number[T integer](n T) cell { return text(count(n)) }
 
-// id is a number that names something; 0 names nothing.
+// id returns a number that names something; 0 names nothing.
 func id(n uint64) cell {
 	if n == 0 {
 		return text("")
@@ -98,7 +98,7 @@ func plural[T integer](n T, noun string) string {
 	return count(n) + " " + noun + "s"
 }
 
-// short is a number in three digits.
+// short returns a number in three digits.
 func short(n float64) string {
 	for _, unit := range []string{"", " k", " M", " G"} {
 		if n < 999.5 {
@@ -129,7 +129,7 @@ func size(bytes uint64) string {
 	return fmt.Sprintf("%.1f %ciB", n, "KMGT"[unit])
 }
 
-// span is a time in its two largest units.
+// span returns a time in its two largest units.
 func span[T integer](milliseconds T) string {
 	ms := max(int64(milliseconds), 0)
 	two := func(n int64, unit string, rest int64, restUnit string) string {
@@ -161,7 +161,7 @@ func micros(us uint64) string {
 	return span(us / 1000)
 }
 
-// moment is a time in UTC; 0 is none.
+// moment returns a time in UTC; 0 is none.
 func moment(ms int64) string {
 	if ms == 0 {
 		return absent
@@ -173,7 +173,7 @@ func clock(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.TimeOn
 
 func since(ms int64) string { return span(nowMs() - ms) }
 
-// eventTime is a watermark or the time of a timer, which may be one that no calendar has.
+// eventTime returns a watermark or the time of a timer, which may be one that no calendar has.
 func eventTime(ms int64) string {
 	switch at := time.UnixMilli(ms).UTC(); {
 	case ms == math.MaxInt64:
@@ -185,7 +185,7 @@ func eventTime(ms int64) string {
 	}
 }
 
-// word is a value of an enumeration without its prefix.
+// word returns a value of an enumeration without its prefix.
 func word(value fmt.Stringer, prefix string) string {
 	return strings.ReplaceAll(strings.TrimPrefix(value.String(), prefix), "_", " ")
 }

@@ -227,7 +227,7 @@ func (d direction) arrow(r route) arrow {
 	return a
 }
 
-// rank is where the input n of a chain is among its inputs, across the flow.
+// rank returns where the input n of a chain is among its inputs, across the flow.
 func rank(p *place, n int) (before int) {
 	for i, b := range p.before {
 		if cmp.Or(cmp.Compare(b.across, p.before[n].across), cmp.Compare(i, n)) < 0 {
@@ -237,7 +237,7 @@ func rank(p *place, n int) (before int) {
 	return before
 }
 
-// labelled is an arrow with the words of the edge on a tag around a point.
+// labelled returns an arrow with the words of the edge on a tag around a point.
 func labelled(e *jobview.Edge, x, y int) arrow {
 	const tagLine = 14
 	a := arrow{X: x, Labels: []label{{Text: word(e.Partitioning, "PARTITIONING_"), Class: "kind"}}}

@@ -105,7 +105,7 @@ func tabs(base, current string, links ...link) []link {
 	return links
 }
 
-// notices are what a person should know on every page of the job.
+// notices returns what a person should know on every page of the job.
 func (j *job) notices() (out []notice) {
 	if a := j.justDone(); a != nil {
 		out = append(out, notice{Tone: good, Text: a.done})

@@ -87,7 +87,7 @@ func (v *visit) update(last, next []byte) bool {
 	return v.send("page", string(next))
 }
 
-// send tells whether the browser is still there.
+// send reports whether the browser is still there.
 func (v *visit) send(event, data string) bool {
 	control := http.NewResponseController(v.w)
 	_ = control.SetWriteDeadline(time.Now().Add(writeWait)) // a server without deadlines has none to move

@@ -125,7 +125,7 @@ func (j *job) operatorTable(operators []*holdfastv1.Operator) *table {
 	return t.compact()
 }
 
-// outside is what an operator reads or writes.
+// outside returns what an operator reads or writes.
 func outside(o *holdfastv1.Operator) cell {
 	switch source, sink := o.GetSource(), o.GetSink(); {
 	case source.GetTopicPattern() != "":

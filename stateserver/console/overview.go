@@ -59,7 +59,7 @@ func jobTiles(jobs []*holdfastv1.JobSummary) []fact {
 	}
 }
 
-// jobPath is the page of a job by its name or id.
+// jobPath returns the page of a job by its name or id.
 func jobPath(job string) string { return "/jobs/" + url.PathEscape(job) }
 
 func jobStatus(j *holdfastv1.JobSummary) cell { return badge(word(j.GetStatus(), "JOB_STATUS_")) }

@@ -162,7 +162,7 @@ func (t *table) compact() *table {
 	return t
 }
 
-// card is a block of the table alone.
+// card returns a block of the table alone.
 func (t *table) card() block { return block{Title: t.Name, Table: t} }
 
 type form struct {

@@ -21,7 +21,7 @@ type problem struct {
 
 func (p *problem) Error() string { return p.sentence }
 
-// refusal is an error of the console's own.
+// refusal returns an error of the console's own.
 func refusal(status int, format string, args ...any) error {
 	return &problem{status, fmt.Sprintf(format, args...)}
 }
@@ -67,7 +67,7 @@ func (p *problem) title() string {
 	return "That did not work"
 }
 
-// hasReason tells whether a service has failed for this reason.
+// hasReason reports whether a service has failed for this reason.
 func hasReason(err error, reason holdfastv1.ErrorReason) bool {
 	for _, detail := range status.Convert(err).Details() {
 		if info, ok := detail.(*errdetails.ErrorInfo); ok {

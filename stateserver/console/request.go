@@ -121,10 +121,10 @@ func askWithin[Q, A, O any](v *visit, limit time.Duration, call func(context.Con
 	return call(ctx, request)
 }
 
-// query is a parameter of the address.
+// query returns a parameter of the address.
 func (v *visit) query(name string) string { return v.r.URL.Query().Get(name) }
 
-// posted is a field of the form, without the blanks that come with pasting.
+// posted returns a field of the form, without the blanks that come with pasting.
 func (v *visit) posted(name string) string {
 	return strings.ToValidUTF8(strings.TrimSpace(v.r.PostForm.Get(name)), "\uFFFD")
 }

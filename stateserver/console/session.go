@@ -38,7 +38,7 @@ type session struct {
 	expires time.Time
 }
 
-// current is the token of the session, "" of none. One that cannot be renewed is left to expire, so that the guard says so.
+// current returns the token of the session, "" of none. One that cannot be renewed is left to expire, so that the guard says so.
 func (s *session) current(ctx context.Context) string {
 	if s == nil {
 		return ""
@@ -112,12 +112,12 @@ func (s *sessions) sign(purpose, text string) string {
 // formToken is in every form that is sent to a browser.
 func (s *sessions) formToken(browser string) string { return s.sign("form", browser) }
 
-// issued tells whether a form was made for this browser.
+// issued reports whether a form was made for this browser.
 func (s *sessions) issued(browser, token string) bool {
 	return hmac.Equal([]byte(token), []byte(s.formToken(browser)))
 }
 
-// secure tells whether the browser speaks HTTPS, with the node or with a proxy before it.
+// secure reports whether the browser speaks HTTPS, with the node or with a proxy before it.
 func (v *visit) secure() bool { return v.cfg.TLS || v.r.Header.Get("X-Forwarded-Proto") == "https" }
 
 // cookieName differs from node to node: browsers do not tell the ports of one host apart.

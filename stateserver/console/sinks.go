@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/access"
 )
 
-// asks tells whether a sink needs a manual decision.
+// asks reports whether a sink needs a manual decision.
 func asks(s *holdfastv1.SinkDescription) bool {
 	return s.GetProblem().GetReason() == holdfastv1.ErrorReason_ERROR_REASON_SINK_MARKER_LOST
 }
@@ -95,7 +95,7 @@ func (j *job) sinkButtons(s *holdfastv1.SinkDescription) (out []link) {
 	return out
 }
 
-// sink is the one that an action is about.
+// sink returns the one that an action is about.
 func (j *job) sink() (*holdfastv1.SinkDescription, error) {
 	for _, s := range j.GetSinks() {
 		if s.GetId() == j.query("sink") {

@@ -44,7 +44,7 @@ func (s state) id() string { return s.uid + "/" + s.name() }
 
 func (s state) timers() bool { return s.value.GetKind() == holdfastv1.StateKind_STATE_KIND_TIMERS }
 
-// placed tells whether its keys are places in the lists of subtasks.
+// placed reports whether its keys are places in the lists of subtasks.
 func (s state) placed() bool {
 	return s.operator != nil && s.operator.GetMode() != holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_BROADCAST
 }
@@ -67,7 +67,7 @@ func (s state) declaration() string {
 	return kind
 }
 
-// keyType is the type of the keys by which an operator gets its records; "" if its program does not say.
+// keyType returns the type of the keys by which an operator gets its records; "" if its program does not say.
 func (j *job) keyType(uid string) string {
 	for _, o := range j.GetSpec().GetOperators() {
 		for _, in := range o.GetInputs() {
@@ -240,7 +240,7 @@ func (r *reader) at(from string, read func(origin) error) (origin, error) {
 	}
 }
 
-// subsumed tells whether there is a newer checkpoint, and makes that the latest one.
+// subsumed reports whether there is a newer checkpoint, and makes that the latest one.
 func (r *reader) subsumed(o origin) bool {
 	answer, err := ask(r.visit, r.jobs.Describe, &holdfastv1.DescribeRequest{Job: r.id()})
 	if err != nil {

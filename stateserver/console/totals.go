@@ -33,7 +33,7 @@ func (j *job) droppedTile() fact {
 	return fact{"Dropped records", tile.noted(strings.Join(places, "; "))}
 }
 
-// operatorNotices are what the operators have noticed about the results.
+// operatorNotices returns what the operators have noticed about the results.
 func (j *job) operatorNotices() (out []notice) {
 	for _, t := range j.GetTotals() {
 		for _, n := range t.GetNotices() {

@@ -85,7 +85,7 @@ func encode(typ, key string) (raw []byte, ok bool) {
 	return []byte(key), true
 }
 
-// valueText is a decoded value in one line. Texts within lists and maps are quoted, so that they end where they end.
+// valueText returns a decoded value in one line. Texts within lists and maps are quoted, so that they end where they end.
 func valueText(v any) string {
 	inner := func(v any) string {
 		if s, ok := v.(string); ok {
@@ -111,7 +111,7 @@ func valueText(v any) string {
 	return fmt.Sprint(v)
 }
 
-// shown is a decoded value on a page.
+// shown returns a decoded value on a page.
 func shown(v any) cell {
 	whole := valueText(v)
 	c := cell{Text: cut(whole, shownLength), Code: true}

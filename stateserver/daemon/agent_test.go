@@ -60,7 +60,7 @@ func startAgent(t *testing.T, of *Daemon, name string, change func(*Config)) *Da
 	})
 }
 
-// record is what the log has of a member.
+// record returns what the log has of a member.
 func (d *Daemon) record(id string) (n *internalv1.Node) {
 	d.store.Read(func(m *coordinator.Machine, _ *keyed.Store) { n = m.NodeOf(id) })
 	return n

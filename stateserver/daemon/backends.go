@@ -34,7 +34,7 @@ func stateOptions(c config.State) func(key string) string {
 	}
 }
 
-// stateSettings is what the backends were given.
+// stateSettings returns what the backends were given.
 func (c Config) stateSettings() config.State {
 	s := config.State{Directory: c.StateDir, CacheSize: flinkunits.Size(c.StateCacheBytes), KeepEnded: c.KeepState}
 	if c.StateOption != nil {
@@ -44,7 +44,7 @@ func (c Config) stateSettings() config.State {
 	return s
 }
 
-// stateDir is where the backends have their directories. In a directory of the user
+// stateDir returns where the backends have their directories. In a directory of the user
 // it is one with a name that nobody else has: the node empties it when it starts.
 func (c Config) stateDir() string {
 	if c.StateDir != "" {

@@ -53,7 +53,7 @@ func Main(add ...func(*backend.Registry) error) {
 	}
 }
 
-// command builds the command line around run; started tells whether the
+// command builds the command line around run; started reports whether the
 // configuration was right.
 func command(run func(context.Context, Config) error) (cmd *cobra.Command, started *bool) {
 	var file string

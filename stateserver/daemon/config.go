@@ -165,7 +165,7 @@ func FromSettings(n config.Node) Config {
 	}
 }
 
-// settings is what config.CheckNode looks at.
+// settings returns what config.CheckNode looks at.
 func (c Config) settings() config.Node {
 	return config.Node{
 		DataDir: c.DataDir, Name: c.Name, Listen: c.Listen, ListenSocket: c.ListenSocket, Advertise: c.Advertise,
@@ -185,7 +185,7 @@ func (c Config) settings() config.Node {
 	}
 }
 
-// join is the key of that name.
+// join returns the key of that name.
 func (c Config) join() string {
 	if len(c.JoinAddresses) > 0 {
 		return strings.Join(c.JoinAddresses, ",")
@@ -209,7 +209,7 @@ func (c Config) validate() error {
 	return errors.Join(errs...)
 }
 
-// versions are the cluster versions that the node says it supports.
+// versions returns the cluster versions that the node says it supports.
 func (c Config) versions() coordinator.Versions {
 	v := coordinator.Supported()
 	if c.MaxClusterVersion != 0 && c.MaxClusterVersion < uint64(v.Max) {

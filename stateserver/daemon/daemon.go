@@ -145,7 +145,7 @@ func start(ctx context.Context, cfg Config, clients []net.Listener, web *webPort
 	return d, nil
 }
 
-// ClientAddress is the address that clients are sent to.
+// ClientAddress returns the address that clients are sent to.
 func (d *Daemon) ClientAddress() string {
 	if d.cfg.Advertise != "" {
 		return d.cfg.Advertise
@@ -159,10 +159,10 @@ func (d *Daemon) PeerAddress() string { return d.store.Address() }
 // MetricsAddress returns the address that serves metrics and health, or "" if there is none.
 func (d *Daemon) MetricsAddress() string { return reachable(d.metrics.address(), d.PeerAddress) }
 
-// NodeID is the node's identity.
+// NodeID returns the node's identity.
 func (d *Daemon) NodeID() string { return d.store.ID() }
 
-// IsLeader tells whether the node leads now.
+// IsLeader reports whether the node leads now.
 func (d *Daemon) IsLeader() bool { return d.store.IsLeader() }
 
 // Snapshot takes a snapshot of the log now.

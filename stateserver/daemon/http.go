@@ -122,7 +122,7 @@ func (p *httpPort) waits() {
 	}
 }
 
-// address is where the port is; empty if there is none.
+// address returns where the port is; empty if there is none.
 func (p *httpPort) address() string {
 	if p == nil {
 		return ""

@@ -54,7 +54,7 @@ func listenSocket(path string) (net.Listener, error) {
 	return l, nil
 }
 
-// agentAddress is where other nodes reach an agent that listens on all interfaces: by the one that leads to the members it
+// agentAddress returns where other nodes reach an agent that listens on all interfaces: by the one that leads to the members it
 // joins at. Nothing is sent to find out. "" if that is not to be found here.
 func agentAddress(cfg Config) string {
 	host, port, err := net.SplitHostPort(cfg.PeerListen)
@@ -84,7 +84,7 @@ func closeAll(listeners []net.Listener) (err error) {
 	return err
 }
 
-// reachable is the address by which others find a port that is bound to an address. A port
+// reachable returns the address by which others find a port that is bound to an address. A port
 // on all interfaces is found where the peers find the node.
 func reachable(bound string, peers func() string) string {
 	host, port, err := net.SplitHostPort(bound)

@@ -41,7 +41,7 @@ func fitMemory(log *slog.Logger, cfg *Config, cacheSet bool) {
 // stacks of threads, its own tables, and what is allocated until a collection ends.
 func heapWithin(limit int64) int64 { return max(limit/2, limit-1<<30) }
 
-// memoryBudget is what jobs may use: unless the user has set it, two thirds of the heap. The rest is for the Raft log, for connections, and
+// memoryBudget returns what jobs may use: unless the user has set it, two thirds of the heap. The rest is for the Raft log, for connections, and
 // for garbage. Without a limit the heap may grow as far as the memory of the machine allows.
 func (c Config) memoryBudget() int64 {
 	if c.MemoryBudget > 0 {
@@ -54,7 +54,7 @@ func (c Config) memoryBudget() int64 {
 	return heap / 3 * 2
 }
 
-// defaultCache is the cache of a node whose user has set none: the usual size, or a fifth of the budget if that is more, as far as the
+// defaultCache returns the cache of a node whose user has set none: the usual size, or a fifth of the budget if that is more, as far as the
 // heap allows. The filters and indexes of about 13 GB of state fill 256 MiB by themselves.
 func defaultCache(usual, budget, heap int64) int64 {
 	const unknown = math.MaxInt64 / 2 // a budget this large says that the memory of the machine is not known
@@ -64,7 +64,7 @@ func defaultCache(usual, budget, heap int64) int64 {
 	return min(usual, cacheWithin(heap))
 }
 
-// cacheWithin is a quarter of the heap: the cache is in it, and what is read and written too.
+// cacheWithin returns a quarter of the heap: the cache is in it, and what is read and written too.
 func cacheWithin(heap int64) int64 { return max(heap/4, 1<<20) }
 
 func mebibytes(n int64) string {
@@ -74,7 +74,7 @@ func mebibytes(n int64) string {
 	return strconv.FormatInt(n>>20, 10) + "MiB"
 }
 
-// findMemoryLimit is the lowest limit that holds for this process. root is that of the file
+// findMemoryLimit returns the lowest limit that holds for this process. root is that of the file
 // system, but for tests.
 func findMemoryLimit(root string) memoryLimit {
 	lowest := memoryLimit{math.MaxInt64, "nothing"}

@@ -96,7 +96,7 @@ func (p *Port) Restore(old []*holdfastv1.InFlight) {
 	p.in.restore(frames)
 }
 
-// share is what this subtask gets of records that were in flight to one of the old ones, nil for nothing: by key those of its own
+// share returns what this subtask gets of records that were in flight to one of the old ones, nil for nothing: by key those of its own
 // key groups, else all or none by the index.
 func (a *Assignment) share(e *coordinator.EdgeView, old *holdfastv1.InFlight, b *holdfastv1.OutputBatch) *holdfastv1.OutputBatch {
 	switch {
@@ -173,7 +173,7 @@ func (q *queue) restore(frames []*frame) {
 	q.open, q.came = len(frames)+open, q.came+total
 }
 
-// cutEarly tells whether the cut of the newest checkpoint need not wait any longer until everything before the barriers is
+// cutEarly reports whether the cut of the newest checkpoint need not wait any longer until everything before the barriers is
 // processed. The caller holds mu.
 func (q *queue) cutEarly() bool {
 	switch {
@@ -201,7 +201,7 @@ func (q *queue) waiting() (bytes int) {
 	return bytes
 }
 
-// isThere tells whether the barrier of the newest checkpoint has come from a sender, or that has finished.
+// isThere reports whether the barrier of the newest checkpoint has come from a sender, or that has finished.
 func (q *queue) isThere(in *inlet) bool { return in.finished || in.barrier == q.newest }
 
 func (q *queue) allThere() bool {

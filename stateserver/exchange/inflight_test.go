@@ -13,7 +13,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// inFlight are the values of what was on its way at a cut, once all barriers are there.
+// inFlight returns the values of what was on its way at a cut, once all barriers are there.
 func (s *subtask) inFlight(n uint64) (f *holdfastv1.InFlight, values string) {
 	s.t.Helper()
 	f, err := s.Port.InFlight(n).Wait(s.t.Context())

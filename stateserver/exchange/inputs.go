@@ -14,7 +14,7 @@ import (
 // maxPassed bounds how many frames the records of an input may pass.
 const maxPassed = 256
 
-// hasRoom tells whether the client can take an input. While it has one, small frames gather. The caller holds mu.
+// hasRoom reports whether the client can take an input. While it has one, small frames gather. The caller holds mu.
 func (q *queue) hasRoom() bool {
 	return q.handInputs == 0 ||
 		q.handInputs < q.limits.maxInHand && q.handBytes < q.limits.inHandBytes && q.came-q.left-q.handBytes >= q.limits.gatherBytes
@@ -68,7 +68,7 @@ func (q *queue) gather(edge uint32) (batches []*holdfastv1.OutputBatch, cost int
 	return batches, cost
 }
 
-// isLate tells whether a batch has a record that is not after a watermark.
+// isLate reports whether a batch has a record that is not after a watermark.
 func isLate(b *holdfastv1.OutputBatch, time int64) bool {
 	return time != watermark.None && (len(b.TimestampsMs) == 0 || slices.Min(b.TimestampsMs) <= time)
 }

@@ -234,7 +234,7 @@ func (j *job) assign() {
 	j.tell()
 }
 
-// inFlight is what was on its way to the old subtasks of a level, by their indexes. The caller holds mu.
+// inFlight returns what was on its way to the old subtasks of a level, by their indexes. The caller holds mu.
 func (j *job) inFlight(level int) (out []*holdfastv1.InFlight) {
 	for i := range 10 {
 		if f := j.restore[uint64(10*level+i+1)].flight; len(f.GetRecords()) > 0 {
@@ -245,7 +245,7 @@ func (j *job) inFlight(level int) (out []*holdfastv1.InFlight) {
 	return out
 }
 
-// restored is the state with which a subtask begins: by key what the old ones had of its key groups. The caller holds mu.
+// restored returns the state with which a subtask begins: by key what the old ones had of its key groups. The caller holds mu.
 func (j *job) restored(level int, s coordinator.EdgeSubtask) jobState {
 	state := jobState{pos: j.restore[s.ID].pos, time: j.restoredTime(level, s), seen: map[[2]int]tally{}}
 	if level == 0 || j.last != hash {
@@ -262,7 +262,7 @@ func (j *job) restored(level int, s coordinator.EdgeSubtask) jobState {
 	return state
 }
 
-// restoredTime is the least of what the old subtasks had, from which this one has something. The caller holds mu.
+// restoredTime returns the least of what the old subtasks had, from which this one has something. The caller holds mu.
 func (j *job) restoredTime(level int, s coordinator.EdgeSubtask) int64 {
 	if old, ok := j.restore[s.ID]; level == 0 && ok {
 		return old.time

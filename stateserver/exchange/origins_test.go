@@ -10,7 +10,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// originated is a batch of n records whose values name the places that they come from. With splits 0 it says none.
+// originated returns a batch of n records whose values name the places that they come from. With splits 0 it says none.
 func originated(random *rand.Rand, n, splits int) *holdfastv1.OutputBatch {
 	b := newBatch(n, 0, 0)
 	offsets := make([]int64, splits+1)

@@ -81,7 +81,7 @@ func (p *Port) FirstBarrier(checkpoint uint64) time.Time {
 	return p.in.began
 }
 
-// HotKeys are the keys that came most often since the last call, with their shares.
+// HotKeys returns the keys that came most often since the last call, with their shares.
 func (p *Port) HotKeys() []*holdfastv1.HotKey {
 	if p.in == nil {
 		return nil

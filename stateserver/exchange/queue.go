@@ -294,7 +294,7 @@ func (q *queue) next() (*holdfastv1.Input, *watermark.Mark) {
 	return nil, nil
 }
 
-// atEnd tells whether the client is to be told that no more records come.
+// atEnd reports whether the client is to be told that no more records come.
 func (q *queue) atEnd() bool { return q.last == 0 && q.ends == len(q.inlets) }
 
 // giveLast makes the input that says so. The caller holds mu.
@@ -497,7 +497,7 @@ func (q *queue) room() int {
 	return q.window
 }
 
-// counters are what the port has received. Queued is what has come and is not processed.
+// counters returns what the port has received. Queued is what has come and is not processed.
 func (q *queue) counters() Counters {
 	q.mu.Lock()
 	defer q.mu.Unlock()

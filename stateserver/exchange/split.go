@@ -117,7 +117,7 @@ func sum(lengths []uint32) (n uint64) {
 	return n
 }
 
-// bytesOf are the bytes of a record that has a length plus one.
+// bytesOf returns the bytes of a record that has a length plus one.
 func bytesOf(length uint32) int {
 	if length == 0 {
 		return 0

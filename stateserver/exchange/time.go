@@ -64,13 +64,13 @@ func (t *queueTime) come(in *inlet, m watermark.Mark) {
 	t.least.Set(in.index, m)
 }
 
-// due tells whether the client is to be given a watermark. One is on its way at a time, unless something else follows: that has to
+// due reports whether the client is to be given a watermark. One is on its way at a time, unless something else follows: that has to
 // stand behind it.
 func (t *queueTime) due(follows bool) bool {
 	return t != nil && t.least.Mark() != t.told && (follows || t.marks == t.passed)
 }
 
-// tell is the next watermark for the client. What comes after it counts as processed when it is passed on. The caller holds mu.
+// tell returns the next watermark for the client. What comes after it counts as processed when it is passed on. The caller holds mu.
 func (q *queue) tell() watermark.Mark {
 	t := q.time
 	t.told = t.least.Mark()

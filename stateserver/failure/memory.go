@@ -6,7 +6,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// NoMemory is the error that suspends a job for which a node has no memory.
+// NoMemory returns the error that suspends a job for which a node has no memory.
 func NoMemory(e *budget.Excess) *holdfastv1.Error {
 	f := coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE, e.Error())
 	f.Metadata = e.Metadata()

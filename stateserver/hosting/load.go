@@ -82,7 +82,7 @@ func (l *loader) add(e backend.Entry) error {
 	return nil
 }
 
-// section is the one that an entry goes into: the last, or a new one.
+// section returns the one that an entry goes into: the last, or a new one.
 func (l *loader) section(e backend.Entry) *holdfastv1.FlushSection {
 	byPartition := l.sub.space.CoPartitioned
 	if n := len(l.sections); n > 0 {

@@ -37,7 +37,7 @@ func (m *States) account(sub *subject, st backend.State) *budget.Account {
 	return account
 }
 
-// noMemory is what suspends the job if err says that it does not fit, else nil.
+// noMemory returns what suspends the job if err says that it does not fit, else nil.
 func noMemory(err error) *holdfastv1.Error {
 	if e, ok := errors.AsType[*budget.Excess](err); ok {
 		return failure.NoMemory(e)

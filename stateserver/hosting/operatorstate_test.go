@@ -13,7 +13,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// restoring is the subtask 0 of n, each of which had a part of the size.
+// restoring returns the subtask 0 of n, each of which had a part of the size.
 func restoring(t *testing.T, mode holdfastv1.OperatorStateMode, n, size int) *subject {
 	t.Helper()
 	d := coordinator.DeclaredOperatorState{OperatorUID: "op", Descriptor: &holdfastv1.OperatorStateDescriptor{Name: "s", Type: "bytes", Mode: mode}}

@@ -126,7 +126,7 @@ func handlesBytes(handles []*holdfastv1.StateHandle) (n uint64) {
 	return n
 }
 
-// lost tells whether an error says that the snapshot is not what was written: no other
+// lost reports whether an error says that the snapshot is not what was written: no other
 // host could restore it, at no other time.
 func lost(err error) bool {
 	for _, e := range []error{backend.ErrDamaged, storage.ErrCorrupt, metadata.ErrNewer, snapshots.ErrKeySpread} {
@@ -137,7 +137,7 @@ func lost(err error) bool {
 	return false
 }
 
-// refusesNode tells whether this node cannot get at the snapshot now, for a reason that is
+// refusesNode reports whether this node cannot get at the snapshot now, for a reason that is
 // no outage: its mount is missing, its credentials or its clock are wrong, or a file is not
 // to be seen. Another node may see it, and this one may a little later.
 func refusesNode(err error) bool {
@@ -195,7 +195,7 @@ func (m metered) Next() bool {
 	return more
 }
 
-// declared is what a job says of a state, nil if nothing.
+// declared returns what a job says of a state, nil if nothing.
 func declared(spec *holdfastv1.JobSpec, id *holdfastv1.StateId) *holdfastv1.StateDescriptor {
 	for _, o := range spec.GetOperators() {
 		for _, d := range o.GetStates() {

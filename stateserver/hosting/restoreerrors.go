@@ -76,7 +76,7 @@ func restartsForEver(spec *holdfastv1.JobSpec) bool {
 	return e != nil && e.AttemptsBeforeResetBackoff == 0
 }
 
-// firstFile is a file of the snapshot, in the directory that has it.
+// firstFile returns a file of the snapshot, in the directory that has it.
 func firstFile(sub *subject) (url, name string) {
 	job, directory, parts := sub.view.JobID, sub.spec.Checkpoint.GetDirectory(), append(slices.Concat(sub.restore.Handles, sub.restore.OperatorState), sub.restore.InFlight)
 	switch {

@@ -107,7 +107,7 @@ func (m *States) SnapshotEntries(ctx context.Context, snap *coordinator.Snapshot
 	return b.ReadSnapshot(ctx, backend.Spec{Name: fmt.Sprintf("%d-read", subtask), Space: space}, files, handles)
 }
 
-// spaceIn is the keyed state of a subtask at a checkpoint.
+// spaceIn returns the keyed state of a subtask at a checkpoint.
 func spaceIn(snap *coordinator.Snapshot, subtask uint64) (keyedstate.SpaceConfig, bool) {
 	for _, v := range snap.Vertices {
 		for i, st := range v.Subtasks {

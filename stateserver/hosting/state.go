@@ -226,7 +226,7 @@ func (h *State) sizeAt(st backend.State, sn backend.Snapshot) func() uint64 {
 	return func() uint64 { return size }
 }
 
-// bytes is the size of all states.
+// bytes returns the size of all states.
 func (h *State) bytes(st backend.State) (total uint64) {
 	for _, id := range h.stateIDs {
 		if n, _, err := st.Bytes(id); err == nil {

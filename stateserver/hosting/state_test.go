@@ -41,7 +41,7 @@ func stubState(t *testing.T) (*State, stateStub) {
 	return h, st
 }
 
-// TestHosted_MovesBetweenFrames: the frame in hand is done before another attempt
+// TestHosted_MovesBetweenFrames: the current frame is done before another attempt
 // begins; those of the old one after it, and any that comes later, are not begun
 // (rules H3 and H4 of docs/model).
 func TestHosted_MovesBetweenFrames(t *testing.T) {

@@ -172,7 +172,7 @@ func (m *States) openSubject(ctx context.Context, sub *subject) (*State, error) 
 	return sl.h, m.tellLoaded(ctx, sub)
 }
 
-// isCurrent tells whether the log still has the attempt that is to get a state.
+// isCurrent reports whether the log still has the attempt that is to get a state.
 func (m *States) isCurrent(sub *subject) (current bool) {
 	m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) {
 		v, ok := c.Subtask(sub.view.ID)
@@ -237,7 +237,7 @@ func (m *States) Sweep(ctx context.Context) {
 	}
 }
 
-// keeps tells whether the log still wants the state to be here.
+// keeps reports whether the log still wants the state to be here.
 func (m *States) keeps(h *State) (keep bool) {
 	m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) {
 		v, ok := c.Subtask(h.subtask)

@@ -78,7 +78,7 @@ func (h *State) Cut(st backend.State, r *Ready) *holdfastv1.Error {
 	return nil
 }
 
-// pendingID is the checkpoint that waits for the ack of a subtask, 0 for none.
+// pendingID returns the checkpoint that waits for the ack of a subtask, 0 for none.
 func pendingID(v coordinator.SubtaskView) uint64 {
 	if v.Pending == nil {
 		return 0
@@ -86,7 +86,7 @@ func pendingID(v coordinator.SubtaskView) uint64 {
 	return v.Pending.ID
 }
 
-// pending tells whether a checkpoint waits for the ack of the subtask.
+// pending reports whether a checkpoint waits for the ack of the subtask.
 func (h *State) pending(checkpoint uint64) (waits bool) {
 	h.m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) {
 		v, ok := c.Subtask(h.subtask)
@@ -95,7 +95,7 @@ func (h *State) pending(checkpoint uint64) (waits bool) {
 	return waits
 }
 
-// counted tells whether a checkpoint has the ack of the subtask.
+// counted reports whether a checkpoint has the ack of the subtask.
 func (h *State) counted(checkpoint uint64) (yes bool) {
 	h.m.node.Read(func(c *coordinator.Machine, _ *keyed.Store) {
 		switch c.Checkpoint(h.jobID, checkpoint).GetStatus() {
@@ -117,7 +117,7 @@ func (h *State) files(checkpoint uint64) (config *holdfastv1.CheckpointConfig) {
 	return config
 }
 
-// base is the newest completed checkpoint of the subtask, nil for none.
+// base returns the newest completed checkpoint of the subtask, nil for none.
 func (h *State) base() (base *backend.Base) {
 	if !h.checkpoints {
 		return nil // each savepoint has files of its own
@@ -162,12 +162,12 @@ func checkParts(handles []*holdfastv1.StateHandle) error {
 	return fmt.Errorf("the state backend wrote a part with the format %q or %q, which are reserved; it must use another name", coordinator.OperatorStateFormat, coordinator.InFlightFormat)
 }
 
-// shares tells whether some of the handles are files of an older checkpoint.
+// shares reports whether some of the handles are files of an older checkpoint.
 func shares(handles []*holdfastv1.StateHandle) bool {
 	return slices.ContainsFunc(handles, func(x *holdfastv1.StateHandle) bool { return x.Shared })
 }
 
-// newBytes is what was written for one checkpoint alone.
+// newBytes returns what was written for one checkpoint alone.
 func newBytes(handles []*holdfastv1.StateHandle) (n uint64) {
 	for _, x := range handles {
 		if !x.Shared {

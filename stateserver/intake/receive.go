@@ -247,7 +247,7 @@ func tooLarge(m proto.Message, size string, limit int) error {
 	return failure.Status(failure.TooLarge(fmt.Sprintf("a message %s has %s bytes, at most %d are allowed; send several", name, size, limit)))
 }
 
-// garbage is the error for bytes that are no message. It has a reason: clients take an error of gRPC for a broken stream, and try again.
+// garbage returns the error for bytes that are no message. It has a reason: clients take an error of gRPC for a broken stream, and try again.
 func (r *receiver) garbage(m proto.Message, size int) error {
 	e := failure.Violation("3.7", fmt.Sprintf("the %d bytes are not a valid %s; the client was generated from another proto file, or a proxy has changed the request",
 		size, m.ProtoReflect().Descriptor().Name()))

@@ -153,7 +153,7 @@ func (f *Files) Sees(ctx context.Context, handles []*holdfastv1.StateHandle) boo
 
 var errHidden = errors.New("the file is missing although it was just written: another file system was mounted there meanwhile")
 
-// visible is an error if a file that was committed is not to be seen any more: what the
+// visible returns an error if a file that was committed is not to be seen any more: what the
 // path of a mount names may change at any time.
 func (f *Files) visible(ctx context.Context, name string) error {
 	if !strings.HasPrefix(f.s.URL(), "file:") {

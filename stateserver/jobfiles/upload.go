@@ -172,7 +172,7 @@ func AbortCheckpoint(ctx context.Context, l log, jobID string, checkpoint uint64
 	}}}) // refused: it is decided
 }
 
-// Transient tells whether an error is one of the checkpoint storage that may heal by
+// Transient reports whether an error is one of the checkpoint storage that may heal by
 // itself.
 func Transient(err error) bool {
 	var s *storage.Error

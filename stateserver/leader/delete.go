@@ -37,7 +37,7 @@ func (x *Exporter) delete(ctx context.Context, t *exportTask, d coordinator.Dele
 	return errors.Join(errs...)
 }
 
-// seesNewest is an error if this node does not see the newest checkpoint of a job. One that
+// seesNewest returns an error if this node does not see the newest checkpoint of a job. One that
 // a host without its mount has written replaces nothing: what is older must stay.
 func (x *Exporter) seesNewest(ctx context.Context, job, directory string) error {
 	newest := func() (files []string) {

@@ -108,7 +108,7 @@ func (x *Exporter) writeNative(ctx context.Context, to snapshots.Target, snap *c
 	return snapshots.WriteNative(ctx, to, snap, x.source(snap))
 }
 
-// seen tells whether this node sees what hosts have written. It is worth a look where a
+// seen reports whether this node sees what hosts have written. It is worth a look where a
 // directory may be another one on each node.
 func seen(ctx context.Context, s storage.Storage, files []string) error {
 	if !strings.HasPrefix(s.URL(), "file:") {

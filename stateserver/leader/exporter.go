@@ -133,7 +133,7 @@ func NewExporter(node Node, leads *Leadership, directories *jobfiles.Directories
 	}
 }
 
-// Collectors are the metrics of the exporter.
+// Collectors returns the metrics of the exporter.
 func (x *Exporter) Collectors() []prometheus.Collector { return x.metrics.all() }
 
 // Run works whenever this node leads, until ctx ends.
@@ -204,7 +204,7 @@ func (x *Exporter) running(server string) (n int) {
 	return n
 }
 
-// serverOf is the scheme, and the host or bucket, of a directory.
+// serverOf returns the scheme, and the host or bucket, of a directory.
 func serverOf(directory string) string {
 	scheme, rest, _ := strings.Cut(directory, "://")
 	authority, _, _ := strings.Cut(rest, "/")
@@ -250,7 +250,7 @@ func (x *Exporter) step(ctx context.Context) {
 	}
 }
 
-// writes tells whether something is still written for a job that is not listed any
+// writes reports whether something is still written for a job that is not listed any
 // more: what it wrote is deleted only after it.
 func (x *Exporter) writes(job string, exports []coordinator.Export) bool {
 	for k, t := range x.underWay {

@@ -105,7 +105,7 @@ func (l *Leadership) Refused(e *holdfastv1.Error) {
 // Leads reports whether the driver runs, which it does once this node has applied everything that earlier leaders committed.
 func (l *Leadership) Leads() bool { return l.leadsIn() != 0 }
 
-// leadsIn is the term in which this node leads, as leads tells it, 0 if it does not.
+// leadsIn returns the term in which this node leads, as leads tells it, 0 if it does not.
 // No other node ever leads in that term.
 func (l *Leadership) leadsIn() uint64 {
 	l.mu.Lock()
@@ -290,7 +290,7 @@ func (l *Leadership) propose(ctx context.Context, cmds []*internalv1.Command) (a
 	return applied, true
 }
 
-// outcome waits for what became of a command, and tells whether the machine took it. An error says that
+// outcome waits for what became of a command, and reports whether the machine took it. An error says that
 // this leadership is over.
 func (l *Leadership) outcome(ctx context.Context, c *internalv1.Command, p raftstore.Pending) (bool, error) {
 	r, _, err := p.Wait(ctx)

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 )
 
-// alone is the leadership of a cluster of one.
+// alone returns the leadership of a cluster of one.
 func alone(t *testing.T) (*Leadership, *prometheus.Registry) {
 	t.Helper()
 	metrics := prometheus.NewRegistry()

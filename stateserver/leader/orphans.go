@@ -97,7 +97,7 @@ func (x *Exporter) collect(ctx context.Context, t *exportTask, d coordinator.Job
 	return jobfiles.DeleteProbes(ctx, dir, x.node.Now())
 }
 
-// unfinishedBefore is when an unfinished file of a job that runs must have been written to
+// unfinishedBefore returns when an unfinished file of a job that runs must have been written to
 // be nobody's any more. before says so by the clock of this node; one that is ahead would
 // take uploads away from those who write them. The newest file tells how late it was at
 // the storage, at least.
@@ -108,7 +108,7 @@ func unfinishedBefore(before, newest time.Time, age time.Duration) time.Time {
 	return before
 }
 
-// namedByKept is what the manifests of the checkpoints name that a job which has ended
+// namedByKept returns what the manifests of the checkpoints name that a job which has ended
 // keeps. All must be read, or nothing of the job is an orphan.
 func namedByKept(ctx context.Context, s storage.Storage, d coordinator.JobDirectory) (map[string]bool, error) {
 	named := map[string]bool{}

@@ -33,7 +33,7 @@ type proposal struct {
 	command []byte
 	done    func(Answer)
 	stop    func() bool // ends the watch on its context
-	// sent tells whether it was sent at all.
+	// sent reports whether it was sent at all.
 	sent bool
 	// sentOn is the link it was last sent on; nil: it must be sent.
 	sentOn link
@@ -125,7 +125,7 @@ func (f *forwarder) begin(ctx context.Context, c *internalv1.Command) (wait func
 	}
 }
 
-// size is the number of proposals without an answer.
+// size returns the number of proposals without an answer.
 func (f *forwarder) size() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -165,7 +165,7 @@ func (f *forwarder) settle(id uint64, a Answer) {
 	p.done(a)
 }
 
-// again tells whether an answer leaves the proposal to be sent again.
+// again reports whether an answer leaves the proposal to be sent again.
 func again(a Answer) bool {
 	if a.Err == nil {
 		return a.Result.GetError().GetReason() == holdfastv1.ErrorReason_ERROR_REASON_SEQ_GAP

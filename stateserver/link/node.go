@@ -98,7 +98,7 @@ func (n *Node) Close() {
 	n.wg.Wait()
 }
 
-// Now is the time of this node, as it is written into the log.
+// Now returns the time of this node, as it is written into the log.
 func (n *Node) Now() time.Time { return n.clock.now() }
 
 // LeaderID names the leader, empty if unknown.
@@ -110,7 +110,7 @@ func (n *Node) LeaderID() string {
 	return id
 }
 
-// Peer is a client of another node. It connects when it is used.
+// Peer returns a client of another node. It connects when it is used.
 func (n *Node) Peer(id string) (internalv1.PeerServiceClient, error) {
 	conn, err := n.peers.conn(id)
 	if err != nil {
@@ -139,7 +139,7 @@ func (n *Node) Submit(ctx context.Context, command []byte, done func(Answer)) {
 	n.fwd.submit(ctx, command, done)
 }
 
-// Proposals is the number of proposals without an answer.
+// Proposals returns the number of proposals without an answer.
 func (n *Node) Proposals() int { return n.fwd.size() }
 
 // openLink connects the forwarder to the leader.
@@ -175,7 +175,7 @@ func RandomID() string {
 // Jitter returns a random factor in [-1, 1) by which a restart strategy spreads restarts.
 func Jitter() float64 { return 2*mathrand.Float64() - 1 }
 
-// NotMember is the answer of a node that belongs to no cluster; nil for a member.
+// NotMember returns the answer of a node that belongs to no cluster; nil for a member.
 func (n *Node) NotMember() *holdfastv1.Error {
 	e := &holdfastv1.Error{Reason: holdfastv1.ErrorReason_ERROR_REASON_NOT_A_MEMBER, Outcome: holdfastv1.Outcome_OUTCOME_NOT_APPLIED}
 	switch n.Membership() {

@@ -97,7 +97,7 @@ func (n *Node) ToLeader(public bool) grpc.UnaryServerInterceptor {
 	}
 }
 
-// done is the answer to a call that was asked attempt times before. A member that
+// done returns the answer to a call that was asked attempt times before. A member that
 // is not there any more was removed by one of these, whose answer was lost.
 func done(attempt int, req, out any, err error) (any, error) {
 	r, removes := req.(*holdfastv1.RemoveNodeRequest)

@@ -21,7 +21,7 @@ const (
 	// defaultSpoolBytes is the bound where nothing is set.
 	defaultSpoolBytes = 64 << 20
 	// outputQueueBytes is what may wait for the disk before the stream is not read any
-	// more. The window of the client is smaller but for what one record puts out.
+	// more. The window of the client is smaller but for what one record emits.
 	outputQueueBytes = 32 << 20
 	// outputTick is how often an attempt that holds answers back looks again.
 	outputTick = time.Second
@@ -69,7 +69,7 @@ func (p *Spools) Begin(ctx context.Context, o *Attempt) {
 	p.node.Go(o.run)
 }
 
-// newSpool is an empty one: no two attempts have the same directory.
+// newSpool returns an empty one: no two attempts have the same directory.
 func (o *Attempt) newSpool() *spool.Spool {
 	return spool.New(filepath.Join(o.spools.dir, fmt.Sprintf("%d-%d", o.Subtask, o.Token)), len(o.Sinks))
 }
@@ -233,7 +233,7 @@ func spoolError(err error) *holdfastv1.Error {
 		"the host cannot keep the output of the attempt: "+err.Error()+"; look at the disk of state.directory")
 }
 
-// bounds are what the log has room for.
+// bounds returns what the log has room for.
 func (o *Attempt) bounds() (b coordinator.OutputBounds) {
 	o.spools.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { b = m.OutputBoundsOf(o.Subtask) })
 	return b

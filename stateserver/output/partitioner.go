@@ -70,7 +70,7 @@ func firstSink(uid string, before []SinksOf) *holdfastv1.SinkSpec {
 	return nil
 }
 
-// partitionerOf is the one by which a sink of a job writes; "" if there is no sink.
+// partitionerOf returns the one by which a sink of a job writes; "" if there is no sink.
 func partitionerOf(k *holdfastv1.SinkSpec) string {
 	switch {
 	case k == nil:

@@ -13,7 +13,7 @@ const (
 	exactly = holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE
 )
 
-// kafkaSink is a sink whose program names a partitioner, or none.
+// kafkaSink returns a sink whose program names a partitioner, or none.
 func kafkaSink(g holdfastv1.DeliveryGuarantee, partitioner string) *holdfastv1.SinkSpec {
 	k := &holdfastv1.SinkSpec{Connector: "kafka", DeliveryGuarantee: g, Properties: map[string]string{"bootstrap.servers": "b:1"}}
 	if partitioner != "" {

@@ -91,7 +91,7 @@ func NewPublishers(node Node, incarnation string, directories *jobfiles.Director
 	}
 }
 
-// Collectors are the metrics of the publishers.
+// Collectors returns the metrics of the publishers.
 func (p *Publishers) Collectors() []prometheus.Collector { return p.metrics.all() }
 
 // Run starts and stops publishers to match the assignments in the log, until ctx ends.

@@ -36,7 +36,7 @@ func (o *Attempt) Ready(checkpoint uint64) {
 	})
 }
 
-// pendingID is the checkpoint that waits for the output of the subtask, 0 for none.
+// pendingID returns the checkpoint that waits for the output of the subtask, 0 for none.
 func (o *Attempt) pendingID() (id uint64) {
 	o.spools.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
 		if v, ok := m.Subtask(o.Subtask); ok && v.Token == o.Token {

@@ -40,10 +40,10 @@ type builder struct {
 	places     []place
 }
 
-// size is how large the batch is before compression.
+// size returns how large the batch is before compression.
 func (b *builder) size() int { return batchHeader + len(b.records) }
 
-// room is an upper bound of what the record takes in the batch.
+// room returns an upper bound of what the record takes in the batch.
 func (r *record) room() int {
 	n := 32 + len(r.key) + len(r.value)
 	for _, h := range r.headers {
@@ -91,7 +91,7 @@ func headersSize(all []*holdfastv1.OutputHeader) int {
 	return n
 }
 
-// nullable is the length of what may be null.
+// nullable returns the length of what may be null.
 func nullable(b []byte) int64 {
 	if b == nil {
 		return -1
@@ -99,7 +99,7 @@ func nullable(b []byte) int64 {
 	return int64(len(b))
 }
 
-// varintSize is how many bytes binary.AppendVarint takes.
+// varintSize returns how many bytes binary.AppendVarint takes.
 func varintSize(v int64) int {
 	u := uint64(v)<<1 ^ uint64(v>>63)
 	return (bits.Len64(u|1) + 6) / 7
@@ -151,7 +151,7 @@ func (e *encoder) encode(to []byte, b *builder, pid int64, epoch int16, sequence
 	return to, nil
 }
 
-// nextSequence is the sequence number behind a batch; they begin again behind the largest.
+// nextSequence returns the sequence number behind a batch; they begin again behind the largest.
 func nextSequence(sequence, records int32) int32 {
 	return int32((uint32(sequence) + uint32(records)) & math.MaxInt32)
 }

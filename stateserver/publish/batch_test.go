@@ -15,7 +15,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// decoded is a batch as franz-go's decoder reads it.
+// decoded returns a batch as franz-go's decoder reads it.
 func decoded(t rapid.TB, raw []byte) (kmsg.RecordBatch, []kmsg.Record) {
 	t.Helper()
 	var b kmsg.RecordBatch

@@ -91,7 +91,7 @@ const (
 	keyTxnOffsetCommit = 28
 )
 
-// newest are the versions without the implicit steps of KIP-890's second part.
+// newest returns the versions without the implicit steps of KIP-890's second part.
 func newest() *kversion.Versions {
 	v := kversion.Stable()
 	v.SetMaxKeyVersion(keyProduce, 11)
@@ -129,7 +129,7 @@ func (c *Client) send(ctx context.Context, broker int32, req kmsg.Request) (kmsg
 	return c.kafka.Broker(int(broker)).Request(ctx, req)
 }
 
-// errorOf is the error of an answer, nil for 0.
+// errorOf returns the error of an answer, nil for 0.
 func (c *Client) errorOf(code int16) error {
 	err := kerr.ErrorForCode(code)
 	if errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidProducerEpoch) {

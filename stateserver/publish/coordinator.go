@@ -105,7 +105,7 @@ func elsewhere(err error) bool {
 	return errors.Is(err, kerr.NotCoordinator) || errors.Is(err, kerr.CoordinatorNotAvailable)
 }
 
-// notExecuted tells that a broker has answered, and that it did nothing.
+// notExecuted reports whether a broker has answered, and that it did nothing.
 func notExecuted(err error) bool {
 	return elsewhere(err) || errors.Is(err, kerr.CoordinatorLoadInProgress) || errors.Is(err, kerr.ConcurrentTransactions)
 }

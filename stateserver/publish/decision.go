@@ -81,7 +81,7 @@ func judge(s Sequence, f found, confirmed bool) (decision, string) {
 	return follow(s, *f.marker)
 }
 
-// anotherSequence tells that a marker is of other units than those that are known up to it,
+// anotherSequence reports whether a marker is of other units than those that are known up to it,
 // although their ids may be the same: the cluster was made anew from a backup (E10).
 func anotherSequence(s Sequence, m marker) bool {
 	if m.hash == nil {
@@ -120,7 +120,7 @@ func follow(s Sequence, m marker) (decision, string) {
 // togetherBytes is how much may be in one transaction with other units.
 const togetherBytes = 4 << 20
 
-// together are the first units, and as many more as go into the same transaction: a publisher
+// together returns the first units, and as many more as go into the same transaction: a publisher
 // that is behind catches up, since nearly all that a small unit costs is its transaction (E7).
 func together(units []Unit) []Unit {
 	n, size := 1, units[0].Size
@@ -149,7 +149,7 @@ func closed(s Sequence, m marker) (decision, string) {
 	return decision{deed: recordClosed}, why
 }
 
-// lost is the case without any marker (E13). It is judged by what the leader knows after the
+// lost returns the case without any marker (E13). It is judged by what the leader knows after the
 // epoch was taken: what was committed before is in that, and not in what this node happens to
 // have applied.
 func lost(s Sequence, confirmed bool) (decision, string) {
@@ -169,7 +169,7 @@ func lost(s Sequence, confirmed bool) (decision, string) {
 	return decision{deed: ask}, fmt.Sprintf("its marker is gone (the offset of the group expired or was deleted), so nobody can know whether the output of checkpoint %d is in the topics", s.Units[0].ID)
 }
 
-// answered is the marker that a person has asked for. A closed sink stays closed.
+// answered returns the marker that a person has asked for. A closed sink stays closed.
 func answered(s Sequence, f found) (marker, bool) {
 	if s.Resolved == nil || f.marker != nil && f.marker.closed {
 		return marker{}, false
@@ -180,6 +180,6 @@ func answered(s Sequence, f found) (marker, bool) {
 	return marker{n: s.Published, hash: s.PublishedHash}, *s.Resolved == s.Published
 }
 
-// beginsAnew tells that a sink without a marker never had one (E13). One that was taken over
+// beginsAnew reports whether a sink without a marker never had one (E13). One that was taken over
 // is opened, too, where nobody can know.
 func beginsAnew(s Sequence) bool { return !s.Opened && s.Published == 0 }

@@ -16,7 +16,7 @@ type partitioner struct {
 	sticky  int32 // of records that may go anywhere; -1: none is chosen
 }
 
-// partition is where a record goes: explicit unless that is negative, by its key, or
+// partition returns where a record goes: explicit unless that is negative, by its key, or
 // where the other ones go that may go anywhere.
 func (p *partitioner) partition(key []byte, null bool, explicit int32) (int32, error) {
 	if explicit >= 0 {

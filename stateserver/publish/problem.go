@@ -45,7 +45,7 @@ func inTopic(err error, topic string) error {
 	return err
 }
 
-// uncertain is the problem that a person decides (E10, E13).
+// uncertain returns the problem that a person decides (E10, E13).
 func uncertain(id string, s Sequence, why string) *holdfastv1.Error {
 	e := &holdfastv1.Error{
 		Reason:   holdfastv1.ErrorReason_ERROR_REASON_SINK_MARKER_LOST,
@@ -59,7 +59,7 @@ func uncertain(id string, s Sequence, why string) *holdfastv1.Error {
 	return e
 }
 
-// closedElsewhere is the problem of a job whose sinks another one has taken over.
+// closedElsewhere returns the problem of a job whose sinks another one has taken over.
 func closedElsewhere(id, why string) *holdfastv1.Error {
 	return &holdfastv1.Error{
 		Reason:   holdfastv1.ErrorReason_ERROR_REASON_EXTERNAL,
@@ -69,7 +69,7 @@ func closedElsewhere(id, why string) *holdfastv1.Error {
 	}
 }
 
-// asks tells that a problem is one that only a person's answer ends.
+// asks reports whether a problem is one that only a person's answer ends.
 func asks(e *holdfastv1.Error) bool {
 	return e.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_SINK_MARKER_LOST
 }
@@ -165,7 +165,7 @@ func unusable(err error) string {
 	return ""
 }
 
-// missingTopic is the topic that is not there, if that is what is wrong.
+// missingTopic returns the topic that is not there, if that is what is wrong.
 func missingTopic(err error) string {
 	var step *stepError
 	if young(err) && errors.As(err, &step) {
@@ -174,7 +174,7 @@ func missingTopic(err error) string {
 	return ""
 }
 
-// young tells that an error is that of a topic which was only just created, as well.
+// young reports whether an error is that of a topic which was only just created, as well.
 func young(err error) bool {
 	var partition *partitionError
 	return errors.Is(err, kerr.UnknownTopicOrPartition) && !errors.As(err, &partition)
@@ -198,7 +198,7 @@ func innermost(err error) error {
 	}
 }
 
-// kafkaName is the name of an error code.
+// kafkaName returns the name of an error code.
 func kafkaName(err error) string {
 	var code *kerr.Error
 	if errors.As(err, &code) {
@@ -207,7 +207,7 @@ func kafkaName(err error) string {
 	return innermost(err).Error()
 }
 
-// sameProblem tells whether a person would read the same.
+// sameProblem reports whether a person would read the same.
 func sameProblem(a, b *holdfastv1.Error) bool {
 	if a == nil || b == nil {
 		return a == nil && b == nil

@@ -81,7 +81,7 @@ var tunes = []string{
 	"socket.timeout.ms", "client.dns.lookup", "broker.address.family", "api.version.request", "enable.metrics.push", "compression.level",
 }
 
-// ignored tells whether a property only tunes what is not tuned here. What earlier releases took stays where it is, so that their
+// ignored reports whether a property only tunes what is not tuned here. What earlier releases took stays where it is, so that their
 // jobs have the specification that they had.
 func ignored(name, value string) bool {
 	s := defaultSettings()

@@ -36,7 +36,7 @@ type refusedError struct {
 func (e *refusedError) Error() string { return e.err.Error() }
 func (e *refusedError) Unwrap() error { return e.err }
 
-// refusesContent tells whether a broker looked into a batch, and will never take it as it is.
+// refusesContent reports whether a broker looked into a batch, and will never take it as it is.
 func refusesContent(err error) bool {
 	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) || errors.Is(err, kerr.InvalidTimestamp) || errors.Is(err, kerr.InvalidRecord)
 }
@@ -109,7 +109,7 @@ func (p *publisher) complete(ctx context.Context, e *refusedError) {
 	}
 }
 
-// settingOf is a property of a topic; "" where there is none, or where the principal may not ask.
+// settingOf returns a property of a topic; "" where there is none, or where the principal may not ask.
 func (c *Client) settingOf(ctx context.Context, topic, name string) string {
 	r := kmsg.NewDescribeConfigsRequestResource()
 	r.ResourceType, r.ResourceName, r.ConfigNames = kmsg.ConfigResourceTypeTopic, topic, []string{name}

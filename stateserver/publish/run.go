@@ -89,7 +89,7 @@ type publisher struct {
 	refused *refusedError
 }
 
-// sequence is what is known here.
+// sequence returns what is known here.
 func (p *publisher) sequence() (Sequence, bool) {
 	s, ok := p.sink.Sequence()
 	return p.known(s), ok
@@ -100,7 +100,7 @@ func (p *publisher) known(s Sequence) Sequence {
 	return s.published(p.done)
 }
 
-// run is the loop around rounds.
+// run returns the loop around rounds.
 func (p *publisher) run(ctx context.Context) error {
 	for {
 		changed := p.sink.Changed()
@@ -139,7 +139,7 @@ func (p *publisher) run(ctx context.Context) error {
 	}
 }
 
-// stops tells that an error ends Run.
+// stops reports whether an error ends Run.
 func stops(ctx context.Context, err error) bool {
 	var killed *killedError
 	return errors.Is(err, errOver) || errors.Is(err, ErrNotCurrent) || errors.As(err, &killed) || ctx.Err() != nil
@@ -334,7 +334,7 @@ func (p *publisher) act(ctx context.Context, producer *producer, s Sequence, f f
 	}
 }
 
-// recorded is the problem that the log has, as far as is known here.
+// recorded returns the problem that the log has, as far as is known here.
 func (p *publisher) recorded(s Sequence) *holdfastv1.Error {
 	if p.answered {
 		return p.problem

@@ -53,14 +53,14 @@ type Sequence struct {
 	Problem *holdfastv1.Error
 }
 
-// same tells whether two sequences say the same, but for the problem.
+// same reports whether two sequences say the same, but for the problem.
 func (s Sequence) same(o Sequence) bool {
 	resolved := s.Resolved == nil && o.Resolved == nil || s.Resolved != nil && o.Resolved != nil && *s.Resolved == *o.Resolved
 	return resolved && s.Opened == o.Opened && s.OpenedUnknown == o.OpenedUnknown && s.Published == o.Published && s.Border == o.Border && s.Close == o.Close &&
 		slices.Equal(s.Units, o.Units)
 }
 
-// published is the sequence once n is known to be in the topics.
+// published returns the sequence once n is known to be in the topics.
 func (s Sequence) published(n uint64) Sequence {
 	if n > s.Published {
 		s.Published, s.PublishedHash = n, nil

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/publish/publishtest"
 )
 
-// fake is a Kafka in this process, of three brokers.
+// fake returns a Kafka in this process, of three brokers.
 func fake(t testing.TB, opts ...kfake.Opt) (publishtest.Rig, *kfake.Cluster) {
 	t.Helper()
 	c, err := kfake.NewCluster(append([]kfake.Opt{kfake.NumBrokers(3)}, opts...)...)

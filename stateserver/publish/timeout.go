@@ -66,7 +66,7 @@ func (t *timeout) failed(began time.Time, err error) bool {
 	return true
 }
 
-// ended tells that the coordinator may have ended the transaction by itself.
+// ended reports whether the coordinator may have ended the transaction by itself.
 func ended(err error) bool {
 	for _, code := range []error{
 		kerr.InvalidProducerEpoch, kerr.ProducerFenced, kerr.InvalidTxnState, kerr.InvalidProducerIDMapping,

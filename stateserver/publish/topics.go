@@ -29,7 +29,7 @@ type leaders struct {
 	may   int32 // the bits of the operations that the principal may do
 }
 
-// allows tells whether the principal may do something to the topic. A broker that does not
+// allows reports whether the principal may do something to the topic. A broker that does not
 // say is believed to allow it, and refuses later.
 func (l leaders) allows(op kmsg.ACLOperation) bool {
 	return l.may == math.MinInt32 || l.may&(1<<op) != 0

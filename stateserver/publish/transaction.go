@@ -96,7 +96,7 @@ func (k *coordinators) readMarker(ctx context.Context, topic string) (found, err
 	return found{marker: &m}, nil
 }
 
-// newestMarker is the one that counts where a sink has had several first topics: that of the last transaction, whichever
+// newestMarker returns the one that counts where a sink has had several first topics: that of the last transaction, whichever
 // topic was the first one then.
 func (p *publisher) newestMarker(ctx context.Context) (newest found, err error) {
 	s, _ := p.sequence()
@@ -148,7 +148,7 @@ func (p *producer) addPartitions(ctx context.Context, topics []string, parts []t
 	return nil
 }
 
-// worst is the error that says why partitions were not added: OPERATION_NOT_ATTEMPTED
+// worst returns the error that says why partitions were not added: OPERATION_NOT_ATTEMPTED
 // only says that another one has such an error.
 func worst(r *kmsg.AddPartitionsToTxnResponse) (topic string, code int16) {
 	for _, t := range r.Topics {

@@ -167,7 +167,7 @@ func (p *publisher) produce(ctx context.Context, producer *producer, units []*co
 	return err
 }
 
-// transact is the one transaction of units: their records, and the marker of the last one
+// transact returns the one transaction of units: their records, and the marker of the last one
 // (E7), which is sent while the last records are on their way. It returns nil when the commit is answered.
 func (p *publisher) transact(ctx context.Context, producer *producer, units []*contents, last Unit) error {
 	write := func() error { return producer.writeMarker(ctx, p.topics[0], markerOf(last)) }

@@ -102,7 +102,7 @@ func (p *port) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	to.ServeHTTP(w, r)
 }
 
-// refusal is the status and the reason of a request that no API gets; 0 if there is none. A browser shows the user's
+// refusal returns the status and the reason of a request that no API gets; 0 if there is none. A browser shows the user's
 // certificate and reaches the user's loopback ports for any page, so nothing is taken that a page could have sent.
 func refusal(r *http.Request) (httpStatus int, why string) {
 	if origin := r.Header.Get("Origin"); origin != "" {
@@ -135,7 +135,7 @@ func isJSON(contentType string) bool {
 	return err == nil && (media == jsonType || media == streamType)
 }
 
-// credentials are what the caller presents; false if that is nothing that a node knows.
+// credentials returns what the caller presents; false if that is nothing that a node knows.
 func credentials(r *http.Request) (c access.Credentials, ok bool) {
 	c.Address = r.RemoteAddr
 	if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {

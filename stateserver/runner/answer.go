@@ -39,7 +39,7 @@ func (a *answerReader) take(m *simplev1.Answer) error {
 	return nil
 }
 
-// failed is the error of what took a part of the answer, or the end of the session where that part broke a rule.
+// failed returns the error of what took a part of the answer, or the end of the session where that part broke a rule.
 func (a *answerReader) failed(rule string, err error) error {
 	if a.err != nil {
 		return a.breaks(rule, a.err)
@@ -47,7 +47,7 @@ func (a *answerReader) failed(rule string, err error) error {
 	return err
 }
 
-// keyCount is the number of keys of the call.
+// keyCount returns the number of keys of the call.
 func (a *answerReader) keyCount() int {
 	if !a.batch.Keyed {
 		return 0

@@ -239,7 +239,7 @@ func (r *record) time() int64 { return r.Records.Timestamps[r.index] }
 
 func (r *record) isTimer() bool { return r.Kind != simplev1.CallKind_CALL_KIND_RECORDS }
 
-// emit puts out a record, and returns the columns that it is in.
+// emit emits a record, and returns the columns that it is in.
 func (r *record) emit(output uint32, key []byte, value string) *simplev1.Records {
 	i := slices.IndexFunc(r.answer.Outputs, func(o *simplev1.Output) bool { return o.Output == output })
 	if i < 0 {

@@ -107,7 +107,7 @@ func (c *checker) elements(list []byte, isMap bool, bytes int) (all [][]byte) {
 	return all
 }
 
-// sortedMap is the map of keys and values that follow each other, as nodes keep it. Of a key that is there twice the last one counts.
+// sortedMap returns the map of keys and values that follow each other, as nodes keep it. Of a key that is there twice the last one counts.
 func sortedMap(elements [][]byte) (m []byte) {
 	entries := map[string][]byte{}
 	for ; len(elements) > 1; elements = elements[2:] {

@@ -129,7 +129,7 @@ func checkPlan(plan *simplev1.Plan) error {
 	return nil
 }
 
-// options are what the program says of its process.
+// options returns what the program says of its process.
 func options(x *session, plan *simplev1.Plan) *job.NodeOptions {
 	variables := plan.GetEnvironment()
 	from := config.Sources{Reader: config.ForProgram, Program: plan.GetSettings()}
@@ -274,7 +274,7 @@ func isKeyed(in *simplev1.Input) bool {
 
 func keyType(in *simplev1.Input) string { return cmp.Or(in.GetKeyType(), "bytes") }
 
-// arguments are the streams that a step takes: none, one or two.
+// arguments returns the streams that a step takes: none, one or two.
 func (b *planner) arguments(s *simplev1.Step) (arguments []chain.Input[row], err error) {
 	var inputs [2][]*simplev1.Input
 	for _, in := range s.GetInputs() {
@@ -299,7 +299,7 @@ func (b *planner) arguments(s *simplev1.Step) (arguments []chain.Input[row], err
 	return arguments, nil
 }
 
-// argument is the union of some inputs.
+// argument returns the union of some inputs.
 func (b *planner) argument(inputs []*simplev1.Input) (chain.Input[row], error) {
 	first := inputs[0]
 	var parts []*stream

@@ -133,7 +133,7 @@ func contains(t testing.TB, text string, parts ...string) {
 
 type functions = map[string]func(*record) error
 
-// counter is the functions of the steps "key" and "counter".
+// counter returns the functions of the steps "key" and "counter".
 func counter() functions {
 	return functions{
 		"key":     func(r *record) error { r.emit(0, r.value, string(r.value)); return nil },

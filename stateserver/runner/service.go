@@ -121,7 +121,7 @@ func statusOf(cause error) error {
 	return errGone
 }
 
-// violation is the end of a program that has broken a rule.
+// violation returns the end of a program that has broken a rule.
 func violation(rule, format string, args ...any) ending {
 	return ending{&simplev1.End{
 		ExitStatus: 1, Reason: "PROTOCOL_VIOLATION", Message: text(fmt.Sprintf("the client breaks rule %s of docs/simple-mode.md: %s", rule, fmt.Sprintf(format, args...))),

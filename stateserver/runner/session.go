@@ -104,7 +104,7 @@ func (x *session) read(plans chan<- *simplev1.Plan) {
 	}
 }
 
-// unread is the end of a session whose next message cannot be had. One that is too large or no message would be so on the next stream, too.
+// unread returns the end of a session whose next message cannot be had. One that is too large or no message would be so on the next stream, too.
 func unread(err error) error {
 	switch reason, _ := slot.ReasonOf(err); reason {
 	case holdfastv1.ErrorReason_ERROR_REASON_VALUE_TOO_LARGE, holdfastv1.ErrorReason_ERROR_REASON_PROTOCOL_VIOLATION:

@@ -87,7 +87,7 @@ func ttl(s *simplev1.State) *holdfastv1.StateTtl {
 	return t
 }
 
-// valueBytes is the size of each value of a state, 0 for any.
+// valueBytes returns the size of each value of a state, 0 for any.
 func valueBytes(s *simplev1.State) int {
 	if len(s.GetMigrates()) > 0 {
 		return 0

@@ -57,7 +57,7 @@ func (r *Reader) CheckDefinition(now *holdfastv1.Operator) *holdfastv1.Error {
 	return jobspec.CheckDefinition(r.Operator(now.GetUid()).GetOperator(), now)
 }
 
-// keyTypeOf is the type of the keys by which an operator has its state, "" if nobody knows.
+// keyTypeOf returns the type of the keys by which an operator has its state, "" if nobody knows.
 func keyTypeOf(o *holdfastv1.OperatorSnapshot) string {
 	return cmp.Or(jobspec.KeyType(o.GetOperator()), o.GetKeyType())
 }
@@ -108,7 +108,7 @@ func nonRestored(what string, kv ...string) *holdfastv1.Error {
 		what+"; keep it in the program, or leave its state behind with --allow-non-restored-state (execution.state-recovery.ignore-unclaimed-state)", kv...)
 }
 
-// checkOperator tells whether keyed state of an operator is restored.
+// checkOperator reports whether keyed state of an operator is restored.
 func checkOperator(old *holdfastv1.OperatorSnapshot, now *holdfastv1.Operator, allow bool, cluster uint32) (restored bool, e *holdfastv1.Error) {
 	uid := now.Uid
 	if e := checkOperatorStates(old, now, allow, cluster); e != nil {

@@ -29,7 +29,7 @@ func CheckContinues(running, submitted *holdfastv1.JobSpec, dropped []string, cl
 	return checkTopics(running, submitted, dropped)
 }
 
-// assumed is what an operator may have, without the states that are dropped.
+// assumed returns what an operator may have, without the states that are dropped.
 func assumed(o *holdfastv1.Operator, dropped []string) *holdfastv1.OperatorSnapshot {
 	o = proto.CloneOf(o)
 	o.States = slices.DeleteFunc(o.States, func(d *holdfastv1.StateDescriptor) bool { return slices.Contains(dropped, o.Uid+"/"+d.Name) })

@@ -76,7 +76,7 @@ func deleteDir(ctx context.Context, dir storage.Storage, own func(name string) b
 // farFuture is behind whatever was written.
 var farFuture = time.Unix(1<<40, 0)
 
-// namedBeside are the files that other checkpoints of the same job name.
+// namedBeside returns the files that other checkpoints of the same job name.
 func namedBeside(ctx context.Context, snap *metadata.Snapshot) (map[string]bool, error) {
 	named := map[string]bool{}
 	for info, err := range snap.Files.List(ctx, "") {

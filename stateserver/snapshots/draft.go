@@ -202,7 +202,7 @@ func topicsOf(positions []*holdfastv1.Position) (topics []string) {
 	return topics
 }
 
-// leaveOut takes a state off an operator, and tells whether there was one.
+// leaveOut takes a state off an operator, and reports whether there was one.
 func (o *draftOperator) leaveOut(name string) bool {
 	n := len(o.Operator.States) + len(o.Operator.OperatorStates)
 	o.Operator.States = slices.DeleteFunc(o.Operator.States, func(s *holdfastv1.StateDescriptor) bool { return s.Name == name })
@@ -280,7 +280,7 @@ func (d *Draft) addKeyed(o *draftOperator, place int, e *holdfastv1.StateEntry) 
 	return d.sorted.add(record{state: o.number<<stateBits | uint32(place), group: group, from: d.arrived, key: e.Key, value: e.Value})
 }
 
-// byPartition tells whether the key groups of an operator are the partitions of its source.
+// byPartition reports whether the key groups of an operator are the partitions of its source.
 func (d *Draft) byPartition(o *draftOperator) bool {
 	return o.base != nil && d.cfg.Base.byPartition(o.Operator.Uid)
 }

@@ -112,7 +112,7 @@ func (s *draftState) isBroadcast() bool {
 	return s.operator.GetMode() == holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_BROADCAST
 }
 
-// dealt is what each subtask has of an operator state that was sent: a share of a list, or the whole map. Of a union one has
+// dealt returns what each subtask has of an operator state that was sent: a share of a list, or the whole map. Of a union one has
 // it all, since a restore gives everyone what all of them had.
 func (s *draftState) dealt(uid string, subtasks int) ([][]byte, error) {
 	for _, k := range slices.Sorted(maps.Keys(s.entries)) {

@@ -162,7 +162,7 @@ func (m *merged) canonical(g segment) (backend.Entries, error) {
 	return &canonicalEntries{f: f, it: f.Scan(i, m.start, m.end)}, nil
 }
 
-// name is the URL of a handle, for people.
+// name returns the URL of a handle, for people.
 func (r *Reader) name(h storage.Handle) string {
 	if h.File == nil {
 		return r.URL() + " (inline)"

@@ -88,7 +88,7 @@ func (e *Evolution) Stored(stored []byte) (value []byte, found bool, err error) 
 	return out, len(out) > 0 || e.now.kind == statevalue.Value && !e.expired(stored), nil
 }
 
-// expired tells whether the time before a value is over, and goes.
+// expired reports whether the time before a value is over, and goes.
 func (e *Evolution) expired(stored []byte) bool {
 	if !e.was.timed() || e.now.timed() {
 		return false

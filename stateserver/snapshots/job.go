@@ -35,7 +35,7 @@ func OfJob(snap *coordinator.Snapshot, src Source) *Reader {
 	}
 }
 
-// jobManifest is what the manifest of a checkpoint would be, without the files. Of a job that has completed none it says
+// jobManifest returns what the manifest of a checkpoint would be, without the files. Of a job that has completed none it says
 // what that may have by its specification.
 func jobManifest(snap *coordinator.Snapshot) *holdfastv1.CheckpointMetadata {
 	m := manifestOf(snap, Target{Kind: holdfastv1.SnapshotKind_SNAPSHOT_KIND_CHECKPOINT})

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// manifestOf is the manifest of a completed checkpoint, without the state of its
+// manifestOf returns the manifest of a completed checkpoint, without the state of its
 // subtasks.
 func manifestOf(snap *coordinator.Snapshot, to Target) *holdfastv1.CheckpointMetadata {
 	m := &holdfastv1.CheckpointMetadata{
@@ -47,7 +47,7 @@ func manifestOf(snap *coordinator.Snapshot, to Target) *holdfastv1.CheckpointMet
 	return m
 }
 
-// vertexOf is the chain of an operator.
+// vertexOf returns the chain of an operator.
 func vertexOf(snap *coordinator.Snapshot, uid string) *coordinator.SnapshotVertex {
 	for i := range snap.Vertices {
 		if slices.Contains(snap.Vertices[i].Chain, uid) {
@@ -93,7 +93,7 @@ func ackOf(snap *coordinator.Snapshot, subtask uint64) *holdfastv1.SubtaskAck {
 	return nil
 }
 
-// statesOf are the states of an operator with their numbers, in the order of these.
+// statesOf returns the states of an operator with their numbers, in the order of these.
 func statesOf(v *coordinator.SnapshotVertex, uid string) []*holdfastv1.StateId {
 	var out []*holdfastv1.StateId
 	for _, id := range v.StateIDs {
@@ -141,7 +141,7 @@ func nativeManifest(snap *coordinator.Snapshot, to Target) *holdfastv1.Checkpoin
 	return m
 }
 
-// nativeSnapshot is what a subtask acked, nil if it had no state.
+// nativeSnapshot returns what a subtask acked, nil if it had no state.
 func nativeSnapshot(snap *coordinator.Snapshot, subtask uint64, ids []*holdfastv1.StateId) *holdfastv1.StateSnapshot {
 	handles := coordinator.BackendParts(ackOf(snap, subtask).GetHandles())
 	if len(handles) == 0 || len(ids) == 0 {

@@ -98,7 +98,7 @@ func (r *Reader) OperatorStatesOf(ctx context.Context, uid string, subtask uint3
 	return r.operatorStates(ctx, o, func(s *holdfastv1.SubtaskSnapshot) bool { return s.Index == subtask })
 }
 
-// OperatorStateBytes is the size of the operator state of an operator, as the manifest
+// OperatorStateBytes returns the size of the operator state of an operator, as the manifest
 // has it.
 func (r *Reader) OperatorStateBytes(uid string) uint64 { return operatorStateBytes(r.Operator(uid)) }
 
@@ -152,7 +152,7 @@ func (r *Reader) readOperatorStates(ctx context.Context, o *holdfastv1.OperatorS
 	return out, nil
 }
 
-// OperatorState is an operator state of the snapshot, nil if it has none of this name.
+// OperatorState returns an operator state of the snapshot, nil if it has none of this name.
 func (r *Reader) OperatorState(uid, name string) *holdfastv1.OperatorStateDescriptor {
 	for _, d := range r.Operator(uid).GetOperator().GetOperatorStates() {
 		if d.GetName() == name {

@@ -51,7 +51,7 @@ func Open(ctx context.Context, registry *storage.Registry, backends Backends, ur
 	return r, nil
 }
 
-// chainByPartition tells whether the key groups of an operator are the partitions of its source: those of its whole
+// chainByPartition reports whether the key groups of an operator are the partitions of its source: those of its whole
 // chain are then.
 func chainByPartition(operators []*holdfastv1.Operator, heads map[string]string, uid string) bool {
 	return slices.ContainsFunc(operators, func(o *holdfastv1.Operator) bool { return heads[o.GetUid()] == heads[uid] && coPartitioned(o) })
@@ -63,22 +63,22 @@ func (r *Reader) byPartition(uid string) bool {
 	})
 }
 
-// Metadata is the manifest. It is not to be changed.
+// Metadata returns the manifest. It is not to be changed.
 func (r *Reader) Metadata() *holdfastv1.CheckpointMetadata { return r.snap.Metadata }
 
-// SHA256 is the hash by which the manifest is known.
+// SHA256 returns the hash by which the manifest is known.
 func (r *Reader) SHA256() []byte { return r.snap.SHA256[:] }
 
-// URL is the directory of the manifest.
+// URL returns the directory of the manifest.
 func (r *Reader) URL() string { return storage.JoinURL(r.snap.Files.URL(), r.snap.Dir) }
 
-// BaseURL is the directory that the paths of the manifest are relative to.
+// BaseURL returns the directory that the paths of the manifest are relative to.
 func (r *Reader) BaseURL() string { return r.snap.Files.URL() }
 
 // Close closes the directory.
 func (r *Reader) Close() error { return r.snap.Close() }
 
-// Operator is an operator of the snapshot, nil if it has none with this uid.
+// Operator returns an operator of the snapshot, nil if it has none with this uid.
 func (r *Reader) Operator(uid string) *holdfastv1.OperatorSnapshot {
 	for _, o := range r.snap.Metadata.Operators {
 		if o.Operator.GetUid() == uid {
@@ -88,7 +88,7 @@ func (r *Reader) Operator(uid string) *holdfastv1.OperatorSnapshot {
 	return nil
 }
 
-// State is a state of the snapshot, nil if it has none of this name.
+// State returns a state of the snapshot, nil if it has none of this name.
 func (r *Reader) State(uid, name string) *holdfastv1.StateDescriptor {
 	for _, d := range r.Operator(uid).GetOperator().GetStates() {
 		if d.GetName() == name {
@@ -119,7 +119,7 @@ func (f partFiles) Open(ctx context.Context, h *holdfastv1.StateHandle) (io.Read
 	return storage.Open(ctx, f.s, content)
 }
 
-// handlesOf are the files of a snapshot in the format of a backend's own.
+// handlesOf returns the files of a snapshot in the format of a backend's own.
 func handlesOf(x *holdfastv1.StateSnapshot) []*holdfastv1.StateHandle {
 	out := make([]*holdfastv1.StateHandle, 0, len(x.Files))
 	for _, f := range x.Files {

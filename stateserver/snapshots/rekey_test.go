@@ -18,7 +18,7 @@ import (
 
 var allNumbers = map[string]uint32{"one": 1, "two": 2, "three": 3}
 
-// byHash is a subtask of a job with KeyBy, with the states of a world.
+// byHash returns a subtask of a job with KeyBy, with the states of a world.
 func byHash(w *world, index, parallelism uint32) *keyedstate.SpaceConfig {
 	cfg := raftstore.SpaceConfig(w.snap.Vertices[0].Spaces[0])
 	cfg.CoPartitioned, cfg.NumGroups = false, 128

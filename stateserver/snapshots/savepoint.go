@@ -78,7 +78,7 @@ func (s Savepoint) Tidy(ctx context.Context, o Outcome, before uint64) error {
 	return errors.Join(errs...)
 }
 
-// mayDelete tells whether what one leader has written is not the savepoint, and cannot
+// mayDelete reports whether what one leader has written is not the savepoint, and cannot
 // become it any more.
 func (o Outcome) mayDelete(url string) bool {
 	return o.Known && url != o.Path && !slices.Contains(o.Earlier, url)

@@ -83,7 +83,7 @@ func (w *world) checkWhole(t *testing.T, when, url string) {
 	}
 }
 
-// filesOf are the files of a directory, each as it is and not as its name says.
+// filesOf returns the files of a directory, each as it is and not as its name says.
 func filesOf(t *testing.T, url string) map[string]os.FileInfo {
 	t.Helper()
 	entries, err := os.ReadDir(strings.TrimPrefix(url, "file://"))

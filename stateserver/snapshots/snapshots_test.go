@@ -119,7 +119,7 @@ func (w *world) fill(r *rand.Rand) {
 	slices.SortFunc(w.all, compareEntries)
 }
 
-// sections are the entries of one subtask as a flush.
+// sections returns the entries of one subtask as a flush.
 func (w *world) sections(sp coordinator.Space) []keyedstate.Section {
 	var out []keyedstate.Section
 	for _, e := range w.all {
@@ -138,7 +138,7 @@ func (w *world) sections(sp coordinator.Space) []keyedstate.Section {
 	return out
 }
 
-// memory is the source of a job on the memory backend.
+// memory returns the source of a job on the memory backend.
 func (w *world) memory(t *testing.T) Source {
 	s := keyed.New()
 	v := w.snap.Vertices[0]

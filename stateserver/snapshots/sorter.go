@@ -117,7 +117,7 @@ func (s *sorter) restart() error {
 	return s.end()
 }
 
-// head is the next record, nil if there is none.
+// head returns the next record, nil if there is none.
 func (s *sorter) head() *record {
 	if len(s.runs) == 0 {
 		return nil

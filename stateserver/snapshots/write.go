@@ -115,7 +115,7 @@ func writeManifest(ctx context.Context, to Target, snap *coordinator.Snapshot, s
 	return err
 }
 
-// Whole tells whether a snapshot is there, with every file that it names.
+// Whole reports whether a snapshot is there, with every file that it names.
 func Whole(ctx context.Context, to Target, snap *coordinator.Snapshot) (bool, error) {
 	m, err := metadata.Read(ctx, to.Files, to.Dir)
 	if err != nil || m.JobId != snap.JobID || m.CheckpointId != snap.Checkpoint.Id || m.TimestampMs != snap.Checkpoint.TriggeredMs {

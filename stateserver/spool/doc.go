@@ -1,4 +1,4 @@
-// Package spool keeps on a host's disk what an attempt puts out for sinks of the
+// Package spool keeps on a host's disk what an attempt emits for sinks of the
 // guarantee EXACTLY_ONCE, until a checkpoint with it is completed.
 //
 // The format of its frames is also that of the units which are published. DESIGN.md

@@ -79,7 +79,7 @@ func (r *Reader) fill(size int) error {
 	return nil
 }
 
-// short is the error of a frame that was cut off, or of what it is read from.
+// short returns the error of a frame that was cut off, or of what it is read from.
 func (r *Reader) short(got int, err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("%w: it ends %d bytes into the frame at byte %d", ErrDamaged, got, r.offset)

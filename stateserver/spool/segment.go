@@ -101,7 +101,7 @@ type part struct {
 	size int64
 }
 
-// parts are the pieces with the bytes between two places.
+// parts returns the pieces with the bytes between two places.
 func (t *track) parts(from, to place) (out []part) {
 	for _, s := range t.segments {
 		begin, end := max(s.begin, from.offset), min(s.end, to.offset)

@@ -139,7 +139,7 @@ func (s *Spool) Completed(checkpoint uint64) (bool, error) {
 	return found, nil
 }
 
-// Size is how many bytes are in no completed checkpoint.
+// Size returns how many bytes are in no completed checkpoint.
 func (s *Spool) Size() (n int64) {
 	for i := range s.tracks {
 		n += s.tracks[i].end.offset - s.tracks[i].start.offset

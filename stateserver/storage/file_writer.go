@@ -44,7 +44,7 @@ func (f *FileWriter) keepTail(p []byte) {
 	}
 }
 
-// Size is how many bytes were written.
+// Size returns how many bytes were written.
 func (f *FileWriter) Size() int64 { return f.size }
 
 // Commit makes the file visible and gives its handle.

@@ -39,7 +39,7 @@ type Handle struct {
 	File   *FileHandle // set: Inline is nil
 }
 
-// Size is the number of bytes that the handle stands for.
+// Size returns the number of bytes that the handle stands for.
 func (h Handle) Size() int64 {
 	if h.File != nil {
 		return h.File.Size
@@ -47,7 +47,7 @@ func (h Handle) Size() int64 {
 	return int64(len(h.Inline))
 }
 
-// Proto is the handle as manifests and the log hold it. It shares Inline.
+// Proto returns the handle as manifests and the log hold it. It shares Inline.
 func (h Handle) Proto() *holdfastv1.Content {
 	if h.File == nil {
 		return &holdfastv1.Content{Handle: &holdfastv1.Content_Inline{Inline: h.Inline}}

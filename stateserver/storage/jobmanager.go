@@ -67,7 +67,7 @@ type Wrapper interface {
 	Unwrap() Storage
 }
 
-// maxInlineOf is the limit of a storage that takes no files, and 0 of any other.
+// maxInlineOf returns the limit of a storage that takes no files, and 0 of any other.
 func maxInlineOf(s Storage) int64 {
 	for {
 		if i, ok := s.(InlineOnly); ok {

@@ -79,5 +79,5 @@ func isScheme(s string) bool {
 	return s != ""
 }
 
-// String is the location as a URL.
+// String returns the location as a URL.
 func (l Location) String() string { return l.Scheme + "://" + l.Authority + l.Path }

@@ -23,7 +23,7 @@ func Open(ctx context.Context, s Storage, h Handle) (io.ReadCloser, error) {
 	return &checkedReader{r: r, url: JoinURL(s.URL(), h.File.Path), want: *h.File, hash: sha256.New(), meter: MeterOf(ctx)}, nil
 }
 
-// ReadAll is the checked contents of a handle.
+// ReadAll returns the checked contents of a handle.
 func ReadAll(ctx context.Context, s Storage, h Handle) ([]byte, error) {
 	if h.File == nil {
 		return h.Inline, nil

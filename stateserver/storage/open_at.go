@@ -68,7 +68,7 @@ func (r *ReaderAt) checkTail() error {
 	return nil
 }
 
-// Size is the number of bytes.
+// Size returns the number of bytes.
 func (r *ReaderAt) Size() int64 {
 	if r.all != nil {
 		return r.all.Size()
@@ -98,7 +98,7 @@ func (r *ReaderAt) ReadAt(p []byte, off int64) (n int, err error) {
 	return n, err
 }
 
-// tailAt is a read that needs no request.
+// tailAt returns a read that needs no request.
 func tailAt(p []byte, tail string) (int, error) {
 	n := copy(p, tail)
 	if n < len(p) {

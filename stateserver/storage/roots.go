@@ -27,7 +27,7 @@ func ParseRoots(urls []string) (Roots, error) {
 // AnyRoot allows every directory. It is for tests, never for a node.
 func AnyRoot() Roots { return Roots{any: true} }
 
-// Find is the innermost root above the directory. ErrRefused if there is none.
+// Find returns the innermost root above the directory. ErrRefused if there is none.
 func (r Roots) Find(dir Location) (root Location, err error) {
 	if r.any {
 		return Location{Scheme: dir.Scheme, Authority: dir.Authority}, nil

@@ -70,7 +70,7 @@ func (s *sub) DeleteUnfinished(ctx context.Context, dir string, before time.Time
 
 func (*sub) Close() error { return nil }
 
-// JoinURL is the URL of a name below a storage's.
+// JoinURL returns the URL of a name below a storage's.
 func JoinURL(url, name string) string {
 	if name == "" {
 		return url

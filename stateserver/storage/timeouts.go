@@ -98,13 +98,13 @@ type bounded struct {
 	all *calls
 }
 
-// Unwrap is the storage behind it.
+// Unwrap returns the storage behind it.
 func (b *bounded) Unwrap() Storage { return b.s }
 
 // URL implements [Storage].
 func (b *bounded) URL() string { return b.s.URL() }
 
-// one is a call that is over when it returns.
+// one returns a call that is over when it returns.
 func one[T any](ctx context.Context, b *bounded, op, name string, limit time.Duration, do func(ctx context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -81,7 +81,7 @@ func (c edgeClient) Failed(e *holdfastv1.Error) {
 	})
 }
 
-// inFlight is what waits for what is on its way to the subtask at the cut of a checkpoint; nil: nothing can be.
+// inFlight returns what waits for what is on its way to the subtask at the cut of a checkpoint; nil: nothing can be.
 func (e *heldEdges) inFlight(checkpoint uint64) func(ctx context.Context) (*holdfastv1.InFlight, error) {
 	if e != nil {
 		if f := e.port.InFlight(checkpoint); f != nil {
@@ -144,7 +144,7 @@ func (e *heldEdges) close(x *session, subtask, token uint64) {
 	})
 }
 
-// awaitEnd waits until the log has decided what became of an attempt that is to finish, and tells whether it has finished.
+// awaitEnd waits until the log has decided what became of an attempt that is to finish, and reports whether it has finished.
 func (o *Service) awaitEnd(jobID string, subtask, token uint64) bool {
 	changes, stop := o.node.Watch(jobID)
 	defer stop()

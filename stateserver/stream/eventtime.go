@@ -279,7 +279,7 @@ func (t *heldTime) putTimes(checkpoint uint64, positions []*holdfastv1.Position)
 	}
 }
 
-// watermarkMs is the newest one that the client has; nil: there is none.
+// watermarkMs returns the newest one that the client has; nil: there is none.
 func (t *heldTime) watermarkMs() *int64 {
 	if t == nil || t.told.Time == watermark.None {
 		return nil

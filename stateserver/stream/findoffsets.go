@@ -47,7 +47,7 @@ func (h *Sessions) FindOffsets(ctx context.Context, r *internalv1.FindOffsetsReq
 	}
 }
 
-// withSource is a stream of a job whose process has a source, nil if there is none here.
+// withSource returns a stream of a job whose process has a source, nil if there is none here.
 func (h *Sessions) withSource(job, uid string) *session {
 	h.mu.Lock()
 	defer h.mu.Unlock()

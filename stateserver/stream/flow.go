@@ -52,7 +52,7 @@ func (x *session) measure(p *holdfastv1.SourceProgress) {
 	h.last = t
 }
 
-// rates are what was done from t to a later moment. What a client takes back counts as nothing.
+// rates returns what was done from t to a later moment. What a client takes back counts as nothing.
 func (t flowTotals) rates(to flowTotals) *holdfastv1.SubtaskFlow {
 	seconds := to.at.Sub(t.at).Seconds()
 	rate := func(from, to uint64) *float64 { return new(float64(max(from, to)-from) / seconds) }
@@ -89,7 +89,7 @@ func (e *heldEdges) with(f *holdfastv1.SubtaskFlow) *holdfastv1.SubtaskFlow {
 	return f
 }
 
-// takeFlow is what the leader is to be told of it, once; nil for nothing. The caller holds mu.
+// takeFlow returns what the leader is to be told of it, once; nil for nothing. The caller holds mu.
 func (x *session) takeFlow() *internalv1.StreamFlow {
 	f := x.hold.flow.fresh
 	if f == nil {

@@ -238,7 +238,7 @@ func resumeMessage(v coordinator.SubtaskView) *holdfastv1.HostMessage {
 		FencingToken: v.Token, Attempt: v.Attempt, LastSeq: v.LastSeq, LatestCompletedId: v.LatestCompleted}}}
 }
 
-// finished tells whether the attempt that the stream holds has finished.
+// finished reports whether the attempt that the stream holds has finished.
 func (x *session) finished(v coordinator.SubtaskView) bool {
 	return v.Attempt == x.hold.attempt && v.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/spool"
 )
 
-// fuzzShapes are a subtask by hash and one by partition, with the keyed state
+// fuzzShapes returns a subtask by hash and one by partition, with the keyed state
 // that a node would have for them.
 func fuzzShapes(tb testing.TB) (stores map[*holdfastv1.Assign]*keyed.Store, kinds []keyedstate.StateConfig) {
 	tb.Helper()

@@ -110,7 +110,7 @@ func (r keysRead) whole(st *byentry.State, vals *keyedstate.Values) error {
 // wholeBytes is the largest list or map that fits into a message for a client that knows no others.
 const wholeBytes = 3 << 20
 
-// divides tells whether large lists and maps may be kept by entry for this client.
+// divides reports whether large lists and maps may be kept by entry for this client.
 func (x *session) divides() bool {
 	return x.hello.AcceptsDivided && feature.StateByEntry.EnabledAt(x.node.ClusterVersion())
 }

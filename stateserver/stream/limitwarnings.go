@@ -48,7 +48,7 @@ func (w *limitWarnings) check() {
 	}
 }
 
-// about is what is to be told of one state.
+// about returns what is to be told of one state.
 func (w *limitWarnings) about(k *keyed.Store, space coordinator.Space, s *holdfastv1.StateId) (notices []string) {
 	limit := uint64(0)
 	for _, d := range space.States {

@@ -83,7 +83,7 @@ func restoredMessages(token uint64, states []*holdfastv1.OperatorState) (out []*
 	return out
 }
 
-// inlineHandles are the parts of an ack of the backend memory.
+// inlineHandles returns the parts of an ack of the backend memory.
 func inlineHandles(p hosting.OperatorStatePart) []*holdfastv1.StateHandle {
 	if p.Packed == nil {
 		return nil

@@ -48,14 +48,14 @@ func TestRestoredMessages_AreTheContents(t *testing.T) {
 	}
 }
 
-// keeper is a session whose subtask has an operator state.
+// keeper returns a session whose subtask has an operator state.
 func keeper(limit uint32) *session {
 	return &session{limits: &holdfastv1.Limits{OperatorStateBytes: limit}, hold: held{shape: shape{operatorStates: []coordinator.DeclaredOperatorState{{
 		OperatorUID: "op", Descriptor: &holdfastv1.OperatorStateDescriptor{Name: "list", Mode: holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_UNION, Type: "int64"},
 	}}}}}
 }
 
-// listOf is the operator state of n elements of 12 bytes.
+// listOf returns the operator state of n elements of 12 bytes.
 func listOf(n int) []*holdfastv1.OperatorState {
 	var content []byte
 	for range n {
@@ -130,7 +130,7 @@ func (r *recorder) ClusterVersion() uint32   { return coordinator.MaxVersion }
 func (r *recorder) Now() time.Time           { return time.Now() }
 func (r *recorder) Context() context.Context { return context.Background() }
 
-// finishing is a session with an attempt that is at its end, and what it proposes.
+// finishing returns a session with an attempt that is at its end, and what it proposes.
 func finishing(t *testing.T) (*session, func() []*internalv1.Command) {
 	x := keeper(coordinator.MaxOperatorStateInLog)
 	x.limits = Limits()

@@ -145,7 +145,7 @@ func (out *heldOutput) completed(checkpoint uint64) {
 	}
 }
 
-// uncovered tells whether there is output that no completed checkpoint has.
+// uncovered reports whether there is output that no completed checkpoint has.
 func (out *heldOutput) uncovered() *holdfastv1.Error {
 	if out == nil || !out.x.hold.checkpoints || out.received == out.covered {
 		return nil
@@ -181,7 +181,7 @@ func (x *session) outputFailed(token uint64, e *holdfastv1.Error) {
 	x.failAttempt(x.hold, holdfastv1.FailureClass_FAILURE_CLASS_EXTERNAL, e)
 }
 
-// topicsOf are the numbers of topics of the sinks of a job, by their uids.
+// topicsOf returns the numbers of topics of the sinks of a job, by their uids.
 func topicsOf(spec *holdfastv1.JobSpec) map[string]int {
 	out := map[string]int{}
 	for _, o := range spec.GetOperators() {
@@ -199,7 +199,7 @@ const (
 	outputMessageBytes = 256 << 10
 )
 
-// outputsInFlight is the window of a job. Where units must fit into the log, what is on
+// outputsInFlight returns the window of a job. Where units must fit into the log, what is on
 // its way must fit beyond what holds answers back. Where records move between subtasks, it is what
 // the exchange has room for.
 func outputsInFlight(m *coordinator.Machine, jobID string) uint32 {

@@ -50,7 +50,7 @@ func (x *session) onInHand(r *holdfastv1.RecordPlace, attempt uint64) {
 	x.hold.inHand, x.hold.inHandSince = r, time.Now()
 }
 
-// inHand is what the leader is told of it, nil for nothing.
+// inHand returns what the leader is told of it, nil for nothing.
 func (x *session) inHand() *internalv1.RecordInHand {
 	x.mu.Lock()
 	defer x.mu.Unlock()

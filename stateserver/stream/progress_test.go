@@ -8,7 +8,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// reads is a stream that holds attempt 5 of a source.
+// reads returns a stream that holds attempt 5 of a source.
 func (h *Sessions) reads(id, job string, resumed bool) *session {
 	x := &session{id: id, jobID: job, s: &Service{sessions: h}, hold: held{subtask: 1, attempt: 5, source: sourceProgress{operator: "source", resumed: resumed}}}
 	h.byID[id] = x

@@ -202,7 +202,7 @@ func (x *session) onFailed(f *holdfastv1.Failed) {
 	}}})
 }
 
-// failedRecord is the record with which user code failed, if the client names one. Below cluster version 6 none behind an edge counts.
+// failedRecord returns the record with which user code failed, if the client names one. Below cluster version 6 none behind an edge counts.
 func failedRecord(f *holdfastv1.Failed, version uint32) *holdfastv1.RecordPlace {
 	m := f.Error.GetMetadata()
 	partition, err := strconv.ParseUint(m["partition"], 10, 32)

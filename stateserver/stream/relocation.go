@@ -75,7 +75,7 @@ func (r *relocation) goHome(f facts) {
 // standsFor is how long a standby stays before it leaves for a region whose state is on several nodes.
 const standsFor = 200 * time.Millisecond
 
-// hasStood tells whether the stream has been a standby for long enough to leave, and looks again when it has.
+// hasStood reports whether the stream has been a standby for long enough to leave, and looks again when it has.
 func (r *relocation) hasStood() bool {
 	if r.standsSince.IsZero() {
 		r.standsSince = time.Now()

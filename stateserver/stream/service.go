@@ -85,7 +85,7 @@ func (o *Service) view(read func(m *coordinator.Machine)) {
 	o.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { read(m) })
 }
 
-// Collectors are the metrics of the streams.
+// Collectors returns the metrics of the streams.
 func (o *Service) Collectors() []prometheus.Collector { return o.metrics.all }
 
 // Run implements holdfastv1.OperatorService.
@@ -265,7 +265,7 @@ func (x *session) sendLast(stream holdfastv1.OperatorService_RunServer) {
 	}
 }
 
-// cause is what the client sees as the end of the stream.
+// cause returns what the client sees as the end of the stream.
 func (x *session) cause() error {
 	err := context.Cause(x.ctx)
 	switch {

@@ -225,10 +225,10 @@ func (x *session) drop() {
 	x.hold = held{}
 }
 
-// has tells whether the stream still holds the attempt with a token. The caller holds mu.
+// has reports whether the stream still holds the attempt with a token. The caller holds mu.
 func (x *session) has(token uint64) bool { return x.hold.subtask != 0 && x.hold.token == token }
 
-// current tells whether a frame is of the attempt that the stream holds. One
+// current reports whether a frame is of the attempt that the stream holds. One
 // with an older token of this stream is late and dropped; one with a token
 // that was never given out, or is not remembered any more, ends the stream. The
 // caller holds mu.

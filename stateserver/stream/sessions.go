@@ -41,7 +41,7 @@ type ended struct {
 	at     time.Time
 }
 
-// NewSessions is the empty table.
+// NewSessions returns the empty table.
 func NewSessions() *Sessions {
 	return &Sessions{
 		Changed: make(chan struct{}, 1), byID: map[string]*session{},
@@ -120,7 +120,7 @@ func (h *Sessions) claim(s *session, operator string) bool {
 	return true
 }
 
-// answered tells whether a stream was asked for the splits of a source.
+// answered reports whether a stream was asked for the splits of a source.
 func (h *Sessions) answered(s *session, operator string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -145,7 +145,7 @@ func (h *Sessions) Notify() {
 	}
 }
 
-// IsDraining tells whether the streams were asked to go to other nodes.
+// IsDraining reports whether the streams were asked to go to other nodes.
 func (h *Sessions) IsDraining() bool {
 	return draining(h.draining.Load()) != never
 }
@@ -173,7 +173,7 @@ func (h *Sessions) Usage() (u Usage) {
 	return u
 }
 
-// Count is the number of streams.
+// Count returns the number of streams.
 func (h *Sessions) Count() int {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -22,7 +22,7 @@ func (t *heldTime) orders(m watermark.Mark, now time.Time) sourceOrders {
 	return sourceOrders{pause: t.member != nil && t.member.Waits(m, now), atEnd: t.source.AtEnd()}
 }
 
-// alignment is what the leader is told of a source in an alignment group; nil of others.
+// alignment returns what the leader is told of a source in an alignment group; nil of others.
 func (t *heldTime) alignment() *internalv1.StreamAlignment {
 	if t == nil || t.member == nil {
 		return nil
@@ -57,7 +57,7 @@ func (t *heldTime) followSink(f facts) {
 	t.tell()
 }
 
-// cutMark is the watermark that had been passed on at a cut whose time is at; nil where nobody needs it. A source that follows a sink does,
+// cutMark returns the watermark that had been passed on at a cut whose time is at; nil where nobody needs it. A source that follows a sink does,
 // and so does a chain that is split while timers are due. It is idle only if it has been since the cut before: else a writer that has a
 // record now and then would never move time.
 func (t *heldTime) cutMark(at *watermark.Mark) *watermark.Mark {

@@ -89,7 +89,7 @@ func (d *discovery) ask(f facts) {
 		OperatorUid: f.assign.OperatorUid, ResolveOffsets: f.subtask.CheckpointsEnabled, Known: known, NewAtFirstOffset: true, RequestId: d.asked}}})
 }
 
-// untilDiscovery is how long until the client is to be asked.
+// untilDiscovery returns how long until the client is to be asked.
 func (x *session) untilDiscovery() time.Duration {
 	x.mu.Lock()
 	defer x.mu.Unlock()

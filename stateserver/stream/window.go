@@ -10,7 +10,7 @@ type window struct {
 	bytes int
 }
 
-// count is the number of frames in flight.
+// count returns the number of frames in flight.
 func (w *window) count() int { return len(w.sizes) }
 
 // add takes the next frame.

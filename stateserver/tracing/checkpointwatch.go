@@ -76,7 +76,7 @@ func isDecided(c *holdfastv1.Checkpoint) bool {
 	return c.GetStatus() > holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_PENDING
 }
 
-// after are the decided checkpoints of a job with a higher id, oldest first.
+// after returns the decided checkpoints of a job with a higher id, oldest first.
 func after(m *coordinator.Machine, jobID string, id uint64) (out []interval) {
 	history, _ := m.Checkpoints(jobID)
 	job := m.Describe(jobID)

@@ -21,7 +21,7 @@ func count(name string, n uint64) attribute.KeyValue { return attribute.Int64(na
 
 func micros(n uint64) time.Duration { return time.Duration(n) * time.Microsecond }
 
-// barrierAndCut are when a subtask saw the first barrier of a checkpoint, and when it had passed it on. Neither is after the
+// barrierAndCut returns when a subtask saw the first barrier of a checkpoint, and when it had passed it on. Neither is after the
 // acknowledgement, although clocks differ.
 func barrierAndCut(c *holdfastv1.Checkpoint, a *holdfastv1.SubtaskAck) (barrier, cut time.Time) {
 	acked := time.UnixMilli(a.AckedMs)
@@ -42,7 +42,7 @@ type interval struct {
 	this, before *holdfastv1.Checkpoint
 }
 
-// began is when the first record of a subtask could have come, and the acknowledgement of that cut if there is one.
+// began returns when the first record of a subtask could have come, and the acknowledgement of that cut if there is one.
 func (i interval) began(earlierAcks map[uint64]*holdfastv1.SubtaskAck, subtask uint64) (time.Time, *holdfastv1.SubtaskAck) {
 	if was := earlierAcks[subtask]; was != nil {
 		_, cut := barrierAndCut(i.before, was)
@@ -51,7 +51,7 @@ func (i interval) began(earlierAcks map[uint64]*holdfastv1.SubtaskAck, subtask u
 	return i.start(), nil
 }
 
-// start is when the checkpoint before began, or would have.
+// start returns when the checkpoint before began, or would have.
 func (i interval) start() time.Time {
 	if i.before != nil {
 		return time.UnixMilli(i.before.TriggeredMs)

@@ -6,7 +6,7 @@ import (
 )
 
 // Alignment must not stop a job. So nobody waits by what was said more than believed ago, nor for a source whose time has not moved
-// for stalled, although it was not made to wait: its broker may be away, or what it puts out may wait for those that wait for it.
+// for stalled, although it was not made to wait: its broker may be away, or what it emits may wait for those that wait for it.
 const believed, stalled = 3 * time.Second, 10 * time.Second
 
 // Member is a source subtask of an alignment group.
@@ -66,7 +66,7 @@ func (g *Groups) Report(host string, slowest map[Group]int64, now time.Time) {
 	maps.DeleteFunc(g.hosts, func(_ string, r report) bool { return len(r.slowest) == 0 || now.Sub(r.at) >= believed })
 }
 
-// Slowest is the time of the slowest member of a group as of the newest report; End: there is none.
+// Slowest returns the time of the slowest member of a group as of the newest report; End: there is none.
 func (g *Groups) Slowest(group Group) int64 {
 	slowest := End
 	for _, r := range g.hosts {

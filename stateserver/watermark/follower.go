@@ -64,7 +64,7 @@ func (s *Source) AtEnd() int64 {
 	return None
 }
 
-// sinkIdle tells that nothing is on its way from the sink.
+// sinkIdle reports whether nothing is on its way from the sink.
 func (s *Source) sinkIdle() bool {
 	return s.follows.written != nil && s.follows.written.Mark().Idle && s.AtEnd() == None
 }

@@ -76,7 +76,7 @@ func (s *Source) Restore(newest int64, now time.Time) {
 // Splits counts those that were added.
 func (s *Source) Splits() int { return len(s.splits) }
 
-// Newest is the highest timestamp of a split, None if no record was processed.
+// Newest returns the highest timestamp of a split, None if no record was processed.
 func (s *Source) Newest(i int) int64 { return s.splits[i].newest }
 
 // Progress is how far a split has been read.
@@ -105,7 +105,7 @@ func (s *Source) Told(i int, p Progress, now time.Time) {
 	x.newest, x.atEnd, s.loading = max(x.newest, p.Newest), p.AtEnd, false
 }
 
-// idle tells whether no split has had anything for long enough.
+// idle reports whether no split has had anything for long enough.
 func (s *Source) idle(now time.Time) bool {
 	for i := range s.splits {
 		if !s.splits[i].idle(s.strategy, now) {
@@ -115,7 +115,7 @@ func (s *Source) idle(now time.Time) bool {
 	return true
 }
 
-// waits is how long time stands still yet after a silence. Whatever ended that may have brought records to all splits, here and in other
+// waits returns how long time stands still yet after a silence. Whatever ended that may have brought records to all splits, here and in other
 // subtasks, and the split that is read first must not make those of the others late.
 func (s *Source) waits(now time.Time) time.Duration {
 	return max(s.woke.Add(s.strategy.Idle/2).Sub(now), 0)
@@ -199,10 +199,10 @@ func (s *Source) Next(now time.Time) (wait time.Duration) {
 	return wait
 }
 
-// idle tells whether everything of a split has been read for long enough.
+// idle reports whether everything of a split has been read for long enough.
 func (x *split) idle(s Strategy, now time.Time) bool { return x.atEnd && now.Sub(x.since) >= s.Idle }
 
-// mark is how far time has come for a split alone.
+// mark returns how far time has come for a split alone.
 func (x *split) mark(s Strategy, now time.Time) Mark {
 	still := time.Duration(0)
 	if x.atEnd {

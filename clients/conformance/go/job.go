@@ -64,7 +64,7 @@ func (f *flags) build(env *holdfast.StreamExecutionEnvironment) error {
 	return putOut(f, lines)
 }
 
-// counted is what the counter puts out.
+// counted returns what the counter emits.
 func (f *flags) counted(keyed *holdfast.KeyedStream[string, string]) *holdfast.DataStream[result] {
 	c := counter{kind: f.state, control: f.control}
 	if f.state == "timers" {
@@ -73,7 +73,7 @@ func (f *flags) counted(keyed *holdfast.KeyedStream[string, string]) *holdfast.D
 	return holdfast.FlatMap(keyed, "counter", &c)
 }
 
-// lineCounter is the counter in a program of its own. It puts out lines.
+// lineCounter is the counter in a program of its own. It emits lines.
 type lineCounter struct{ counter }
 
 // ProcessElement counts under the key of the other program.
@@ -143,7 +143,7 @@ type result struct {
 	Number int64
 }
 
-// String is the line that is printed.
+// String returns the line that is printed.
 func (r result) String() string { return fmt.Sprintf("%s=%d", r.Record, r.Number) }
 
 // serialize has as the key what a line has before its number.
@@ -154,7 +154,7 @@ func serialize[T any](v T, r *sink.Record) error {
 	return nil
 }
 
-// keyOf is the record itself, and A of pair:A:B.
+// keyOf returns the record itself, and A of pair:A:B.
 func keyOf(record string) string {
 	if pair, ok := strings.CutPrefix(record, "pair:"); ok {
 		a, _, _ := strings.Cut(pair, ":")

@@ -95,7 +95,7 @@ func page(results []conformance.Result) string {
 	return out.String()
 }
 
-// distinct are the values of a field, each once and in order.
+// distinct returns the values of a field, each once and in order.
 func distinct(results []conformance.Result, field func(conformance.Result) string, order func(a, b string) int) (out []string) {
 	for _, r := range results {
 		out = append(out, field(r))

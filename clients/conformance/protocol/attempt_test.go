@@ -59,7 +59,7 @@ func (r *rig) restoreAt(n int) {
 	r.begin = point{offsets: []int64{int64(n)}, counted: slices.Clone(r.broker.records[0][:n])}
 }
 
-// assignment is what assign sends: a new attempt of the whole job.
+// assignment returns what assign sends: a new attempt of the whole job.
 func (r *rig) assignment() *holdfastv1.Assign {
 	r.index += 3
 	a := &holdfastv1.Assign{
@@ -85,7 +85,7 @@ func (r *rig) assignment() *holdfastv1.Assign {
 	return a
 }
 
-// coPartitioned tells whether the job keys by the partition of its records.
+// coPartitioned reports whether the job keys by the partition of its records.
 func (r *rig) coPartitioned() bool {
 	for _, op := range r.spec.GetOperators() {
 		for _, in := range op.GetInputs() {
@@ -207,7 +207,7 @@ func (r *rig) answer() {
 	r.gets = nil
 }
 
-// values is the answer to a Get.
+// values returns the answer to a Get.
 func (r *rig) values(g *holdfastv1.Get) *holdfastv1.Values {
 	if r.divides {
 		return r.parts(g)

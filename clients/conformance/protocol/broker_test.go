@@ -114,7 +114,7 @@ func (b *broker) transact(end kgo.TransactionEndTry, values []string) {
 	}
 }
 
-// committed is the group's offset of partition 0, -1 if it has none.
+// committed returns the group's offset of partition 0, -1 if it has none.
 func (b *broker) committed() int64 {
 	b.t.Helper()
 	r, err := kadm.NewClient(b.client).FetchOffsets(b.t.Context(), group)
@@ -174,7 +174,7 @@ func (b *broker) holdProduce() (release func()) {
 	return release
 }
 
-// written is how many records the output has.
+// written returns how many records the output has.
 func (b *broker) written() int64 {
 	b.t.Helper()
 	ends, err := kadm.NewClient(b.client).ListEndOffsets(b.t.Context(), outputTopic)

@@ -102,7 +102,7 @@ func (r *rig) checkState(what string, positions []*holdfastv1.Position) {
 	}
 }
 
-// counted are the records of each cell before positions.
+// counted returns the records of each cell before positions.
 func (r *rig) counted(positions []*holdfastv1.Position) map[string][]string {
 	if r.onlySends() {
 		return nil // another subtask counts
@@ -126,7 +126,7 @@ func (r *rig) counted(positions []*holdfastv1.Position) map[string][]string {
 	return all
 }
 
-// startOf is where the attempt began to read a partition.
+// startOf returns where the attempt began to read a partition.
 func (r *rig) startOf(partition uint32) int64 {
 	for _, s := range r.splits {
 		if s.GetPartition() == partition {

@@ -58,7 +58,7 @@ func (r *rig) parts(g *holdfastv1.Get) *holdfastv1.Values {
 	return v
 }
 
-// raws are the elements or entries of a list or map.
+// raws returns the elements or entries of a list or map.
 func (r *rig) raws(stored string) (out [][]byte) {
 	for rest := []byte(stored); len(rest) > 0; {
 		var raw []byte

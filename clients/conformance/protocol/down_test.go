@@ -6,7 +6,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// down is a message down with this content.
+// down returns a message down with this content.
 func down(m any) *holdfastv1.HostMessage {
 	out := &holdfastv1.HostMessage{}
 	switch m := m.(type) {

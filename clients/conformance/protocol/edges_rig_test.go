@@ -129,7 +129,7 @@ func (r *rig) cutInput(m *holdfastv1.BarrierPassed) {
 	r.in.cut = begin + record
 }
 
-// onlySends tells whether the chain is that of a source which other subtasks follow.
+// onlySends reports whether the chain is that of a source which other subtasks follow.
 func (r *rig) onlySends() bool {
 	return len(r.assigned.GetInputs()) == 0 && len(r.assigned.GetOutputs()) > 0
 }

@@ -54,7 +54,7 @@ func (r *rig) sentGolden(f conformance.Frame, sent []*holdfastv1.OperatorMessage
 	r.fail("5.1", "no message is that of frames.json, %s:\n%v\nthere are instead:\n%v", f.Name, want, same)
 }
 
-// content is a copy of what a message has in its oneof, without its free fields.
+// content returns a copy of what a message has in its oneof, without its free fields.
 func content(m proto.Message, free []string) proto.Message {
 	fields := m.ProtoReflect()
 	which := fields.WhichOneof(fields.Descriptor().Oneofs().ByName("message"))

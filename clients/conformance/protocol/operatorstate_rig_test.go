@@ -4,7 +4,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// operatorState is the descriptor of the operator state, nil if there is none.
+// operatorState returns the descriptor of the operator state, nil if there is none.
 func (r *rig) operatorState() *holdfastv1.OperatorStateDescriptor {
 	for _, op := range r.spec.GetOperators() {
 		for _, d := range op.GetOperatorStates() {

@@ -32,7 +32,7 @@ func (r *rig) sinkOutput(m *holdfastv1.SinkOutput) {
 	if !known {
 		r.fail("12.1", "sink_id is %d and edge_id %d, and Assign has the sinks %v and the outputs %v", m.GetSinkId(), m.GetEdgeId(), r.assigned.GetSinks(), r.assigned.GetOutputs())
 	}
-	// A record of the test operator puts out one: nothing may exceed the window.
+	// A record of the test operator emits one: nothing may exceed the window.
 	if open := r.outputSeq - r.outputAcked; open > uint64(r.limits.GetOutputsInFlight()) {
 		r.fail("12.3", "%d messages have no answer, and outputs_in_flight is %d", open, r.limits.GetOutputsInFlight())
 	}

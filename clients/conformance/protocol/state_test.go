@@ -20,7 +20,7 @@ func cell(keyGroup *uint32, key string) string {
 	return fmt.Sprintf("%d/%s", *keyGroup, key)
 }
 
-// keyOf is the key under which the test operator counts a record.
+// keyOf returns the key under which the test operator counts a record.
 func keyOf(record string) string {
 	if pair, ok := strings.CutPrefix(record, "pair:"); ok {
 		a, _, _ := strings.Cut(pair, ":")
@@ -42,12 +42,12 @@ func count(records []string, keyGroup *uint32) map[string][]string {
 	return out
 }
 
-// nowMs is the host's clock.
+// nowMs returns the host's clock.
 func (r *rig) nowMs() int64 { return time.Now().Add(r.clock).UnixMilli() }
 
 func number(n int) []byte { return binary.LittleEndian.AppendUint64(nil, uint64(n)) }
 
-// stored is what the test operator's state has of a key that so many records had.
+// stored returns what the test operator's state has of a key that so many records had.
 func stored(d *holdfastv1.StateDescriptor, records []string) string {
 	n, out := len(records), []byte(nil)
 	if d.GetTtl() != nil {
@@ -65,7 +65,7 @@ func stored(d *holdfastv1.StateDescriptor, records []string) string {
 	return string(out)
 }
 
-// elements is the list of the numbers 1 to n.
+// elements returns the list of the numbers 1 to n.
 func elements(n int) (out []byte) {
 	for i := range n {
 		out = statevalue.AppendElement(out, number(i+1))

@@ -55,12 +55,12 @@ func parseTimer(key string) (t timer, ok bool) {
 	return t, true
 }
 
-// hasTime tells whether event time goes through the job.
+// hasTime reports whether event time goes through the job.
 func (r *rig) hasTime() bool {
 	return slices.ContainsFunc(r.spec.GetOperators(), func(op *holdfastv1.Operator) bool { return op.GetWatermarks() != nil })
 }
 
-// ofTimers tells whether a state has timers.
+// ofTimers reports whether a state has timers.
 func (r *rig) ofTimers(id uint32) bool {
 	for _, s := range r.assigned.GetStateIds() {
 		if s.GetId() == id {

@@ -10,7 +10,7 @@ import (
 // withTimers is a program with timers: see DESIGN.md.
 var withTimers = []string{"--state", "timers", "--checkpoint-interval", "1000"}
 
-// first is the line of a record before the first watermark.
+// first returns the line of a record before the first watermark.
 func first(record string) string { return fmt.Sprintf("%s=%d", record, int64(beginOfTime)) }
 
 // times are sections 15 to 17.

@@ -88,7 +88,7 @@ type sequenced interface {
 	GetSeq() uint64
 }
 
-// current tells whether a message is of the attempt and its newest token: one under an
+// current reports whether a message is of the attempt and its newest token: one under an
 // older token of the stream is dropped, and another one is wrong.
 func (r *rig) current(m tokened) bool {
 	r.t.Helper()
@@ -99,7 +99,7 @@ func (r *rig) current(m tokened) bool {
 	return token == r.token
 }
 
-// next tells whether a frame is to be applied: its seq must be the next one.
+// next reports whether a frame is to be applied: its seq must be the next one.
 func (r *rig) next(m sequenced) bool {
 	r.t.Helper()
 	if m.GetSeq() != r.seq+1 {
@@ -129,7 +129,7 @@ func (r *rig) checkWindow() {
 	}
 }
 
-// flushBytes is the size of a flush as the limits count it.
+// flushBytes returns the size of a flush as the limits count it.
 func flushBytes(f *holdfastv1.Flush) (size int) {
 	for _, sec := range f.GetSections() {
 		size += len(sec.GetKeys()) + len(sec.GetValues()) + 6*len(sec.GetOps())
@@ -149,7 +149,7 @@ func (r *rig) sameAsBefore(m sequenced) {
 	r.frames[m.GetSeq()] = plain
 }
 
-// lost tells whether a message is a frame that never arrives. The rig remembers it, since
+// lost reports whether a message is a frame that never arrives. The rig remembers it, since
 // it must come again.
 func (r *rig) lost(m *holdfastv1.OperatorMessage) bool {
 	r.t.Helper()
@@ -162,7 +162,7 @@ func (r *rig) lost(m *holdfastv1.OperatorMessage) bool {
 	return false
 }
 
-// refused tells whether a flush is refused, and does it: because the scenario wants it, or
+// refused reports whether a flush is refused, and does it: because the scenario wants it, or
 // because a value would be too large (rule 5.6).
 func (r *rig) refused(f *holdfastv1.Flush) bool {
 	if !r.refuse && !r.tooLarge(f) {
@@ -287,7 +287,7 @@ func (r *rig) apply(op faketest.Op) {
 	}
 }
 
-// tooLarge tells whether a flush adds to a list or map what has no room in it.
+// tooLarge reports whether a flush adds to a list or map what has no room in it.
 func (r *rig) tooLarge(f *holdfastv1.Flush) bool {
 	size := map[string]int{}
 	for _, sec := range f.GetSections() {

@@ -136,7 +136,7 @@ var features = []scenario{
 // gap ends a session of --state fold.
 const gap = 10 * time.Minute
 
-// past is the beginning of a second some time ago.
+// past returns the beginning of a second some time ago.
 func past() time.Time { return time.Now().Add(-time.Hour).Truncate(time.Hour) }
 
 // elsewhere lets the own language have the graph, and the other one the counter.

@@ -37,7 +37,7 @@ func (s *scene) savepoint(state string) {
 	}
 }
 
-// wantLines are what the n-th job prints for the records a, b and a.
+// wantLines returns what the n-th job prints for the records a, b and a.
 func wantLines(state string, n int) []string {
 	a, b := 2*n, n
 	if state == "operator" { // all records, whatever their key

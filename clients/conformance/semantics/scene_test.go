@@ -79,7 +79,7 @@ func (s *scene) bounded(flags []string, want ...string) {
 	}
 }
 
-// lines are what an operator has printed.
+// lines returns what an operator has printed.
 func lines(o *harness.Operator) []string {
 	all := strings.Split(o.Output(), "\n")
 	return all[:len(all)-1]

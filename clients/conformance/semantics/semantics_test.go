@@ -57,7 +57,7 @@ func kills(t testing.TB, l conformance.Language, guarantee string) {
 	r.Survive(harness.Kills(), harness.Records())
 }
 
-// killsInFold kills every node while the function of a window has a record in hand, and the accumulators of others are in a checkpoint.
+// killsInFold kills every node while the function of a window has a current record, and the accumulators of others are in a checkpoint.
 func killsInFold(t testing.TB, l conformance.Language) {
 	t.Helper()
 	s := newScene(t, harness.Processes(t, harness.Options{SessionTimeout: session}), l, l)

@@ -120,7 +120,7 @@ func (r *rig) close() {
 	}
 }
 
-// snapshot is the operator state of the counter.
+// snapshot returns the operator state of the counter.
 func (r *rig) snapshot() []byte {
 	r.t.Helper()
 	var states [][]byte

@@ -28,7 +28,7 @@ func numbersOf[T any](all []T, number func(T) int64) (out []int64) {
 	return out
 }
 
-// cells are the n rows of a column. Those of one that is absent are null.
+// cells returns the n rows of a column. Those of one that is absent are null.
 func (r *rig) cells(what string, c *simplev1.Column, n int) [][]byte {
 	r.t.Helper()
 	out := make([][]byte, n)
@@ -76,7 +76,7 @@ func (r *rig) elements(b []byte) (out [][]byte) {
 	return out
 }
 
-// upTo is the list of the numbers 1 to n.
+// upTo returns the list of the numbers 1 to n.
 func upTo(n int) (out []byte) {
 	for i := range n {
 		out = append(out, list(number(i+1))...)

@@ -194,7 +194,7 @@ func (r *rig) noteFailure(f *simplev1.Failure, rows []row) {
 	r.failure, r.failed = f, rows[f.GetRecord()]
 }
 
-// outputRows are the records of an output, with what they inherit.
+// outputRows returns the records of an output, with what they inherit.
 func (r *rig) outputRows(o *simplev1.Output, from []row) (out []row) {
 	r.t.Helper()
 	m, causes := o.GetRecords(), o.GetCauses()

@@ -197,7 +197,7 @@ func (r *rig) exits(statuses ...int) {
 	}
 }
 
-// step is the index of the step with this uid.
+// step returns the index of the step with this uid.
 func (r *rig) step(uid string) int {
 	r.t.Helper()
 	i := slices.IndexFunc(r.plan.GetSteps(), func(s *simplev1.Step) bool { return s.GetUid() == uid })

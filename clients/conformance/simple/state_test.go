@@ -31,7 +31,7 @@ func (r *rig) change(f *simplev1.Function, c *simplev1.Changes, keys []string) {
 	}
 }
 
-// changed is the state of a key after an operation.
+// changed returns the state of a key after an operation.
 func (r *rig) changed(kind simplev1.StateKind, op simplev1.Operation, old, mapKey, value []byte) []byte {
 	r.t.Helper()
 	isMap := kind == simplev1.StateKind_STATE_KIND_MAP

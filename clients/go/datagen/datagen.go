@@ -128,7 +128,7 @@ func (r *reader) allDone() bool {
 	return true
 }
 
-// dueAt is when split i may generate its next record.
+// dueAt returns when split i may generate its next record.
 func (r *reader) dueAt(i int) time.Time {
 	if r.o.RecordsPerSecond == 0 {
 		return r.began
@@ -141,7 +141,7 @@ func (r *reader) due(i int) bool {
 	return !r.done(i) && (r.o.RecordsPerSecond == 0 || !time.Now().Before(r.dueAt(i)))
 }
 
-// untilDue is how long to wait for the next record, at most 50 ms.
+// untilDue returns how long to wait for the next record, at most 50 ms.
 func (r *reader) untilDue() time.Duration {
 	if r.allDone() {
 		return 0
@@ -165,7 +165,7 @@ func (r *reader) generate(b *source.Batch, i int) {
 	b.Append(source.Entry{Split: i, Offset: offset, LeaderEpoch: -1, Key: r.key, Value: r.value})
 }
 
-// mix is the finalizer of splitmix64: it spreads neighbouring numbers.
+// mix returns the finalizer of splitmix64: it spreads neighbouring numbers.
 func mix(x uint64) uint64 {
 	x += 0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9

@@ -42,7 +42,7 @@ func newNode(test *Test, stream *faketest.Stream, spec *holdfastv1.JobSpec) *nod
 	return n
 }
 
-// timed tells whether event time goes through the program.
+// timed reports whether event time goes through the program.
 func (n *node) timed() bool {
 	for _, o := range n.spec.GetOperators() {
 		if o.GetWatermarks() != nil {
@@ -157,7 +157,7 @@ func (n *node) until(done func() bool) {
 	}
 }
 
-// ended is what Execute returned.
+// ended returns what Execute returned.
 func (test *Test) ended() error {
 	err := <-test.done
 	test.done <- err

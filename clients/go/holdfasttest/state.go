@@ -91,10 +91,10 @@ func timerOf(stored string) timer {
 	return timer{int64(binary.BigEndian.Uint64(b[8:]) ^ 1<<63), stored[timerHead:end], stored[end:], stored}
 }
 
-// compare is the order of a node: by time, then by key, shorter ones first, and by name.
+// compare returns the order of a node: by time, then by key, shorter ones first, and by name.
 func (t timer) compare(o timer) int { return strings.Compare(t.stored, o.stored) }
 
-// sorted are the timers of a state in the order in which they fire.
+// sorted returns the timers of a state in the order in which they fire.
 func (s *state) sorted(id uint32) (all []timer) {
 	for stored := range s.values[id] {
 		all = append(all, timerOf(stored))
@@ -123,7 +123,7 @@ func (s *state) answerDue(sec *holdfastv1.KeySection, now int64) *holdfastv1.Tim
 	return out
 }
 
-// due tells whether a timer is to fire.
+// due reports whether a timer is to fire.
 func (s *state) due(watermark, data, now int64) bool {
 	for id, domain := range s.timers {
 		until := map[holdfast.TimeDomain]int64{holdfast.EventTime: watermark, holdfast.ProcessingTime: now, dataTime: data}[domain]
@@ -136,7 +136,7 @@ func (s *state) due(watermark, data, now int64) bool {
 	return false
 }
 
-// find is the number of a state.
+// find returns the number of a state.
 func (s *state) find(uid, name string) (uint32, error) {
 	var known []string
 	for _, id := range s.ids {
@@ -148,7 +148,7 @@ func (s *state) find(uid, name string) (uint32, error) {
 	return 0, fmt.Errorf("operator %q has no state %q; there are: %s", uid, name, strings.Join(known, ", "))
 }
 
-// live is what a key has in a state, without what is over.
+// live returns what a key has in a state, without what is over.
 func (s *state) live(id uint32, key []byte, now int64) (value []byte, rules statevalue.State, found bool) {
 	rules = faketest.Rules(s.descriptors[id])
 	stored, found := s.values[id][string(key)]

@@ -46,7 +46,7 @@ func newBatchSizes(learned *learnedSizes, usual int32, compressed bool, asked *k
 	return &batchSizes{learned: learned, usual: usual, compressed: compressed, asked: asked, limits: map[string]int32{}, bounds: map[string]int32{}}
 }
 
-// of is the bound for a topic. franz-go asks for it whenever it has looked up the topic.
+// of returns the bound for a topic. franz-go asks for it whenever it has looked up the topic.
 func (b *batchSizes) of(topic string) int32 {
 	if topic == "" { // for no topic: the options are looked at
 		return b.usual
@@ -79,7 +79,7 @@ func (b *batchSizes) ask(topic string) int32 {
 	return int32(n)
 }
 
-// setting is a property of a topic, "" where nobody says.
+// setting returns a property of a topic, "" where nobody says.
 func (b *batchSizes) setting(topic, name string) string {
 	r := kmsg.NewDescribeConfigsRequestResource()
 	r.ResourceType, r.ResourceName, r.ConfigNames = kmsg.ConfigResourceTypeTopic, topic, []string{name}

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 )
 
-// takesLittle is a broker whose topic takes batches of so many bytes.
+// takesLittle returns a broker whose topic takes batches of so many bytes.
 func takesLittle(t *testing.T, most string) *broker {
 	t.Helper()
 	b := newBroker(t, 1)

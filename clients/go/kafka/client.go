@@ -47,7 +47,7 @@ type client struct {
 // trouble is something that may pass.
 type trouble struct{ since time.Time }
 
-// lasts notes it, and tells whether it has been there for so long.
+// lasts notes it, and reports whether it has been there for so long.
 func (t *trouble) lasts(long time.Duration) bool {
 	if t.since.IsZero() {
 		t.since = time.Now()

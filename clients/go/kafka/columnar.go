@@ -123,7 +123,7 @@ func (k *columnar) offsets(ctx context.Context, splits []source.Split, at int64)
 	return found, nil
 }
 
-// neverSent tells that brokers do not have the request: then the client itself refuses it, and neither a broker nor
+// neverSent reports whether brokers do not have the request: then the client itself refuses it, and neither a broker nor
 // the network has a part in the error.
 func neverSent(err error) bool {
 	var code *kerr.Error

@@ -37,7 +37,7 @@ const (
 	EnvEngine = "HOLDFAST_KAFKA_ENGINE"
 )
 
-// engineOf is the one that was asked for; "": none was.
+// engineOf returns the one that was asked for; "": none was.
 func engineOf(properties Properties) (Engine, error) {
 	name, from := properties[engineProperty], engineProperty
 	if name == "" {

@@ -64,7 +64,7 @@ func (l *partitionLog) gap(sp source.Split) (kind source.Gap, first int64) {
 	return noGap, 0
 }
 
-// known is what an offset of the log is of. What is not known now stays as it was.
+// known returns what an offset of the log is of. What is not known now stays as it was.
 func (l *partitionLog) known(was source.Origin) source.Origin {
 	now := l.origin
 	if now.TopicID == (source.Origin{}).TopicID {
@@ -165,7 +165,7 @@ func gapError(splits []source.Split, gaps []gap) error {
 	}
 }
 
-// stopsAt tells whether the program names the offset itself at which a split ends. That one is waited for.
+// stopsAt reports whether the program names the offset itself at which a split ends. That one is waited for.
 func (s *Source) stopsAt(sp source.Split) bool {
 	if s.stopping == nil {
 		return false

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/await"
 )
 
-// of is a position that was read from the present topic.
+// of returns a position that was read from the present topic.
 func (b *broker) of(partition uint32, offset int64) source.Split {
 	sp := at(partition, offset)
 	sp.Origin, sp.LeaderEpoch = source.Origin{TopicID: b.cluster.TopicInfo(testTopic).TopicID, ClusterID: "kfake"}, -1

@@ -43,7 +43,7 @@ func (s *Sink) publishedSpec() (sink.Spec, error) {
 	return sink.Spec{Connector: "kafka", Topics: s.topics, Guarantee: s.guarantee, Properties: maps.Clone(s.properties)}, nil
 }
 
-// isReference tells whether a value has its secret from where the host runs.
+// isReference reports whether a value has its secret from where the host runs.
 func isReference(value string) bool {
 	return strings.Contains(value, "${env:") || strings.Contains(value, "${file:")
 }

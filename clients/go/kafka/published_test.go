@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 )
 
-// once is a sink of the guarantee exactly-once.
+// once returns a sink of the guarantee exactly-once.
 func once(properties Properties) *Sink {
 	p := Properties{"bootstrap.servers": "127.0.0.1:1"}
 	for k, v := range properties {

@@ -71,7 +71,7 @@ func (r *reader) assign(splits []source.Split) error {
 	return nil
 }
 
-// assigned are the splits; the slice is only appended to.
+// assigned returns the splits; the slice is only appended to.
 func (r *reader) assigned() []source.Split {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -40,7 +40,7 @@ func (c *client) prepare(ctx context.Context, splits []source.Split, acceptGap b
 	return nil
 }
 
-// where are the splits for which something holds.
+// where returns the splits for which something holds.
 func where(splits []source.Split, holds func(source.Split) bool) []source.Split {
 	return slices.DeleteFunc(slices.Clone(splits), func(sp source.Split) bool { return !holds(sp) })
 }
@@ -193,7 +193,7 @@ func (c *client) stop(ctx context.Context, splits []source.Split) error {
 	return nil
 }
 
-// asked are the offsets that do not follow from the bounds of a partition.
+// asked returns the offsets that do not follow from the bounds of a partition.
 func (c *client) asked(ctx context.Context, splits []source.Split, o OffsetsInitializer) (map[TopicPartition]int64, error) {
 	switch o.mode {
 	case modeCommitted:

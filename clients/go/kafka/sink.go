@@ -52,7 +52,7 @@ func (s *Sink) WithTopics(topics ...string) *Sink {
 	return &c
 }
 
-// topic is where records go that name none.
+// topic returns where records go that name none.
 func (s *Sink) topic() string { return s.topics[0] }
 
 // shownOfSink are the properties that tell two jobs apart and are no secrets.
@@ -103,7 +103,7 @@ func (s *Sink) Open(_ context.Context, options sink.OpenOptions) (sink.Writer, e
 // acksProperties are the names of one property.
 var acksProperties = []string{"acks", "request.required.acks"}
 
-// asTold is the sink as it writes for a job: by the partitioner that the job's specification has, and to every replica where
+// asTold returns the sink as it writes for a job: by the partitioner that the job's specification has, and to every replica where
 // a record that is confirmed is never to be lost.
 func (s *Sink) asTold(specified map[string]string) *Sink {
 	c := *s
@@ -141,7 +141,7 @@ func (s *Sink) checkProducer() error {
 	return err
 }
 
-// notWritten is the error of a record that will never be in a topic; "": that of the sink.
+// notWritten returns the error of a record that will never be in a topic; "": that of the sink.
 func (s *Sink) notWritten(topic string, err error) error {
 	return fmt.Errorf("a record for topic %q on %s was not written: %w", cmp.Or(topic, s.topic()), s.properties["bootstrap.servers"], withoutSecrets(err, s.properties))
 }

@@ -348,7 +348,7 @@ func TestSink_WhatTheBrokerRefusesEndsTheAttempt(t *testing.T) {
 	}
 }
 
-// silent is a server that takes connections and says nothing.
+// silent returns a server that takes connections and says nothing.
 func silent(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

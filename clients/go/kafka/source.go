@@ -52,7 +52,7 @@ const (
 	apiTimeoutProperty = "default.api.timeout.ms"
 )
 
-// longestQuestion is how long a broker may take to answer a question: what the user says, by any client's name
+// longestQuestion returns how long a broker may take to answer a question: what the user says, by any client's name
 // for it, else the default of those.
 func (s *Source) longestQuestion() time.Duration {
 	for _, name := range []string{apiTimeoutProperty, "socket.timeout.ms", "request.timeout.ms"} {
@@ -95,7 +95,7 @@ func NewTopicPatternSource(pattern string, properties Properties) *Source {
 	return s
 }
 
-// patternText is the pattern as the program gave it.
+// patternText returns the pattern as the program gave it.
 func (s *Source) patternText() string {
 	if s.pattern == nil {
 		return ""
@@ -111,7 +111,7 @@ func (s *Source) name() string {
 	return strings.Join(s.topics, ",")
 }
 
-// discovery is how often partitions that were added are looked for; 0: never. What is
+// discovery returns how often partitions that were added are looked for; 0: never. What is
 // bounded has the partitions that it began with.
 func (s *Source) discovery() (time.Duration, error) {
 	v, ok := s.properties[discoveryProperty]
@@ -146,7 +146,7 @@ func (s *Source) WithBounded(o OffsetsInitializer) *Source {
 	return &c
 }
 
-// startingOffsets are the ones that were asked for, or those of any consumer of Kafka.
+// startingOffsets returns the ones that were asked for, or those of any consumer of Kafka.
 func (s *Source) startingOffsets() (OffsetsInitializer, error) {
 	if s.starting != nil {
 		return *s.starting, nil
@@ -248,7 +248,7 @@ func (p Properties) only(names []string) map[string]string {
 	return out
 }
 
-// reset is what auto.offset.reset says.
+// reset returns what auto.offset.reset says.
 func (s *Source) reset() (OffsetResetStrategy, error) {
 	switch v := s.properties["auto.offset.reset"]; v {
 	case "latest", "largest", "end":
@@ -262,7 +262,7 @@ func (s *Source) reset() (OffsetResetStrategy, error) {
 	}
 }
 
-// hasGroup tells whether there are committed offsets to look at.
+// hasGroup reports whether there are committed offsets to look at.
 func (s *Source) hasGroup() bool { return s.properties["group.id"] != "" }
 
 // DiscoverSplits implements source.Source.

@@ -159,7 +159,7 @@ func (p *pending) answered(r *kgo.Record, err error) {
 	}
 }
 
-// farthest is the time farthest from now among the records of a batch that go where r goes. Brokers refuse all that came
+// farthest returns the time farthest from now among the records of a batch that go where r goes. Brokers refuse all that came
 // together, and franz-go does not say which one they mean.
 func (p *pending) farthest(r *kgo.Record) time.Time {
 	worst, now := r.Timestamp, time.Now()

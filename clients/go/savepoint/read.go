@@ -224,7 +224,7 @@ func checkKeys[K holdfast.Key](s *Savepoint, operator string) error {
 	return nil
 }
 
-// modeOf is how a list is dealt out, which its descriptor in a program does not say.
+// modeOf returns how a list is dealt out, which its descriptor in a program does not say.
 func (s *Savepoint) modeOf(operator, name string) holdfastv1.OperatorStateMode {
 	for _, o := range s.description.GetOperators() {
 		for _, d := range o.GetOperator().GetOperatorStates() {

@@ -92,7 +92,7 @@ func TestGo_StartsEveryGoroutine(t *testing.T) {
 	}
 }
 
-// bare tells why a node starts a goroutine whose panic would be told with a stack.
+// bare returns why a node starts a goroutine whose panic would be told with a stack.
 func bare(n ast.Node, found *int) string {
 	if _, ok := n.(*ast.GoStmt); ok {
 		return "a bare go statement; use bug.Go"

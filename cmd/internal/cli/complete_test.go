@@ -12,7 +12,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// complete is what a shell is told, without the last line, which is for the shell.
+// complete returns what a shell is told, without the last line, which is for the shell.
 func complete(t *testing.T, args ...string) string {
 	t.Helper()
 	var stdout, stderr strings.Builder

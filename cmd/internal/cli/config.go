@@ -102,7 +102,7 @@ func viewProblems(problems config.Problems) []problemView {
 	return out
 }
 
-// problemsFound is the failure of a command that has listed the problems.
+// problemsFound returns the failure of a command that has listed the problems.
 func problemsFound(r *config.Result) error {
 	switch n := len(r.Problems); n {
 	case 0:

@@ -66,7 +66,7 @@ var (
 	rulesState = &holdfastv1.OperatorStateDescriptor{Name: "rules", Mode: holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_BROADCAST, Type: "int64", MapKeyType: "int64"}
 )
 
-// keptIn are the list elements of two subtasks.
+// keptIn returns the list elements of two subtasks.
 func keptIn(path string) []*holdfastv1.StateEntry {
 	element := func(subtask uint32, place uint64, text string) *holdfastv1.StateEntry {
 		return &holdfastv1.StateEntry{KeyGroup: subtask, Key: binary.BigEndian.AppendUint64(nil, place), Value: []byte(text), Found: true}
@@ -193,7 +193,7 @@ func (f *fakeNode) DisposeSavepoint(_ context.Context, r *holdfastv1.DisposeSave
 	return &holdfastv1.DisposeSavepointResponse{Files: 3}, noSnapshot(r.GetPath())
 }
 
-// savepoint is the outcome of an operation "savepoint".
+// savepoint returns the outcome of an operation "savepoint".
 func savepoint() *holdfastv1.Checkpoint {
 	c := checkpoint(8)
 	c.Kind, c.ExternalPath, c.SavepointPath = holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT, "file:///c/job/chk-8", "file:///sp/savepoint-8"

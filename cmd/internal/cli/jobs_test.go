@@ -23,7 +23,7 @@ func withJobs(f *fakeNode) {
 	f.subtasks = []*holdfastv1.SubtaskDescription{{OperatorUid: "source", Status: holdfastv1.SubtaskStatus_SUBTASK_STATUS_WAITING, Attempt: 7}}
 }
 
-// names are the jobs of a table, in order.
+// names returns the jobs of a table, in order.
 func names(table string) string {
 	var out []string
 	for l := range strings.Lines(table) {
@@ -136,7 +136,7 @@ func TestLogs_OfProcessesThatRunStarted(t *testing.T) {
 	}
 }
 
-// nobody is an address of this test at which nothing listens any more.
+// nobody returns an address of this test at which nothing listens any more.
 func nobody(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

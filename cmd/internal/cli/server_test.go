@@ -111,7 +111,7 @@ func fakeDaemon(args []string) {
 	_ = s.Serve(l)
 }
 
-// refusal is an error as the server makes them.
+// refusal returns an error as the server makes them.
 func refusal(code codes.Code, reason holdfastv1.ErrorReason, message string) error {
 	st, err := status.New(code, message).WithDetails(&errdetails.ErrorInfo{
 		Reason: strings.TrimPrefix(reason.String(), "ERROR_REASON_"), Domain: "holdfast",
@@ -423,7 +423,7 @@ func (f fakeCluster) VerifyReplicas(context.Context, *holdfastv1.VerifyReplicasR
 	}}, nil
 }
 
-// noMember is what a node says of a member that the cluster does not have.
+// noMember returns what a node says of a member that the cluster does not have.
 func noMember(what, node string) error {
 	return refusal(codes.NotFound, holdfastv1.ErrorReason_ERROR_REASON_NODE_NOT_FOUND,
 		what+": no such member: \""+node+"\"; the members are n1 (aa), n2 (bb); `holdfast cluster status` shows the members")

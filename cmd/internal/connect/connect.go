@@ -77,7 +77,7 @@ func Split(list string) ([]string, error) {
 	return out, nil
 }
 
-// socketPath is the path in the address unix:PATH, as gRPC writes it.
+// socketPath returns the path in the address unix:PATH, as gRPC writes it.
 func socketPath(address string) (path string, ok bool) {
 	path, ok = strings.CutPrefix(address, "unix:")
 	return strings.TrimPrefix(path, "//"), ok

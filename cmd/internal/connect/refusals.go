@@ -35,7 +35,7 @@ type refusals struct {
 	since time.Time
 }
 
-// over tells whether that was too long. It is asked after each round.
+// over reports whether that was too long. It is asked after each round.
 func (r *refusals) over(c *Cluster) bool {
 	if !c.allRefuse() {
 		r.since = time.Time{}

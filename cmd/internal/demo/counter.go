@@ -8,7 +8,7 @@ import (
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 )
 
-// Count is the operator process of the demo: it counts the words of its topic until ctx
+// Count returns the operator process of the demo: it counts the words of its topic until ctx
 // ends, as clients/go/examples/checkpoint does.
 func Count(ctx context.Context, brokers []string) error {
 	env := holdfast.GetExecutionEnvironment()

@@ -17,7 +17,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// view is what one node sees of the cluster.
+// view returns what one node sees of the cluster.
 func view(ctx context.Context, address string) (*holdfastv1.ClusterServiceDescribeResponse, error) {
 	conn, err := connect.Dial(address, nil)
 	if err != nil {
@@ -48,7 +48,7 @@ func (d *demo) leader(ctx context.Context, not string) (nodes.Node, error) {
 	return found, err
 }
 
-// nodeName is the name of a node id, or the id if nobody knows it now.
+// nodeName returns the name of a node id, or the id if nobody knows it now.
 func (d *demo) nodeName(ctx context.Context, id string) string {
 	var answer *holdfastv1.ClusterServiceDescribeResponse
 	err := d.api.Do(ctx, func(ctx context.Context, conn grpc.ClientConnInterface) (err error) {
@@ -73,7 +73,7 @@ func (d *demo) begin(what string, pid int, job *holdfastv1.JobDescription) (*Kil
 	return k, d.watch.begin(k.at, sent)
 }
 
-// working is the job, its running subtask and the process that runs it.
+// working returns the job, its running subtask and the process that runs it.
 func (d *demo) working(ctx context.Context) (*holdfastv1.JobDescription, supervise.Process, error) {
 	job, err := d.describe(ctx)
 	if err != nil {
@@ -115,7 +115,7 @@ func (d *demo) recovered(ctx context.Context, k *Kill, g *gap) error {
 	return nil
 }
 
-// nextCheckpoint is the time from the kill to the completion of the next
+// nextCheckpoint returns the time from the kill to the completion of the next
 // checkpoint, by the leader's clock, which is this machine's.
 func (d *demo) nextCheckpoint(ctx context.Context, k *Kill) (int64, error) {
 	list, err := jobs.Call(ctx, d.api, func(ctx context.Context, s holdfastv1.JobServiceClient) (*holdfastv1.ListCheckpointsResponse, error) {

@@ -22,7 +22,7 @@ const exampleVariable = "HOLDFAST_EXAMPLE_CHECKPOINT"
 // OperatorCommand is the command of holdfast that runs Count.
 const OperatorCommand = "demo-operator"
 
-// operator is the command line of the process that counts.
+// operator returns the command line of the process that counts.
 func (d *demo) operator() (path string, args []string, err error) {
 	if os.Getenv(exampleVariable) == "" {
 		return d.holdfast, []string{OperatorCommand, "--bootstrap-servers", d.brokers()}, nil
@@ -93,7 +93,7 @@ func (d *demo) describe(ctx context.Context) (*holdfastv1.JobDescription, error)
 	return jobs.Describe(ctx, d.api, jobName)
 }
 
-// running is the job's one subtask if it runs.
+// running returns the job's one subtask if it runs.
 func running(job *holdfastv1.JobDescription) *holdfastv1.SubtaskDescription {
 	for _, s := range job.GetSubtasks() {
 		if s.GetStatus() == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING && s.GetInstanceId() != "" {
@@ -103,7 +103,7 @@ func running(job *holdfastv1.JobDescription) *holdfastv1.SubtaskDescription {
 	return nil
 }
 
-// worker is the process that counts: the one whose id the subtask's instance
+// worker returns the process that counts: the one whose id the subtask's instance
 // carries, else the one that printed last.
 func (d *demo) worker(s *holdfastv1.SubtaskDescription) (supervise.Process, error) {
 	all := d.super.Processes()

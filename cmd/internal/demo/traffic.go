@@ -121,7 +121,7 @@ func (t *traffic) pause(ctx context.Context) error {
 	return nil
 }
 
-// counts is how often each word was sent up to now.
+// counts returns how often each word was sent up to now.
 func (t *traffic) counts() (map[string]int64, int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

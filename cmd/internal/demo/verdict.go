@@ -134,7 +134,7 @@ func (d *demo) runChecker(ctx context.Context) (*democheck.Report, error) {
 	return report, nil
 }
 
-// typed is what a person types to run this program.
+// typed returns what a person types to run this program.
 func (d *demo) typed() string {
 	self, err := os.Stat(d.holdfast)
 	if err != nil {

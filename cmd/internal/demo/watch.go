@@ -167,7 +167,7 @@ func (w *watcher) reached(want map[string]int64) bool {
 	return true
 }
 
-// newest is the one of these files that got a line last, or "" if none has any.
+// newest returns the one of these files that got a line last, or "" if none has any.
 func (w *watcher) newest(files []string) string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -180,7 +180,7 @@ func (w *watcher) newest(files []string) string {
 	return newest
 }
 
-// count tells how many lines there were and how many of them were repeated.
+// count returns how many lines there were and how many of them were repeated.
 func (w *watcher) count() (lines, repeated int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

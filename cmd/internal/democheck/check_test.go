@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// good is a run in which "kelp" came three times, "reef" once, and a rollback
+// good returns a run in which "kelp" came three times, "reef" once, and a rollback
 // printed (kelp,2) again.
 func good() Input {
 	return Input{

@@ -84,7 +84,7 @@ func readTopic(ctx context.Context, cfg Config) (map[string]int64, error) {
 	return counts, nil
 }
 
-// endOffsets are the ends of the partitions that hold anything.
+// endOffsets returns the ends of the partitions that hold anything.
 func endOffsets(ctx context.Context, client *kgo.Client, topic string) (map[int32]int64, error) {
 	meta := kmsg.NewPtrMetadataRequest()
 	meta.Topics = []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr(topic)}}

@@ -15,7 +15,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// rpcError is what a call returns: a status with an ErrorInfo.
+// rpcError returns what a call returns: a status with an ErrorInfo.
 func rpcError(t *testing.T, code codes.Code, reason, message string) error {
 	t.Helper()
 	st := status.New(code, message)

@@ -143,7 +143,7 @@ var hints = map[string]string{
 // jobEnded is JOB_STATE of a job that has ended, whose state can still be had.
 const jobEnded = "JOB_STATE of a job that has ended"
 
-// hintFor is the reason, or what is known more exactly.
+// hintFor returns the reason, or what is known more exactly.
 func hintFor(reason string, st *status.Status) string {
 	for _, d := range st.Details() {
 		if info, ok := d.(*errdetails.ErrorInfo); ok && reason == "JOB_STATE" {

@@ -48,7 +48,7 @@ func notFound(format string, args ...any) error {
 	return &exit.Error{Code: exit.NotFound, Reason: "JOB_NOT_FOUND", Message: fmt.Sprintf(format, args...)}
 }
 
-// nearest is the name of a job that a person may have meant, "" if none is near.
+// nearest returns the name of a job that a person may have meant, "" if none is near.
 func nearest(word string, list []*holdfastv1.JobSummary) string {
 	word = strings.ToLower(word)
 	best, least := "", max(2, len(word)/3)+1
@@ -65,7 +65,7 @@ func nearest(word string, list []*holdfastv1.JobSummary) string {
 	return best
 }
 
-// distance is how many letters must be changed, added or left out to get from a to b.
+// distance returns how many letters must be changed, added or left out to get from a to b.
 func distance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {

@@ -48,7 +48,7 @@ func run(args []string) error {
 	return nil
 }
 
-// files are all that is written, by their paths.
+// files returns all that is written, by their paths.
 func files(date time.Time) (map[string][]byte, error) {
 	all := map[string][]byte{}
 	holdfast, holdfastd := cli.Tree(), daemon.Tree()

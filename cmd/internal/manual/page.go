@@ -16,7 +16,7 @@ type page struct {
 	body    strings.Builder
 }
 
-// roff is the page as man reads it.
+// roff returns the page as man reads it.
 func (p *page) roff(date time.Time) []byte {
 	// Without hyphenation: most long words are keys and flags.
 	return fmt.Appendf(nil, ".TH %s %d %s \"Holdfast %s\" \"Holdfast Manual\"\n.nh\n.ad l\n.SH NAME\n%s \\- %s\n%s",

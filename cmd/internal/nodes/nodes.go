@@ -211,7 +211,7 @@ func (c *Cluster) Stop(hard bool) ([]Node, error) {
 	return stopped, err
 }
 
-// initialCluster is the value of --initial-cluster, the same for every node.
+// initialCluster returns the value of --initial-cluster, the same for every node.
 func (c *Cluster) initialCluster() string {
 	var parts []string
 	for _, n := range c.nodes {

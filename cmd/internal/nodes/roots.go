@@ -61,7 +61,7 @@ func (c *Cluster) Disallow(urls ...string) error {
 	})
 }
 
-// rootArgs is the flag with the allowed roots. A root must exist when a node starts.
+// rootArgs returns the flag with the allowed roots. A root must exist when a node starts.
 func (c *Cluster) rootArgs() ([]string, error) {
 	roots := slices.Clone(c.roots)
 	if own := c.SavepointDir(); own != "" {

@@ -50,7 +50,7 @@ func (c *Cluster) checkCertificate(node string) error {
 	return err
 }
 
-// hasRights tells whether `holdfast init` has made the certificates.
+// hasRights reports whether `holdfast init` has made the certificates.
 func (c *Cluster) hasRights() bool {
 	return mustHave(c.tlsDir, []string{authority.OfClients + ".crt", setup.TokensFile}) == nil
 }
@@ -68,7 +68,7 @@ func mustHave(dir string, want []string) error {
 	return exit.Errorf(exit.Usage, "--tls-dir %s has no %s; it must contain %s", dir, strings.Join(missing, ", "), strings.Join(want, ", "))
 }
 
-// tlsArgs are a node's flags of TLS: the certificate of a node serves both ports.
+// tlsArgs returns a node's flags of TLS: the certificate of a node serves both ports.
 func (c *Cluster) tlsArgs(node string) []string {
 	if c.tlsDir == "" {
 		return nil

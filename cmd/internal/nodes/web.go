@@ -32,7 +32,7 @@ func (n Node) webArgs() []string {
 	return []string{"--rest-listen", freeAgain(before.RESTAddress), "--console-listen", freeAgain(before.ConsoleAddress)}
 }
 
-// freeAgain is the address if it is a free loopback port, else any port.
+// freeAgain returns the address if it is a free loopback port, else any port.
 func freeAgain(address string) string {
 	if host, _, err := net.SplitHostPort(address); err != nil || host != "127.0.0.1" {
 		return anyPort

@@ -16,7 +16,7 @@ const (
 
 var idRE = regexp.MustCompile(`^[0-9a-f]{32}$`)
 
-// fit are the lines of the table and the widths of its columns. Where the terminal is
+// fit returns the lines of the table and the widths of its columns. Where the terminal is
 // narrower ids are shortened, then columns are left out that can be spared, then the
 // widest are cut.
 func (t *Table) fit() (lines [][]string, widths []int) {
@@ -62,7 +62,7 @@ func widthsOf(lines [][]string) []int {
 	return widths
 }
 
-// total is the width of a line, with two spaces between the columns.
+// total returns the width of a line, with two spaces between the columns.
 func total(widths []int) int {
 	sum := 2 * (len(widths) - 1)
 	for _, w := range widths {

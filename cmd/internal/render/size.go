@@ -48,7 +48,7 @@ func Wrap(text string, width, indent int) string {
 	return b.String()
 }
 
-// unbroken are the parts of a text between which a line may end.
+// unbroken returns the parts of a text between which a line may end.
 func unbroken(text string) (out []string) {
 	quoted := false
 	for _, w := range strings.Split(text, " ") {

@@ -17,7 +17,7 @@ type Entries interface {
 // Counts are the differences by their kind.
 type Counts struct{ Added, Removed, Changed uint64 }
 
-// Any tells whether there is a difference.
+// Any reports whether there is a difference.
 func (c Counts) Any() bool { return c != Counts{} }
 
 // Merge compares two states and calls differs for each key that is not the same in
@@ -67,7 +67,7 @@ func compare(a, b *holdfastv1.StateEntry) int {
 	return cmp.Or(cmp.Compare(a.GetKeyGroup(), b.GetKeyGroup()), bytes.Compare(place(a), place(b)))
 }
 
-// place is what an entry is in order by.
+// place returns what an entry is in order by.
 func place(e *holdfastv1.StateEntry) []byte {
 	if part := e.GetPart(); len(part) > 0 {
 		return part

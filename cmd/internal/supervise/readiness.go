@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/readiness"
 )
 
-// readyFile is where the process of a slot says that it is ready.
+// readyFile returns where the process of a slot says that it is ready.
 func (s *Supervisor) readyFile(slot int) string {
 	return filepath.Join(s.cfg.ReadyDir, strconv.Itoa(slot))
 }
@@ -22,7 +22,7 @@ func (s *Supervisor) readyEnvironment(slot int) []string {
 	return []string{readiness.FileVariable + "=" + s.readyFile(slot), readiness.AddressVariable + "="}
 }
 
-// Ready tells whether every process runs and is ready.
+// Ready reports whether every process runs and is ready.
 func (s *Supervisor) Ready() bool {
 	if len(s.Processes()) < s.cfg.Processes {
 		return false

@@ -65,7 +65,7 @@ func (j *Job) Flags(set *flag.FlagSet) {
 	set.StringVar(&j.Directory, "checkpoint-directory", "", "directory of the checkpoints")
 }
 
-// Args are the flags that say what j is.
+// Args returns the flags that say what j is.
 func (j Job) Args() []string {
 	set, same := flag.NewFlagSet("", flag.ContinueOnError), j
 	same.Flags(set)

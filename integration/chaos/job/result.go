@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Result is what the job puts out for a record: how many of its key there are with it,
+// Result is what the job emits for a record: how many of its key there are with it,
 // and where it is in the input.
 type Result struct {
 	Key       string

@@ -1,5 +1,5 @@
 // Command operator is the job of the chaos: it counts the records of a topic by key, in
-// keyed state, and puts out each record with its number, so that anybody can tell from
+// keyed state, and emits each record with its number, so that anybody can tell from
 // the output alone what was lost, came twice or came out of order.
 package main
 

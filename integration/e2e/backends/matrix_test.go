@@ -121,7 +121,7 @@ func (d *directories) cluster(t *testing.T, program string) *harness.Cluster {
 	})
 }
 
-// of is the URL of a storage, "" for jobmanager.
+// of returns the URL of a storage, "" for jobmanager.
 func (d *directories) of(c *harness.Cluster, name string) string {
 	switch name {
 	case jobManagerStorage:

@@ -199,7 +199,7 @@ func (r *trial) transact() (abort func()) {
 	}
 }
 
-// login are the properties of a principal: of the program with its secrets, of the nodes with references to them.
+// login returns the properties of a principal: of the program with its secrets, of the nodes with references to them.
 func (r *trial) login(principal string) clientkafka.Properties {
 	value := func(text string) string {
 		if principal == program {

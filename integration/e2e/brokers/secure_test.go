@@ -50,7 +50,7 @@ type secured struct {
 	tokens  *httptest.Server
 }
 
-// old tells whether the broker has a ZooKeeper, and few requests for administrators.
+// old reports whether the broker has a ZooKeeper, and few requests for administrators.
 func (k *secured) old() bool { return strings.HasPrefix(k.version, "2.") }
 
 func start(t *testing.T, version string) *secured {
@@ -96,7 +96,7 @@ func (k *secured) kdc(args ...string) {
 	}
 }
 
-// properties are the broker's own.
+// properties returns the broker's own.
 func (k *secured) properties(port int) map[string]string {
 	login := strconv.Itoa(port + 1)
 	k.Address = net.JoinHostPort("127.0.0.1", login)

@@ -64,7 +64,7 @@ func startRig(t *testing.T, o harness.Options) *rig {
 	return &rig{Cluster: harness.Processes(t, o), t: t, broker: broker, producer: producer, brokers: kafka.Properties{"bootstrap.servers": broker.ListenAddrs()[0]}}
 }
 
-// console is the address of a node's.
+// console returns the address of a node's.
 func (r *rig) console(node int) string {
 	r.t.Helper()
 	var f struct {

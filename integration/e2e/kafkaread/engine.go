@@ -22,7 +22,7 @@ type Engine interface {
 // Open begins reading splits, of one topic, with limits at random.
 type Open func(ctx context.Context, rng *rand.Rand, servers []string, committed bool, splits []source.Split) (Engine, error)
 
-// Source is an engine of package kafka, as programs use it.
+// Source returns an engine of package kafka, as programs use it.
 func Source(name kafka.Engine) Open {
 	return func(ctx context.Context, rng *rand.Rand, servers []string, committed bool, splits []source.Split) (Engine, error) {
 		p := kafka.Properties{

@@ -16,7 +16,7 @@ import (
 
 var engines = map[string]kafkaread.Open{"columnar": kafkaread.Source(clientkafka.Columnar)}
 
-// topics is how many are compared, if HOLDFAST_TEST_TOPICS has no other number.
+// topics returns how many are compared, if HOLDFAST_TEST_TOPICS has no other number.
 func topics(t *testing.T, usual int) int {
 	t.Helper()
 	s := os.Getenv("HOLDFAST_TEST_TOPICS")

@@ -21,7 +21,7 @@ type Topic struct {
 	sealed     bool
 }
 
-// whole is the topic from its first offsets to behind what a reader of an isolation level sees now.
+// whole returns the topic from its first offsets to behind what a reader of an isolation level sees now.
 func (w *Writer) whole(tp *Topic, committed bool) ([]source.Split, error) {
 	list := w.admin.ListEndOffsets
 	if committed {
@@ -41,7 +41,7 @@ func (w *Writer) whole(tp *Topic, committed bool) ([]source.Split, error) {
 	return all, nil
 }
 
-// part is what is between two offsets anywhere in the splits.
+// part returns what is between two offsets anywhere in the splits.
 func part(rng *rand.Rand, whole []source.Split) []source.Split {
 	some := slices.Clone(whole)
 	for i := range some {

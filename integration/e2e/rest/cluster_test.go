@@ -32,7 +32,7 @@ const toolLimit = 5 * time.Minute
 // slots are those of the one process of each job.
 const slots = 8
 
-// tool is the directory of one of tools.sh.
+// tool returns the directory of one of tools.sh.
 func tool(t *testing.T, name string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "./tools.sh", name)

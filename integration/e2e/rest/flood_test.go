@@ -149,12 +149,12 @@ func field(number protowire.Number, content []byte) []byte {
 	return protowire.AppendBytes(protowire.AppendTag(nil, number, protowire.BytesType), content)
 }
 
-// emptyOperators is a submission with n operators, in the wire format. As a message of the simple mode it is a plan with n steps.
+// emptyOperators returns a submission with n operators, in the wire format. As a message of the simple mode it is a plan with n steps.
 func emptyOperators(n int) []byte {
 	return field(1, append(field(1, []byte("wide")), bytes.Repeat(field(2, nil), n)...))
 }
 
-// jsonOperators is a submission with n+1 operators.
+// jsonOperators returns a submission with n+1 operators.
 func jsonOperators(n int, operator string) []byte {
 	return []byte(`{"spec":{"name":"wide","operators":[` + strings.Repeat(operator+",", n) + operator + "]}}")
 }

@@ -14,7 +14,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// pageBlock is the first block of docs/rest.md in a language.
+// pageBlock returns the first block of docs/rest.md in a language.
 func pageBlock(t *testing.T, language string) string {
 	t.Helper()
 	page, err := os.ReadFile(filepath.Join(harness.ModuleRoot(t), "docs", "rest.md"))

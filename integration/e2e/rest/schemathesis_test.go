@@ -18,7 +18,7 @@ import (
 // envExamples is how many requests TestSchemathesis makes up for each operation; envSeed makes others up.
 const envExamples, envSeed = "HOLDFAST_TEST_EXAMPLES", "HOLDFAST_TEST_SEED"
 
-// deadEnd is a port that hangs up on everybody, and counts them.
+// deadEnd returns a port that hangs up on everybody, and counts them.
 func deadEnd(t *testing.T, callers *atomic.Int64) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -23,7 +23,7 @@ func open(t *testing.T, schemes map[string]storage.Scheme, url string) storage.S
 	return s
 }
 
-// fresh is a directory of the test's own below base; it is deleted at the end.
+// fresh returns a directory of the test's own below base; it is deleted at the end.
 func fresh(t *testing.T, schemes map[string]storage.Scheme, base string) storage.Storage {
 	t.Helper()
 	s := open(t, schemes, base+"/"+"suite-"+rand.Text())

@@ -41,7 +41,7 @@ prints() {
 
 func quoted(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
-// script is what a reader of the page types, who leaves out the block with a certain text.
+// script returns what a reader of the page types, who leaves out the block with a certain text.
 func script(page, without string) string {
 	text := prelude
 	for _, m := range block.FindAllStringSubmatch(page, -1) {

@@ -9,7 +9,7 @@ import (
 // Shape is one kind of program, by what it computes.
 type Shape string
 
-// The shapes. What each puts out is written where its results are computed.
+// The shapes. What each emits is written where its results are computed.
 const (
 	Counts   Shape = "counts"
 	Sliding  Shape = "sliding"
@@ -19,10 +19,10 @@ const (
 	Joined   Shape = "joined"
 )
 
-// Shapes are all of them.
+// Shapes returns all of them.
 func Shapes() []Shape { return []Shape{Counts, Sliding, Sessions, Totals, Unpaid, Joined} }
 
-// HasPayments tells whether a program reads the payments, too.
+// HasPayments reports whether a program reads the payments, too.
 func (s Shape) HasPayments() bool { return s == Unpaid || s == Joined }
 
 // The lengths that programs of all languages have, in ms.
@@ -59,7 +59,7 @@ func (p *Program) Flags(set *flag.FlagSet) {
 	set.DurationVar(&p.Quiet, "quiet", 0, "when time goes on by the clock")
 }
 
-// Args are the flags that say what p is.
+// Args returns the flags that say what p is.
 func (p Program) Args() []string {
 	return []string{"-shape=" + string(p.Shape), "-payments=" + p.Payments, "-idle=" + p.Idle.String(), "-quiet=" + p.Quiet.String()}
 }

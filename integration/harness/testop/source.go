@@ -77,7 +77,7 @@ func (f *feed) DiscoverSplits(_ context.Context, o source.DiscoverOptions) ([]so
 	return out, nil
 }
 
-// start is where auto.offset.reset says.
+// start returns where auto.offset.reset says.
 func (f *feed) start(partition int) (int64, error) {
 	head, first, err := f.bounds(partition)
 	if f.cfg.Earliest {

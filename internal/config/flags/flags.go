@@ -51,7 +51,7 @@ func (s *Set) group(title string) *pflag.FlagSet {
 	return flags
 }
 
-// Values are the flags that were given.
+// Values returns the flags that were given.
 func (s *Set) Values() []config.FlagValue {
 	var out []config.FlagValue
 	for _, v := range s.values {
@@ -62,7 +62,7 @@ func (s *Set) Values() []config.FlagValue {
 	return out
 }
 
-// usage is the help of a flag: one clause in the style of other commands, and the default.
+// usage returns the help of a flag: one clause in the style of other commands, and the default.
 func usage(k *config.Key) string {
 	text := k.Summary()
 	text = strings.ToLower(text[:1]) + text[1:]

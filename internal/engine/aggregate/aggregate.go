@@ -115,7 +115,7 @@ func MaxOf[IN any, N Number](value func(IN) N) Function[IN, N, N] {
 	return folding[IN, N]{"max", value, lowest, func(a, b N) N { return max(a, b) }}
 }
 
-// bounds are the lowest and the highest number of a type.
+// bounds returns the lowest and the highest number of a type.
 func bounds[N Number]() (lowest, highest N) {
 	low, high := reflect.ValueOf(&lowest).Elem(), reflect.ValueOf(&highest).Elem()
 	switch bits := low.Type().Size() * 8; {

@@ -65,7 +65,7 @@ func (l deadLetters) put(rt *slot.Runtime, failed *slot.RecordError, owner, job 
 	return out.Put(letter)
 }
 
-// newDeadLetter is a record as it was read, with headers that say where and why it failed. One that comes from a dead-letter
+// newDeadLetter returns a record as it was read, with headers that say where and why it failed. One that comes from a dead-letter
 // topic has only the newest of these.
 func newDeadLetter(r source.Record, failed *slot.RecordError, job string) *sink.Record {
 	out := &sink.Record{Key: r.Key, Value: r.Value}
@@ -89,7 +89,7 @@ func newDeadLetter(r source.Record, failed *slot.RecordError, job string) *sink.
 	return out
 }
 
-// exceptionName is the type of the innermost error, or of what a panic was called with.
+// exceptionName returns the type of the innermost error, or of what a panic was called with.
 func exceptionName(err error) string {
 	if thrown, ok := errors.AsType[*Failure](err); ok {
 		return thrown.Exception

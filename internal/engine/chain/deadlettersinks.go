@@ -122,7 +122,7 @@ func (g *Graph) deadLetterSink(a ErrorAction, src source.Source) (sink.Sink, err
 // bootstrapServers is the property by which Kafka clusters are told apart.
 const bootstrapServers = "bootstrap.servers"
 
-// readsSink tells whether what goes to a sink comes back by the source.
+// readsSink reports whether what goes to a sink comes back by the source.
 func readsSink(read source.Spec, written sink.Spec) bool {
 	if len(written.Topics) == 0 || read.Connector != written.Connector || read.Properties[bootstrapServers] != written.Properties[bootstrapServers] {
 		return false

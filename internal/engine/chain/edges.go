@@ -271,7 +271,7 @@ func (n *Node) receive(b *Builder) (func(*slot.Run) (int, error), error) {
 	}, nil
 }
 
-// input is the input of an operator for an edge, nil if the program has none. One that runs here for the job of another program
+// input returns the input of an operator for an edge, nil if the program has none. One that runs here for the job of another program
 // has one for all edges.
 func (n *Node) input(e *holdfastv1.EdgeId) *Edge {
 	switch {
@@ -285,7 +285,7 @@ func (n *Node) input(e *holdfastv1.EdgeId) *Edge {
 	return &n.Inputs[e.GetInput()]
 }
 
-// keyValue is an encoded key for people, nil for none.
+// keyValue returns an encoded key for people, nil for none.
 func keyValue(keyType string, key []byte) any {
 	var v any
 	var err error

@@ -108,7 +108,7 @@ type Node struct {
 	deadLetters map[letterRoute]*Node
 }
 
-// apart tells whether the program wants the operator to begin a chain.
+// apart reports whether the program wants the operator to begin a chain.
 func (n *Node) apart() bool {
 	return n.StartsChain || !n.takesLetters && slices.ContainsFunc(n.Inputs, func(in Edge) bool { return in.From.endsChain })
 }
@@ -156,7 +156,7 @@ func (n *Node) AddBefore(to map[string]bool) {
 	}
 }
 
-// sourcesOf are the sources from which the values of an operator come.
+// sourcesOf returns the sources from which the values of an operator come.
 func sourcesOf(n *Node, seen map[*Node]bool) (out []*Node) {
 	if seen[n] {
 		return nil

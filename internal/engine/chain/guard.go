@@ -153,7 +153,7 @@ func (g *Guard) lookUpOnce() (record int, _ *slot.RecordError, _ error) {
 	return 0, nil, nil
 }
 
-// process is the second step of records from n on.
+// process returns the second step of records from n on.
 func (g *Guard) process(n int) (int, error) {
 	for more := true; more; more = n < g.task.Collected && g.task.Runtime.MayGoOn() {
 		g.task.Record = n
@@ -189,7 +189,7 @@ func (g *Guard) one(n int) (err error) {
 	return g.task.Runtime.Commit()
 }
 
-// step is the second step of the current record.
+// step returns the second step of the current record.
 func (g *Guard) step() error {
 	n := g.task.Record
 	for _, s := range g.task.stages {

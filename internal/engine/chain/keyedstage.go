@@ -59,7 +59,7 @@ func (k *keyedStage[IN]) find(dst []workingcopy.Entry, v IN) ([]workingcopy.Entr
 	return dst, nil
 }
 
-// collect is the first step of a value at the head of a chain.
+// collect returns the first step of a value at the head of a chain.
 func (k *keyedStage[IN]) collect(v IN) error {
 	k.values = append(k.values, v)
 	k.records = append(k.records, k.task.Record)
@@ -123,7 +123,7 @@ func (k *keyedStage[IN]) fault() (record int, operator string, why error) {
 	return 0, "", nil
 }
 
-// keyFault tells why a value has no key.
+// keyFault returns why a value has no key.
 func (k *keyedStage[IN]) keyFault(v IN) (why error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -145,7 +145,7 @@ func (k *keyedStage[IN]) skip(record int) {
 
 func (k *keyedStage[IN]) rewind(record int) { k.next, _ = slices.BinarySearch(k.records, record) }
 
-// process is the second step of some records.
+// process returns the second step of some records.
 func (k *keyedStage[IN]) process(n, to int) (int, error) {
 	if k.Batch != nil && k.task.Guard == nil {
 		return to, k.processBatch()
@@ -187,7 +187,7 @@ func (k *keyedStage[IN]) process(n, to int) (int, error) {
 	return n, nil
 }
 
-// keyOf is the encoded key of the i-th value.
+// keyOf returns the encoded key of the i-th value.
 func (k *keyedStage[IN]) keyOf(i int) []byte {
 	from := 0
 	if i > 0 {

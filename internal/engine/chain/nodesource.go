@@ -50,7 +50,7 @@ func fromNodes[T any](env *Graph, src *Node, deserialize func(source.Record) (T,
 	return s
 }
 
-// recordFromNodes is the i-th record of a run as Kafka has it.
+// recordFromNodes returns the i-th record of a run as Kafka has it.
 func recordFromNodes(run *slot.Run, i int, list []byte) (source.Record, error) {
 	headers, value, err := unpackRecord(list)
 	at := run.Origin(i)

@@ -34,7 +34,7 @@ func (g *Graph) ParallelismOf(n *Node) int {
 	return cmp.Or(n.Parallelism, max(g.Parallelism, 1)) // with AutoParallelism it begins at 1
 }
 
-// isAuto tells whether the cluster finds the parallelism of an operator.
+// isAuto reports whether the cluster finds the parallelism of an operator.
 func (g *Graph) isAuto(n *Node) bool {
 	if n.Ends && len(n.Inputs) > 0 {
 		return g.isAuto(n.Inputs[0].From)
@@ -95,7 +95,7 @@ func (g *Graph) checkCrossing() error {
 	return errors.Join(errs...)
 }
 
-// heads are the operators with which the chain of each begins. apart tells whether one that gets its values by key has several subtasks.
+// heads returns the operators with which the chain of each begins. apart reports whether one that gets its values by key has several subtasks.
 func (g *Graph) heads(apart func(*Node) bool) map[*Node]*Node {
 	heads := map[*Node]*Node{}
 	for _, n := range g.Nodes {

@@ -56,7 +56,7 @@ func (p *Placement) Look(r source.Record, key []byte) error {
 	return p.learn(r)
 }
 
-// compare tells whether a key is where those before it would be.
+// compare reports whether a key is where those before it would be.
 func (p *Placement) compare(r source.Record) error {
 	at := p.by.Partition(r.Key, p.partitions)
 	if at == r.Partition {
@@ -116,7 +116,7 @@ func (p *Placement) spread(format string, args ...any) error {
 		slot.ErrKeySpread, fmt.Sprintf(format, args...))
 }
 
-// shown is a key for people: that of the record, if it has one.
+// shown returns a key for people: that of the record, if it has one.
 func shown(record, encoded []byte) string {
 	if len(record) > 0 {
 		return fmt.Sprintf("%q", record)

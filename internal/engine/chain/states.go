@@ -99,7 +99,7 @@ func (op *Operator) DeclareOperatorState(d *holdfastv1.OperatorStateDescriptor, 
 	return op.Restored(op.UID, d.Name), nil
 }
 
-// HasState tells whether a state of any kind is declared.
+// HasState reports whether a state of any kind is declared.
 func (op *Operator) HasState(name string) bool {
 	for _, d := range op.States {
 		if d.GetName() == name {
@@ -122,7 +122,7 @@ func (op *Operator) Usable() error {
 	return op.Runtime.Err()
 }
 
-// stateful tells whether a function takes part in cuts beyond its keyed state.
+// stateful reports whether a function takes part in cuts beyond its keyed state.
 func (op *Operator) stateful(fn any) bool {
 	_, hook := fn.(checkpointed)
 	return hook || len(op.operatorStates) > 0

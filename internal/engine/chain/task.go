@@ -88,7 +88,7 @@ func (t *Task) Timestamp() int64 {
 	return t.Run.TimestampMillis(t.Record)
 }
 
-// origin is where the current record comes from. What a function emits that has a whole run in hand comes from no single one.
+// origin returns where the current record comes from. What a function emits that has a whole current run comes from no single one.
 func (t *Task) origin() slot.Origin {
 	if revision := t.IsRevision(); revision || t.together || t.Firing != nil {
 		return slot.Origin{Revision: revision}

@@ -54,7 +54,7 @@ func (u *unkeyedStage[T]) reset() {
 	u.values, u.records, u.next = u.values[:0], u.records[:0], 0
 }
 
-// without is the values of records that have not failed.
+// without returns the values of records that have not failed.
 func without[T any](values []T, records []int, failed func(record int) bool) ([]T, []int) {
 	n := 0
 	for i, record := range records {

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// message is the coder of a proto message.
+// message returns the coder of a proto message.
 func message(t reflect.Type) coder {
 	return coder{takes: true, write: func(w *writer, v reflect.Value) {
 		if v.IsNil() {
@@ -62,7 +62,7 @@ var forms = []form{
 	},
 }
 
-// marshaled is the coder of a struct with a field that nobody else may read, if the type writes and reads itself.
+// marshaled returns the coder of a struct with a field that nobody else may read, if the type writes and reads itself.
 func (c *compiler) marshaled(t reflect.Type, path string) (coder, error) {
 	p := reflect.PointerTo(t)
 	for _, f := range forms {
@@ -93,7 +93,7 @@ func (c *compiler) marshaled(t reflect.Type, path string) (coder, error) {
 	return coder{}, fmt.Errorf("%s is not exported and would be lost", path)
 }
 
-// promoted tells that the methods are those of an embedded field, which know nothing of the others.
+// promoted reports whether the methods are those of an embedded field, which know nothing of the others.
 func promoted(t reflect.Type, f form) bool {
 	for i := range t.NumField() {
 		e := t.Field(i)
@@ -151,7 +151,7 @@ type zone struct {
 
 var locations sync.Map // zone -> *time.Location
 
-// location is the zone of that name, if it has one and the offset is its own then.
+// location returns the zone of that name, if it has one and the offset is its own then.
 func location(z zone, t time.Time) *time.Location {
 	if l, ok := locations.Load(z); ok {
 		return l.(*time.Location)

@@ -374,7 +374,7 @@ func Fingerprint(state uint32, group *uint32, key string) string {
 	return fmt.Sprintf("%d/%d/%s", state, *group, key)
 }
 
-// Versions are the completed checkpoints.
+// Versions returns the completed checkpoints.
 func (c *Cluster) Versions() map[uint64]Version {
 	c.mu.Lock()
 	defer c.mu.Unlock()

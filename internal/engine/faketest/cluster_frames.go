@@ -126,7 +126,7 @@ func (c *Cluster) rules(id uint32) statevalue.State {
 	return statevalue.State{}
 }
 
-// Rules are what a descriptor says of stored values.
+// Rules returns what a descriptor says of stored values.
 func Rules(d *holdfastv1.StateDescriptor) statevalue.State {
 	s := statevalue.State{TTLMs: int64(d.GetTtl().GetTtlMs())}
 	switch d.GetKind() {

@@ -43,7 +43,7 @@ type put struct {
 
 func (o *attemptOutput) unpublished() int { return len(o.records) - o.done }
 
-// publishers are the sinks whose output the cluster publishes.
+// publishers returns the sinks whose output the cluster publishes.
 func (c *Cluster) publishers() (sinks []*holdfastv1.Operator) {
 	for _, op := range c.spec.GetOperators() {
 		if op.GetSink().GetDeliveryGuarantee() == holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE {
@@ -116,7 +116,7 @@ func (c *Cluster) publishOutput(checkpoint uint64) {
 	o.done = max(cut, o.done)
 }
 
-// published is a copy of what is published.
+// published returns a copy of what is published.
 func (c *Cluster) published() map[string][]sink.Record {
 	out := maps.Clone(c.sinks.published)
 	for uid := range out {

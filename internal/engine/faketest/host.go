@@ -120,7 +120,7 @@ func (h *Host) Accept() *Stream {
 	}
 }
 
-// Waiting is the next stream, nil if none is opened within d.
+// Waiting returns the next stream, nil if none is opened within d.
 func (h *Host) Waiting(d time.Duration) *Stream {
 	select {
 	case s := <-h.streams:

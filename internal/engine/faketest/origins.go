@@ -2,7 +2,7 @@ package faketest
 
 import holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 
-// Origins are the records of sources from which those of a batch come, nil for each that says none.
+// Origins returns the records of sources from which those of a batch come, nil for each that says none.
 func Origins(b *holdfastv1.OutputBatch) []*holdfastv1.RecordPlace {
 	out := make([]*holdfastv1.RecordPlace, len(b.GetKeyLengths()))
 	for i, offset := range b.GetRecordOffsets() {

@@ -93,7 +93,7 @@ func (e *Environment) stateBackend() *holdfastv1.StateBackend {
 	return b
 }
 
-// restoreFrom is what the configuration says; nil: nothing. Without a path it is for the state of the last job of the name.
+// restoreFrom returns what the configuration says; nil: nothing. Without a path it is for the state of the last job of the name.
 func (d defaults) restoreFrom() *holdfastv1.RestoreFrom {
 	r := d.job.Recovery
 	if r.Path == "" && !r.IgnoreUnclaimed {

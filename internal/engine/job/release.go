@@ -129,7 +129,7 @@ var executableHash = sync.OnceValues(func() (string, error) {
 	return "sha256:" + hex.EncodeToString(h.Sum(nil))[:shortDigits], nil
 })
 
-// isSuperseded tells whether another release has the job.
+// isSuperseded reports whether another release has the job.
 func isSuperseded(err error) bool {
 	var refused *slot.FatalError
 	if errors.As(err, &refused) {

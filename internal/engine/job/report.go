@@ -30,7 +30,7 @@ type reporter struct {
 	addresses *slot.Addresses
 	jobID     string
 	reported  map[string]bool
-	// busy counts the slots that have work, and publishes tells whether nodes publish output of the job, or it has a topic between
+	// busy counts the slots that have work, and publishes reports whether nodes publish output of the job, or it has a topic between
 	// its parts.
 	busy      *atomic.Int32
 	publishes bool
@@ -38,7 +38,7 @@ type reporter struct {
 	looksAtSizes *atomic.Bool
 }
 
-// publishes tells whether a job has a sink whose output the nodes publish.
+// publishes reports whether a job has a sink whose output the nodes publish.
 func publishes(spec *holdfastv1.JobSpec) bool {
 	return slices.ContainsFunc(spec.GetOperators(), func(o *holdfastv1.Operator) bool {
 		return o.GetSink().GetDeliveryGuarantee() == holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE

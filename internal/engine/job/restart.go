@@ -8,7 +8,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// restartStrategy is the program's, else the configured one, else nil: then the
+// restartStrategy returns the program's, else the configured one, else nil: then the
 // server decides. It is asked for when the whole program is known, because the
 // strategy that is not named depends on the checkpoints.
 func (e *Environment) restartStrategy() *holdfastv1.RestartStrategy {
@@ -30,7 +30,7 @@ func (e *Environment) restartStrategy() *holdfastv1.RestartStrategy {
 	}
 }
 
-// unnamedStrategy is the one that applies by itself, if options of it are set.
+// unnamedStrategy returns the one that applies by itself, if options of it are set.
 func (d defaults) unnamedStrategy(checkpoints bool) *holdfastv1.RestartStrategy {
 	switch {
 	case checkpoints && d.setAny("restart-strategy.exponential-delay."):

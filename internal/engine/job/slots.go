@@ -82,7 +82,7 @@ func slotResult(ended *holdfastv1.JobEnded, err error) error {
 	return &EndedError{Status: ended.GetStatus(), Reason: ended.GetReason()}
 }
 
-// firstResult is the result of a slot that ended by itself; the others were only
+// firstResult returns the result of a slot that ended by itself; the others were only
 // told to stop.
 func firstResult(results []error) error {
 	for _, err := range results {

@@ -85,7 +85,7 @@ func (f *remoteFold) Merge(dst []byte, parts []window.Part) ([]byte, error) {
 	return dst, nil
 }
 
-// Result is the list of the accumulators of a window. It reads them again: a late value has a result at once, and may still wait.
+// Result returns the list of the accumulators of a window. It reads them again: a late value has a result at once, and may still wait.
 func (f *remoteFold) Result(_ []window.Part, from, to int64) (list []byte, _ error) {
 	if err := f.Settle(); err != nil {
 		return nil, err
@@ -146,7 +146,7 @@ func (f *remoteFold) group() {
 	}
 }
 
-// partOf is the last part of a value's key that begins no later than the value. Its accumulators are in the working copy.
+// partOf returns the last part of a value's key that begins no later than the value. Its accumulators are in the working copy.
 func (f *remoteFold) partOf(w waitingValue) (found window.Part) {
 	held, _ := w.entries[f.stored.Index].Value()
 	for len(held) > 0 {

@@ -180,7 +180,7 @@ func (g *Graph) ForwardingSource(uid string, src source.Source, reader Reader) {
 	}
 }
 
-// passOn makes what sends the i-th record in hand on all edges.
+// passOn makes what sends the i-th current record on all edges.
 func passOn(b *chain.Builder, here chain.Place, read func(*slot.Run, int) Row) func(i int) error {
 	var edges []*slot.SinkOutput
 	for _, e := range b.Runtime.Outputs() {

@@ -39,7 +39,7 @@ type More struct {
 	Offset, Timestamp, Start, End int64
 }
 
-// Has tells whether the row has a field.
+// Has reports whether the row has a field.
 func (r *Row) Has(field Has) bool { return r.More != nil && r.More.Has&field != 0 }
 
 // String returns the start of the value, quoted.

@@ -210,7 +210,7 @@ func (t *task) drainAside(q *queue) error {
 	return nil
 }
 
-// guardedEnd is where a round ends that may be taken back.
+// guardedEnd returns where a round ends that may be taken back.
 func (t *task) guardedEnd(n, end int, known map[int]*slot.RecordError) int {
 	end = min(end, n+t.span)
 	for i := n; i < end && len(known) > 0; i++ {
@@ -278,7 +278,7 @@ func (t *task) breaks(err error) error {
 	return err
 }
 
-// of names the failure, as one of the i-th record in hand.
+// of names the failure, as one of the i-th current record.
 func (f *rowFailure) of(rt *slot.Runtime, i int) *slot.RecordError {
 	stack := ""
 	if thrown, ok := errors.AsType[*chain.Failure](f.err); ok {

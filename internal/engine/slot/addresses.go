@@ -45,7 +45,7 @@ func (a *Addresses) Turn(process string) (first, step int) {
 	return first, step
 }
 
-// Home is where the first slot of a process begins.
+// Home returns where the first slot of a process begins.
 func (a *Addresses) Home(process string) int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -64,7 +64,7 @@ func (a *Addresses) Meant(named, by string) string {
 	return named
 }
 
-// Socket is the address of the node beside the program, "" if it was given none.
+// Socket returns the address of the node beside the program, "" if it was given none.
 func (a *Addresses) Socket() string {
 	if first := a.At(0); strings.HasPrefix(first, "unix:") {
 		return first
@@ -85,7 +85,7 @@ func (a *Addresses) At(i int) string {
 	return a.list[(i%n+n)%n]
 }
 
-// Len is the number of addresses.
+// Len returns the number of addresses.
 func (a *Addresses) Len() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -103,7 +103,7 @@ func (a *Addresses) Add(list []string) {
 	}
 }
 
-// Index is the number of an address, which is learnt if it is new.
+// Index returns the number of an address, which is learnt if it is new.
 func (a *Addresses) Index(address string) int {
 	a.Add([]string{address})
 	a.mu.Lock()

@@ -111,7 +111,7 @@ func newAttempt(s *Slot, as *assignment) *attempt {
 	return a
 }
 
-// checkpoints tells that results are released by checkpoints, and not by each
+// checkpoints reports whether results are released by checkpoints, and not by each
 // acknowledgement.
 func (a *attempt) checkpoints() bool { return a.assign.GetCheckpointsEnabled() }
 
@@ -265,7 +265,7 @@ func (a *attempt) loop(ctx context.Context) error {
 	}
 }
 
-// until is how long a wait for something may take that may not be due at any time.
+// until returns how long a wait for something may take that may not be due at any time.
 func until(due time.Time, ok bool) time.Duration {
 	if !ok {
 		return time.Hour
@@ -273,7 +273,7 @@ func until(due time.Time, ok bool) time.Duration {
 	return time.Until(due)
 }
 
-// batches is where the next batch comes from, nil while none may be begun.
+// batches returns where the next batch comes from, nil while none may be begun.
 func (a *attempt) batches() chan *polled {
 	if a.throttled() || a.time.source.paused {
 		return nil

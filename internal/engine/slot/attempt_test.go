@@ -252,7 +252,7 @@ func TestRule5_3_KeyFoundInTheMiddleOfARecord(t *testing.T) {
 	r.awaitOutput("a=1\nb=1\nb=2\n")
 	r.deliver(102, "a>c")
 	g = s.Get()
-	// A barrier waits for the record in hand, however long its Get takes.
+	// A barrier waits for the current record, however long its Get takes.
 	s.Barrier(5, 1)
 	s.Quiet(20 * time.Millisecond)
 	s.Answer(g, map[string]string{"c": encoded(5)})

@@ -139,7 +139,7 @@ func (a *attempt) passBarrier(m *holdfastv1.OperatorMessage) {
 	a.link.send(m)
 }
 
-// safe tells whether what was put out before the marks cannot be lost (rule 6.2).
+// safe reports whether what was put out before the marks cannot be lost (rule 6.2).
 func safe(marks []mark) bool {
 	return !slices.ContainsFunc(marks, func(m mark) bool {
 		g, err := m.sink.Safe()

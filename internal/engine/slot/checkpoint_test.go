@@ -20,7 +20,7 @@ func TestRule6_1_BarrierInTheMiddleOfABatch(t *testing.T) {
 	s.Barrier(5, 1)
 	r.await("the attention", r.slot.inbox.attention.Load)
 	release()
-	// After the record in hand, not after the batch.
+	// After the current record, not after the batch.
 	s.BarrierPassed()
 	r.wantPuts(s.Flush(), 1, map[string]int64{"a": 1, "b": 1})
 	ready := s.Ready()
@@ -106,7 +106,7 @@ func smallWindow(t *testing.T, r *rig) *faketest.Stream {
 	return s
 }
 
-// sealing is a slot with an unfinished seal of checkpoint 1: a is flushed and
+// sealing returns a slot with an unfinished seal of checkpoint 1: a is flushed and
 // not acknowledged, b waits, and both have changed since.
 func sealing(t *testing.T) (*rig, *faketest.Stream) {
 	t.Helper()

@@ -63,6 +63,6 @@ func (a *attempt) sendEndOfInput() {
 	}})
 }
 
-// mayFinish tells whether a checkpoint has completed whose cut is behind the end of the
+// mayFinish reports whether a checkpoint has completed whose cut is behind the end of the
 // input (rule 8.2): one that began later, since an attempt acks in order.
 func (a *attempt) mayFinish() bool { return !a.checkpoints() || a.barriers.completed > a.endAfter }

@@ -150,7 +150,7 @@ func (a *attempt) end() error {
 	return errOver
 }
 
-// tokenOf is the token that a message down carries.
+// tokenOf returns the token that a message down carries.
 func tokenOf(msg *holdfastv1.HostMessage) (uint64, bool) {
 	switch m := msg.GetMessage().(type) {
 	case *holdfastv1.HostMessage_FlushAck:
@@ -206,6 +206,6 @@ func (a *attempt) resume(gen uint64, r *holdfastv1.Resume) error {
 	return nil
 }
 
-// current tells whether a message down is about what the slot holds now (rule
+// current reports whether a message down is about what the slot holds now (rule
 // 3.8).
 func (a *attempt) current(token uint64) bool { return token == a.link.token }

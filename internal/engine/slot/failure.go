@@ -33,7 +33,7 @@ type failure struct {
 func (f *failure) Error() string { return f.err.Error() }
 func (f *failure) Unwrap() error { return f.err }
 
-// userFailure is an error of user code, or one that user code ran into.
+// userFailure returns an error of user code, or one that user code ran into.
 func userFailure(err error) *failure {
 	var f *failure
 	if errors.As(err, &f) {
@@ -92,7 +92,7 @@ func sourceFailure(err error) *failure {
 	return f
 }
 
-// panicFailure is what a recovered panic of user code becomes.
+// panicFailure returns what a recovered panic of user code becomes.
 func panicFailure(value any, stack []byte) *failure {
 	f := userFailure(Panic{value})
 	f.metadata = map[string]string{"stack": string(stack)}
@@ -122,7 +122,7 @@ func newError(reason holdfastv1.ErrorReason, message string, metadata map[string
 
 func clip(text string) string { return bounded(text, maxErrorText) }
 
-// sourceError is the answer to DiscoverSplits where there is none.
+// sourceError returns the answer to DiscoverSplits where there is none.
 func sourceError(err error) *holdfastv1.Error {
 	f := sourceFailure(err)
 	return newError(f.reason, f.Error(), f.metadata)

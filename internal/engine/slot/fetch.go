@@ -98,7 +98,7 @@ func (g *getter) answer(v *holdfastv1.Values) error {
 
 // fetchInRecord is fetch in the middle of a record: what must come between two
 // records is put off. A program that is told to stop gets a moment to finish
-// the record in hand (rule 8.3).
+// the current record (rule 8.3).
 func (a *attempt) fetchInRecord() error {
 	if a.stopped != nil {
 		return a.stopped

@@ -44,7 +44,7 @@ func finishJob(r *rig, s *faketest.Stream, token, seq uint64) {
 	}
 }
 
-// atEnd is a slot whose source is at its end, at offset 102, with EndOfInput sent.
+// atEnd returns a slot whose source is at its end, at offset 102, with EndOfInput sent.
 func atEnd(t *testing.T) (*rig, *faketest.Stream) {
 	t.Helper()
 	r, s := running(t, testAssign(), nil)

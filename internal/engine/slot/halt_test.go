@@ -13,7 +13,7 @@ const (
 	drain   = holdfastv1.BarrierThen_BARRIER_THEN_DRAIN
 )
 
-// halted is a slot that stands still behind the cut of checkpoint 1, with records b
+// halted returns a slot that stands still behind the cut of checkpoint 1, with records b
 // and c of its batch unprocessed.
 func halted(t *testing.T, then holdfastv1.BarrierThen) (*rig, *faketest.Stream) {
 	t.Helper()

@@ -68,7 +68,7 @@ func (b *inbox) put(e event) {
 	b.poke()
 }
 
-// endsAttempt tells whether no attempt goes on after the event.
+// endsAttempt reports whether no attempt goes on after the event.
 func (e event) endsAttempt() bool {
 	switch e.msg.GetMessage().(type) {
 	case *holdfastv1.HostMessage_Assign, *holdfastv1.HostMessage_Revoke, *holdfastv1.HostMessage_Fenced, *holdfastv1.HostMessage_JobEnded:

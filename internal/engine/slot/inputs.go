@@ -148,7 +148,7 @@ func (c *columnRoom) fill(to *source.Batch, from *holdfastv1.OutputBatch, split 
 	return began, nil
 }
 
-// place is where a cell of a column is, and where the next one begins.
+// place returns where a cell of a column is, and where the next one begins.
 func place(at int, length uint32) (from, to int32, next int) {
 	if length == 0 {
 		return source.Null, source.Null, at
@@ -157,7 +157,7 @@ func place(at int, length uint32) (from, to int32, next int) {
 	return int32(at), int32(next), next
 }
 
-// edges are the inputs of an attempt as records name them.
+// edges returns the inputs of an attempt as records name them.
 func edges(a *holdfastv1.Assign) (out []source.Split) {
 	for _, e := range a.GetInputs() {
 		out = append(out, source.Split{Topic: e.GetFromUid(), Partition: e.GetInput()})

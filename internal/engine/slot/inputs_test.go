@@ -63,7 +63,7 @@ func TestInputs_AreProcessedAndAnswered(t *testing.T) {
 	s.Ready()
 }
 
-// The cut is behind the record in hand, whatever waits behind it.
+// The cut is behind the current record, whatever waits behind it.
 func TestInputs_ACutGoesBeforeWhatWaits(t *testing.T) {
 	r, s := running(t, inputAssign(), nil)
 	reached, release := r.blockOn("b")

@@ -43,7 +43,7 @@ func (m *memoryShare) evictInNode() {
 	}
 }
 
-// grown is how many bytes the last run has added to a working copy in a node. Runs are kept short enough for its room.
+// grown returns how many bytes the last run has added to a working copy in a node. Runs are kept short enough for its room.
 func (m *memoryShare) grown() int {
 	if m.account == nil {
 		return 0

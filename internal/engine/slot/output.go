@@ -128,7 +128,7 @@ func (d *directOutput) hasSinks() bool {
 	return d.task != nil && slices.ContainsFunc(d.task.Outputs(), func(o *Output) bool { return o.Sink != nil })
 }
 
-// full tells that no further record should be processed for now.
+// full reports whether no further record should be processed for now.
 func (d *directOutput) full() bool {
 	for _, o := range d.task.Outputs() {
 		if o.Sink != nil && o.Sink.Full() {

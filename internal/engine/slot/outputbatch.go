@@ -70,7 +70,7 @@ func (b *outputBatch) addRow(key, value []byte, timestampMillis int64, topic uin
 	c.Partitions = sparse(c.Partitions, n, partition, byKey)
 }
 
-// cell is the length of a column's cell, one too high so that 0 is left for null.
+// cell returns the length of a column's cell, one too high so that 0 is left for null.
 func cell(v []byte) uint32 {
 	if v == nil {
 		return 0

@@ -172,7 +172,7 @@ func (p *poller) commitForDisplay(positions []source.Position) {
 	}
 }
 
-// highWatermarks are where the splits end, as far as the source knows.
+// highWatermarks returns where the splits end, as far as the source knows.
 func (p *poller) highWatermarks() []int64 {
 	if p == nil || !p.usable {
 		return nil

@@ -185,17 +185,17 @@ func (a *attempt) process(b *source.Batch, from, i int) (next int, err error) {
 	return i, nil
 }
 
-// full tells that no further record may be processed before a host has more of what is here.
+// full reports whether no further record may be processed before a host has more of what is here.
 func (a *attempt) full() bool {
 	return a.flusher.full() || a.published.full()
 }
 
-// mayGoOn tells that there is nothing to do before the next record. It costs some loads.
+// mayGoOn reports whether there is nothing to do before the next record. It costs some loads.
 func (a *attempt) mayGoOn() bool {
 	return !a.slot.inbox.attention.Load() && !a.full() && !a.barriers.halts()
 }
 
-// betweenRecords is where a cut may be made.
+// betweenRecords returns where a cut may be made.
 func (a *attempt) betweenRecords(ctx context.Context) error {
 	if a.mayGoOn() {
 		return nil

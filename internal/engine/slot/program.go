@@ -70,7 +70,7 @@ type Run struct {
 	revisions map[int]bool
 }
 
-// Len is the number of records.
+// Len returns the number of records.
 func (r *Run) Len() int { return r.to - r.from }
 
 // Record returns record i of the run.
@@ -108,7 +108,7 @@ type Runtime struct {
 // Attention reports whether the attempt needs the task's goroutine for other work.
 func (rt *Runtime) Attention() bool { return rt.a.slot.inbox.attention.Load() }
 
-// MayGoOn tells that the next record may be processed, with nothing to be done before it.
+// MayGoOn reports whether the next record may be processed, with nothing to be done before it.
 func (rt *Runtime) MayGoOn() bool { return rt.a.mayGoOn() }
 
 // InUserCode reports whether user code is running, to tell its panics from those of this package.
@@ -117,7 +117,7 @@ func (rt *Runtime) InUserCode() bool { return rt.a.userCode }
 // LooksAtSizes reports whether lists and maps must be loaded before they grow, because one became too large in an earlier attempt.
 func (rt *Runtime) LooksAtSizes() bool { return rt.a.slot.cfg.LooksAtSizes.Load() }
 
-// Divides tells that a list or map may be larger than a value; an element or entry may not.
+// Divides reports whether a list or map may be larger than a value; an element or entry may not.
 func (rt *Runtime) Divides() bool { return rt.a.slot.limits.divides }
 
 // CountFailed counts a record that failed without ending the attempt.
@@ -139,28 +139,28 @@ func (rt *Runtime) EndedAttempts(i int) bool {
 	})
 }
 
-// Inputs are the edges on which records of other subtasks come; none: the chain has a source.
+// Inputs returns the edges on which records of other subtasks come; none: the chain has a source.
 func (rt *Runtime) Inputs() []*holdfastv1.EdgeId { return rt.a.assign.GetInputs() }
 
-// Outputs are the edges on which records go to other subtasks.
+// Outputs returns the edges on which records go to other subtasks.
 func (rt *Runtime) Outputs() []*holdfastv1.EdgeId { return rt.a.assign.GetOutputs() }
 
-// OperatorUID is the uid of the first operator of the chain.
+// OperatorUID returns the uid of the first operator of the chain.
 func (rt *Runtime) OperatorUID() string { return rt.a.assign.GetOperatorUid() }
 
 // SubtaskIndex is from 0 to Parallelism-1.
 func (rt *Runtime) SubtaskIndex() int { return int(rt.a.assign.GetSubtaskIndex()) }
 
-// Parallelism is the number of subtasks.
+// Parallelism returns the number of subtasks.
 func (rt *Runtime) Parallelism() int { return int(rt.a.assign.GetParallelism()) }
 
 // Attempt returns the number of the attempt. Numbers rise across all subtasks.
 func (rt *Runtime) Attempt() uint64 { return rt.a.id }
 
-// CoPartitioned tells that the key group of a record is its partition.
+// CoPartitioned reports whether the key group of a record is its partition.
 func (rt *Runtime) CoPartitioned() bool { return rt.a.assign.GetCoPartitioned() }
 
-// EventTime tells that event time goes through the job.
+// EventTime reports whether event time goes through the job.
 func (rt *Runtime) EventTime() bool { return rt.a.assign.GetEventTime() }
 
 // Partitions returns the number of partitions of a co-partitioned task's source.
@@ -176,7 +176,7 @@ func (rt *Runtime) KeyHashes() []source.KeyHash {
 	return h.KeyHashes()
 }
 
-// OneTopic tells that all splits are of one topic.
+// OneTopic reports whether all splits are of one topic.
 func (rt *Runtime) OneTopic() bool {
 	return !slices.ContainsFunc(rt.a.read.splits, func(sp source.Split) bool { return sp.Topic != rt.a.read.splits[0].Topic })
 }
@@ -184,7 +184,7 @@ func (rt *Runtime) OneTopic() bool {
 // Logger names the subtask in what it logs.
 func (rt *Runtime) Logger() *slog.Logger { return rt.a.log }
 
-// Table is the working copy of a named state.
+// Table returns the working copy of a named state.
 func (rt *Runtime) Table(operatorUID, stateName string) (*workingcopy.Table, error) {
 	for _, id := range rt.a.assign.GetStateIds() {
 		if id.GetOperatorUid() == operatorUID && id.GetStateName() == stateName {
@@ -195,7 +195,7 @@ func (rt *Runtime) Table(operatorUID, stateName string) (*workingcopy.Table, err
 		stateName, operatorUID)
 }
 
-// OperatorState is the content that an operator state begins with, nil for none.
+// OperatorState returns the content that an operator state begins with, nil for none.
 func (rt *Runtime) OperatorState(operatorUID, stateName string) (content []byte) {
 	for _, s := range rt.a.restored {
 		if s.GetOperatorUid() == operatorUID && s.GetStateName() == stateName {
@@ -267,18 +267,18 @@ func tooLarge(what string, n, limit int) error {
 // goroutine.
 func (rt *Runtime) Notify() { rt.a.slot.inbox.poke() }
 
-// Err is why state can no longer be used: the attempt was taken away while user
+// Err returns why state can no longer be used: the attempt was taken away while user
 // code ran.
 func (rt *Runtime) Err() error { return rt.a.stopped }
 
 // Checkpoints reports whether the job takes checkpoints.
 func (rt *Runtime) Checkpoints() bool { return rt.a.checkpoints() }
 
-// Restored tells that the attempt begins from a checkpoint or a savepoint.
+// Restored reports whether the attempt begins from a checkpoint or a savepoint.
 func (rt *Runtime) Restored() bool { return rt.a.assign.GetRestoredCheckpointId() != 0 }
 
 // JobID returns the unique id of the job.
 func (rt *Runtime) JobID() string { return rt.a.slot.cfg.JobID }
 
-// LatestCompleted is the checkpoint that the attempt began from, or a newer one that was completed then; 0 for none.
+// LatestCompleted returns the checkpoint that the attempt began from, or a newer one that was completed then; 0 for none.
 func (rt *Runtime) LatestCompleted() uint64 { return rt.a.assign.GetLatestCompletedId() }

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// published is what an attempt puts out for sinks whose output the host publishes.
+// published is what an attempt emits for sinks whose output the host publishes.
 type published struct {
 	limits  *limits
 	outputs []*SinkOutput
@@ -43,7 +43,7 @@ func (p *published) acknowledge(through uint64) error {
 	return nil
 }
 
-// full tells that no further record may be processed before the host keeps more of
+// full reports whether no further record may be processed before the host keeps more of
 // what was put out (rule 12.3). There is room for one batch of each sink beyond what is
 // sent, so that what is put out can always be sent at a barrier; where the window has no
 // room for that, a record begins when nothing of those before it is left to be answered.

@@ -139,7 +139,7 @@ func (a *attempt) blame(err error, stack string) error {
 	return (&Runtime{a}).RecordError(i, operator, err, stack)
 }
 
-// TooManyFailed is the failure of an attempt in which more records failed than the job tolerates.
+// TooManyFailed returns the failure of an attempt in which more records failed than the job tolerates.
 func TooManyFailed(last *RecordError, message string) error {
 	return &failure{
 		class: holdfastv1.FailureClass_FAILURE_CLASS_USER, reason: holdfastv1.ErrorReason_ERROR_REASON_TOO_MANY_FAILED_RECORDS,
@@ -154,7 +154,7 @@ func bounded(text string, limit int) string {
 	return strings.ToValidUTF8(text, "?")
 }
 
-// shown is the beginning of a value, in characters that can be printed.
+// shown returns the beginning of a value, in characters that can be printed.
 func shown(value []byte) string {
 	if value == nil {
 		return "null"

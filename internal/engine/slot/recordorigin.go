@@ -45,7 +45,7 @@ type origins struct {
 	revisions bool
 }
 
-// originSplits are the splits of a source as records that it sends to other subtasks name them.
+// originSplits returns the splits of a source as records that it sends to other subtasks name them.
 func originSplits(operatorUID string, splits []source.Split) (out []*holdfastv1.Origin) {
 	for _, sp := range splits {
 		out = append(out, &holdfastv1.Origin{OperatorUid: operatorUID, Topic: sp.Topic, Partition: sp.Partition})
@@ -161,7 +161,7 @@ func (b *outputBatch) addOrigin(o Origin) {
 	c.RecordOrigins = sparse(c.RecordOrigins, n, b.origins.at, 0)
 }
 
-// originAt is the index of a split in the batch.
+// originAt returns the index of a split in the batch.
 func (b *outputBatch) originAt(o Origin) uint32 {
 	key := o.key()
 	at, known := b.origins.places[key]

@@ -68,7 +68,7 @@ func (s *session) beat(gen uint64) uint64 {
 	return s.beats
 }
 
-// take notes the record in hand, nil for none.
+// take notes the current record, nil for none.
 func (p *progress) take(r *holdfastv1.RecordPlace) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -8,7 +8,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// threeFlushes is a slot without checkpoints whose flushes 1 to 3 are under way.
+// threeFlushes returns a slot without checkpoints whose flushes 1 to 3 are under way.
 func threeFlushes(t *testing.T) (*rig, *faketest.Stream) {
 	t.Helper()
 	a := testAssign()

@@ -217,7 +217,7 @@ func (c *countTask) Failing() (int, string) { return c.n, "counter" }
 func (c *countTask) Reset()             { c.keys, c.heads = c.keys[:0], c.heads[:0] }
 func (c *countTask) Outputs() []*Output { return []*Output{&c.out} }
 
-// Snapshot is how many records were processed, as the operator state "seen".
+// Snapshot returns how many records were processed, as the operator state "seen".
 func (c *countTask) Snapshot(uint64) ([]*holdfastv1.OperatorState, error) {
 	if hook := c.rig.hook("snapshot"); hook != nil {
 		if err := hook(); err != nil {
@@ -255,7 +255,7 @@ type rig struct {
 	// sink is of the task's output, if it has one; waits is its Output.Waits.
 	sink  *fakeSink
 	waits bool
-	// put is what a counted key puts out for the sink testSink, if there is one.
+	// put is what a counted key emits for the sink testSink, if there is one.
 	put func(o *SinkOutput, key string) error
 }
 
@@ -380,7 +380,7 @@ func testAssign() *holdfastv1.Assign {
 	}
 }
 
-// running is a rig whose slot was assigned a.
+// running returns a rig whose slot was assigned a.
 func running(t *testing.T, a *holdfastv1.Assign, change func(*Config)) (*rig, *faketest.Stream) {
 	t.Helper()
 	r := newRig(t, change)
@@ -445,7 +445,7 @@ func (r *rig) receive(what string, c <-chan struct{}) {
 	}
 }
 
-// puts is a flush as key -> number; a delete is -1.
+// puts returns a flush as key -> number; a delete is -1.
 func puts(f *holdfastv1.Flush) map[string]int64 {
 	out := map[string]int64{}
 	for _, op := range faketest.Ops(f) {

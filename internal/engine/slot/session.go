@@ -257,7 +257,7 @@ func (s *session) giveUp() {
 	}
 }
 
-// holdsToken tells whether a message down is about the attempt that is held now
+// holdsToken reports whether a message down is about the attempt that is held now
 // (rule 3.8).
 func (s *session) holdsToken(token uint64) bool {
 	s.mu.Lock()

@@ -155,7 +155,7 @@ func (o *SinkOutput) nextRoom() int {
 	return min(o.a.published.pace.room, o.mostRoom())
 }
 
-// isFull tells whether a batch with so many bytes goes. What one record puts out beyond the window goes in few batches.
+// isFull reports whether a batch with so many bytes goes. What one record emits beyond the window goes in few batches.
 func (o *SinkOutput) isFull(bytes int) bool {
 	if bytes < o.room {
 		return false

@@ -29,7 +29,7 @@ func (s *encodingStream) Send(m *holdfastv1.OperatorMessage) error {
 	return nil
 }
 
-// benchOutput is a sink whose batches are encoded.
+// benchOutput returns a sink whose batches are encoded.
 func benchOutput(t testing.TB) (*SinkOutput, *encodingStream) {
 	t.Helper()
 	s := New(Config{Logger: slog.New(slog.DiscardHandler), Addresses: NewAddresses([]string{"-"})})

@@ -23,7 +23,7 @@ var testTopics = []string{"out", "other", "third"}
 // putKey puts the key out.
 func putKey(o *SinkOutput, key string) error { return o.Put(&sink.Record{Value: []byte(key)}) }
 
-// putLarge puts out what takes a batch for itself.
+// putLarge emits what takes a batch for itself.
 func putLarge(o *SinkOutput, key string) error {
 	return o.Put(&sink.Record{Key: []byte(key), Value: make([]byte, outputBytes)})
 }
@@ -35,7 +35,7 @@ func sinkAssign() *holdfastv1.Assign {
 	return a
 }
 
-// publishing is a slot that was assigned a sink, for which each record puts out by put.
+// publishing returns a slot that was assigned a sink, for which each record emits by put.
 func publishing(t *testing.T, limits *holdfastv1.Limits, put func(*SinkOutput, string) error) (*rig, *faketest.Stream) {
 	t.Helper()
 	r := newRigWith(t, nil, func(x *rig) { x.put = put })
@@ -349,7 +349,7 @@ func TestRule12_4_NothingOfAnAttemptGoesOn(t *testing.T) {
 	}
 }
 
-// In the middle of a record, too: what it puts out behind the end of its attempt fills a
+// In the middle of a record, too: what it emits behind the end of its attempt fills a
 // batch, and the token of the next one is known.
 func TestRule3_8_OutputOfAnAttemptThatIsOver(t *testing.T) {
 	r, s := publishing(t, nil, putLarge)

@@ -124,7 +124,7 @@ func (s *sourceTimes) tell(atOnce bool) {
 	}
 }
 
-// loading tells whether a table is not read yet.
+// loading reports whether a table is not read yet.
 func (s *sourceTimes) loading(knowsEnds bool) bool {
 	if !s.loads || s.last {
 		return false
@@ -143,7 +143,7 @@ func (s *sourceTimes) loading(knowsEnds bool) bool {
 	return s.loads
 }
 
-// due is when the source has to be looked at again although nothing comes.
+// due returns when the source has to be looked at again although nothing comes.
 func (s *sourceTimes) due() (time.Time, bool) {
 	if !s.a.tellsTime() || s.a.read.unresolved {
 		return time.Time{}, false

@@ -43,7 +43,7 @@ func TestSourceTimes_AreThoseOfTheProgram(t *testing.T) {
 	}
 }
 
-// noted is an attempt that has followed the timestamps of a run, while its clock showed now.
+// noted returns an attempt that has followed the timestamps of a run, while its clock showed now.
 func noted(r *Run, assign *holdfastv1.Assign, now int64) *attempt {
 	a := &attempt{assign: assign, records: *r, store: workingcopy.New(workingcopy.Options{}), log: slog.New(slog.DiscardHandler)}
 	a.time.source.a = a

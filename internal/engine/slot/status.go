@@ -24,7 +24,7 @@ func (e *FatalError) Error() string {
 	return fmt.Sprintf("%s: %s", ReasonName(e.Reason), e.Message)
 }
 
-// ReasonName is the name that ErrorInfo carries: without the prefix.
+// ReasonName returns the name that ErrorInfo carries: without the prefix.
 func ReasonName(r holdfastv1.ErrorReason) string {
 	const prefix = "ERROR_REASON_"
 	name := r.String()

@@ -47,10 +47,10 @@ func (t *timing) start() {
 	}
 }
 
-// tellsTime tells that the attempt has a source in a job with event time.
+// tellsTime reports whether the attempt has a source in a job with event time.
 func (a *attempt) tellsTime() bool { return a.assign.GetEventTime() && len(a.edges) == 0 }
 
-// holdsRecords tells that no record may be processed: a restored attempt does not know yet how far time had come (rule 15.5), or time goes to
+// holdsRecords reports whether no record may be processed: a restored attempt does not know yet how far time had come (rule 15.5), or time goes to
 // its end before a cut.
 func (t *timing) holdsRecords() bool {
 	return t.a.barriers.at(awaitsEndOfTime) != nil || !t.came && t.a.tellsTime() && t.a.assign.GetRestoredCheckpointId() != 0
@@ -68,10 +68,10 @@ func (t *timing) drains(b *barrier) bool {
 	return true
 }
 
-// ended tells that the end of time is passed on.
+// ended reports whether the end of time is passed on.
 func (t *timing) ended() bool { return t.passed.GetTimeMs() == math.MaxInt64 }
 
-// due tells that pass has something to do.
+// due reports whether pass has something to do.
 func (t *timing) due() bool { return t.next != nil || t.overdue || t.revising || t.rang.Load() }
 
 // pass fires the timers that are due, and passes the newest watermark on. It is called between two batches.
@@ -165,7 +165,7 @@ func (t *timing) passOperator(ctx context.Context, o *Timed, next *holdfastv1.Wa
 	return t.fire(ctx, o, DataTime, inRun)
 }
 
-// fireOverdue fires what the record in hand has set for a time that is over.
+// fireOverdue fires what the current record has set for a time that is over.
 func (t *timing) fireOverdue(ctx context.Context) error {
 	if t.firing || !t.overdue || t.a.barriers.halts() {
 		return nil

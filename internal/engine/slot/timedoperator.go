@@ -122,7 +122,7 @@ func (rt *Runtime) ClosedThrough(operatorUID string) int64 {
 // StateNearLimit asks the host to move data time up to the watermark, so that closed windows can be given up.
 func (rt *Runtime) StateNearLimit() { rt.a.time.nearLimit = true }
 
-// ProcessingTime is the clock of the host.
+// ProcessingTime returns the clock of the host.
 func (rt *Runtime) ProcessingTime() int64 { return rt.a.store.Now() }
 
 // NewTimer returns a timer for a time in ms since 1970 and an encoded key.

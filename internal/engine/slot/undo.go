@@ -54,7 +54,7 @@ func (rt *Runtime) Commit() error {
 	return nil
 }
 
-// release puts out what was held back.
+// release emits what was held back.
 func (o *SinkOutput) release() error {
 	for i, rest := 0, o.held; len(rest) > 0; i++ {
 		var err error

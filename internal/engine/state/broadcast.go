@@ -60,7 +60,7 @@ func (s *Broadcast[K, V]) Get(key K) (value V, found bool, err error) {
 	return value, true, s.wrap("get", err)
 }
 
-// Contains tells whether there is a value of a key.
+// Contains reports whether there is a value of a key.
 func (s *Broadcast[K, V]) Contains(key K) (bool, error) {
 	_, found, err := s.look(key)
 	return found, err

@@ -63,7 +63,7 @@ func valueKind(k holdfastv1.StateKind) statevalue.Kind {
 	return statevalue.Value
 }
 
-// valueType is what nodes know of the type: nothing where its version stands before each value.
+// valueType returns what nodes know of the type: nothing where its version stands before each value.
 func (d *declaration) valueType() statevalue.Type {
 	switch {
 	case len(d.migrates) > 0:

@@ -26,7 +26,7 @@ func cell(op *chain.Operator, e workingcopy.Entry, key string) error {
 	return p.Learn()
 }
 
-// pages are the parts of a divided list or map that its host has.
+// pages returns the parts of a divided list or map that its host has.
 func pages(op *chain.Operator, e workingcopy.Entry) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		var next []byte
@@ -45,7 +45,7 @@ func pages(op *chain.Operator, e workingcopy.Entry) iter.Seq2[[]byte, error] {
 	}
 }
 
-// dividedEntries are the keys and values of a divided map as it is when it is called, encoded and in the order of the
+// dividedEntries returns the keys and values of a divided map as it is when it is called, encoded and in the order of the
 // keys. Pages are read as the iteration comes to them.
 func dividedEntries(op *chain.Operator, e workingcopy.Entry, ttl bool) iter.Seq2[statevalue.Entry, error] {
 	known := e.Cells()

@@ -54,7 +54,7 @@ func (s *Map[K, V]) Get(key K) (value V, found bool, err error) {
 	return value, true, s.Wrap("get", err)
 }
 
-// Contains tells whether the map has a key.
+// Contains reports whether the map has a key.
 func (s *Map[K, V]) Contains(key K) (bool, error) {
 	_, found, err := s.look(key)
 	return found, err
@@ -125,7 +125,7 @@ func (s *Map[K, V]) Clear() error {
 	return nil
 }
 
-// IsEmpty tells whether the map has no entry.
+// IsEmpty reports whether the map has no entry.
 func (s *Map[K, V]) IsEmpty() (bool, error) {
 	e, err := s.op.Known(s.index)
 	if err != nil || !e.Divided() {

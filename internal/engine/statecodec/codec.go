@@ -71,7 +71,7 @@ func New[T any]() (Codec[T], error) {
 	return jsonCodec[T](), nil
 }
 
-// unsupported is why encoding/json writes no value of a type, whatever is in it.
+// unsupported returns why encoding/json writes no value of a type, whatever is in it.
 func unsupported(t reflect.Type) (err error) {
 	defer func() { _ = recover() }() // a type may have no form for its zero value
 	for range 10 {
@@ -209,7 +209,7 @@ func reflectedInt[T any]() Codec[T] {
 	}
 }
 
-// reflected is the codec of a named type by the codec of its kind.
+// reflected returns the codec of a named type by the codec of its kind.
 func reflected[T, B any](base Codec[B], as reflect.Type) Codec[T] {
 	to := reflect.TypeFor[T]()
 	return Codec[T]{

@@ -105,7 +105,7 @@ func hollow(v reflect.Value) bool {
 	return (v.Kind() == reflect.Slice || v.Kind() == reflect.Map) && v.Len() == 0
 }
 
-// marshals tells whether a type says itself how it is written.
+// marshals reports whether a type says itself how it is written.
 func marshals(t reflect.Type) bool {
 	for _, m := range []reflect.Type{reflect.TypeFor[json.Marshaler](), reflect.TypeFor[encoding.TextMarshaler]()} {
 		if t.Implements(m) || reflect.PointerTo(t).Implements(m) {
@@ -115,7 +115,7 @@ func marshals(t reflect.Type) bool {
 	return false
 }
 
-// embedsMarshaler tells whether that may be the word of an embedded field, which knows nothing of the others.
+// embedsMarshaler reports whether that may be the word of an embedded field, which knows nothing of the others.
 func embedsMarshaler(t reflect.Type) bool {
 	for i := range t.NumField() {
 		if f := t.Field(i); f.Anonymous && marshals(f.Type) {
@@ -125,7 +125,7 @@ func embedsMarshaler(t reflect.Type) bool {
 	return false
 }
 
-// unreadable tells whether there may be values of a type that encoding/json writes and never reads again: it cannot know what
+// unreadable reports whether there may be values of a type that encoding/json writes and never reads again: it cannot know what
 // an interface with methods was.
 func unreadable(t reflect.Type, seen map[reflect.Type]bool) bool {
 	if seen[t] || marshals(t) {

@@ -51,7 +51,7 @@ type topicSink struct {
 	topic Topic
 	// source is the uid of what reads it.
 	source string
-	// check tells whether values can be written.
+	// check reports whether values can be written.
 	check func() error
 	// ended: everything is published that will ever be.
 	ended atomic.Bool

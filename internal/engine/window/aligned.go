@@ -21,7 +21,7 @@ func (w Window) String() string {
 // MaxTime returns the last millisecond of the window.
 func (w Window) MaxTime() int64 { return w.End - 1 }
 
-// Fires tells whether a watermark says that the window is complete.
+// Fires reports whether a watermark says that the window is complete.
 func (w Window) Fires(watermark int64) bool { return watermark >= w.MaxTime() }
 
 // GivenUp reports whether the watermark has passed the window's allowed lateness, so that records for the window are late.
@@ -86,7 +86,7 @@ func (a *Aligned) Slice(t int64) Window {
 	return a.slice
 }
 
-// floor is the last time up to t that is a multiple of step, plus offset.
+// floor returns the last time up to t that is a multiple of step, plus offset.
 func floor(t, step, offset int64) int64 {
 	rest := (t - offset) % step
 	if rest < 0 {

@@ -26,7 +26,7 @@ const (
 	byCount
 )
 
-// fields are how many of those of a Part are kept.
+// fields returns how many of those of a Part are kept.
 func (k windowKind) fields() int {
 	return map[windowKind]int{byTime: 1, bySession: sessionFields, byCount: 4}[k]
 }

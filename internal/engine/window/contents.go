@@ -55,7 +55,7 @@ func (a *Aggregated[T, ACC, OUT]) Accumulate(dst, old []byte, v T, _ int64) ([]b
 	return a.codec.Encode(dst, a.Fn.Add(v, acc))
 }
 
-// begin is an accumulator that may be changed.
+// begin returns an accumulator that may be changed.
 func (a *Aggregated[T, ACC, OUT]) begin(old []byte) (ACC, error) {
 	if old != nil {
 		return a.codec.Decode(old)
@@ -178,7 +178,7 @@ func (l *Listed[T]) Accumulate(dst, old []byte, v T, place int64) ([]byte, error
 	return binary.LittleEndian.AppendUint64(dst, n+1), l.values.add(place, n, v)
 }
 
-// counted is an accumulator that counts.
+// counted returns an accumulator that counts.
 func counted(acc []byte) uint64 {
 	if acc == nil {
 		return 0

@@ -70,7 +70,7 @@ func openWindowsOf[T, V any](op *chain.Operator, plan *Plan, kept Contents[T, V]
 	return o, err
 }
 
-// at is the time that counts for the current value, and reached the newest ms that is over.
+// at returns the time that counts for the current value, and reached the newest ms that is over.
 func (o *openWindows[T, V]) at() int64 {
 	if o.processing {
 		return o.time.CurrentProcessingTime()

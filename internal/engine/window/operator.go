@@ -129,7 +129,7 @@ func (w *operator[K, T, V, OUT]) putOut(key K) error {
 	return nil
 }
 
-// beginRevision marks what the timer or record in hand emits as a revision, and reports the first one.
+// beginRevision marks what the timer or current record emits as a revision, and reports the first one.
 func (w *operator[K, T, V, OUT]) beginRevision(window Window) {
 	op := w.op
 	if t := op.Task; t.Firing != nil {
@@ -142,7 +142,7 @@ func (w *operator[K, T, V, OUT]) beginRevision(window Window) {
 	}
 }
 
-// letterOf is the dead letter of a result.
+// letterOf returns the dead letter of a result.
 func (w *operator[K, T, V, OUT]) letterOf(r windowResult[V]) chain.Letter {
 	l := chain.Letter{"window": r.window}
 	list, folded := any(r.value).([]byte)

@@ -81,7 +81,7 @@ func (f PartFormat) IsReplaced(p Part) bool {
 
 const sessionFields = 2
 
-// find is where the accumulator of a slice begins, in parts that have numbers and have not changed; below 0: there is none.
+// find returns where the accumulator of a slice begins, in parts that have numbers and have not changed; below 0: there is none.
 func (f PartFormat) find(b []byte, start int64) int {
 	for at := len(b) - 2*NumberBytes; at >= 0; at -= 2 * NumberBytes {
 		if int64(binary.LittleEndian.Uint64(b[at:])) == start<<1 {

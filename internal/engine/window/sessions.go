@@ -107,7 +107,7 @@ func (s *sessionWindows[T, V]) takeReplaced(w Window) (revision *Revision) {
 	return revision
 }
 
-// next is the first ms after reached with which something of a session is over.
+// next returns the first ms after reached with which something of a session is over.
 func (s *sessionWindows[T, V]) next(w Window, reached int64) int64 {
 	if !w.Fires(reached) {
 		return w.MaxTime()

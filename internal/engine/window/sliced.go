@@ -126,7 +126,7 @@ func (s *slicedWindows[T, V]) complete(parts []Part, w Window, revision *Revisio
 	return s.give(w, parts[from:to], w.Start, w.End, revision)
 }
 
-// next is the first ms after reached with which something of a slice is over: a window, or the lateness of the last one.
+// next returns the first ms after reached with which something of a slice is over: a window, or the lateness of the last one.
 func (s *slicedWindows[T, V]) next(start, reached int64) int64 {
 	if w := s.windows.FirstAfter(max(start, reached+1)); w.Start <= start {
 		return w.MaxTime()

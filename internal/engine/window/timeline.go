@@ -70,7 +70,7 @@ func (l *timeline[V]) appendFrom(at int64, first uint64, v V) (n uint64, err err
 	return n, l.put(at, n, v)
 }
 
-// places are the keys of the values from one time to another, both included. All values of the key come into the working copy, and stay
+// places returns the keys of the values from one time to another, both included. All values of the key come into the working copy, and stay
 // there in order: a record costs what it reads, however many others wait.
 func (l *timeline[V]) places(from, to int64) (workingcopy.Entry, []string, error) {
 	e, err := l.values.Whole()
@@ -95,7 +95,7 @@ type timed[V any] struct {
 	v  V
 }
 
-// between are the values from one time to another, both included.
+// between returns the values from one time to another, both included.
 func (l *timeline[V]) between(from, to int64) ([]timed[V], error) {
 	e, places, err := l.places(from, to)
 	if err != nil {

@@ -4,7 +4,7 @@ import "time"
 
 const day = int64(24 * time.Hour / time.Millisecond)
 
-// local is the slice that has a time where a clock in a zone makes the slices. They begin when the clock shows the time for
+// local returns the slice that has a time where a clock in a zone makes the slices. They begin when the clock shows the time for
 // the first time, or leaves it out. Where the clock is set by whole slices they go on as if it were not: the hour that comes
 // twice has two windows.
 func (a *Aligned) local(t int64) Window {
@@ -23,7 +23,7 @@ func (a *Aligned) local(t int64) Window {
 	return Window{a.shows(shown), end}
 }
 
-// even tells whether the clock is not set around a time, or by whole slices.
+// even reports whether the clock is not set around a time, or by whole slices.
 func (a *Aligned) even(t int64) bool {
 	at := a.utcOffset(t)
 	return (a.utcOffset(t-a.step-day)-at)%a.step == 0 && (a.utcOffset(t+a.step+day)-at)%a.step == 0
@@ -35,7 +35,7 @@ func (a *Aligned) utcOffset(t int64) int64 {
 	return int64(seconds) * 1000
 }
 
-// shows is when the clock shows a time, or a later one, first.
+// shows returns when the clock shows a time, or a later one, first.
 func (a *Aligned) shows(clock int64) int64 {
 	before, after := a.utcOffset(clock-day), a.utcOffset(clock+day)
 	old, current := clock-before, clock-after

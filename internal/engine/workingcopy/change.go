@@ -63,7 +63,7 @@ func (c *change) put(key string, value []byte) {
 // clear removes the whole map.
 func (c *change) clear() { *c = change{op: statevalue.OpPut} }
 
-// replaces tells whether nothing is left of what was before.
+// replaces reports whether nothing is left of what was before.
 func (c *change) replaces() bool { return c.op == statevalue.OpPut || c.op == statevalue.OpDelete }
 
 // follow is the change of both, c first.
@@ -147,7 +147,7 @@ func firstElements(list []byte) []byte {
 	return list[:n]
 }
 
-// taken takes away what next returned, and tells whether nothing is left.
+// taken takes away what next returned, and reports whether nothing is left.
 func (c *change) taken(kind statevalue.Kind, op statevalue.Op, operand []byte) bool {
 	switch {
 	case kind == statevalue.List && len(operand) < len(c.operand):

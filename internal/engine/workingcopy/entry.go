@@ -6,18 +6,18 @@ type Entry struct {
 	table *Table
 }
 
-// Loading tells that the entry waits for its Get.
+// Loading reports whether the entry waits for its Get.
 func (e Entry) Loading() bool { return e.loading }
 
-// Key is the encoded key.
+// Key returns the encoded key.
 func (e Entry) Key() string { return string(e.keyBytes()) }
 
-// Is tells whether the entry is that of a key. It may be asked after Evict, too.
+// Is reports whether the entry is that of a key. It may be asked after Evict, too.
 func (e Entry) Is(group uint32, key []byte) bool {
 	return e.live && e.group == group && string(e.keyBytes()) == string(key)
 }
 
-// keyBytes is the key in place.
+// keyBytes returns the key in place.
 func (e Entry) keyBytes() []byte {
 	if e.keyLen != beyond {
 		return e.key[:e.keyLen]
@@ -27,7 +27,7 @@ func (e Entry) keyBytes() []byte {
 
 func (e Entry) keySize() int { return len(e.keyBytes()) }
 
-// Value is the current value; found is false where there is none. It must not
+// Value returns the current value; found is false where there is none. It must not
 // be changed and is valid until the entry's next change.
 func (e Entry) Value() (value []byte, found bool) { return e.valueBytes(), e.found }
 
@@ -100,7 +100,7 @@ func (e Entry) change(value []byte, found bool) {
 	e.used = true
 }
 
-// cost is what the newest change counts for in Store.unflushed, if it is in no frame.
+// cost returns what the newest change counts for in Store.unflushed, if it is in no frame.
 func (e Entry) cost() int {
 	if d := e.detail(); d != nil {
 		return d.cost
@@ -152,6 +152,6 @@ func (e Entry) takeOld() {
 	e.aside = 0
 }
 
-// unflushed tells whether the entry has a change that is in no frame: it is the
+// unflushed reports whether the entry has a change that is in no frame: it is the
 // only copy (rule 5.5).
 func unflushed(c *line) bool { return c.gen != 0 || c.aside != 0 }

@@ -306,7 +306,7 @@ func clearList(list []*line) []*line {
 	return list[:0]
 }
 
-// sealedOf is what the checkpoint has of an entry that was changed since its cut
+// sealedOf returns what the checkpoint has of an entry that was changed since its cut
 // (rule 6.2).
 func sealedOf(e Entry) (value []byte, found bool) {
 	old := e.table.asides.at(e.aside)

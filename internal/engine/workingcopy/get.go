@@ -70,10 +70,10 @@ func (r *Request) add(index map[sectionKey]int, e Entry) {
 	r.entries[i] = append(r.entries[i], e)
 }
 
-// Sections is what to send.
+// Sections returns what to send.
 func (r *Request) Sections() []*holdfastv1.KeySection { return r.sections }
 
-// Done tells that every key was answered.
+// Done reports whether every key was answered.
 func (r *Request) Done() bool { return r.done }
 
 // Restart forgets how far the answer had come, because the question is asked
@@ -159,6 +159,6 @@ func (e Entry) load(value []byte, found byte) error {
 	return nil
 }
 
-// inFlight tells whether a frame with the entry is not acknowledged: a host need
+// inFlight reports whether a frame with the entry is not acknowledged: a host need
 // not show it yet (rule 5.5).
 func (s *Store) inFlight(c *line) bool { return c.seq > s.acked }

@@ -24,7 +24,7 @@ func newIndex() *index { return &index{slots: make([]slot, minIndex)} }
 
 func hashOf(key []byte) uint32 { return uint32(maphash.Bytes(seed, key)) }
 
-// begin is where the search for a hash begins, next where it goes on.
+// begin returns where the search for a hash begins, next where it goes on.
 func (x *index) begin(hash uint32) uint32 { return hash & uint32(len(x.slots)-1) }
 func (x *index) next(i uint32) uint32     { return (i + 1) & uint32(len(x.slots)-1) }
 
@@ -38,7 +38,7 @@ func (x *index) touch(hashes []uint32) (sum uint32) {
 	return sum
 }
 
-// seek is the number + 1 of the first line with a hash, 0 if there is none.
+// seek returns the number + 1 of the first line with a hash, 0 if there is none.
 func (x *index) seek(hash uint32) uint32 {
 	for i := x.begin(hash); ; i = x.next(i) {
 		if s := x.slots[i]; s.hash == hash || s.line == 0 {

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/instructions"
 )
 
-// known is a table that has the values of so many keys, and columns of some of these keys.
+// known returns a table that has the values of so many keys, and columns of some of these keys.
 func known(t *testing.T, keys, some int) (s *Store, table *Table, column []byte, ends []int) {
 	s = New(Options{MaxBytes: 1 << 30})
 	table = s.Table(1)

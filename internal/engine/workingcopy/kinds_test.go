@@ -48,7 +48,7 @@ type kindModel struct {
 	inRecord bool
 }
 
-// at is the stored values of the host behind frame n.
+// at returns the stored values of the host behind frame n.
 func (m *kindModel) at(t *rapid.T, n int) map[string][]byte {
 	state := map[string][]byte{}
 	for _, f := range m.frames[:n] {

@@ -26,7 +26,7 @@ func (o *order) remove(key string) {
 	}
 }
 
-// MapRange are the keys from first to last, both included, of a map without a TTL that is known and not divided. They must not be
+// MapRange returns the keys from first to last, both included, of a map without a TTL that is known and not divided. They must not be
 // changed, and hold until the map changes.
 func (e Entry) MapRange(first, last string) []string {
 	d := e.detail()

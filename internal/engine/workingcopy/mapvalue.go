@@ -35,7 +35,7 @@ func (e Entry) fillMap(value []byte, changes []*change) error {
 	return nil
 }
 
-// cellSize is what an entry takes in the encoding of the map.
+// cellSize returns what an entry takes in the encoding of the map.
 func (e Entry) cellSize(key string, value []byte) int {
 	n := len(key) + len(value) + cellBytes
 	if e.table.rules.State.TTLMs > 0 {
@@ -183,7 +183,7 @@ func (e Entry) MapClear() {
 	e.settle()
 }
 
-// MapKeys are the keys of a known map that MapGet finds, in the order of their bytes.
+// MapKeys returns the keys of a known map that MapGet finds, in the order of their bytes.
 func (e Entry) MapKeys() []string {
 	r, ttl := e.table.rules, e.table.ttl()
 	keys := slices.Sorted(maps.Keys(e.detail().cells))

@@ -30,7 +30,7 @@ func cellKey(state, group uint32, key string) string {
 	return fmt.Sprintf("%d/%d/%s", state, group, key)
 }
 
-// at is the host's state behind frame n.
+// at returns the host's state behind frame n.
 func (m *model) at(n int) map[string]string {
 	state := map[string]string{}
 	for _, f := range m.frames[:n] {
@@ -243,7 +243,7 @@ func (m *model) checkAccounts(t *rapid.T) {
 	}
 }
 
-// live are the entries that are there.
+// live returns the entries that are there.
 func (s *Store) live() iter.Seq[Entry] {
 	return func(yield func(Entry) bool) {
 		for _, t := range s.tables {
@@ -263,7 +263,7 @@ func (s *Store) count() (n int) {
 	return n
 }
 
-// entryBytes is what a plain entry takes.
+// entryBytes returns what a plain entry takes.
 func entryBytes(e Entry) int {
 	n := lineBytes + 24
 	if e.overflow != 0 {

@@ -68,7 +68,7 @@ func (p *Part) Page() (part, next []byte, err error) {
 	return rest[n:], next, nil
 }
 
-// Divided tells that the entry's list or map is read by parts.
+// Divided reports whether the entry's list or map is read by parts.
 func (e Entry) Divided() bool {
 	d := e.detail()
 	return d != nil && d.divided

@@ -89,7 +89,7 @@ func (s *Store) SetTime(hostMs int64) {
 // SetClock gives the store another clock than that of the host.
 func (s *Store) SetClock(now func() int64) { s.clock = now }
 
-// Now is the host's clock as far as it is known, in ms since 1970. It never goes
+// Now returns the host's clock as far as it is known, in ms since 1970. It never goes
 // back.
 func (s *Store) Now() int64 {
 	now := time.Now().UnixMilli()
@@ -103,7 +103,7 @@ func (s *Store) Now() int64 {
 	return s.lastMs
 }
 
-// ttl is what the table's state needs to tell what is over.
+// ttl returns what the table's state needs to tell what is over.
 func (t *Table) ttl() statevalue.TTL {
 	ttl := statevalue.TTL{Ms: t.rules.State.TTLMs}
 	if ttl.Ms > 0 {

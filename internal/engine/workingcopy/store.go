@@ -89,7 +89,7 @@ func (s *Store) Bytes() int { return s.bytes }
 // SetMaxBytes changes where eviction begins.
 func (s *Store) SetMaxBytes(bytes int) { s.maxBytes = bytes }
 
-// clean tells that the host has everything of the entry and nobody waits for
+// clean reports whether the host has everything of the entry and nobody waits for
 // it (rules 5.3 and 5.5).
 func (s *Store) clean(c *line) bool {
 	return !c.loading && !unflushed(c) && !s.inFlight(c)

@@ -41,7 +41,7 @@ func (s *Store) NewTimer(group uint32, time int64, key []byte, name string) Time
 	return Timer{group, b.String()[from:]}
 }
 
-// readTimer is the timer with a key of the host.
+// readTimer returns the timer with a key of the host.
 func readTimer(group uint32, raw string) (t Timer, ok bool) {
 	t = Timer{group, raw}
 	return t, len(raw) >= timerHead && raw[:len(timerMagic)] == timerMagic && len(raw) >= timerHead+t.keyLength()
@@ -54,16 +54,16 @@ func (t Timer) Time() int64 {
 
 func (t Timer) keyLength() int { return int(t.raw[timerLength])<<8 | int(t.raw[timerLength+1]) }
 
-// Size is how many bytes it has, with its key and name.
+// Size returns how many bytes it has, with its key and name.
 func (t Timer) Size() int { return len(t.raw) }
 
-// Key is the encoded key.
+// Key returns the encoded key.
 func (t Timer) Key() string { return t.raw[timerHead : timerHead+t.keyLength()] }
 
 // Name tells timers of one key and time apart.
 func (t Timer) Name() string { return t.raw[timerHead+t.keyLength():] }
 
-// compare is the order in which timers fire.
+// compare returns the order in which timers fire.
 func (t Timer) compare(u Timer) int {
 	if c := strings.Compare(t.raw, u.raw); c != 0 {
 		return c

@@ -76,10 +76,10 @@ func (t *Timers) change(timer Timer, set bool) timerChange {
 	return c
 }
 
-// end is the number of the next change.
+// end returns the number of the next change.
 func (t *Timers) end() int { return t.first + len(t.changes) }
 
-// Next is the earliest time for which there may be a timer.
+// Next returns the earliest time for which there may be a timer.
 func (t *Timers) Next() int64 {
 	if t.Firing() {
 		return math.MinInt64
@@ -87,10 +87,10 @@ func (t *Timers) Next() int64 {
 	return min(t.hostNext, t.ownNext)
 }
 
-// Firing tells that timers may be due which have not fired.
+// Firing reports whether timers may be due which have not fired.
 func (t *Timers) Firing() bool { return len(t.runs) > 0 || len(t.fresh) > 0 || t.asks }
 
-// Reached is the time up to which timers are due; math.MinInt64 at the beginning.
+// Reached returns the time up to which timers are due; math.MinInt64 at the beginning.
 func (t *Timers) Reached() int64 { return t.reached }
 
 // Reach makes every timer up to a time due.
@@ -131,7 +131,7 @@ func (t *Timers) Ask() {
 	}
 }
 
-// waits tells that the next timer may be one that the host has yet to name.
+// waits reports whether the next timer may be one that the host has yet to name.
 func (t *Timers) waits() bool { return t.asks && len(t.page.left) == 0 }
 
 // Question returns the request that the host must answer before the next timer can fire, or nil.
@@ -160,7 +160,7 @@ func (t *Timers) Answer(a *holdfastv1.Timers, until int64) error {
 	return nil
 }
 
-// front is the run with the next timer, nil where there is none or the host has to be asked.
+// front returns the run with the next timer, nil where there is none or the host has to be asked.
 func (t *Timers) front() *timerRun {
 	if t.waits() {
 		return nil

@@ -31,7 +31,7 @@ func (h *timerHost) at(n int) map[Timer]bool {
 	return all
 }
 
-// answer is a page of the timers behind frame n.
+// answer returns a page of the timers behind frame n.
 func (h *timerHost) answer(n int, q *holdfastv1.DueTimers, most int) *holdfastv1.Timers {
 	out := &holdfastv1.Timers{}
 	sorted := slices.SortedFunc(maps.Keys(h.at(n)), Timer.compare)

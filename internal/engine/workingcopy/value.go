@@ -59,7 +59,7 @@ func (e Entry) Apply(op statevalue.Op, operand []byte) error {
 	return nil
 }
 
-// over tells whether the one value of a known entry is over.
+// over reports whether the one value of a known entry is over.
 func (e Entry) over() bool {
 	t := e.table.rules.State
 	if t.Kind != statevalue.Value || t.TTLMs == 0 || !e.found {

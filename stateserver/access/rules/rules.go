@@ -26,7 +26,7 @@ const (
 	MaxNameBytes = 256
 )
 
-// Match tells whether a name fits a pattern, in which * stands for any characters, or none.
+// Match reports whether a name fits a pattern, in which * stands for any characters, or none.
 func Match(pattern, name string) bool {
 	part, pattern, more := strings.Cut(pattern, Any)
 	if !more {
@@ -53,7 +53,7 @@ func Of(grants []*holdfastv1.Grant, user string, groups []string) (own []*holdfa
 	return own
 }
 
-// Give tells whether one of the grants gives a role for the job of this name.
+// Give reports whether one of the grants gives a role for the job of this name.
 func Give(grants []*holdfastv1.Grant, role holdfastv1.Role, job string) bool {
 	return slices.ContainsFunc(grants, func(g *holdfastv1.Grant) bool { return Includes(g.Role, role) && Match(g.Jobs, job) })
 }
@@ -63,7 +63,7 @@ func GiveSome(grants []*holdfastv1.Grant, role holdfastv1.Role) bool {
 	return slices.ContainsFunc(grants, func(g *holdfastv1.Grant) bool { return Includes(g.Role, role) })
 }
 
-// Empty tells whether there is no rule at all.
+// Empty reports whether there is no rule at all.
 func Empty(r *holdfastv1.Rules) bool { return len(r.GetGrants())+len(r.GetSecrets()) == 0 }
 
 // Administrators returns grants of the role administer for a comma-separated list of users and groups. A group is written group:NAME.

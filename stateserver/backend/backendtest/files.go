@@ -29,7 +29,7 @@ type Files struct {
 // NewFiles returns an empty storage.
 func NewFiles() *Files { return &Files{content: map[string][]byte{}} }
 
-// Written is the number of bytes that were committed.
+// Written returns the number of bytes that were committed.
 func (f *Files) Written() int64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()

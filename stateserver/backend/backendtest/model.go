@@ -24,7 +24,7 @@ func space() keyedstate.SpaceConfig {
 	}}
 }
 
-// byPartition is a space whose sections name their key group.
+// byPartition returns a space whose sections name their key group.
 func byPartition() keyedstate.SpaceConfig {
 	s := space()
 	s.Start, s.End, s.NumGroups, s.CoPartitioned = 2, 7, 9, true

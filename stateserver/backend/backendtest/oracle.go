@@ -44,7 +44,7 @@ func (o *oracle) config(state uint32) *keyedstate.StateConfig {
 	return &keyedstate.StateConfig{ID: state}
 }
 
-// group is where a key belongs, by its hash or by what the section names.
+// group returns where a key belongs, by its hash or by what the section names.
 func (o *oracle) group(named int64, key []byte) uint32 {
 	if named != keyedstate.ByHash {
 		return uint32(named)

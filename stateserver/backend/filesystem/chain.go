@@ -35,13 +35,13 @@ type chain struct {
 	tombs int64
 }
 
-// to is the generation that the chain goes up to.
+// to returns the generation that the chain goes up to.
 func (c *chain) to() uint32 { return c.parts[len(c.parts)-1].to }
 
-// full is the generation of its full file.
+// full returns the generation of its full file.
 func (c *chain) full() uint32 { return c.parts[0].to }
 
-// deltaBytes is the size of all files but the full one.
+// deltaBytes returns the size of all files but the full one.
 func (c *chain) deltaBytes() (n int64) {
 	for _, p := range c.parts[1:] {
 		n += int64(p.handle.Size)
@@ -49,7 +49,7 @@ func (c *chain) deltaBytes() (n int64) {
 	return n
 }
 
-// small is where the files begin that a merge would replace.
+// small returns where the files begin that a merge would replace.
 func (c *chain) small() int {
 	i := len(c.parts)
 	for i > 1 && !c.parts[i-1].merged {

@@ -30,7 +30,7 @@ type chunk struct {
 	newest uint32 // highest changed of its entries
 }
 
-// garbage is what evacuation would free.
+// garbage returns what evacuation would free.
 func (c *chunk) garbage(full uint32) int {
 	if c.newest <= full {
 		return c.dead + c.tombs
@@ -83,7 +83,7 @@ func (t *table) newChunk(size int) {
 	t.chunks = append(t.chunks, c)
 }
 
-// full tells whether the table may need a chunk that it cannot number.
+// full reports whether the table may need a chunk that it cannot number.
 func (t *table) full() bool { return len(t.chunks)-len(t.free) > maxChunks-spareChunks }
 
 // drop frees the number and the memory of a chunk.

@@ -41,17 +41,17 @@ func (e entry) value() []byte {
 	return e[from : from+e.u32(valueLenAt)]
 }
 
-// room is what a value in its place may take, in bytes.
+// room returns what a value in its place may take, in bytes.
 func (e entry) room() int { return e.size() - keyAt - int(e.keyLen()) }
 
-// bytes is what the entry counts towards the size of its state.
+// bytes returns what the entry counts towards the size of its state.
 func (e entry) bytes() int64 { return int64(e.keyLen()) + int64(e.u32(valueLenAt)) }
 
-// at tells whether the entry belongs to the state as it was when a generation was
+// at reports whether the entry belongs to the state as it was when a generation was
 // sealed.
 func (e entry) at(generation uint32) bool {
 	return e.changed() <= generation && (e.dead() == 0 || e.dead() > generation)
 }
 
-// entrySize is the size of an entry in bytes, with room for a value.
+// entrySize returns the size of an entry in bytes, with room for a value.
 func entrySize(key, room int) int { return (keyAt + key + room + unit - 1) / unit * unit }

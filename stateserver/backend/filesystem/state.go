@@ -32,7 +32,7 @@ type state struct {
 
 	batch keyedstate.Batch
 	undo  keyedstate.Undo
-	// merged is scratch memory of combine, nowMs the time of the batch in hand.
+	// merged is scratch memory of combine, nowMs the time of the current batch.
 	merged []byte
 	nowMs  int64
 	clean  cleaner
@@ -119,7 +119,7 @@ func (s *state) getBatch(si, named int, lengths []uint32, keys []byte, dst *keye
 	return rest, true, nil
 }
 
-// MayHaveRows tells whether there may be rows of divided lists, maps or values in a state, by its index in the configuration.
+// MayHaveRows reports whether there may be rows of divided lists, maps or values in a state, by its index in the configuration.
 func (s *state) MayHaveRows(si int) bool { return s.states[si].rows }
 
 // Bytes implements [backend.State].

@@ -106,7 +106,7 @@ func (t *table) put(er *era, hash uint32, key, value []byte) {
 	t.reclaim(er)
 }
 
-// valueRoom is the largest room that a value of n bytes may occupy.
+// valueRoom returns the largest room that a value of n bytes may occupy.
 func valueRoom(n int) int { return 2*n + 32 }
 
 // insert refers to a new entry from the free slot that find returned.

@@ -133,7 +133,7 @@ func (b *Backend) memTableSize() uint64 {
 	return size
 }
 
-// baseLevel is how large the level below level 0 becomes, with memtables of the
+// baseLevel returns how large the level below level 0 becomes, with memtables of the
 // given size, before there is another one. Tables of memtables are merged with all
 // of it: were it much larger than they are, most of what is written would be old.
 func baseLevel(memTable uint64) int64 { return int64(min(2*memTable, maxMemTable)) }

@@ -113,12 +113,12 @@ func (s *State) nothingLater(c *capture) error {
 	return nil
 }
 
-// cutDir is where the newest cut is linked. Its number is in the name because a state
+// cutDir returns where the newest cut is linked. Its number is in the name because a state
 // may be cut for one checkpoint again, while a local copy of the cut before is there,
 // or is being removed.
 func (s *State) cutDir(checkpoint uint64) string {
 	return filepath.Join(s.dir, fmt.Sprintf("chk-%d-%d", checkpoint, s.cuts))
 }
 
-// tableName is the file of a table.
+// tableName returns the file of a table.
 func tableName(n uint64) string { return fmt.Sprintf("%06d.sst", n) }

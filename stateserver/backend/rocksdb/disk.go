@@ -47,7 +47,7 @@ func (d *disk) err() error {
 	return d.lost
 }
 
-// swallow is what becomes of the error of a write to name.
+// swallow returns what becomes of the error of a write to name.
 func (d *disk) swallow(name string, err error) error {
 	if err == nil || !strings.HasPrefix(name, d.root) {
 		return err
@@ -103,7 +103,7 @@ func (d *disk) Link(oldname, newname string) error {
 	return d.swallow(newname, err)
 }
 
-// noLinks tells whether an error says that a file cannot be linked there, as on SMB and
+// noLinks reports whether an error says that a file cannot be linked there, as on SMB and
 // exFAT.
 func noLinks(err error) bool {
 	for _, e := range []error{syscall.EPERM, syscall.ENOTSUP, syscall.ENOSYS, syscall.EXDEV, syscall.EMLINK} {

@@ -68,7 +68,7 @@ func (l *lengths) grow(slot uint64, p *pending, limit int64) bool {
 	return fits
 }
 
-// mayGrow is what an operand can add to a stored value at most. With a TTL each
+// mayGrow returns what an operand can add to a stored value at most. With a TTL each
 // element or entry has a time of 8 bytes; it has itself 4 at least.
 func mayGrow(st *keyedstate.StateConfig, operand []byte) int64 {
 	if st.TTLMs > 0 {

@@ -56,7 +56,7 @@ func newLocalFiles(dir string, keepFor time.Duration) *localFiles {
 	return &localFiles{dir: dir, keepFor: keepFor, paths: map[string]string{}}
 }
 
-// fileKey is what a file is known by. A part that is inline has no hash, so nothing
+// fileKey returns what a file is known by. A part that is inline has no hash, so nothing
 // knows it; there is nothing to download of it either.
 func fileKey(h *holdfastv1.StateHandle) (key string, ok bool) {
 	if len(h.GetSha256()) == 0 {

@@ -114,7 +114,7 @@ func largerThanMemory(t *testing.T, dir string) {
 	t.Logf("a state of %d MiB under a hard limit of %d MiB", state>>20, limit>>20)
 }
 
-// dataBytes is what RLIMIT_DATA counts.
+// dataBytes returns what RLIMIT_DATA counts.
 func dataBytes(t *testing.T) int {
 	b, err := os.ReadFile("/proc/self/status")
 	require.NoError(t, err)

@@ -61,7 +61,7 @@ func (o *overlay) apply(p *pending, h *held) (grown int64, err error) {
 	return h.bytes(len(p.key)) - before, nil
 }
 
-// bytes is what the key counts for.
+// bytes returns what the key counts for.
 func (h *held) bytes(key int) int64 {
 	if !h.found {
 		return 0

@@ -117,7 +117,7 @@ type walked struct {
 	group uint32
 }
 
-// wholeState is the range of a state, with or without what is in memtables.
+// wholeState returns the range of a state, with or without what is in memtables.
 func wholeState(state uint32, tablesOnly bool) *pebble.IterOptions {
 	lower, upper := stateBounds(state)
 	return &pebble.IterOptions{LowerBound: lower, UpperBound: upper, OnlyReadGuaranteedDurable: tablesOnly}

@@ -63,7 +63,7 @@ type State struct {
 	closed  bool
 }
 
-// dbDir is the tree's own directory.
+// dbDir returns the tree's own directory.
 func (s *State) dbDir() string { return filepath.Join(s.dir, "db") }
 
 // create makes the directory and an empty tree in it.

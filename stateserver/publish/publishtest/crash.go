@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/crashpoint"
 )
 
-// ofPublishers are the points that a publisher meets by itself.
+// ofPublishers returns the points that a publisher meets by itself.
 func ofPublishers() []crashpoint.Point {
 	return []crashpoint.Point{
 		crashpoint.UnitCompleted, crashpoint.ProducerInitialized, crashpoint.MarkerRead, crashpoint.Producing,

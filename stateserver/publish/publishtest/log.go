@@ -100,7 +100,7 @@ func (l *Log) Heir(closes bool) *Log {
 	return h
 }
 
-// State is the sequence of the log.
+// State returns the sequence of the log.
 func (l *Log) State() publish.Sequence {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/spool"
 )
 
-// Values are the values of all records of the units from first to last, in order.
+// Values returns the values of all records of the units from first to last, in order.
 func (l *Log) Values(t testing.TB, first, last uint64) []string {
 	t.Helper()
 	l.mu.Lock()
@@ -86,7 +86,7 @@ func checkOnce(t testing.TB, servers string, want [][]string, topics ...string) 
 	}
 }
 
-// some are the first ones.
+// some returns the first ones.
 func some(all []string) []string { return all[:min(3, len(all))] }
 
 func compare(t testing.TB, servers string, want [][]string, topics ...string) (lost, twice, disorder []string) {

@@ -107,14 +107,14 @@ func (p *Publisher) Reached() {
 // Release ends a pause.
 func (p *Publisher) Release() { close(p.goOn) }
 
-// Met is how often a crash point was met.
+// Met returns how often a crash point was met.
 func (p *Publisher) Met(at crashpoint.Point) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.met[at]
 }
 
-// Fenced is how often a broker has refused it because of its epoch.
+// Fenced returns how often a broker has refused it because of its epoch.
 func (p *Publisher) Fenced() int { return int(p.fenced.Load()) }
 
 // Ended reports whether Run has returned, and its result.

@@ -63,7 +63,7 @@ func Committed(t testing.TB, servers string, topics ...string) map[string][]*kgo
 
 func at(topic string, partition int32) string { return fmt.Sprintf("%s/%d", topic, partition) }
 
-// stableEnds are the last stable offsets of all partitions.
+// stableEnds returns the last stable offsets of all partitions.
 func stableEnds(t testing.TB, ctx context.Context, client *kgo.Client, topics []string) map[string]map[int32]int64 {
 	t.Helper()
 	meta := kmsg.NewPtrMetadataRequest()

@@ -40,10 +40,10 @@ func total(acks []*ack, of func(*ack) uint64) (sum uint64) {
 	return sum
 }
 
-// sinceTrigger is when a subtask acknowledged, in ms. The clocks are those of two nodes.
+// sinceTrigger returns when a subtask acknowledged, in ms. The clocks are those of two nodes.
 func sinceTrigger(c *checkpoint, a *ack) uint64 { return uint64(max(a.AckedMs-c.TriggeredMs, 0)) }
 
-// progress is what Flink says alike of a checkpoint and of a vertex in it.
+// progress returns what Flink says alike of a checkpoint and of a vertex in it.
 func progress(c *checkpoint, acks []*ack, subtasks int) object {
 	latest, took := int64(unknown), int64(unknown)
 	for _, a := range acks {
@@ -114,7 +114,7 @@ func overAll(summary object, s *holdfastv1.StatsSummary) object {
 	return summary
 }
 
-// list is the history of a job, newest first.
+// list returns the history of a job, newest first.
 func (a *API) list(r *http.Request, j *job) (*holdfastv1.ListCheckpointsResponse, error) {
 	return a.jobs.ListCheckpoints(r.Context(), &holdfastv1.ListCheckpointsRequest{Job: j.id()})
 }
@@ -155,7 +155,7 @@ func (a *API) checkpoints(r *http.Request, j *job) (any, error) {
 	}, nil
 }
 
-// restored is the newest checkpoint that a subtask began from; nil if there is none.
+// restored returns the newest checkpoint that a subtask began from; nil if there is none.
 func (j *job) restored(history []*checkpoint) any {
 	var id uint64
 	for _, s := range j.Subtasks {
@@ -198,7 +198,7 @@ func (a *API) checkpointDetails(r *http.Request, j *job) (any, error) {
 	return o, nil
 }
 
-// parts are the numbers of a subtask in a checkpoint, or their summaries, as figure makes them. Flink nests both alike, but
+// parts returns the numbers of a subtask in a checkpoint, or their summaries, as figure makes them. Flink nests both alike, but
 // calls the times of the snapshot differently.
 func parts(c *checkpoint, timesField string, figure func(func(*ack) uint64) any) object {
 	ms := func(us func(*holdfastv1.SubtaskCheckpointTimes) uint64) any {

@@ -122,7 +122,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a.mux.ServeHTTP(w, r)
 }
 
-// unversioned is a path without /v1 and without a slash at its end: Flink takes it with and without.
+// unversioned returns a path without /v1 and without a slash at its end: Flink takes it with and without.
 func unversioned(path string) string {
 	if rest, ok := strings.CutPrefix(path, "/v1/"); ok {
 		path = rest
@@ -169,7 +169,7 @@ func invalid(format string, args ...any) error {
 	return status.Errorf(codes.InvalidArgument, format, args...)
 }
 
-// shown is what a message repeats of a request.
+// shown returns what a message repeats of a request.
 func shown(text string) string { return failure.Cut(text, failure.MaxShownBytes) }
 
 // readBody decodes a request, which may be empty. As in Flink, an unknown field is an error.
@@ -192,7 +192,7 @@ func readBody(r *http.Request, to any) error {
 	return nil
 }
 
-// hasReason tells whether a call failed for this reason.
+// hasReason reports whether a call failed for this reason.
 func hasReason(err error, reason holdfastv1.ErrorReason) bool {
 	for _, d := range status.Convert(err).Details() {
 		if info, ok := d.(*errdetails.ErrorInfo); ok && info.Reason == reasonName(reason) {

@@ -81,7 +81,7 @@ func ask(a *API, request, body string) (int, string) {
 	return w.Code, w.Body.String()
 }
 
-// at is the JSON at a path such as jobs.0.name.
+// at returns the JSON at a path such as jobs.0.name.
 func at(t *testing.T, text, path string) string {
 	t.Helper()
 	var value any

@@ -39,7 +39,7 @@ func newJob(d *holdfastv1.JobDescription) *job {
 	return j
 }
 
-// hexID is an id as Flink has them, 16 bytes, that is the same for the same text.
+// hexID returns an id as Flink has them, 16 bytes, that is the same for the same text.
 func hexID(text string) string {
 	sum := sha256.Sum256([]byte(text))
 	return hex.EncodeToString(sum[:16])
@@ -128,7 +128,7 @@ func (j *job) noVertex(id string) error {
 	return notFound("job %q has no vertex %q; /jobs/%s lists those that it has", j.Summary.GetName(), shown(id), j.id())
 }
 
-// plan is the graph of a job.
+// plan returns the graph of a job.
 func (j *job) plan() object {
 	nodes := []object{}
 	for _, v := range j.vertices {

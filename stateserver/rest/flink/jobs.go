@@ -63,7 +63,7 @@ func (v *vertex) state() string {
 	return created
 }
 
-// noTotals are the counters of a vertex or a subtask. Nodes know rates, and no totals since the start.
+// noTotals returns the counters of a vertex or a subtask. Nodes know rates, and no totals since the start.
 func noTotals() object {
 	return object{
 		"read-bytes": 0, "read-bytes-complete": false, "write-bytes": 0, "write-bytes-complete": false,
@@ -87,7 +87,7 @@ func jobDetails(_ *http.Request, j *job) (any, error) {
 	}), nil
 }
 
-// timestamps are when a job came into each of Flink's states; 0: never, or nobody knows.
+// timestamps returns when a job came into each of Flink's states; 0: never, or nobody knows.
 func (j *job) timestamps() map[string]int64 {
 	s := j.Summary
 	at := map[string]int64{

@@ -41,7 +41,7 @@ func metricsOf(s *holdfastv1.SubtaskDescription) metrics {
 	return m
 }
 
-// listed is a parameter whose values are separated by commas.
+// listed returns a parameter whose values are separated by commas.
 func listed(r *http.Request, name string) []string {
 	return strings.FieldsFunc(strings.Join(r.URL.Query()[name], ","), func(c rune) bool { return c == ',' })
 }
@@ -64,7 +64,7 @@ func answer[V any](r *http.Request, all map[string]V, show func(V) object) []obj
 	return out
 }
 
-// asText is a value as Flink sends it.
+// asText returns a value as Flink sends it.
 func asText(value float64) object { return object{"value": strconv.FormatFloat(value, 'f', -1, 64)} }
 
 func (a *API) jobMetrics(r *http.Request, j *job) (any, error) {
@@ -121,7 +121,7 @@ func sum(values []float64) (s float64) {
 
 func mean(values []float64) float64 { return sum(values) / float64(len(values)) }
 
-// skew is the mean distance from the mean, in percent of it and at most 100.
+// skew returns the mean distance from the mean, in percent of it and at most 100.
 func skew(values []float64) float64 {
 	m, distances := mean(values), make([]float64, len(values))
 	if m == 0 {
@@ -163,7 +163,7 @@ func aggregatedMetrics(r *http.Request, _ *job, v *vertex) (any, error) {
 	}), nil
 }
 
-// chosen are the subtasks of ranges such as 2 and 4-6; all if there is none.
+// chosen returns the subtasks of ranges such as 2 and 4-6; all if there is none.
 func (v *vertex) chosen(ranges []string) ([]*holdfastv1.SubtaskDescription, error) {
 	if len(ranges) == 0 {
 		return v.Subtasks, nil

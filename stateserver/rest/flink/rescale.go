@@ -39,7 +39,7 @@ func requirements(_ *http.Request, j *job) (any, error) {
 	return out, nil
 }
 
-// parallelism is what an operator gets: the upper bound.
+// parallelism returns what an operator gets: the upper bound.
 func (r requirement) parallelism(o *holdfastv1.Operator) (uint32, error) {
 	lower, upper := r.Parallelism.Lower, r.Parallelism.Upper
 	if lower == unknown {
@@ -54,7 +54,7 @@ func (r requirement) parallelism(o *holdfastv1.Operator) (uint32, error) {
 	return uint32(upper), nil
 }
 
-// wanted is the parallelism that a request gives each operator, by uid. It may name an operator that was a vertex of its own
+// wanted returns the parallelism that a request gives each operator, by uid. It may name an operator that was a vertex of its own
 // before a rescale chained it.
 func (j *job) wanted(body map[string]requirement) (map[string]uint32, error) {
 	operators := j.Spec.GetOperators()
@@ -90,7 +90,7 @@ func (j *job) wanted(body map[string]requirement) (map[string]uint32, error) {
 	return to, nil
 }
 
-// nextStep is a rescale that brings a job closer to what is wanted; nil if it has that. Operators that give up slots go first.
+// nextStep returns a rescale that brings a job closer to what is wanted; nil if it has that. Operators that give up slots go first.
 func (j *job) nextStep(to map[string]uint32) (step *holdfastv1.RescaleRequest) {
 	for _, o := range j.Spec.GetOperators() {
 		p, ok := to[o.Uid]

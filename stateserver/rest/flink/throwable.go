@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// stackTrace is an error as text: its reason, its message, and its place if it has one.
+// stackTrace returns an error as text: its reason, its message, and its place if it has one.
 func stackTrace(e *holdfastv1.Error) string {
 	text := reasonName(e.GetReason()) + ": " + e.GetMessage() + "\n"
 	if stack := e.GetMetadata()["stack"]; stack != "" {
@@ -17,7 +17,7 @@ func stackTrace(e *holdfastv1.Error) string {
 	return text
 }
 
-// throwable is an error as Flink sends the cause of a failure. Flink's own client reads nothing of it but the Java object.
+// throwable returns an error as Flink sends the cause of a failure. Flink's own client reads nothing of it but the Java object.
 func throwable(e *holdfastv1.Error) object {
 	class, trace := reasonName(e.GetReason()), stackTrace(e)
 	return object{"class": class, "stack-trace": trace, "serialized-throwable": serializedThrowable(class, e.GetMessage(), trace)}
@@ -37,7 +37,7 @@ const (
 // maxJavaString keeps a string below the 64 KiB of the stream, in which a byte of UTF-8 takes two at most.
 const maxJavaString = 16 << 10
 
-// serializedThrowable is an org.apache.flink.util.SerializedThrowable with its texts. Java leaves the fields null that a
+// serializedThrowable returns an org.apache.flink.util.SerializedThrowable with its texts. Java leaves the fields null that a
 // stream does not name.
 func serializedThrowable(class, message, trace string) []byte {
 	b := append([]byte(streamHeader), tcObject)

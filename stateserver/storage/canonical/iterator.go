@@ -130,7 +130,7 @@ func (it *Iterator) Key() []byte { return it.key }
 // Value returns the value of the current entry, which is valid until the next call of Next.
 func (it *Iterator) Value() []byte { return it.value }
 
-// Err is why Next ended early; nil at the end of the range.
+// Err returns why Next ended early; nil at the end of the range.
 func (it *Iterator) Err() error { return it.err }
 
 // blockIsWhole says whether the bytes are those that were written.

@@ -137,7 +137,7 @@ func (c *Reader) checkIndex(end uint64) error {
 // Header returns the key groups and states of the file. The caller must not change the result.
 func (c *Reader) Header() *holdfastv1.SnapshotHeader { return c.header }
 
-// State is the index of the state with this name.
+// State returns the index of the state with this name.
 func (c *Reader) State(name string) (state int, ok bool) {
 	for i, s := range c.header.GetStates() {
 		if s.GetState().GetName() == name {

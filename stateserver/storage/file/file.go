@@ -126,7 +126,7 @@ func escapes(err error) bool {
 	return errors.As(err, &pe) && strings.Contains(pe.Err.Error(), "escapes")
 }
 
-// at is the path of a name below root.
+// at returns the path of a name below root.
 func (f *files) at(name string) string {
 	if p := path.Join(f.dir, name); p != "" {
 		return filepath.FromSlash(p)
@@ -138,7 +138,7 @@ func (f *files) URL() string { return f.url }
 
 func (f *files) Close() error { return f.root.Close() }
 
-// cause is an error without the path, which the URL tells.
+// cause returns an error without the path, which the URL tells.
 func cause(err error) error {
 	var pe *fs.PathError
 	var le *os.LinkError

@@ -31,7 +31,7 @@ type mount struct {
 // opened them: an empty directory is no root where one was.
 var mountPoints sync.Map
 
-// now is the directory that the path names in this moment.
+// now returns the directory that the path names in this moment.
 func (m *mount) now() (*files, error) {
 	path := m.root.Path + "/"
 	is, err := os.Stat(path)
@@ -60,7 +60,7 @@ func (m *mount) now() (*files, error) {
 	return f, nil
 }
 
-// isMounted tells whether a directory is of another file system than the one above it.
+// isMounted reports whether a directory is of another file system than the one above it.
 func isMounted(path string, is fs.FileInfo) bool {
 	above, err := os.Stat(path + "..")
 	if err != nil {

@@ -39,7 +39,7 @@ func (t *tree) error(op, name string, err error) *storage.Error {
 	return e
 }
 
-// kindOf is the kind of an exception of the name node.
+// kindOf returns the kind of an exception of the name node.
 func kindOf(exception string) error {
 	name := exception[strings.LastIndexByte(exception, '.')+1:]
 	switch {
@@ -56,7 +56,7 @@ func kindOf(exception string) error {
 	}
 }
 
-// firstLine is the message without the traceback.
+// firstLine returns the message without the traceback.
 func firstLine(e hdfs.Error) string {
 	line, _, _ := strings.Cut(e.Message(), "\n")
 	if line == "" {

@@ -77,7 +77,7 @@ func (s Scheme) options(authority string) (hdfs.ClientOptions, hadoopconf.Hadoop
 	return options, conf, nil
 }
 
-// addresses are the name nodes of a name service, with one of them or several, or the one
+// addresses returns the name nodes of a name service, with one of them or several, or the one
 // host.
 func addresses(conf hadoopconf.HadoopConf, authority string) []string {
 	const key = "dfs.namenode.rpc-address."
@@ -180,7 +180,7 @@ func (t *tree) URL() string { return t.url }
 
 func (t *tree) Close() error { return t.client.Close() }
 
-// at is the path of a name.
+// at returns the path of a name.
 func (t *tree) at(name string) string { return path.Join(t.dir, name) }
 
 func (t *tree) checkFile(op, name string) error {

@@ -106,7 +106,7 @@ func checkSubtask(m *holdfastv1.CheckpointMetadata, s *holdfastv1.SubtaskSnapsho
 	return nil
 }
 
-// filesOf are all files of a subtask, that of its operator state last.
+// filesOf returns all files of a subtask, that of its operator state last.
 func filesOf(s *holdfastv1.SubtaskSnapshot) (files []*holdfastv1.SnapshotFile) {
 	for _, snapshot := range s.GetSnapshots() {
 		files = append(files, snapshot.GetFiles()...)

@@ -8,7 +8,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// base is the directory that the paths in a manifest are relative to: that of the
+// base returns the directory that the paths in a manifest are relative to: that of the
 // job for a checkpoint, which stands in chk-N below it, and that of the manifest
 // for a savepoint.
 func base(dir string, kind holdfastv1.SnapshotKind) string {

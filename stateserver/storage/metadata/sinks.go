@@ -74,7 +74,7 @@ func checkUnit(m *holdfastv1.CheckpointMetadata, u *holdfastv1.OutputUnit) error
 	return checkPlace(m, h.File.Path, isShared(h.File.Path))
 }
 
-// ContentOf is the content of a unit of output.
+// ContentOf returns the content of a unit of output.
 func ContentOf(u *holdfastv1.OutputUnit) (storage.Handle, error) {
 	if u.GetContent() == nil && u.GetSize() == 0 {
 		return storage.Handle{}, nil
@@ -85,7 +85,7 @@ func ContentOf(u *holdfastv1.OutputUnit) (storage.Handle, error) {
 // isShared tells by its path whether other checkpoints may name a file.
 func isShared(file string) bool { return strings.HasPrefix(file, storage.SharedDir+"/") }
 
-// outputFiles are the files of the sinks.
+// outputFiles returns the files of the sinks.
 func outputFiles(m *holdfastv1.CheckpointMetadata) (files []File) {
 	for _, s := range m.GetSinks() {
 		for _, u := range s.GetUnits() {

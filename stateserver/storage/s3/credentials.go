@@ -36,7 +36,7 @@ type source struct {
 	must bool
 }
 
-// sources are the places to look in, in their order.
+// sources returns the places to look in, in their order.
 func (c Config) sources() []source {
 	if c.AccessKey != "" {
 		static := &credentials.Static{Value: credentials.Value{
@@ -162,7 +162,7 @@ func (k *keys) IsExpired() bool {
 	}
 }
 
-// refuse is told that the server takes the credentials no more. renews tells whether
+// refuse is told that the server takes the credentials no more. renews reports whether
 // there may be others by now.
 func (k *keys) refuse() (renews bool) {
 	k.mu.Lock()
@@ -174,7 +174,7 @@ func (k *keys) refuse() (renews bool) {
 	return true
 }
 
-// anonymous tells whether requests are not signed, as no source has credentials.
+// anonymous reports whether requests are not signed, as no source has credentials.
 func (k *keys) anonymous() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()

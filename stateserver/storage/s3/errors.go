@@ -140,7 +140,7 @@ func kindOfStatus(status int) error {
 // statusClientClosed is what nginx says of a connection that broke.
 const statusClientClosed = 499
 
-// wantsMD5 tells whether a bucket takes only requests with a hash of their body.
+// wantsMD5 reports whether a bucket takes only requests with a hash of their body.
 func wantsMD5(err error) bool {
 	var r minio.ErrorResponse
 	return errors.As(err, &r) && (r.Code == "MissingContentMD5" || r.Code == "InvalidRequest" && strings.Contains(r.Message, "Content-MD5"))

@@ -52,7 +52,7 @@ func setRange(opts *minio.GetObjectOptions, offset, length int64) error {
 	}
 }
 
-// openNothing is a range without bytes, which S3 has no words for.
+// openNothing returns a range without bytes, which S3 has no words for.
 func (b *bucket) openNothing(ctx context.Context, name string, offset int64) (io.ReadCloser, error) {
 	info, err := b.Stat(ctx, name)
 	if err != nil {

@@ -82,7 +82,7 @@ func NewScheme(c Config) (*Scheme, error) {
 	return &Scheme{core: core, keys: keys, put: put, hostStyle: c.HostStyle}, nil
 }
 
-// lookup is where the bucket stands. An IP address has no names below it.
+// lookup returns where the bucket stands. An IP address has no names below it.
 func (c Config) lookup(host string) minio.BucketLookupType {
 	name, _, err := net.SplitHostPort(host)
 	if err != nil {
@@ -157,7 +157,7 @@ func (b *bucket) URL() string { return b.url }
 
 func (b *bucket) Close() error { return nil }
 
-// key is the object of a name, or the prefix of a directory's objects without its
+// key returns the object of a name, or the prefix of a directory's objects without its
 // slash.
 func (b *bucket) key(name string) string {
 	switch {
@@ -170,7 +170,7 @@ func (b *bucket) key(name string) string {
 	}
 }
 
-// below is the prefix of all objects below dir.
+// below returns the prefix of all objects below dir.
 func (b *bucket) below(dir string) string {
 	if k := b.key(dir); k != "" {
 		return k + "/"

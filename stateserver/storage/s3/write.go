@@ -85,7 +85,7 @@ func (w *writer) start() {
 	}()
 }
 
-// putOptions are what every file is written with.
+// putOptions returns what every file is written with.
 func (c Config) putOptions() (minio.PutObjectOptions, error) {
 	o := minio.PutObjectOptions{PartSize: partSize, ContentType: "application/octet-stream"}
 	switch strings.ToLower(c.Encryption) {
@@ -109,7 +109,7 @@ func (c Config) putOptions() (minio.PutObjectOptions, error) {
 	return o, nil
 }
 
-// cannedACL is a canned ACL as S3 writes it; Hadoop writes BucketOwnerFullControl.
+// cannedACL returns a canned ACL as S3 writes it; Hadoop writes BucketOwnerFullControl.
 func cannedACL(name string) string {
 	var out strings.Builder
 	for i, c := range name {

@@ -41,14 +41,14 @@ type Fault struct {
 	Match func(name string) bool // only these files; nil: all
 }
 
-// Full is a disk that is full.
+// Full returns a disk that is full.
 func Full() Fault {
 	return Fault{Op: OpWrite, Err: &storage.Error{
 		Op: "write", URL: "fault:", Kind: storage.ErrNoSpace, Err: errors.New("no space left on device"), Remedy: "free space there",
 	}}
 }
 
-// Outage is a storage that does not answer.
+// Outage returns a storage that does not answer.
 func Outage() Fault {
 	return Fault{Op: OpAny, Err: &storage.Error{
 		Op: "reach", URL: "fault:", Kind: storage.ErrUnavailable, Err: errors.New("connection refused"),
@@ -75,7 +75,7 @@ func New(s storage.Storage) *Faulty {
 	return &Faulty{Storage: s, faults: map[int]*injected{}, calls: map[Op]int{}}
 }
 
-// Unwrap is the storage behind.
+// Unwrap returns the storage behind.
 func (f *Faulty) Unwrap() storage.Storage { return f.Storage }
 
 // Inject begins a fault and gives what lifts it.
@@ -92,14 +92,14 @@ func (f *Faulty) Inject(fault Fault) (lift func()) {
 	}
 }
 
-// Calls is how many operations of a kind there were.
+// Calls returns how many operations of a kind there were.
 func (f *Faulty) Calls(op Op) int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.calls[op]
 }
 
-// meet counts an operation, waits, and tells whether it fails.
+// meet counts an operation, waits, and reports whether it fails.
 func (f *Faulty) meet(ctx context.Context, op Op, name string) error {
 	delay, err := f.judge(op, name)
 	if delay > 0 {

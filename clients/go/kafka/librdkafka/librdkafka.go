@@ -75,7 +75,7 @@ func configOf(properties map[string]string) kafka.ConfigMap {
 	return config
 }
 
-// consumerConfig is what a consumer is given. Its own idea of where to start or what to commit must never take
+// consumerConfig returns what a consumer is given. Its own idea of where to start or what to commit must never take
 // effect. There is no consumer without a group; nobody is a member of this one.
 func consumerConfig(properties map[string]string) kafka.ConfigMap {
 	config := configOf(properties)
@@ -88,7 +88,7 @@ func consumerConfig(properties map[string]string) kafka.ConfigMap {
 	return config
 }
 
-// producerConfig is what a producer is given.
+// producerConfig returns what a producer is given.
 func producerConfig(properties map[string]string) kafka.ConfigMap {
 	config := configOf(properties)
 	config["go.delivery.report.fields"] = "none"
@@ -99,7 +99,7 @@ func producerConfig(properties map[string]string) kafka.ConfigMap {
 	return config
 }
 
-// brokerError is the error of an event as package kerr has it, if it is one that a broker has sent.
+// brokerError returns the error of an event as package kerr has it, if it is one that a broker has sent.
 func brokerError(e kafka.Error) error {
 	code := e.Code()
 	switch {

@@ -191,5 +191,5 @@ func errorOf(err error) error {
 	return err
 }
 
-// ended tells that a split is at its stop.
+// ended reports whether a split is at its stop.
 func ended(sp source.Split, offset int64) bool { return sp.Bounded && offset >= sp.StopOffset }

@@ -36,7 +36,7 @@ func refresh(c bearer, o engine.ClientOptions) {
 	}
 }
 
-// claims are what a JSON web token says of itself. Nobody has to trust it: the broker looks at the signature.
+// claims returns what a JSON web token says of itself. Nobody has to trust it: the broker looks at the signature.
 func claims(token string) (subject string, until time.Time) {
 	var c struct {
 		Subject string  `json:"sub"`

@@ -131,7 +131,7 @@ func (c *cluster) close() error {
 	return err
 }
 
-// conn is a connection to one node. It is the cluster's to close.
+// conn returns a connection to one node. It is the cluster's to close.
 func (c *cluster) conn(address string) (*grpc.ClientConn, error) {
 	if conn := c.conns[address]; conn != nil {
 		return conn, nil
@@ -209,7 +209,7 @@ func (c *cluster) pid(address string) int {
 	return 0
 }
 
-// dataDir is where a node of a cluster of our own keeps its data.
+// dataDir returns where a node of a cluster of our own keeps its data.
 func (c *cluster) dataDir(name string) string { return filepath.Join(c.dir, name) }
 
 func pause(ctx context.Context, d time.Duration) error {

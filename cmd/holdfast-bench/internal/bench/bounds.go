@@ -52,7 +52,7 @@ func (b Bound) check(level bool) error {
 	return nil
 }
 
-// Verdict is an error that names every column that does not keep to its bound.
+// Verdict returns an error that names every column that does not keep to its bound.
 func (r *CheckpointsReport) Verdict() error {
 	var errs []error
 	for _, b := range r.Bounds {
@@ -125,7 +125,7 @@ func (r *CheckpointsReport) columns() []column {
 	}
 }
 
-// logBound is what raft.db may take at the highest rate of the run, which other work
+// logBound returns what raft.db may take at the highest rate of the run, which other work
 // on the machine changes.
 func (r *CheckpointsReport) logBound() uint64 {
 	rate, from := 0.0, r.Curve[0]

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// steady is the curve of 100,000 checkpoints that leave nothing behind.
+// steady returns the curve of 100,000 checkpoints that leave nothing behind.
 func steady() *CheckpointsReport {
 	r := &CheckpointsReport{Jobs: 1}
 	for n := uint64(0); n <= 100; n++ {

@@ -107,7 +107,7 @@ func Checkpoints(ctx context.Context, cfg Config, f CheckpointsConfig) (r *Check
 	return r, nil
 }
 
-// share is the number of checkpoints of the i-th job.
+// share returns the number of checkpoints of the i-th job.
 func share(f CheckpointsConfig, i int) int {
 	n := f.Checkpoints / f.Jobs
 	if i < f.Checkpoints%f.Jobs {

@@ -145,7 +145,7 @@ func (c *cluster) cancelJob(job string) {
 
 type progress struct{ entries, checkpoints uint64 }
 
-// sofar is how far a node's log and a job's checkpoints are.
+// sofar returns how far a node's log and a job's checkpoints are.
 func (c *cluster) sofar(ctx context.Context, n node, job string) (p progress, err error) {
 	conn, err := c.conn(n.address)
 	if err != nil {

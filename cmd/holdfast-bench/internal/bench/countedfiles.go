@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/storage/file"
 )
 
-// openStorage is the checkpoint storage of a directory, as a node opens it.
+// openStorage returns the checkpoint storage of a directory, as a node opens it.
 func openStorage(ctx context.Context, dir string) (storage.Storage, *storage.Registry, error) {
 	url := "file://" + dir
 	roots, err := storage.ParseRoots([]string{url})

@@ -58,7 +58,7 @@ func (c *countByKey) FlatMap(_ string, _ holdfast.Collector[string]) error {
 	return c.state.Update(n + 1)
 }
 
-// Counter is the operator of Count: it counts generated records by key, tells on
+// Counter returns the operator of Count: it counts generated records by key, tells on
 // out what it took, and goes on until ctx ends.
 func Counter(ctx context.Context, cfg CounterConfig, out io.Writer) error {
 	var counted atomic.Int64

@@ -13,7 +13,7 @@ import (
 // tick is the unit of /proc/<pid>/stat, the same on every Linux.
 const tick = 10 * time.Millisecond
 
-// cpuOf is the processor time that another process has taken so far.
+// cpuOf returns the processor time that another process has taken so far.
 func cpuOf(pid int) (time.Duration, error) {
 	path := filepath.Join("/proc", strconv.Itoa(pid), "stat")
 	raw, err := os.ReadFile(path)
@@ -38,7 +38,7 @@ func cpuOf(pid int) (time.Duration, error) {
 	return sum, nil
 }
 
-// ownCPU is the processor time of this process.
+// ownCPU returns the processor time of this process.
 func ownCPU() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

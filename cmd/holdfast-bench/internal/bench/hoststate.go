@@ -53,7 +53,7 @@ func (s *hostState) count(batch []uint32) error {
 	return s.Apply([]keyedstate.Section{*sec}, 0)
 }
 
-// value is the i-th value of the batch that was read, where all before it have one
+// value returns the i-th value of the batch that was read, where all before it have one
 // too or none has.
 func (s *hostState) value(i int) uint64 {
 	if s.vals.Found[i] == 0 {

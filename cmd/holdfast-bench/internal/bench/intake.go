@@ -35,7 +35,7 @@ var intakeCodecs = map[string]func() kgo.CompressionCodec{
 	"none": kgo.NoCompression, "gzip": kgo.GzipCompression, "snappy": kgo.SnappyCompression, "lz4": kgo.Lz4Compression, "zstd": kgo.ZstdCompression,
 }
 
-// IntakeCodecs are the compressions that there are, by Kafka's names.
+// IntakeCodecs returns the compressions that there are, by Kafka's names.
 func IntakeCodecs() []string { return slices.Sorted(maps.Keys(intakeCodecs)) }
 
 // columnar is the reader that the others are compared with.

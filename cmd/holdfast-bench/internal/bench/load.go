@@ -98,7 +98,7 @@ func (l *load) everyKey(ctx context.Context, f func(batch []uint32) error) error
 	return nil
 }
 
-// changes is the number of keys in the batches in hand.
+// changes returns the number of keys in the batches in hand.
 func (l *load) changes() (n int) {
 	for _, b := range l.batches {
 		n += len(b)

@@ -71,7 +71,7 @@ func BesideMap(ctx context.Context, cfg Config, f MapPeerConfig) (r *MapPeerRepo
 	return r, nil
 }
 
-// room is where jobs of a cluster of our own have their checkpoints.
+// room returns where jobs of a cluster of our own have their checkpoints.
 func (c *cluster) room() string { return filepath.Join(c.dir, "checkpoints") }
 
 // openWithRoom is open with a directory for checkpoints. A session that other work on the

@@ -204,10 +204,10 @@ func (f PathConfig) loads() (out []*load) {
 	return out
 }
 
-// more is how many times the batches of 1,024 a round has.
+// more returns how many times the batches of 1,024 a round has.
 func (f PathConfig) more() int { return min(batchKeys/f.Batch, moreBatches) }
 
-// hostSpec is a job without checkpoints on a backend.
+// hostSpec returns a job without checkpoints on a backend.
 func hostSpec(backend string) *holdfastv1.JobSpec {
 	s := spec(jobName(), 0)
 	s.StateBackend = &holdfastv1.StateBackend{Name: backend}

@@ -188,7 +188,7 @@ type mapLine struct {
 	Counted int64
 }
 
-// CounterBesideMap is the operator of MapPeer: a job on the filesystem backend and a
+// CounterBesideMap returns the operator of MapPeer: a job on the filesystem backend and a
 // plain map take turns.
 func CounterBesideMap(ctx context.Context, cfg PlainMapConfig, out io.Writer) error {
 	var counted atomic.Int64

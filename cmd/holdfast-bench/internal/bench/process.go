@@ -73,7 +73,7 @@ func bytesBelow(dir string) (n uint64) {
 	return n
 }
 
-// bytesOf is the size of a file, 0 if it is not there.
+// bytesOf returns the size of a file, 0 if it is not there.
 func bytesOf(path string) uint64 {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -82,7 +82,7 @@ func bytesOf(path string) uint64 {
 	return uint64(info.Size())
 }
 
-// entriesOf is how many files and directories a directory has, 0 if it is not there.
+// entriesOf returns how many files and directories a directory has, 0 if it is not there.
 func entriesOf(dir string) uint64 {
 	entries, err := os.ReadDir(dir)
 	if err != nil {

@@ -245,7 +245,7 @@ func (op *counter) awaitFirst() error {
 	return nil
 }
 
-// cpu is the processor time of the operator and of the nodes.
+// cpu returns the processor time of the operator and of the nodes.
 func (p *publishing) cpu(ctx context.Context) (operator, nodes time.Duration, err error) {
 	if operator, err = cpuOf(p.op.cmd.Process.Pid); err != nil {
 		return 0, 0, err

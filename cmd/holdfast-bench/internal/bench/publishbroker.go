@@ -61,7 +61,7 @@ func (b *broker) create(ctx context.Context, name string) error {
 	return nil
 }
 
-// records is how many a topic has that no transaction wrote, and of which none was removed.
+// records returns how many a topic has that no transaction wrote, and of which none was removed.
 func (b *broker) records(ctx context.Context, topic string) (n int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, brokerPatience)
 	defer cancel()

@@ -44,7 +44,7 @@ type slot struct {
 // jobName makes a name that no other job has.
 func jobName() string { return "bench-" + rand.Text()[:8] }
 
-// spec is the job of a slot. Checkpoints are enabled with any interval above 0.
+// spec returns the job of a slot. Checkpoints are enabled with any interval above 0.
 func spec(name string, interval time.Duration) *holdfastv1.JobSpec {
 	s := &holdfastv1.JobSpec{
 		Name: name, StateBackend: &holdfastv1.StateBackend{MemoryMaxSize: maxStateBytes},
@@ -157,7 +157,7 @@ func (s *slot) flush(op holdfastv1.FlushOp, keys []int, values func(i int) int64
 		FencingToken: s.assign.FencingToken, Seq: s.seq, Sections: []*holdfastv1.FlushSection{sec}}}})
 }
 
-// addOne is a flush that adds one to each key.
+// addOne returns a flush that adds one to each key.
 func (s *slot) addOne(keys []int) (uint64, error) {
 	return s.flush(holdfastv1.FlushOp_FLUSH_OP_ADD, keys, func(int) int64 { return 1 })
 }

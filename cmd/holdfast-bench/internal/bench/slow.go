@@ -130,7 +130,7 @@ func (c *cluster) slow(ctx context.Context, f SlowConfig, servers, input, functi
 	return row, err
 }
 
-// within tells how long something took in milliseconds, 0 if that was too long.
+// within returns how long something took in milliseconds, 0 if that was too long.
 func within(ctx context.Context, give time.Duration, do func(context.Context) error) (float64, error) {
 	limited, cancel := context.WithTimeout(ctx, give)
 	defer cancel()
@@ -142,7 +142,7 @@ func within(ctx context.Context, give time.Duration, do func(context.Context) er
 	return milliseconds(time.Since(began)), err
 }
 
-// anonymous is the memory of each node that is no file's.
+// anonymous returns the memory of each node that is no file's.
 func anonymous(nodes []node) (out []uint64, err error) {
 	for _, n := range nodes {
 		m, err := memoryOf(n.pid)

@@ -20,7 +20,7 @@ func spreadOf(values []float64) Spread {
 	return Spread{Rounds: len(s), Median: quantile(s, 0.5), Min: s[0], Max: s[len(s)-1]}
 }
 
-// quantile is the smallest of sorted values that has at least the part q of them at
+// quantile returns the smallest of sorted values that has at least the part q of them at
 // or below it.
 func quantile(sorted []float64, q float64) float64 {
 	at := 0

@@ -77,7 +77,7 @@ func OptionalPeers() []string {
 	return slices.Concat(ExchangePeers(), WindowPeers(), []string{simplePeer})
 }
 
-// windowsOf is the peer of windows that another system does the work of, by the end of its name; "" for none.
+// windowsOf returns the peer of windows that another system does the work of, by the end of its name; "" for none.
 func windowsOf(other string) string {
 	for _, peer := range WindowPeers() {
 		if strings.HasSuffix(other, "-"+peer) {
@@ -168,7 +168,7 @@ func (r *TopicRow) of(f func(TopicTurn) float64) (out []float64) {
 	return out
 }
 
-// IdleNodes is how many cores the nodes take without a job; 0 where the loop took no turns.
+// IdleNodes returns how many cores the nodes take without a job; 0 where the loop took no turns.
 func (r *TopicReport) IdleNodes() float64 {
 	cpu, seconds := 0.0, 0.0
 	for _, row := range r.Rows {
@@ -263,7 +263,7 @@ func (m *topicMeasure) run(ctx context.Context) ([]TopicRow, error) {
 	return rows, nil
 }
 
-// longestInterval is the row of the same job that has the fewest checkpoints.
+// longestInterval returns the row of the same job that has the fewest checkpoints.
 func longestInterval(rows []TopicRow, r *TopicRow) *TopicRow {
 	for i := range rows {
 		if x := &rows[i]; x.Peer == r.Peer && x.Backend == r.Backend && x.IntervalMs > r.IntervalMs {
@@ -300,7 +300,7 @@ func (m *topicMeasure) ratios(rows []TopicRow) (out []PeerRatio) {
 	return out
 }
 
-// rows are the peers in the order of the configuration.
+// rows returns the peers in the order of the configuration.
 func (m *topicMeasure) rows() (rows []TopicRow) {
 	for _, p := range m.f.Peers {
 		backends, intervals := m.f.Backends, m.f.Intervals

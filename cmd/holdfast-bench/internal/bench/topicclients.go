@@ -76,7 +76,7 @@ func (m *topicMeasure) clientReading(ctx context.Context, op *counter, nodes []n
 	return r, err
 }
 
-// comparedClients tells whether the report has the ratio of a client to another one, or to another system.
+// comparedClients reports whether the report has the ratio of a client to another one, or to another system.
 func (m *topicMeasure) comparedClients(peer, to string) bool {
 	if m.f.Others[to] != "" {
 		return windowsOf(to) == ""

@@ -17,12 +17,12 @@ const minuteRecords = 1_000_000
 // recordAge is how old the first record is at most.
 const recordAge = 25 * time.Hour
 
-// recordTime is the timestamp of a record of the topic.
+// recordTime returns the timestamp of a record of the topic.
 func recordTime(began time.Time, n int) time.Time {
 	return began.Add(-24 * time.Hour).Truncate(time.Hour).Add(time.Duration(n) * time.Minute / minuteRecords)
 }
 
-// topicKey is a key as it stands at the beginning of a value.
+// topicKey returns a key as it stands at the beginning of a value.
 func topicKey(k int) string { return fmt.Sprintf("key-%08d", k) }
 
 // inputName names the topic by what is in it.

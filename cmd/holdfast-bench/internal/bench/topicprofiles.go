@@ -22,7 +22,7 @@ type TopicProfiles struct {
 	Node string
 }
 
-// of is where the i-th peer has its profiles of a round.
+// of returns where the i-th peer has its profiles of a round.
 func (p TopicProfiles) of(i, round int) TopicProfiles {
 	if i != 0 {
 		return TopicProfiles{}
@@ -36,7 +36,7 @@ func (p TopicProfiles) of(i, round int) TopicProfiles {
 	return TopicProfiles{name(p.CPU), name(p.Memory), name(p.Node)}
 }
 
-// nodeFlags are what nodes need for them.
+// nodeFlags returns what nodes need for them.
 func (p TopicProfiles) nodeFlags() []string {
 	if p.Node == "" {
 		return nil

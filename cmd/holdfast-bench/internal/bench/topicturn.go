@@ -150,7 +150,7 @@ func (c *cluster) readNodes(ctx context.Context, nodes []node, job string) (r no
 	return r, err
 }
 
-// checkpointBytes is what a checkpoint of a job wrote to its directory since a time, on the
+// checkpointBytes returns what a checkpoint of a job wrote to its directory since a time, on the
 // average of those that are still listed; 0 if none is.
 func (c *cluster) checkpointBytes(ctx context.Context, job string, since time.Time) (float64, error) {
 	list, err := c.checkpoints(ctx, job)
@@ -199,7 +199,7 @@ func until(ctx context.Context, patience time.Duration, try func() error) error 
 	}
 }
 
-// completed is an error as long as no completed checkpoint has every record before its
+// completed returns an error as long as no completed checkpoint has every record before its
 // positions.
 func (m *topicMeasure) completed(ctx context.Context, job string) error {
 	list, err := m.c.checkpoints(ctx, job)

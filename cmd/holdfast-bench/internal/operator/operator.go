@@ -21,7 +21,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 )
 
-// Run is a process of the operator; args are its flags.
+// Run returns a process of the operator; args are its flags.
 func Run(ctx context.Context, args []string) error {
 	set := flag.NewFlagSet("operator", flag.ContinueOnError)
 	servers := set.String("bootstrap-servers", "", "Kafka brokers")

@@ -20,7 +20,7 @@ const keyStep, countStep = 1, 2
 // windowBytes is how far a node may be ahead: with a fixed window gRPC sends no pings to measure it. An answer fits into writeBytes.
 const windowBytes, writeBytes = 4 << 20, 256 << 10
 
-// plan is the job of runJob.
+// plan returns the job of runJob.
 func (c *counting) plan() *simplev1.Plan {
 	source := &simplev1.KafkaSource{
 		Topics: []string{c.topic}, Properties: map[string]string{"bootstrap.servers": c.servers}, Start: &simplev1.Offsets{Mode: "earliest-offset"},

@@ -277,7 +277,7 @@ func mayWriteCertificate(out, dir string, replace bool) error {
 // InitDir is where `holdfast init` works without --dir.
 const InitDir = "holdfast-cluster"
 
-// initialized is the directory TLSDir of what `holdfast init` has made in dir, else of the current local cluster, else in initDir.
+// initialized returns the directory TLSDir of what `holdfast init` has made in dir, else of the current local cluster, else in initDir.
 func initialized(dir string) (string, error) {
 	tried := []string{dir}
 	if dir == "" {

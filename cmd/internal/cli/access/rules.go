@@ -141,7 +141,7 @@ func changed(r *holdfastv1.Rules, change func(*holdfastv1.Rules) error) (*holdfa
 	return r, nil
 }
 
-// doRules is the body of a command that changes the rules.
+// doRules returns the body of a command that changes the rules.
 func (a *Commands) doRules(cmd *cobra.Command, plan func(args []string) (change func(*holdfastv1.Rules) error, err error)) {
 	var force bool
 	cmd.Flags().BoolVar(&force, "force", false, "proceed even if you lose the role administer, or no rule is left")

@@ -60,7 +60,7 @@ func diagnose(v statusView, answers []*holdfastv1.ClusterServiceDescribeResponse
 	return append(out, versions(v)...)
 }
 
-// newestOf is the view of the newest term, that of a leader if there is one.
+// newestOf returns the view of the newest term, that of a leader if there is one.
 func newestOf(answers []*holdfastv1.ClusterServiceDescribeResponse) (best *holdfastv1.ClusterServiceDescribeResponse) {
 	for _, a := range answers {
 		if a == nil || len(a.Members) == 0 || a.Membership == holdfastv1.Membership_MEMBERSHIP_REMOVED {
@@ -183,7 +183,7 @@ func printFindings(w io.Writer, findings []finding) error {
 	return nil
 }
 
-// verdict is the error of `cluster status --check`: by the worst finding.
+// verdict returns the error of `cluster status --check`: by the worst finding.
 func verdict(findings []finding) error {
 	worst := ""
 	for _, f := range findings {

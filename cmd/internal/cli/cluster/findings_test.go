@@ -8,7 +8,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// three is a healthy cluster as its nodes describe it.
+// three returns a healthy cluster as its nodes describe it.
 func three() []*holdfastv1.ClusterServiceDescribeResponse {
 	var out []*holdfastv1.ClusterServiceDescribeResponse
 	for _, id := range []string{"n1", "n2", "n3"} {

@@ -20,7 +20,7 @@ type TLSFlags struct {
 // TokenFlags give the token that identifies the caller to the nodes.
 type TokenFlags struct{ Value, File string }
 
-// over is the token of the flags, else of the context, else of the environment.
+// over returns the token of the flags, else of the context, else of the environment.
 func (f TokenFlags) over(c contexts.Context) grpctls.Token {
 	switch {
 	case f != TokenFlags{}:
@@ -40,7 +40,7 @@ func (f *TLSFlags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.Token.Value, "token", "", "the `token` itself; other users of this machine can see it (default $"+grpctls.TokenVariable+")")
 }
 
-// forTarget are the settings for calls to a target. The environment does not count for a
+// forTarget returns the settings for calls to a target. The environment does not count for a
 // local cluster, of which it is known whether it has TLS.
 func (f *TLSFlags) forTarget(t Target) grpctls.Settings {
 	if t.Local != nil {

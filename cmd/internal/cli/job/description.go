@@ -181,7 +181,7 @@ func stateList(states map[string]string) string {
 	return strings.Join(parts, ", ")
 }
 
-// strategyText is a restart strategy in the words of the configuration.
+// strategyText returns a restart strategy in the words of the configuration.
 func strategyText(r *holdfastv1.RestartStrategy) string {
 	ms := view.DurationText
 	switch s := r.GetStrategy().(type) {

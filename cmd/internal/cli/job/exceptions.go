@@ -35,7 +35,7 @@ type exceptionView struct {
 	Stack        string      `json:"stack,omitempty"`
 }
 
-// viewExceptions are the exceptions of a job, newest first.
+// viewExceptions returns the exceptions of a job, newest first.
 func viewExceptions(records []*holdfastv1.ExceptionRecord) (out []exceptionView) {
 	for _, e := range slices.Backward(records) {
 		v := exceptionView{
@@ -52,7 +52,7 @@ func viewExceptions(records []*holdfastv1.ExceptionRecord) (out []exceptionView)
 	return out
 }
 
-// without is the error less one of its metadata, which is shown apart.
+// without returns the error less one of its metadata, which is shown apart.
 func without(e *view.Error, key string) *view.Error {
 	c := *e
 	c.Metadata = nil
@@ -67,7 +67,7 @@ func without(e *view.Error, key string) *view.Error {
 	return &c
 }
 
-// subtask is the name of the subtask; a failure of the whole job has none.
+// subtask returns the name of the subtask; a failure of the whole job has none.
 func (e exceptionView) subtask() string {
 	if e.OperatorUID == "" {
 		return "the job"

@@ -149,7 +149,7 @@ func rateText(n float64) string {
 	return fmt.Sprintf("%.0f", n)
 }
 
-// shareText is a time in ms a second, as a share of it.
+// shareText returns a time in ms a second, as a share of it.
 func shareText(ms *uint32) string {
 	if ms == nil {
 		return "-"

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
-// flowing is a subtask whose time goes into work, waits for records and waits for others.
+// flowing returns a subtask whose time goes into work, waits for records and waits for others.
 func flowing(uid string, index uint32, records float64, busy, idle, backpressured uint32) *holdfastv1.SubtaskDescription {
 	return &holdfastv1.SubtaskDescription{OperatorUid: uid, Index: index, Flow: &holdfastv1.SubtaskFlow{
 		RecordsInPerSecond: records, RecordsOutPerSecond: new(records), BusyMsPerSecond: new(busy), IdleMsPerSecond: new(idle), BackpressuredMsPerSecond: new(backpressured),

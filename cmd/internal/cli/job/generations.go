@@ -50,7 +50,7 @@ func viewGenerations(list []*holdfastv1.Generation) (out []generationView) {
 	return out
 }
 
-// generationTable is the history of a job that has one.
+// generationTable returns the history of a job that has one.
 func generationTable(list []generationView) render.Table {
 	t := render.Table{Header: []string{"GENERATION", "STATUS", "RELEASE", "BEGAN", "FROM", "WITHOUT OUTPUT", "WHAT"}, Spare: []string{"RELEASE"}}
 	if len(list) < 2 {

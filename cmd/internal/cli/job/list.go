@@ -63,7 +63,7 @@ RESTARTING.`,
 	return cmd
 }
 
-// known are the statuses that a person can ask for.
+// known returns the statuses that a person can ask for.
 func (listFlags) known() []string {
 	words := []string{statusWaiting}
 	for n := range len(holdfastv1.JobStatus_name) {

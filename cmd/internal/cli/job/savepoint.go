@@ -58,7 +58,7 @@ on the state backend. --dispose PATH deletes its files.`,
 	return cmd
 }
 
-// savepointDirectory is where a savepoint goes: the one that is given, that of the job
+// savepointDirectory returns where a savepoint goes: the one that is given, that of the job
 // (""), or on a local cluster its own.
 func savepointDirectory(ctx context.Context, c *connect.Cluster, t core.Target, job, given string) (string, error) {
 	l := t.LocalCluster()
@@ -76,7 +76,7 @@ func savepointDirectory(ctx context.Context, c *connect.Cluster, t core.Target, 
 	return local.SavepointDir(), nil
 }
 
-// second is the second argument, or "".
+// second returns the second argument, or "".
 func second(args []string) string {
 	if len(args) < 2 {
 		return ""

@@ -50,7 +50,7 @@ names each file. -o json lists the files instead.`,
 	return cmd
 }
 
-// runsDir is where runs are remembered.
+// runsDir returns where runs are remembered.
 func runsDir() (string, error) {
 	dir, err := contexts.DataDir()
 	return filepath.Join(dir, "runs"), err
@@ -122,7 +122,7 @@ func (a *Commands) runsOf(ctx context.Context, job string) (func(supervise.Run) 
 	}, nil
 }
 
-// processesOf are all processes of some runs, or the newest in each place of the newest run.
+// processesOf returns all processes of some runs, or the newest in each place of the newest run.
 func processesOf(runs []supervise.Run, all bool) (out []processView) {
 	if !all {
 		runs = runs[max(0, len(runs)-1):]
@@ -212,7 +212,7 @@ func (p *logPrinter) file(name string) error {
 	return err
 }
 
-// lastLines is where the last n lines of a file begin.
+// lastLines returns where the last n lines of a file begin.
 func lastLines(f io.Reader, n int) (int64, error) {
 	var starts []int64
 	r, at, begins := bufio.NewReader(f), int64(0), true

@@ -41,7 +41,7 @@ func (f *releaseFlags) check(savepoint string) error {
 	return nil
 }
 
-// environment is what the program is told. What is not given is left to its own environment.
+// environment returns what the program is told. What is not given is left to its own environment.
 func (f *releaseFlags) environment() []string {
 	var env []string
 	if f.fresh {
@@ -56,7 +56,7 @@ func (f *releaseFlags) environment() []string {
 	return env
 }
 
-// readyFiles is the directory in which each process says that it is ready, if somebody asks
+// readyFiles returns the directory in which each process says that it is ready, if somebody asks
 // this one: "" if nobody does.
 func readyFiles() (dir string, err error) {
 	if os.Getenv(readiness.FileVariable) == "" && os.Getenv(readiness.AddressVariable) == "" {

@@ -41,7 +41,7 @@ func (f *restoreFlags) check() error {
 	return nil
 }
 
-// environment is what the program is told; nothing without --from-savepoint, so that
+// environment returns what the program is told; nothing without --from-savepoint, so that
 // what its own environment says counts then.
 func (f *restoreFlags) environment() []string {
 	const family = "HOLDFAST_EXECUTION_STATE_RECOVERY_"

@@ -71,7 +71,7 @@ func (f *redirectFlags) check() error {
 	return nil
 }
 
-// request is what is to change of a sink.
+// request returns what is to change of a sink.
 func (f *redirectFlags) request(s *view.Sink) (*holdfastv1.RedirectSinkRequest, error) {
 	r := &holdfastv1.RedirectSinkRequest{Topics: map[string]string{}, Properties: map[string]string{}, AcceptRepeated: f.yes}
 	for _, topic := range f.topics {
@@ -144,7 +144,7 @@ func (f *discardFlags) check() error {
 	return nil
 }
 
-// request is what is given up of a sink.
+// request returns what is given up of a sink.
 func (f *discardFlags) request(s *view.Sink) (*holdfastv1.DiscardOutputRequest, error) {
 	r := &holdfastv1.DiscardOutputRequest{Checkpoint: f.checkpoint}
 	for _, n := range f.records {

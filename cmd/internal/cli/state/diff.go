@@ -233,7 +233,7 @@ func (d *differ) end() error {
 	return nil
 }
 
-// descriptorText is a descriptor for a person.
+// descriptorText returns a descriptor for a person.
 func descriptorText(s *holdfastv1.StateDescriptor) string {
 	kind := kindName(s.GetKind())
 	text := kind + " " + s.GetType()

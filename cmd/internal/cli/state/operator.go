@@ -38,7 +38,7 @@ func declared(answer interface {
 	return d
 }
 
-// elementState is how nodes send an operator state: element by element.
+// elementState returns how nodes send an operator state: element by element.
 func elementState(d *holdfastv1.OperatorStateDescriptor) declaredState {
 	return declaredState{
 		value:    coordinator.ElementDescriptor(d),
@@ -54,7 +54,7 @@ func (d declaredState) mode() string {
 	return strings.ToLower(strings.TrimPrefix(d.operator.GetMode().String(), "OPERATOR_STATE_MODE_"))
 }
 
-// text is a declaration for a person.
+// text returns a declaration for a person.
 func (d declaredState) text() string {
 	if d.operator == nil {
 		return descriptorText(d.value)

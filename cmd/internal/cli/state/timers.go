@@ -41,10 +41,10 @@ func (v *timerView) at() string {
 	return v.Time
 }
 
-// String is the timer without its key.
+// String returns the timer without its key.
 func (v *timerView) String() string { return strings.TrimSpace(v.at() + " " + values.Text(v.Name)) }
 
-// shellWord is the name of a state as a shell takes it: those of timers begin with $.
+// shellWord returns the name of a state as a shell takes it: those of timers begin with $.
 func shellWord(name string) string {
 	if strings.HasPrefix(name, "$") {
 		return "'" + name + "'"

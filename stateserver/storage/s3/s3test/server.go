@@ -68,7 +68,7 @@ func (s *Server) Requests() []Request {
 	return slices.Clone(s.requests)
 }
 
-// Keys are the names of all objects, with their buckets, sorted.
+// Keys returns the names of all objects, with their buckets, sorted.
 func (s *Server) Keys() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

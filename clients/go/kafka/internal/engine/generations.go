@@ -82,7 +82,7 @@ func (g *Generations) End() bool {
 	return first
 }
 
-// Closed tells whether the writer is.
+// Closed reports whether the writer is.
 func (g *Generations) Closed() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -87,7 +87,7 @@ func (a *answer) nextBatch(u *unpacker, readCommitted bool) (more bool, err erro
 	return true, nil
 }
 
-// skips tells that a batch is of a transaction that was aborted. An aborted transaction of a
+// skips reports whether a batch is of a transaction that was aborted. An aborted transaction of a
 // producer begins at its first offset and ends at the next control batch of that producer.
 func (a *answer) skips(h *header, b []byte) bool {
 	for len(a.aborted) > 0 && a.aborted[0].FirstOffset <= h.lastOffset {

@@ -44,7 +44,7 @@ func (h *header) codec() kgo.CompressionCodecType {
 }
 func (h *header) is(bit int16) bool { return h.attributes&bit != 0 }
 
-// sizeOf is how many bytes the first batch takes; whole tells whether they are all there.
+// sizeOf returns how many bytes the first batch takes; whole reports whether they are all there.
 // Brokers cut the last batch of an answer off anywhere.
 func sizeOf(raw []byte) (size int, whole bool, err error) {
 	if len(raw) <= atMagic { // which every format has at the same place

@@ -29,7 +29,7 @@ type written struct {
 // encoders by codec, as franz-go has them.
 var encoders = [...]kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()}
 
-// bytes are what a broker sends of it.
+// bytes returns what a broker sends of it.
 func (w written) bytes(t testing.TB) []byte {
 	t.Helper()
 	var data []byte
@@ -69,7 +69,7 @@ func repaired(b []byte) []byte {
 	return b
 }
 
-// marker is the control batch at the end of a transaction.
+// marker returns the control batch at the end of a transaction.
 func marker(t testing.TB, offset, producer int64, commit bool) []byte {
 	key := []byte{0, 0, 0, 0}
 	if commit {

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
-// memory is a reader whose brokers are silent: what it reads is given to it.
+// memory returns a reader whose brokers are silent: what it reads is given to it.
 func memory(committed bool, start int64) (*Reader, *partition) {
 	r := &Reader{options: Options{ReadCommitted: committed}, unpack: newUnpacker(16 << 20), rows: make([]source.Row, rowsAtOnce),
 		ready: make(chan struct{}, 1), wake: make(chan struct{}, 1), log: slog.New(slog.DiscardHandler)}

@@ -36,7 +36,7 @@ func TestReader_GivesWhatOthersGive(t *testing.T) {
 	kafkaread.Compare(t, kafkaread.Brokers{Servers: c.ListenAddrs(), Compact: c.Compact}, topics, rand.Uint64(), map[string]kafkaread.Open{"fetch": open})
 }
 
-// open is a reader with limits of its own each time.
+// open returns a reader with limits of its own each time.
 func open(_ context.Context, rng *rand.Rand, servers []string, committed bool, splits []source.Split) (kafkaread.Engine, error) {
 	o := fetch.Options{ReadCommitted: committed, PartitionBytes: 1 << (6 + rng.IntN(12)), MaxWait: 20 * time.Millisecond}
 	if !committed { // kfake forgets the aborted transactions of an answer that this limit ends

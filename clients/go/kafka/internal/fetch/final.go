@@ -2,7 +2,7 @@ package fetch
 
 import "errors"
 
-// IsFinal tells that an error of Poll will not go away by polling again: what a broker sends
+// IsFinal reports whether an error of Poll will not go away by polling again: what a broker sends
 // cannot be read, or it has lost what was read.
 func IsFinal(err error) bool {
 	var cut *TruncatedError

@@ -64,7 +64,7 @@ func reads(t *testing.T, raw []byte, committed bool, start, stop int64) {
 	}
 }
 
-// answers are what brokers send.
+// answers returns what brokers send.
 func answers(t testing.TB) (all [][]byte) {
 	es := []entry{{}, {offset: 1, millis: -1001, key: []byte{}, value: []byte{}}, {offset: 5, key: []byte("k"), value: bytes.Repeat([]byte("v"), 99), headers: 2}}
 	var log []byte

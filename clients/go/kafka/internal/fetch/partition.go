@@ -60,7 +60,7 @@ func newPartition(sp source.Split, index int) *partition {
 	return p
 }
 
-// isElsewhere tells that an answer is of another cluster than the one that is read.
+// isElsewhere reports whether an answer is of another cluster than the one that is read.
 func (p *partition) isElsewhere(m *kmsg.MetadataResponse) bool {
 	return p.clusterID != "" && m.ClusterID != nil && *m.ClusterID != p.clusterID
 }
@@ -93,7 +93,7 @@ func (p *partition) shunReplicas() {
 	p.replica, p.reconsider = -1, time.Now().Add(shunned)
 }
 
-// node is the broker to ask.
+// node returns the broker to ask.
 func (p *partition) node(now time.Time) int32 {
 	if p.replica >= 0 && now.After(p.reconsider) {
 		p.replica = -1

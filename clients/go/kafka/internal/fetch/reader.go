@@ -115,7 +115,7 @@ func (r *Reader) notify() {
 	}
 }
 
-// all are the partitions; the slice is only appended to.
+// all returns the partitions; the slice is only appended to.
 func (r *Reader) all() []*partition {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -139,7 +139,7 @@ func (r *Reader) HighWatermarks(dst []int64) []int64 {
 	return dst
 }
 
-// Done tells that every split is at its stop.
+// Done reports whether every split is at its stop.
 func (r *Reader) Done() bool {
 	for _, p := range r.all() {
 		if !p.atStop() {
@@ -181,7 +181,7 @@ func (r *Reader) Poll(ctx context.Context, b *source.Batch, most, maxBytes int) 
 	return nil
 }
 
-// next is the next answer, nil if none comes soon.
+// next returns the next answer, nil if none comes soon.
 func (r *Reader) next(ctx context.Context, wait bool) *answer {
 	var over <-chan time.Time
 	for {

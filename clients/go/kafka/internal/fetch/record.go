@@ -93,7 +93,7 @@ func next(data []byte, at, begin int, row *source.Row) int {
 	return end
 }
 
-// place is where n bytes at a place are behind begin, and where they end. Less than 0 is a null, which ends where it is.
+// place returns where n bytes at a place are behind begin, and where they end. Less than 0 is a null, which ends where it is.
 func place(n int64, at, begin int) (from, to int32, end int) {
 	if n < 0 {
 		return source.Null, int32(at - begin), at

@@ -15,7 +15,7 @@ import (
 // its log was cut (KIP-320, KIP-595).
 const newestFetch, newestByName = 13, 12
 
-// MaxVersions are the versions of requests that a client for a [Reader] may use.
+// MaxVersions returns the versions of requests that a client for a [Reader] may use.
 func MaxVersions() *kversion.Versions { return versions(newestFetch) }
 
 func versions(fetch int16) *kversion.Versions {
@@ -27,7 +27,7 @@ func versions(fetch int16) *kversion.Versions {
 	return v
 }
 
-// client is the one to ask with. A broker may know requests by id although its topics have none, as long as a cluster
+// client returns the one to ask with. A broker may know requests by id although its topics have none, as long as a cluster
 // is not wholly upgraded to Kafka 2.8.
 func (r *Reader) client(q *question) (*kgo.Client, error) {
 	if !slices.ContainsFunc(q.parts, func(p *partition) bool { return p.topicID == [16]byte{} }) {

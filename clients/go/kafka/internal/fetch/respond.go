@@ -162,7 +162,7 @@ func (r *Reader) trouble(p *partition, err error) {
 	r.log.Debug("a partition of Kafka is asked for again", "topic", p.topic, "partition", p.number, "because", err)
 }
 
-// passes tells that another broker leads, or soon will, or that one does not know it yet.
+// passes reports whether another broker leads, or soon will, or that one does not know it yet.
 func passes(err error) bool {
 	for _, e := range []error{
 		kerr.NotLeaderForPartition, kerr.LeaderNotAvailable, kerr.FencedLeaderEpoch, kerr.UnknownLeaderEpoch,

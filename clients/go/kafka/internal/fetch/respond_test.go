@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// leads is an answer that names a leader of partition 0.
+// leads returns an answer that names a leader of partition 0.
 func leads(topicID byte, leader, epoch int32) *question {
 	t, p := kmsg.NewMetadataResponseTopic(), kmsg.NewMetadataResponseTopicPartition()
 	t.Topic, t.TopicID[0], p.Leader, p.LeaderEpoch = kmsg.StringPtr("t"), topicID, leader, epoch
