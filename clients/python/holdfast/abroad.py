@@ -33,7 +33,7 @@ class Abroad(Typed):
                 text = strict(msgspec.to_builtins(value, str_keys=True, enc_hook=_plain)).encode()
             return text
         except USER_CODE as error:
-            what = f"what operator {self._origin!r} puts out goes to another program"
+            what = f"the output of operator {self._origin!r} goes to another program"
             raise TypeError(f"{what}, and this {type(value).__name__} has no form in JSON: {error}") from error
 
 
@@ -53,7 +53,7 @@ _encode = msgspec.json.Encoder(enc_hook=_plain).encode
 def settled(selector: Callable[[Any], Any], type_: Any) -> Callable[[Any], Any]:
     """A key selector that gives keys of one type. Equal keys are written alike."""
     if type_ not in SCALARS:
-        raise JobProgramError(f"keys that another program reads are str, bytes, int, float or bool, and not {type_!r}")
+        raise JobProgramError(f"keys that another program reads must be str, bytes, int, float or bool, not {type_!r}")
     if selector is type_ and type_ is not float:
         return selector
     hold = SCALARS[type_].hold
@@ -63,7 +63,7 @@ def settled(selector: Callable[[Any], Any], type_: Any) -> Callable[[Any], Any]:
         try:
             key = key if type(key) is type_ else hold(key)
         except (TypeError, ValueError) as error:
-            raise TypeError(f"the keys of the stream have the type {type_.__name__}, and this one is {key!r:.60}") from error
+            raise TypeError(f"the keys of the stream have the type {type_.__name__}, but this one is {key!r:.60}") from error
         if type_ is float:
             if key != key:
                 raise ValueError("NaN cannot be a key")

@@ -34,7 +34,7 @@ class _Selected(AggregateFunction):
 
     def __init__(self, selector: Selector = None) -> None:
         if selector is not None and not callable(selector):
-            raise JobProgramError(f"{type(self).__name__} takes a function that selects a part of a value, and not {selector!r}")
+            raise JobProgramError(f"{type(self).__name__} takes a function that selects a part of a value, not {selector!r}")
         self._of = selector or (lambda value: value)
 
     def create_accumulator(self) -> Any:
@@ -91,7 +91,7 @@ class Reduced(AggregateFunction):
     def __init__(self, function: Any) -> None:
         self.merge = getattr(function, "reduce", function)  # type: ignore[method-assign]
         if not callable(self.merge) or isinstance(function, type) and issubclass(function, ReduceFunction):
-            raise JobProgramError(f"reduce needs a function of two values, or an object with reduce, and not {function!r}")
+            raise JobProgramError(f"reduce needs a function of two values, or an object with reduce, not {function!r}")
 
     def create_accumulator(self) -> Any:
         return None

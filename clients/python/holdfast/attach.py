@@ -227,7 +227,7 @@ class _Serving(Execution):
             except grpc.RpcError as error:
                 details = Details(error)
                 if details.code == grpc.StatusCode.UNIMPLEMENTED:
-                    self._say("the cluster is of a release in which all functions of a job are in one program; upgrade its nodes")
+                    self._say("this cluster's release cannot run a job's functions in several programs; upgrade its nodes")
                     return []
                 if details.code not in (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED):
                     if not self._running:

@@ -139,7 +139,7 @@ class Attempt:
         )
         if self._reports:
             self.log.warning(
-                "%s: attempts have ended without progress; to find a record that ends them, this one is slow for a minute",
+                "%s: attempts ended without progress; this one runs slowly for a minute to find the record that ends them",
                 self.name,
             )
         try:

@@ -42,7 +42,7 @@ class Bearer(
     def from_environment() -> Bearer | None:
         value, file = os.environ.get("HOLDFAST_TOKEN", ""), os.environ.get("HOLDFAST_TOKEN_FILE", "")
         if value and file:
-            raise JobProgramError("both HOLDFAST_TOKEN and HOLDFAST_TOKEN_FILE are set; one token is needed")
+            raise JobProgramError("both HOLDFAST_TOKEN and HOLDFAST_TOKEN_FILE are set; set only one of them")
         return Bearer(value, file) if value or file else None
 
     def _read(self) -> str:
@@ -54,7 +54,7 @@ class Bearer(
                 raise JobProgramError(f"HOLDFAST_TOKEN_FILE: {error}") from None
         text = text.strip().removeprefix("Bearer ")
         if len(text) > MAX_TOKEN or not re.fullmatch("[!-~]+", text):
-            raise JobProgramError(f"{setting} has no token, which is one word of at most {MAX_TOKEN} ASCII characters")
+            raise JobProgramError(f"{setting} has no token: expected one word of at most {MAX_TOKEN} ASCII characters")
         return text
 
     def _with_token(self, proceed: Callable[..., Any], call: Any, request: Any) -> Any:

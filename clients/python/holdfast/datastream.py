@@ -46,7 +46,7 @@ class DataStream:
         """Sets the uid of the operator that made this stream, as in PyFlink."""
         if not self._own:
             self._env.note(
-                f"uid({uid!r}) stands after key_by or the like, which is no operator, and so names {self._node.uid!r} before it: "
+                f"uid({uid!r}) follows key_by or the like, which is not an operator, so it names {self._node.uid!r} before it: "
                 "set it right after the function that it is for"
             )
         self._node.name = self._node.name.replace(f": {self._node.uid}", f": {uid}")
@@ -108,7 +108,7 @@ class DataStream:
             (given, *others), what = source.inputs, source.name.partition(":")[0]
             if others or given.partitioning != job.PARTITIONING_FORWARD or given.tag or what not in ("Map", "Filter"):
                 raise JobProgramError(
-                    "assign_timestamps_and_watermarks stands behind a source, with nothing but map and filter between them"
+                    "assign_timestamps_and_watermarks must follow a source, with only map and filter between them"
                 )
             source = given.node
         if source.watermarks is not None:
@@ -119,7 +119,7 @@ class DataStream:
 
     def _operator(self, what: str) -> Node:
         if not self._own:
-            raise JobProgramError(f"the {what} is that of an operator: set it right after that, or after the next function")
+            raise JobProgramError(f"the {what} belongs to an operator: set it right after that operator, or after the next function")
         return self._node
 
     def map(self, function: Any, uid: str = "") -> DataStream:
@@ -143,7 +143,7 @@ class DataStream:
         """Returns the stream of the values that this process function yields with the tag."""
         node = self._operator("side output")
         if not node.name.partition(":")[0].endswith("Process"):
-            raise JobProgramError(f"only process functions have side outputs, and {node.name!r} is none")
+            raise JobProgramError(f"only process functions have side outputs, and {node.name!r} is not one")
         return DataStream(self._env, node, [Input(node, tag=tag)])
 
     def key_by(self, selector: Callable[[Any], Any], key_type: Any = None) -> KeyedStream:

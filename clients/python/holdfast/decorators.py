@@ -92,7 +92,7 @@ class Timed(Stateful):
         self._timers, names = timers, (*states, *timers)
         self._calls = {timer.name: (timer.function, timer.named(names)) for timer in timers.values()}
         if len(self._calls) < len(timers):
-            raise JobProgramError("two timers have one name")
+            raise JobProgramError("two timers have the same name")
         self.time_domains = tuple(dict.fromkeys(timer.domain for timer in timers.values()))
 
     def open(self, runtime_context: RuntimeContext) -> None:

@@ -65,7 +65,7 @@ class StateDescriptor:
         self._migrations().declare(spec)
         if self.ttl is not None:
             if self.ttl.ttl_ms < 1:
-                raise JobProgramError(f"state {self.name!r}: a TTL must be at least one millisecond, and is {self.ttl.ttl}")
+                raise JobProgramError(f"state {self.name!r}: a TTL must be at least one millisecond, but is {self.ttl.ttl}")
             update_type, visibility = self.ttl.update_type.name, self.ttl.state_visibility.name
             spec.ttl.CopyFrom(job.StateTtl(
                 ttl_ms=self.ttl.ttl_ms, update_type=f"TTL_UPDATE_TYPE_{update_type}", visibility=f"TTL_VISIBILITY_{visibility}"

@@ -210,7 +210,7 @@ class EdgeStage(Stage):
         count = self._edge.parallelism
         target = self._partitioner(value, count)  # type: ignore[misc]
         if not 0 <= target < count:
-            raise ValueError(f"the partitioner returned {target}, and there are {count} subtasks, from 0 on")
+            raise ValueError(f"the partitioner returned {target}, but there are {count} subtasks, counted from 0")
         return target
 
 

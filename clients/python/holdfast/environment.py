@@ -93,7 +93,7 @@ class StreamExecutionEnvironment(Settings):
         The deserializer turns a confluent_kafka.Message into a value; by default the values are the text of the records.
         The job finds its positions again by the `uid` of the source."""
         if isinstance(deserializer, WatermarkStrategy):
-            raise JobProgramError("from_source takes no watermarks: use assign_timestamps_and_watermarks behind it")
+            raise JobProgramError("from_source takes no watermarks: call assign_timestamps_and_watermarks after it")
         node = self.add(Node(uid, f"Source: {uid}", source=source))
         node.function, node.deserializer = None, deserializer or SimpleStringSchema()  # type: ignore[attr-defined]
         if not is_on_nodes(node):
@@ -231,7 +231,7 @@ def _deserialize(deserializer: Any) -> Callable[[list[Any]], list[Any]]:
 def _number(variable: str, default: int) -> int:
     text = os.environ.get(variable) or str(default)
     if not text.isdecimal() or not int(text) and text != str(default):
-        raise JobProgramError(f"{variable} must be a whole number of at least 1, and is {text!r}")
+        raise JobProgramError(f"{variable} must be a whole number of at least 1, but is {text!r}")
     return int(text)
 
 

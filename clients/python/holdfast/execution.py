@@ -235,7 +235,7 @@ class Execution:
         while not (done.wait(POLL) or self._stops()):
             for i, slot in enumerate(slots):
                 if slot.stuck():
-                    log.error("user code does not return, and its attempt has ended: another slot takes its place")
+                    log.error("user code has not returned although its attempt has ended: another slot takes its place")
                     slot.leave()
                     slots[i] = Slot(config)
                     threads[i] = _start(slots[i], done)

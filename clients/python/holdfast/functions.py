@@ -298,7 +298,7 @@ def method(kind: str, function: Any, argument: int = 0) -> Callable[..., Any]:
     if isinstance(function, type) and issubclass(function, Function):
         raise JobProgramError(f"{kind} needs an object of the class: {function.__name__}()")
     if kind == "KeyedBatchProcess" and hasattr(function, "on_timer"):
-        raise JobProgramError(f"{type(function).__name__} has on_timer, and functions for many values at a time have no timers")
+        raise JobProgramError(f"{type(function).__name__} has on_timer, but batch functions cannot have timers")
     name = f"{METHODS[kind]}{argument or ''}"
     call = getattr(function, name, None if argument else function)
     if not callable(call):

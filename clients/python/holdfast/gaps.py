@@ -45,8 +45,8 @@ def find(split: pb.Split, log: Log) -> Gap | None:
 WHY = {
     "retention": "is gone: the records before offset {first} were deleted",
     "truncated": "is gone: the partition has lost what was read from offset {first} on, as after an unclean leader election",
-    "recreated": "is of a topic that was deleted: the present one was created again with the same name",
-    "other_cluster": "is of another Kafka cluster",
+    "recreated": "belongs to a topic that was deleted: the present one was created again with the same name",
+    "other_cluster": "belongs to another Kafka cluster",
 }
 
 

@@ -107,7 +107,7 @@ class Node:
             out = _counted(task, slot, out, behind is None)
         if self.assigner is not None and not tag:
             if behind is not None:
-                raise JobProgramError(f"operator {self.uid!r} has state, so timestamps cannot be assigned behind it")
+                raise JobProgramError(f"operator {self.uid!r} has state, so timestamps cannot be assigned after it")
             out = Assigning(task, self.uid, self.assigner, out).take
         return task.made.setdefault((self, tag), out)
 
@@ -121,7 +121,7 @@ class Node:
         """Returns the type of the keys that the program has declared for an input, or None."""
         declared = list(dict.fromkeys(given.key_class for given in self.inputs if given.key_class is not None))
         if len(declared) > 1:
-            raise JobProgramError(f"the inputs of operator {self.uid!r} need keys of one type, and key_type= names {declared}")
+            raise JobProgramError(f"the inputs of operator {self.uid!r} need keys of one type, but key_type= names {declared}")
         return declared[0] if declared else None
 
     def sides(self, task: Task, behind: Stage | None) -> dict[str, Any]:
@@ -209,7 +209,7 @@ def source_nodes(node: Node) -> list[Node]:
 
 def check_parallelism(what: str, number: int, least: int = 1) -> int:
     if not least <= number <= MAX_PARALLELISM:
-        raise JobProgramError(f"the {what} must be from {least} to {MAX_PARALLELISM}, and is {number}")
+        raise JobProgramError(f"the {what} must be from {least} to {MAX_PARALLELISM}, but is {number}")
     return number
 
 

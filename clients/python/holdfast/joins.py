@@ -25,9 +25,9 @@ def join_of(function: Any, how: str, types: tuple[Any, Any], late: OutputTag | N
     if how not in ("inner", "left"):
         raise JobProgramError(f'a join is "inner" or "left", and not {how!r}')
     if not callable(function):
-        raise JobProgramError(f"a join needs a function of two values, and not {function!r}")
+        raise JobProgramError(f"a join needs a function of two values, not {function!r}")
     if is_async(function):
-        raise JobProgramError("the function of a join cannot be a coroutine function: use one behind it, with map or flat_map")
+        raise JobProgramError("the function of a join cannot be a coroutine function: use one after it, with map or flat_map")
     check_call("the function of a join", function, "left", "right")
     return Join(function, how == "left", types, late)
 

@@ -290,7 +290,7 @@ class Client:
             named = {(p.topic, p.partition): p.next_offset for p in to.offsets.positions}
             splits = [split for split in splits if (split.topic, split.partition) in named]
             if len(splits) < len(named):
-                raise Failure(f"the source reads {self.source.name}, and not every partition that is to move is one of that")
+                raise Failure(f"the source reads {self.source.name}, but some of the partitions to move do not belong to it")
             wanted = KafkaOffsetsInitializer.offsets(named)
         self.set_starts(splits, wanted=wanted)
         return splits
@@ -346,7 +346,7 @@ class Client:
         for split in splits:
             name = split.topic, split.partition
             if name not in asked and wanted.mode == "group-offsets":
-                raise Failure(f"{split.topic}[{split.partition}] is to be read up to the group's offset, and has none")
+                raise Failure(f"{split.topic}[{split.partition}] is to be read up to the group's offset, but the group has none")
             split.stop_offset = asked.get(name, lasts[name]).at
 
     def compare(self, splits: list[pb.Split], accept_gap: bool = False) -> None:

@@ -41,16 +41,16 @@ WITHOUT_EFFECT = {
     "ssl.secure.random.implementation", "ssl.trustmanager.algorithm",
 }
 
-_LOGIN = "it is Java's; write sasl.mechanism, sasl.username and sasl.password"
-_TOKENS = "it is Java's; give a function that returns tokens as oauth_cb"
+_LOGIN = "it belongs to the Java client; write sasl.mechanism, sasl.username and sasl.password"
+_TOKENS = "it belongs to the Java client; give a function that returns tokens as oauth_cb"
 _PEM = "only PEM is read; name a file with the authorities in ssl.ca.location"
 REFUSED = {
     "sasl.jaas.config": _LOGIN, "sasl.login.class": _LOGIN, "sasl.client.callback.handler.class": _TOKENS,
     "sasl.login.callback.handler.class": _TOKENS, "ssl.truststore.location": _PEM, "ssl.truststore.password": _PEM,
     "ssl.truststore.type": _PEM, "ssl.engine.factory.class": "it is Java's",
     "ssl.keystore.type": "PKCS#12 is read from ssl.keystore.location, and PEM from ssl.certificate.location and ssl.key.location",
-    "ssl.enabled.protocols": "OpenSSL decides; its configuration has the least version",
-    "interceptor.classes": "it is Java's; use a function of the stream",
+    "ssl.enabled.protocols": "OpenSSL chooses the protocol; set the minimum version in its configuration",
+    "interceptor.classes": "it belongs to the Java client; use a function of the stream",
     "partitioner.class": "it is Java's; write partitioner (murmur2_random is Java's default), or a partition into the records",
     "partitioner.ignore.keys": "write partitioner=random",
 }

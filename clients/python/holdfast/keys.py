@@ -59,11 +59,11 @@ class TextKeys:
     def __init__(self, type_: Any) -> None:
         self.type = parts(type_)[0]
         if not isinstance(self.type, type) or getattr(self.type, "__hash__", None) is None or self.type in (object, Any):
-            raise Unkept(f"{getattr(type_, '__name__', type_)!s} is no type of keys")
+            raise Unkept(f"{getattr(type_, '__name__', type_)!s} cannot be the type of keys")
         self._json = ExactJson("a key", Types(type_).forms)
         form = self._json.form(self.type)
         if form is None:
-            raise Unkept(f"{self.type.__name__} is no type of keys")
+            raise Unkept(f"{self.type.__name__} cannot be the type of keys")
         self._take, self._make, self._name = form.take, form.make, f"${form.name}"
         self.is_text = self.type in (date, datetime, time, Decimal, Fraction, UUID)
         if issubclass(self.type, Enum):
@@ -227,7 +227,7 @@ class Keys:
             _texts(type_)
             known = self._type.__name__  # type: ignore[union-attr]
             if self._declared is not None:
-                raise TypeError(f"key_by has key_type={self._declared.__name__}, and the key {key!r:.60} is {type_.__name__}")
+                raise TypeError(f"key_by has key_type={self._declared.__name__}, but the key {key!r:.60} is {type_.__name__}")
             raise TypeError(
                 f"the keys of a stream must all have one type; after {known} comes {type_.__name__} ({key!r:.60}). Convert the "
                 "key, or say which type is right with key_by(..., key_type=)"

@@ -29,7 +29,7 @@ class Migrations:
         if callable(migrate):
             migrate = dict.fromkeys(range(version), migrate)
         if migrate is not None and not (migrate and all(0 <= older < version for older in migrate)):
-            raise JobProgramError(f"{state}: migrate= converts versions below type_version=, and that is {version}")
+            raise JobProgramError(f"{state}: migrate= converts only versions below type_version=, which is {version}")
         self._older = {older: (self._codec(convert, type_), convert) for older, convert in (migrate or {}).items()}
         self.codec = self._today
         if self._older:  # each value has its version before it

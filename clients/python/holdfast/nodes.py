@@ -48,7 +48,7 @@ class Tls:
             missing = "CERT" if tls.key else "KEY"
             raise JobProgramError(f"HOLDFAST_TLS_{missing}_FILE is missing: a certificate and its key go together")
         if (tls.key or tls.server_name) and not tls.ca:
-            raise JobProgramError("HOLDFAST_TLS_CA_FILE is missing: the authorities of the nodes, without which there is no TLS")
+            raise JobProgramError("HOLDFAST_TLS_CA_FILE is missing: TLS needs the CA certificate of the nodes")
         return tls
 
 
@@ -162,7 +162,7 @@ def _local_file() -> Path | None:
 def _local(content: Any, tls: Tls) -> Nodes:
     """The cluster that the file names. Another machine's is refused, and variables for TLS override the file."""
     if not isinstance(content, dict) or content.get("version") != LOCAL_VERSION:
-        raise ValueError(f"it is not of version {LOCAL_VERSION}")
+        raise ValueError(f"it does not have version {LOCAL_VERSION}")
     addresses, directory = content.get("addresses"), content.get("dir", "")
     fields = [content.get(f"tls_{name}", "") for name in ("ca", "cert", "key", "server_name")]
     if not isinstance(addresses, list) or not all(isinstance(text, str) for text in (directory, *fields, *addresses)):
@@ -170,7 +170,7 @@ def _local(content: Any, tls: Tls) -> Nodes:
     if not addresses or not os.path.isabs(directory):
         raise ValueError("it needs the absolute directory and the addresses of a cluster")
     if elsewhere := [address for address in check(addresses) if not _is_loopback(address)]:
-        raise ValueError(f"the address {elsewhere[0]} is not one of this machine alone")
+        raise ValueError(f"the address {elsewhere[0]} is not a loopback address")
     if missing := [file for file in fields[:3] if file and not os.path.exists(file)]:
         raise ValueError(f"{missing[0]} does not exist")
     chosen = f"{', '.join(addresses)} (the local cluster in {directory})"

@@ -57,7 +57,7 @@ class KafkaOffsetsInitializer:
                 form = "offsets are given as {(topic, partition): offset}"
                 raise JobProgramError(f"{prefix}: {form}, and one is {name!r}: {offset!r}")
         if type(self.millis) is not int:
-            raise JobProgramError(f"{prefix}: a timestamp is a whole number of ms since 1970, and is {self.millis!r}")
+            raise JobProgramError(f"{prefix}: a timestamp must be a whole number of ms since 1970, but is {self.millis!r}")
         missing = self.mode == "specific-offsets" and not self.named
         if missing or min(self.millis, *self.named.values(), 0) < 0:
             raise JobProgramError(f"{prefix}: an offset or a timestamp is missing or negative")

@@ -179,7 +179,7 @@ def _why(details: Details, address: str) -> str:
     """What broke a stream. Raises what would end the next one, too."""
     final = {"outcome": "final"}
     if details.code == grpc.StatusCode.UNIMPLEMENTED:
-        raise StatusError("VERSION_NOT_SUPPORTED", f"the node at {address} is of a release that runs no sources", final, True)
+        raise StatusError("VERSION_NOT_SUPPORTED", f"the node at {address} runs a release that cannot run sources", final, True)
     if details.code in (grpc.StatusCode.UNAUTHENTICATED, grpc.StatusCode.PERMISSION_DENIED):
         raise StatusError(details.reason or details.code.name, details.message, details.metadata | final, True)
     return details.message

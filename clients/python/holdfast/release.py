@@ -24,11 +24,11 @@ def complete(request: job.SubmitRequest) -> None:
     request.release = release()
     fresh = os.environ.get("HOLDFAST_FRESH") or "false"
     if fresh.lower() not in ("true", "false", "1", "0"):
-        raise JobProgramError(f"HOLDFAST_FRESH must be true or false, and is {fresh!r}")
+        raise JobProgramError(f"HOLDFAST_FRESH must be true or false, but is {fresh!r}")
     request.fresh = fresh.lower() in ("true", "1")
     replaces = os.environ.get("HOLDFAST_REPLACES_GENERATION") or "0"
     if not replaces.isdecimal() or int(replaces) >= 1 << 32 or replaces != "0" and not int(replaces):
-        raise JobProgramError(f"HOLDFAST_REPLACES_GENERATION must be a number from 1, and is {replaces!r}")
+        raise JobProgramError(f"HOLDFAST_REPLACES_GENERATION must be a number from 1, but is {replaces!r}")
     request.replaces_generation = int(replaces)
     dropped = os.environ.get("HOLDFAST_DROP_STATES", "").split(",")
     request.dropped_states.extend(state.strip() for state in dropped if state.strip())

@@ -139,7 +139,7 @@ class Savepoint(_Closing):
         grouped by key."""
         spec, values, keys, in_map = state.proto(), state.codec(), map_keys("the savepoint", key_type), _keys_in_map(state)
         if (known := self._key_type(operator)) not in ("", keys.name):
-            raise JobProgramError(f"operator {operator!r} has keys of the type {known}, and key_type= says {keys.name}")
+            raise JobProgramError(f"operator {operator!r} has keys of the type {known}, but key_type= says {keys.name}")
         request = pb.ReadSnapshotRequest(path=self._path, operator_uid=operator, state_name=spec.name, in_parts=True)
         request.declared.CopyFrom(spec)
         timed = spec.ttl.ttl_ms > 0

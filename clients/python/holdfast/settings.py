@@ -210,7 +210,7 @@ class Settings:
         """Starts the job from a savepoint or a retained checkpoint, unless it is running already. With `claim` the job owns
         its files. `output_mode` is TAKE_OVER or FORK, for output of exactly-once sinks that is not published yet."""
         if output_mode not in ("", "TAKE_OVER", "FORK"):
-            raise JobProgramError(f"output_mode must be TAKE_OVER or FORK, and is {output_mode!r}")
+            raise JobProgramError(f"output_mode must be TAKE_OVER or FORK, but is {output_mode!r}")
         self._restore = job.RestoreFrom(
             path=path, allow_non_restored_state=allow_non_restored_state,
             claim_mode=job.CLAIM_MODE_CLAIM if claim else job.CLAIM_MODE_NO_CLAIM,
@@ -268,5 +268,5 @@ def _with_defaults(options: dict[str, Any], family: str, defaults: dict[str, Any
 
 def _positive(what: str, number: int) -> int:
     if number < 1:
-        raise JobProgramError(f"{what} must be at least 1, and is {number}")
+        raise JobProgramError(f"{what} must be at least 1, but is {number}")
     return int(number)

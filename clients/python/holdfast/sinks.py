@@ -74,7 +74,7 @@ def complete(record: ProducerRecord) -> None:
     if record.timestamp is not None:
         if not isinstance(record.timestamp, (int, float)):
             given = type(record.timestamp).__name__
-            raise TypeError(f"the timestamp of a record is a number of ms since 1970, and a serializer gave {given}")
+            raise TypeError(f"the timestamp of a record must be a number of ms since 1970, but a serializer gave {given}")
         record.timestamp = writable(int(record.timestamp))
     if record.headers:
         headers = record.headers.items() if isinstance(record.headers, Mapping) else record.headers
@@ -83,7 +83,7 @@ def complete(record: ProducerRecord) -> None:
 
 def _header(name: Any) -> str:
     if not isinstance(name, str):
-        raise TypeError(f"the name of a header is str, and a serializer gave {type(name).__name__}")
+        raise TypeError(f"the name of a header must be str, but a serializer gave {type(name).__name__}")
     name.encode()
     return name
 
@@ -96,7 +96,7 @@ def octets(value: bytes | str | None) -> bytes | None:
         return value.encode()
     if isinstance(value, (bytes, bytearray, memoryview)):
         return bytes(value)
-    raise TypeError(f"keys and values of records are str, bytes or None, and a serializer gave {type(value).__name__}")
+    raise TypeError(f"keys and values of records must be str, bytes or None, but a serializer gave {type(value).__name__}")
 
 
 class Output:

@@ -243,7 +243,7 @@ class Task:
         for index in range(len(records)):
             place = self.origins.place(index)
             if place is not None and place[1:] in self.ended:
-                why = "with this record in hand its process ended, or took longer than a checkpoint may, again and again"
+                why = "its process repeatedly ended, or took longer than a checkpoint may, while processing this record"
                 self.fail(index, HoldfastError(why), self.uid)
             else:
                 kept.append(index)

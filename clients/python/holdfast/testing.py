@@ -172,7 +172,7 @@ class StreamTest:
 
     def _look_at(self, env: StreamExecutionEnvironment, stream: Any, number: int) -> None:
         if not isinstance(stream, DataStream):
-            raise JobProgramError(f"a StreamTest looks at the stream that its function returns, and not at {stream!r}")
+            raise JobProgramError(f"the function of a StreamTest must return a stream, not {stream!r}")
         if number == len(self._results):
             self._results.append(_Results(self))
         results, node = self._results[number], Node(env.free_uid("seen"), "Sink")

@@ -229,7 +229,7 @@ class OperatorTime:
         if operator.keyless:
             raise StateError("timers belong to a key, and this value has none")
         if name and ("\0" in name or len(name) > LONGEST_NAME):
-            raise StateError(f"the name of a timer has at most {LONGEST_NAME} characters, and none of them is 0: {name!r:.100}")
+            raise StateError(f"the name of a timer may have at most {LONGEST_NAME} characters, and no NUL: {name!r:.100}")
         held, keys = operator.held_key(), operator.keys
         plain = self._builtin and not former and keys.is_known_at_restore(self._task.checkpoints)  # as other clients have it
         type_ = "" if plain else type_name(keys.known_type)

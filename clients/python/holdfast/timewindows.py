@@ -23,13 +23,13 @@ def milliseconds(what: str, duration: Duration, least: int = 1) -> int:
     if isinstance(duration, timedelta):
         ms, rest = divmod(duration, timedelta(milliseconds=1))
         if rest:
-            raise JobProgramError(f"{what} must be a whole number of milliseconds, and is {duration}")
+            raise JobProgramError(f"{what} must be a whole number of milliseconds, but is {duration}")
     elif type(duration) is int:
         ms = duration
     else:
-        raise JobProgramError(f"{what} is a timedelta or a number of milliseconds, and not {duration!r}")
+        raise JobProgramError(f"{what} must be a timedelta or a number of milliseconds, not {duration!r}")
     if ms < least:
-        raise JobProgramError(f"{what} must be at least {least} ms, and is {ms} ms")
+        raise JobProgramError(f"{what} must be at least {least} ms, but is {ms} ms")
     return ms
 
 
@@ -227,11 +227,11 @@ def _windows(size: Duration, slide: Duration, offset: Duration, zone: str | tzin
     shift = milliseconds("the offset of windows", offset, -(1 << 62))
     if zone is not None and size % slide:
         raise JobProgramError(
-            f"in a time zone the size of windows must be a multiple of their slide, and {size} ms is none of {slide} ms"
+            f"in a time zone the size of windows must be a multiple of their slide, but {size} ms is no multiple of {slide} ms"
         )
     if abs(shift) >= slide:
         what = "size" if slide == size else "slide"
-        raise JobProgramError(f"the offset of windows must be less than their {what} of {slide} ms, and is {shift} ms")
+        raise JobProgramError(f"the offset of windows must be less than their {what} of {slide} ms, but is {shift} ms")
     return TimeWindows(size, slide, shift, zone_of(zone), event_time)
 
 

@@ -146,7 +146,7 @@ class TypedJson:
             raise Unkept(f"{raw!r:.60} is no {name}")
         if name not in self._told and not self._tries:
             self._told.add(name)
-            log.warning("%s: its type says %s, and %.60r is none; it comes as it is", self._state, name, raw)
+            log.warning("%s: its type says %s, which %.60r does not match; it stays as it is", self._state, name, raw)
         return raw
 
     def _shape_any(self, args: tuple[Any, ...], raw: Any) -> Any:

@@ -296,7 +296,7 @@ class Types:
         try:
             model.model_rebuild()
         except NameError as error:
-            raise Unkept(f"{model.__qualname__} names a class that there is not: {error}".partition("\n")[0]) from None
+            raise Unkept(f"{model.__qualname__} names a class that does not exist: {error}".partition("\n")[0]) from None
 
     def _add(self, kind: type, take: Callable[[Any], Any], make: Callable[[Any], Any]) -> None:
         self.forms[kind] = Form(kind.__qualname__, take, make)

@@ -55,7 +55,7 @@ class WatermarkStrategy:
     def with_timestamp_assigner(self, assigner: TimestampAssigner | Callable[..., int | datetime]) -> WatermarkStrategy:
         """Takes event times from the values. Without it, the timestamps of the Kafka records are used."""
         if not callable(getattr(assigner, "extract_timestamp", assigner)):
-            raise JobProgramError(f"a timestamp assigner is a function or a TimestampAssigner, not {assigner!r}")
+            raise JobProgramError(f"a timestamp assigner must be a function or a TimestampAssigner, not {assigner!r}")
         return dataclasses.replace(self, timestamp_assigner=assigner)
 
     def with_idleness(self, idle: timedelta) -> WatermarkStrategy:
@@ -72,7 +72,7 @@ class WatermarkStrategy:
         """Keeps the sources of a group in step: a subtask stops reading while its watermark is more than `max_drift` ahead of
         the slowest. Subtasks that are idle, or whose time has not moved for 10 seconds, are not waited for."""
         if not isinstance(group, str) or not group:
-            raise JobProgramError(f"an alignment group has a name, not {group!r}")
+            raise JobProgramError(f"an alignment group needs a name, not {group!r}")
         return dataclasses.replace(self, alignment=(group, max_drift))
 
     def proto(self) -> job.WatermarkStrategy:
@@ -139,9 +139,9 @@ def _takes_two(function: Callable[..., Any]) -> bool:
 
 def _ms(what: str, duration: timedelta, least: int = 1) -> int:
     if not isinstance(duration, timedelta):
-        raise JobProgramError(f"the {what} of a watermark strategy is a timedelta(seconds=...), not {duration!r}")
+        raise JobProgramError(f"the {what} of a watermark strategy must be a timedelta(seconds=...), not {duration!r}")
     if duration < least * MILLISECOND:
-        raise JobProgramError(f"the {what} of a watermark strategy must be at least {least} ms, and is {duration}")
+        raise JobProgramError(f"the {what} of a watermark strategy must be at least {least} ms, but is {duration}")
     return duration // MILLISECOND
 
 
@@ -154,9 +154,9 @@ def millis(at: Any) -> int:
     try:
         time = operator.index(at)
     except TypeError:
-        raise TypeError(f"a time is a whole number of ms since 1970, or a datetime with a time zone, not {at!r}") from None
+        raise TypeError(f"a time must be a whole number of ms since 1970, or a datetime with a time zone, not {at!r}") from None
     if abs(time) > LATEST:
-        raise ValueError(f"{time} ms since 1970 is no time")
+        raise ValueError(f"{time} ms since 1970 is not a valid time")
     return time
 
 

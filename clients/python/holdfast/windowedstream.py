@@ -26,7 +26,7 @@ def operator_of(plan: Plan) -> WindowOperator:
     """The function behind windows. Refuses what cannot be."""
     windows = plan.windows
     if type(windows) not in KINDS:
-        raise JobProgramError(f"windows are such as TumblingEventTimeWindows.of(timedelta(minutes=1)), and not {windows!r}")
+        raise JobProgramError(f"expected windows such as TumblingEventTimeWindows.of(timedelta(minutes=1)), got {windows!r}")
     if not windows.event_time and (plan.lateness or plan.late):
         raise JobProgramError("nothing is late where windows go by the clock or by count: leave out the lateness and its output")
     if plan.early and type(windows) is CountWindows:
@@ -34,7 +34,7 @@ def operator_of(plan: Plan) -> WindowOperator:
     for aggregate in plan.aggregates:
         if isinstance(aggregate, type) or not all(callable(getattr(aggregate, name, None)) for name in ("add", "get_result")):
             hint = f"{aggregate.__name__}()" if isinstance(aggregate, type) else "Count() or an AggregateFunction"
-            raise JobProgramError(f"a window takes an object that aggregates, such as {hint}, and not {aggregate!r}")
+            raise JobProgramError(f"a window needs an aggregate such as {hint}, not {aggregate!r}")
     if plan.function is not None:
         check_function(plan.function, plan.keyed)
     return KINDS[type(windows)](plan)
@@ -110,7 +110,7 @@ def count_windows(size: int, slide: int = 0) -> CountWindows:
     """Windows of as many values."""
     for what, number in (("size", size), ("slide", slide or size)):
         if type(number) is not int or number < 1:
-            raise JobProgramError(f"the {what} of windows by count is a number of values, and not {number!r}")
+            raise JobProgramError(f"the {what} of windows by count must be a number of values, not {number!r}")
     return CountWindows(size, slide or size)
 
 
@@ -131,7 +131,7 @@ def windowed(
 
     def decorate(function: Callable[..., Any]) -> WindowOperator:
         if not aggregates:
-            raise JobProgramError("@windowed needs what the function gets, such as count=Count()")
+            raise JobProgramError("@windowed needs at least one aggregate for the function, such as count=Count()")
         check_call(default_name(function) or "the function", function, "key", "window", **aggregates)
         names = tuple(aggregates)
 

@@ -58,9 +58,9 @@ def check_function(function: Any, keyed: bool) -> None:
         raise JobProgramError(f"a window needs an object of the class: {function.__name__}()")
     if isinstance(function, other) or not isinstance(function, wanted) and not callable(function):
         called = "(key, window, value)" if keyed else "(window, value)"
-        raise JobProgramError(f"a window needs a function of {called}, or a {wanted.__name__}, and not {function!r}")
+        raise JobProgramError(f"a window needs a function of {called}, or a {wanted.__name__}, not {function!r}")
     if is_async(getattr(function, "process", function)):
-        raise JobProgramError("the function of a window cannot be a coroutine function: use one behind it, with map or flat_map")
+        raise JobProgramError("the function of a window cannot be a coroutine function: use one after it, with map or flat_map")
 
 
 def emitter(function: Any, keyed: bool, listed: bool, time: Any) -> Emit:

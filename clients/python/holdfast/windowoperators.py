@@ -169,7 +169,7 @@ class WindowOperator(Builtin):
     def _added(self, value: Any, place: int, held: Any) -> Any:
         """Returns an accumulator with one more value."""
         if not -FARTHEST < place < FARTHEST - self._windows.span:
-            raise ValueError(f"the record has the time {place}, which is no number of ms since 1970 that a window can have")
+            raise ValueError(f"the record has the time {place}, which is outside the range of ms since 1970 that windows support")
         if self._lists:
             count = held and (held[self._lists[0]] if self._plan.names else held)
             self._values.add(place, self._task.copy.arrival() if self._by_arrival else count or 0, value)

@@ -180,7 +180,7 @@ def test_json_for_others_is_plain(value, text):
 
 @pytest.mark.parametrize("value", [float("nan"), [float("inf")], {"a": object()}, lambda: 1])
 def test_what_has_no_json_is_refused_with_the_operator(value):
-    with pytest.raises(TypeError, match="what operator 'scorer' puts out goes to another program, and this .* has no form in JSON"):
+    with pytest.raises(TypeError, match="the output of operator 'scorer' goes to another program, and this .* has no form in JSON"):
         Abroad("scorer", dict).hold(value)
 
 
@@ -189,7 +189,7 @@ def test_keys_have_the_type_that_is_declared():
     for type_, key in (float, float("nan")), (str, 5), (int, "5"):
         with pytest.raises((TypeError, ValueError)):
             settled(lambda _, key=key: key, type_)("")
-    with pytest.raises(hf.JobProgramError, match="keys that another program reads are str"):
+    with pytest.raises(hf.JobProgramError, match="keys that another program reads must be str"):
         settled(tuple, tuple)
     env = hf.StreamExecutionEnvironment("127.0.0.1:1")
     stream = env.from_source(hf.KafkaSource("in", {"bootstrap.servers": "127.0.0.1:1"}))

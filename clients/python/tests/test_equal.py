@@ -73,7 +73,7 @@ def test_one_odd_record_does_not_decide_the_type_of_all_keys(key_type, values, g
 
 
 def test_key_types_that_cannot_be_are_refused():
-    with pytest.raises(hf.JobProgramError, match="list is no type of keys"):
+    with pytest.raises(hf.JobProgramError, match="list cannot be the type of keys"):
         StreamTest(lambda values: values.key_by(list, key_type=list).map(str))
     with pytest.raises(hf.JobProgramError, match="keys of one type"):
         StreamTest(lambda a, b: a.key_by(str, str).interval_join(b.key_by(len, int)).between(0, 1).process(max))

@@ -167,7 +167,7 @@ def test_renamed_fields_of_structs():
 def test_what_no_longer_fits_is_said(caplog):
     number = dataclass("Line", ("sku", int))
     assert [read_by(Line, Line("a7"), number), read_by(Line, Line("a7"), number)] == [number("a7")] * 2
-    assert [record.getMessage() for record in caplog.records] == ["state 'profile': its type says int, and 'a7' is none; it comes as it is"] * 2
+    assert [record.getMessage() for record in caplog.records] == ["state 'profile': its type says int, which 'a7' does not match; it stays as it is"] * 2
     with pytest.raises(StateError, match=r"state 'profile': 'blue' is no Color \(at the key 'k'\)"):
         read_by(dict, {"color": "blue"}, dataclass("Line", ("color", Color)))
 
@@ -236,7 +236,7 @@ def test_descriptor_names_what_it_migrates():
     spec = hf.MapStateDescriptor("s", Long, type_version=2, migrate=from_line).proto()
     assert [(older.type_version, older.type) for older in spec.migrates] == [(0, "json"), (1, "json")]
     for version, migrate in ((0, in_euros), (1, {1: in_euros}), (1, {})):
-        with pytest.raises(JobProgramError, match=f"state 's': migrate= converts versions below type_version=, and that is {version}"):
+        with pytest.raises(JobProgramError, match=f"state 's': migrate= converts only versions below type_version=, which is {version}"):
             hf.ValueStateDescriptor("s", float, type_version=version, migrate=migrate).proto()
 
 

@@ -109,8 +109,8 @@ def test_offsets_are_shown_as_the_go_client_does(env):
     (hf.KafkaOffsetsInitializer.offsets({"words": 3}), r"given as \{\(topic, partition\): offset\}, and one is 'words': 3"),
     (hf.KafkaOffsetsInitializer.offsets({("words", "0"): 3}), r"and one is \('words', '0'\): 3"),
     (hf.KafkaOffsetsInitializer.offsets({("words", 0): "3"}), r"and one is \('words', 0\): '3'"),
-    (hf.KafkaOffsetsInitializer.timestamp("2026-01-31"), "a whole number of ms since 1970, and is '2026-01-31'"),
-    (hf.KafkaOffsetsInitializer.timestamp(1.5), "a whole number of ms since 1970, and is 1.5"),
+    (hf.KafkaOffsetsInitializer.timestamp("2026-01-31"), "a whole number of ms since 1970, but is '2026-01-31'"),
+    (hf.KafkaOffsetsInitializer.timestamp(1.5), "a whole number of ms since 1970, but is 1.5"),
 ])
 def test_positions_in_another_form_are_refused(env, given, text):
     words(env, starting_offsets=given).print()
@@ -207,7 +207,7 @@ def test_uid_after_key_by_is_that_of_the_operator_before(host, caplog):
     threading.Thread(target=finish, args=(host,)).start()
     env.execute("uid")
     assert [operator.uid for operator in host.submitted.get().spec.operators] == ["by-word", "counter"]
-    assert "uid('by-word') stands after key_by or the like, which is no operator, and so names 'kafka-source' before it" in caplog.text
+    assert "uid('by-word') follows key_by or the like, which is not an operator, so it names 'kafka-source' before it" in caplog.text
 
 
 def test_each_source_has_a_sink_for_dead_letters(env):

@@ -54,7 +54,7 @@ CASES = {
     "later": (b"{}", lambda env, source: env.from_source(source).key_by(lambda v: "k").map(str, uid="m").process(keyed, uid="n").print(),
               "n: KeyError: 'user'"),
     "serializer": (b"{}", written, "out: KeyError: 'user'"),
-    "type": (b'{"user": 1}', written, "out: TypeError: keys and values of records are str, bytes or None, and a serializer gave int"),
+    "type": (b'{"user": 1}', written, "out: TypeError: keys and values of records must be str, bytes or None, but a serializer gave int"),
 }
 
 

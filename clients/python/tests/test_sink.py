@@ -114,7 +114,7 @@ def put(request):
 
 
 @pytest.mark.parametrize("value, error", [
-    (hf.ProducerRecord("v", headers=[("a", 1)]), "keys and values of records are str, bytes or None"), (hf.ProducerRecord("v", partition="1"), "integer"),
+    (hf.ProducerRecord("v", headers=[("a", 1)]), "keys and values of records must be str, bytes or None"), (hf.ProducerRecord("v", partition="1"), "integer"),
     (hf.ProducerRecord("v", headers=[(b"a", b"1")]), "the name of a header"), (hf.ProducerRecord("v", timestamp=datetime(2026, 1, 31)), "timestamp"),
     (("k", "v", "more"), "too many values"),
 ])

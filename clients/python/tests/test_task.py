@@ -338,11 +338,11 @@ def test_side_output_is_a_stream_of_its_own(run, keyed):
 def test_what_belongs_to_an_operator_is_refused_elsewhere():
     stream = hf.StreamExecutionEnvironment().from_source(object())
     for of in (lambda s: s.set_parallelism(2), lambda s: s.get_side_output(LATE), lambda s: s.returns(int)):
-        with pytest.raises(hf.JobProgramError, match="is that of an operator"):
+        with pytest.raises(hf.JobProgramError, match="belongs to an operator"):
             of(stream.rebalance())
     with pytest.raises(hf.JobProgramError, match="only process functions have side outputs"):
         stream.map(str).get_side_output(LATE)
-    with pytest.raises(hf.JobProgramError, match="the parallelism must be from 1 to 32768, and is 0"):
+    with pytest.raises(hf.JobProgramError, match="the parallelism must be from 1 to 32768, but is 0"):
         stream.set_parallelism(0)
     with pytest.raises(hf.JobProgramError, match="CoFlatMap needs an object with flat_map1"):
         stream.connect(stream).flat_map(str)

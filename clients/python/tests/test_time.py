@@ -69,11 +69,11 @@ def test_watermark_strategy_of_a_source():
     (lambda stream: stream.flat_map(str).assign_timestamps_and_watermarks(hf.WatermarkStrategy()), "nothing but map and filter"),
     (lambda stream: stream.map(str).set_parallelism(3).map(len).assign_timestamps_and_watermarks(
         hf.WatermarkStrategy().with_timestamp_assigner(int)), "where its source is read"),
-    (lambda stream: stream._env.from_source(None, hf.WatermarkStrategy()), "use assign_timestamps_and_watermarks"),
+    (lambda stream: stream._env.from_source(None, hf.WatermarkStrategy()), "call assign_timestamps_and_watermarks"),
     (lambda stream: hf.WatermarkStrategy.for_bounded_out_of_orderness(5).proto(), "a timedelta"),
     (lambda stream: hf.WatermarkStrategy().with_idleness(timedelta(0)).proto(), "at least 1 ms"),
     (lambda stream: hf.WatermarkStrategy().with_timestamp_assigner(7), "a function or a TimestampAssigner"),
-    (lambda stream: stream.key_by(str).process_batch(type("F", (Remind,), {"process_batch": None})()), "have no timers"),
+    (lambda stream: stream.key_by(str).process_batch(type("F", (Remind,), {"process_batch": None})()), "cannot have timers"),
     (lambda stream: hf.stateful(t=hf.EventTimeTimer("t", lambda key, other: None))(lambda value, t: None), "other"),
 ])
 def test_what_cannot_be_is_refused(use, message):

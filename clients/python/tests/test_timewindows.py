@@ -69,7 +69,7 @@ def test_windows_that_cannot_be_are_refused(args, told):
 
 
 def test_in_a_zone_the_size_is_a_multiple_of_the_slide():
-    with pytest.raises(JobProgramError, match="60000 ms is none of 40000 ms"):
+    with pytest.raises(JobProgramError, match="60000 ms is no multiple of 40000 ms"):
         SlidingEventTimeWindows.of(60_000, 40_000, time_zone="Europe/Berlin")
 
 

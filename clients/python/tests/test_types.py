@@ -442,7 +442,7 @@ def test_what_would_not_come_back_is_named():
 
 
 def test_model_that_is_not_finished_is_refused():
-    with pytest.raises(JobProgramError, match="state 's': Unfinished names a class that there is not: name 'Nowhere'"):
+    with pytest.raises(JobProgramError, match="state 's': Unfinished names a class that does not exist: name 'Nowhere'"):
         hf.ValueStateDescriptor("s", Unfinished).proto()
 
 

@@ -154,7 +154,7 @@ program.on("message", (message: ToConnection) => {
 setReady(false)
 if (readyAddress) {
   const [, host, port] = /^\[?(.*?)\]?:(\d+)$/.exec(readyAddress) ?? []
-  if (!port) throw new Error(`HOLDFAST_READY_ADDRESS is "${readyAddress}", and not host:port or :port`)
+  if (!port) throw new Error(`HOLDFAST_READY_ADDRESS must be host:port or :port, but is "${readyAddress}"`)
   const probes = createServer((_, response) => response.writeHead(ready ? 200 : 503).end())
   await once(probes.listen(Number(port), host || undefined), "listening")
 }

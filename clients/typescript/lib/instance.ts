@@ -179,7 +179,7 @@ export class Instance implements Context<unknown> {
 
   #keyIndex(what: string): number {
     const index = this.call.keyIndexes[this.row]
-    if (index === undefined) throw new Error(`${what} needs a record or a timer of a keyed stream in hand`)
+    if (index === undefined) throw new Error(`${what} is available only while a record or a timer of a keyed stream is processed`)
     return index
   }
 

@@ -75,7 +75,7 @@ public final class RecordErrorAction {
 
     private RecordErrors.Builder ofRetry(String method) {
         if (!policy.declared().getAction().equals("retry")) {
-            throw new IllegalStateException(method + " is for retry(), and this action is " + policy.declared().getAction());
+            throw new IllegalStateException(method + " applies only to retry(), but this action is " + policy.declared().getAction());
         }
         return policy.declared().toBuilder();
     }

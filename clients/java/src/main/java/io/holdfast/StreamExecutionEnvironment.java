@@ -319,7 +319,7 @@ public final class StreamExecutionEnvironment {
 
     static int positive(int parallelism) {
         if (parallelism < 1) {
-            throw new IllegalArgumentException("a parallelism must be at least 1, and is " + parallelism);
+            throw new IllegalArgumentException("a parallelism must be at least 1, but is " + parallelism);
         }
         return parallelism;
     }

@@ -120,7 +120,7 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
     private <S, V, R> SingleOutputStreamOperator<R> results(Aggregate kind, Node.Argument in, Node fold, TypeInformation<S> kept,
             Finish<S, V> finish, ProcessWindowFunction<V, R, K, W> function) {
         if (function instanceof CheckpointedFunction) {
-            throw new IllegalArgumentException("a window function cannot have operator state: give it to a function behind it");
+            throw new IllegalArgumentException("a window function cannot have operator state: give it to a function after it");
         }
         StreamExecutionEnvironment env = stream.env;
         Node step = env.graph.add(new Node(List.of(in)));

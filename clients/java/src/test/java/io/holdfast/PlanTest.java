@@ -74,7 +74,7 @@ class PlanTest {
                 .window(TumblingEventTimeWindows.of(Jobs.TEN)).sum(0).onRecordError(RecordErrorAction.deadLetter("letters")).print();
         assertEquals(List.of("", "", "retry", "", "", "dead-letter", "dead-letter", "", ""),
                 env.graph.compile().stream().map(step -> step.getOnError().getAction()).toList());
-        assertTrue(refusal(() -> RecordErrorAction.skip().withTimeout(Jobs.TEN)).contains("is for retry()"));
+        assertTrue(refusal(() -> RecordErrorAction.skip().withTimeout(Jobs.TEN)).contains("applies only to retry()"));
     }
 
     @Test

@@ -59,7 +59,7 @@ public final class Batch {
 
     int key() {
         if (key < 0) {
-            throw new IllegalStateException("there is no key in hand: keyed state and timers need a value or timer behind keyBy");
+            throw new IllegalStateException("there is no current key: keyed state and timers need a value or timer after keyBy");
         }
         return key;
     }

@@ -83,7 +83,7 @@ final class Connection extends ClientCall.Listener<RunResponse> {
 
     private synchronized List<ExecutorService> abandon() {
         end.complete(null);
-        call.cancel("the program has given the stream up", null);
+        call.cancel("the program has closed the stream", null);
         for (Instance instance : instances.values()) {
             instance.task.abandoned = true;
             instance.thread.execute(() -> handle(instance.task, Call.newBuilder().setKind(CallKind.CALL_KIND_CLOSE).build()));

@@ -12,7 +12,7 @@ public final class Durations {
 
     public static long atLeast(long millis, String what, Duration duration) {
         if (duration.isNegative() || duration.toMillis() < millis) {
-            throw new IllegalArgumentException(what + " must be at least " + millis + " ms, and is " + duration);
+            throw new IllegalArgumentException(what + " must be at least " + millis + " ms, but is " + duration);
         }
         return duration.toMillis();
     }

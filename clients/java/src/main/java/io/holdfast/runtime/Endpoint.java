@@ -37,7 +37,7 @@ final class Endpoint {
         Arrays.stream(variables.getOrDefault("HOLDFAST_ADDRESS", "127.0.0.1:7070").split(",")).map(String::strip)
                 .filter(address -> !address.isEmpty()).forEach(addresses::add);
         if (addresses.isEmpty() || !addresses.stream().allMatch(address -> address.matches("unix://.+|[^/\\s]+:\\d{1,5}"))) {
-            throw new IllegalArgumentException("HOLDFAST_ADDRESS must be host:port or unix:///PATH, and is " + addresses);
+            throw new IllegalArgumentException("HOLDFAST_ADDRESS must be host:port or unix:///PATH, but is " + addresses);
         }
         Map.of("CERT_FILE", "KEY_FILE", "KEY_FILE", "CERT_FILE").forEach(this::needs);
         List.of("CERT_FILE", "SERVER_NAME").forEach(name -> needs(name, "CA_FILE"));

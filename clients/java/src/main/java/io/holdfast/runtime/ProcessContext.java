@@ -94,7 +94,7 @@ final class ProcessContext extends AbstractProcessFunction<Object, Object>.OnTim
 
     private Task keyed() {
         if (keyType == null) {
-            throw new IllegalStateException("keys and timers are for the function right behind keyBy");
+            throw new IllegalStateException("keys and timers are available only to the function right after keyBy");
         }
         return task;
     }

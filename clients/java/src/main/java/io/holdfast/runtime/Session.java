@@ -157,7 +157,7 @@ public final class Session {
         if (address.isEmpty()) {
             return null;
         } else if (!address.matches(".*:\\d{1,5}")) {
-            throw new IllegalArgumentException("HOLDFAST_READY_ADDRESS must be host:port or :port, and is " + address);
+            throw new IllegalArgumentException("HOLDFAST_READY_ADDRESS must be host:port or :port, but is " + address);
         }
         String host = address.substring(0, address.lastIndexOf(':'));
         int port = Integer.parseInt(address.substring(host.length() + 1));

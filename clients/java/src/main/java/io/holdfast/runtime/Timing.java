@@ -34,7 +34,7 @@ public final class Timing {
     public Node tell(Node node, Watermarks watermarks, boolean assigns, Modes modes) {
         Node source = sourceOf(node);
         if (!source.step.hasKafkaSource() && !source.step.hasGivenSource()) {
-            throw new IllegalStateException("a source tells the time: assign timestamps before a window, a join or connect");
+            throw new IllegalStateException("event time comes from a source: assign timestamps before a window, a join or connect");
         } else if (watermarks == null && !assigns) {
             return node;
         }

@@ -110,7 +110,7 @@ final class Tagged {
             case MAP -> map(PARTS.decode(data, at + 1, length - 1));
             case NAMED -> named(BYTES_LIST.decode(data, at + 1, length - 1));
             case EXACT -> Exact.decode(data, at + 1, length - 1);
-            default -> throw new IOException("a value was written with another type than Types.ANY, as which it is read");
+            default -> throw new IOException("a value is read as Types.ANY, but was written with another type");
         };
     }
 

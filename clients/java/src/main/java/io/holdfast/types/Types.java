@@ -93,7 +93,7 @@ public final class Types {
 
     private static long read(byte[] data, int at, int length) throws IOException {
         if (length != Long.BYTES) {
-            throw new IOException("a number has 8 bytes, and this value has " + length);
+            throw new IOException("a number needs 8 bytes, but this value has " + length);
         }
         return (long) INT64.get(data, at);
     }
