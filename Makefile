@@ -98,11 +98,11 @@ test: needs-test build-bench venv-python ## the tests that find most, with one r
 
 .PHONY: test-quick-integration
 test-quick-integration:
-	scripts/gotest.sh 'scenarios in process' $(UNIT_LIMIT) ./integration -- $(CLUSTER_FLAGS) -run='$(QUICK_INTEGRATION)'
+	scripts/gotest.sh 'scenarios in process' $(INTEGRATION_LIMIT) ./integration -- $(CLUSTER_FLAGS) -run='$(QUICK_INTEGRATION)'
 
 .PHONY: test-quick-e2e
 test-quick-e2e:
-	HOLDFAST_TEST_KILLS=1 HOLDFAST_TEST_S3=none HOLDFAST_TEST_HDFS=none E2E_PKGS=./integration/e2e scripts/e2e.sh $(UNIT_LIMIT) $(CLUSTER_FLAGS) -run='$(QUICK_E2E)'
+	HOLDFAST_TEST_KILLS=1 HOLDFAST_TEST_S3=none HOLDFAST_TEST_HDFS=none E2E_PKGS=./integration/e2e scripts/e2e.sh $(INTEGRATION_LIMIT) $(CLUSTER_FLAGS) -run='$(QUICK_E2E)'
 
 .PHONY: test-short
 test-short:

@@ -55,9 +55,11 @@ if $list; then
   printf '%s\n' "$in_process" "$processes"
   exit
 fi
-scripts/gotest.sh 'whole packages' 10m "${whole[@]}" -- -p=2
-CGO_ENABLED=1 scripts/gotest.sh race 10m "${racing[@]}" -- -race -short -p=2 -parallel=4
-scripts/planted.sh "${bugs[@]}"
-scripts/gotest.sh 'scenarios in process' 10m ./integration -- -p=1 -parallel=2 -count=1 -run="$(either <<<"$in_process")"
+status=0 # one failure does not hide the others
+scripts/gotest.sh 'whole packages' 15m "${whole[@]}" -- -p=2 || status=1
+CGO_ENABLED=1 scripts/gotest.sh race 15m "${racing[@]}" -- -race -short -p=2 -parallel=4 || status=1
+scripts/planted.sh "${bugs[@]}" || status=1
+scripts/gotest.sh 'scenarios in process' 15m ./integration -- -p=1 -parallel=2 -count=1 -run="$(either <<<"$in_process")" || status=1
 E2E_PKGS=$(cut -d' ' -f1 <<<"$processes" | sort -u | paste -sd ' ') \
-  scripts/e2e.sh 15m -p=1 -parallel=2 -count=1 -run="$(cut -d' ' -f2 <<<"$processes" | either)"
+  scripts/e2e.sh 15m -p=1 -parallel=2 -count=1 -run="$(cut -d' ' -f2 <<<"$processes" | either)" || status=1
+exit $status

@@ -108,7 +108,7 @@ class DataStream:
             (given, *others), what = source.inputs, source.name.partition(":")[0]
             if others or given.partitioning != job.PARTITIONING_FORWARD or given.tag or what not in ("Map", "Filter"):
                 raise JobProgramError(
-                    "assign_timestamps_and_watermarks must follow a source, with only map and filter between them"
+                    "assign_timestamps_and_watermarks must follow a source, with only map and filter between"
                 )
             source = given.node
         if source.watermarks is not None:
@@ -119,7 +119,7 @@ class DataStream:
 
     def _operator(self, what: str) -> Node:
         if not self._own:
-            raise JobProgramError(f"the {what} belongs to an operator: set it right after that operator, or after the next function")
+            raise JobProgramError(f"the {what} belongs to an operator: set it right after that one, or after the next function")
         return self._node
 
     def map(self, function: Any, uid: str = "") -> DataStream:

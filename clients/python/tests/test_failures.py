@@ -402,7 +402,7 @@ def test_records_that_ended_attempts_are_not_shown_to_user_code():
     job = tolerant(lambda stream, _: stream.map(lambda value: seen.append(value) or value).print())
     job.task.ended = {("words", 0, 1)}
     assert job.begin("a", "x", "b").go() == (3, ["a", "b"])
-    assert seen == ["a", "b"] and "again and again" in headers(job.letters.rows[0])["message"]
+    assert seen == ["a", "b"] and "repeatedly" in headers(job.letters.rows[0])["message"]
 
 
 def test_record_that_ended_attempts_is_named_where_none_may_fail():

@@ -66,7 +66,7 @@ def test_watermark_strategy_of_a_source():
 
 
 @pytest.mark.parametrize("use, message", [
-    (lambda stream: stream.flat_map(str).assign_timestamps_and_watermarks(hf.WatermarkStrategy()), "nothing but map and filter"),
+    (lambda stream: stream.flat_map(str).assign_timestamps_and_watermarks(hf.WatermarkStrategy()), "only map and filter"),
     (lambda stream: stream.map(str).set_parallelism(3).map(len).assign_timestamps_and_watermarks(
         hf.WatermarkStrategy().with_timestamp_assigner(int)), "where its source is read"),
     (lambda stream: stream._env.from_source(None, hf.WatermarkStrategy()), "call assign_timestamps_and_watermarks"),

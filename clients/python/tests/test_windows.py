@@ -215,7 +215,7 @@ def test_windows_over_all_values():
 
 
 @pytest.mark.parametrize("build, told", [
-    (lambda s: s.window(5), "not 5"), (lambda s: s.window(hf.TumblingEventTimeWindows), "expected windows such as"),
+    (lambda s: s.window(5), "got 5"), (lambda s: s.window(hf.TumblingEventTimeWindows), "expected windows such as"),
     (lambda s: s.count_window(0), "number of values"), (lambda s: s.count_window(5).allowed_lateness(5), "nothing is late"),
     (lambda s: s.window(hf.TumblingProcessingTimeWindows.of(5)).side_output_late_data(hf.OutputTag("late")), "nothing is late"),
 ])
