@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/encoding/prototext"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -19,9 +20,7 @@ import (
 func configured(t *testing.T, text string) *StreamExecutionEnvironment {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "hf.yaml")
-	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 	t.Setenv("HOLDFAST_CONFIG", name)
 	return GetExecutionEnvironment(WithLogger(slog.New(slog.DiscardHandler)))
 }
@@ -31,14 +30,10 @@ func specIs(t *testing.T, env *StreamExecutionEnvironment, want string) {
 	t.Helper()
 	numbers(env, "s")
 	got, err := env.job.Spec("job")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	got.Operators = nil
 	wanted := &holdfastv1.JobSpec{}
-	if err := prototext.Unmarshal([]byte(`name: "job" `+want), wanted); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, prototext.Unmarshal([]byte(`name: "job" `+want), wanted))
 	if !proto.Equal(got, wanted) {
 		t.Errorf("got  %v\nwant %v", got, wanted)
 	}
@@ -220,9 +215,7 @@ func TestDefaults_Restore(t *testing.T) {
 	restoreIs := func(env *StreamExecutionEnvironment, want string) {
 		t.Helper()
 		wanted := &holdfastv1.RestoreFrom{}
-		if err := prototext.Unmarshal([]byte(want), wanted); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, prototext.Unmarshal([]byte(want), wanted))
 		if !proto.Equal(env.job.Restore, wanted) {
 			t.Errorf("got %v, want %v", env.job.Restore, wanted)
 		}

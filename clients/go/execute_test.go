@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/datagen"
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/engine/faketest"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -94,9 +95,7 @@ func TestExecute_SubmitIsTriedAgainWhileUnavailable(t *testing.T) {
 		t.Fatalf("Hello is %v", s.Hello)
 	}
 	s.JobEnded(holdfastv1.JobStatus_JOB_STATUS_FINISHED)
-	if err := result(t, done); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, result(t, done))
 }
 
 func TestExecute_ARefusedSubmissionEndsTheProgram(t *testing.T) {
@@ -177,9 +176,7 @@ func TestExecute_OneStreamForEachSlot(t *testing.T) {
 	}
 	// The end of the job on one stream ends them all.
 	last.JobEnded(holdfastv1.JobStatus_JOB_STATUS_FINISHED)
-	if err := result(t, done); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, result(t, done))
 }
 
 func TestExecute_StopsWithItsContext(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/datagen"
 	"github.com/holdfast-io/holdfast/clients/go/sink"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -169,9 +170,7 @@ func TestSpec_DescribesTheGraph(t *testing.T) {
 	keyed := KeyByCoPartitioned(numbers(env, "s"), constant)
 	Map(keyed, "m", &stateful{names: []string{"count", "other"}}).Print()
 	spec, err := env.job.Spec("job")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	want := &holdfastv1.JobSpec{}
 	err = protojson.Unmarshal([]byte(`{
 	  "name": "job",
@@ -190,9 +189,7 @@ func TestSpec_DescribesTheGraph(t *testing.T) {
 	  "restartStrategy": {"fixedDelay": {"attempts": 3, "delayMs": "1000"}},
 	  "stateBackend": {"name": "memory", "memoryMaxSize": "1000"}
 	}`), want)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if !proto.Equal(spec, want) {
 		t.Fatalf("spec is %s", protojson.Format(spec))
 	}
@@ -206,9 +203,7 @@ func TestSpec_IsTheSameInEveryProcess(t *testing.T) {
 		s.Print()
 		Map(KeyBy(s, constant), "m", &stateful{names: []string{"a"}}).Print()
 		spec, err := env.job.Spec("job")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return spec
 	}
 	if !proto.Equal(make(), make()) {
@@ -250,9 +245,7 @@ func TestSpec_AutoParallelism(t *testing.T) {
 			env := set(t)
 			Map(numbers(env, "s"), "m", MapFunc[string, string](func(s string) (string, error) { return s, nil })).SetParallelism(2).Print()
 			spec, err := env.job.Spec("job")
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			if s, m := spec.Operators[0], spec.Operators[1]; s.Parallelism != 1 || !s.AutoParallelism || m.Parallelism != 2 || m.AutoParallelism {
 				t.Errorf("the specification is %v", spec)
 			}

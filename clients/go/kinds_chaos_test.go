@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/datagen"
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/engine/faketest"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 
@@ -195,9 +196,7 @@ func storedText(t *testing.T, state int, stored string) string {
 		var list []int64
 		for len(rest) > 0 {
 			e, next, err := statevalue.NextElement(rest, timed)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			list, rest = append(list, number(e.Value)), next
 		}
 		return fmt.Sprint(list)
@@ -205,9 +204,7 @@ func storedText(t *testing.T, state int, stored string) string {
 		numbers, texts := map[int64]int64{}, map[string]int64{}
 		for len(rest) > 0 {
 			e, next, err := statevalue.NextEntry(rest, timed)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			if rest = next; state == 4 {
 				texts[string(e.Key)] = number(e.Value)
 			} else {
@@ -258,9 +255,7 @@ func compareKindsWithout(t *testing.T, what string, v faketest.Version, without 
 	for _, p := range v.Positions {
 		oracles := map[string]*kindsOracle{}
 		r, err := datagen.NewSource(o).Open(t.Context(), source.OpenOptions{Splits: []source.Split{{Partition: p.GetPartition()}}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for read := int64(0); read < p.GetNextOffset(); {
 			var b source.Batch
 			if err := r.Poll(t.Context(), &b, int(min(p.GetNextOffset()-read, 1000))); err != nil && b.Len() == 0 {

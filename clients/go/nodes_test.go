@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // environmentOf returns what a program gets that says nothing, beside this file of the current
@@ -27,12 +28,8 @@ func environmentOf(t *testing.T, local string, options ...Option) (*StreamExecut
 	t.Setenv("HOLDFAST_CONFIG", "")
 	if local != "" {
 		dir := filepath.Join(home, "config", "holdfast")
-		if err := os.MkdirAll(dir, 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(filepath.Join(dir, "local.json"), []byte(local), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.MkdirAll(dir, 0o700))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "local.json"), []byte(local), 0o600))
 	}
 	out := &safeBuffer{}
 	return GetExecutionEnvironment(append(options, WithLogger(slog.New(slog.NewTextHandler(out, nil))))...), out
@@ -98,9 +95,7 @@ func TestNodes_AddressWithoutAPort(t *testing.T) {
 // connection and never answers.
 func TestNodes_SaysWhatIsTried(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer l.Close()
 	t.Setenv("HOLDFAST_ADDRESS", "")
 	e, out := environmentOf(t, `{"version":1,"dir":"/c","addresses":["`+l.Addr().String()+`"]}`)

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -35,9 +36,7 @@ func TestOperatorState_IsInTheSpecification(t *testing.T) {
 	env := GetExecutionEnvironment()
 	Map(numbers(env, "s"), "m", &keeping{})
 	spec, err := env.job.Spec("job")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	want := []*holdfastv1.OperatorStateDescriptor{
 		{Name: "list", Mode: holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_SPLIT_DISTRIBUTE, Type: "string", TypeVersion: 2},
 		{Name: "union", Mode: holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_UNION, Type: "string"},
@@ -95,9 +94,7 @@ func TestOperatorState_AgainstAModel(t *testing.T) {
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		op, k := env.job.Planning("job", "op", false), &keeping{}
-		if err := op.Open(k); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, op.Open(k))
 		list, rules := []string{"of Execute"}, map[string]int64{"of Execute": 1}
 		var taken []snapshot
 		for i := range 60 {
@@ -128,9 +125,7 @@ func TestOperatorState_AgainstAModel(t *testing.T) {
 				states, err = op.Snapshot(1, k)
 				taken = append(taken, snapshot{states, slices.Clone(list), maps.Clone(rules)})
 			}
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			if got, err := k.list.Get(); err != nil || !slices.Equal(got, list) {
 				t.Fatalf("seed %d, step %d: the list is %v, want %v (%v)", seed, i, got, list, err)
 			}
@@ -148,9 +143,7 @@ func TestOperatorState_AgainstAModel(t *testing.T) {
 				}
 				return nil
 			}
-			if err := errors.Join(o.Open(restored), restored.rules.Remove("of Execute")); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, errors.Join(o.Open(restored), restored.rules.Remove("of Execute")))
 			delete(s.rules, "of Execute") // Open puts it
 			got, err := restored.list.Get()
 			if err != nil || !slices.Equal(got, append(s.list, "of Execute")) || !maps.Equal(entriesOf(t, restored.rules), s.rules) {
@@ -163,9 +156,7 @@ func TestOperatorState_AgainstAModel(t *testing.T) {
 func entriesOf(t *testing.T, s *BroadcastState[string, int64]) map[string]int64 {
 	t.Helper()
 	all, err := s.Entries()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	out := maps.Collect(all)
 	for k, want := range out {
 		if v, found, err := s.Get(k); !found || v != want || err != nil {
@@ -189,9 +180,7 @@ func (h *hooked) SnapshotState(n uint64) error {
 
 func TestCheckpointedFunction_IsToldFirst(t *testing.T) {
 	op, h := GetExecutionEnvironment().job.Planning("job", "op", false), &hooked{}
-	if err := op.Open(h); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, op.Open(h))
 	states, err := op.Snapshot(7, h)
 	if err != nil || !slices.Equal(h.told, []uint64{7}) || !strings.Contains(string(states[1].Content), "7") {
 		t.Fatalf("told %v, %v, %v", h.told, states, err)

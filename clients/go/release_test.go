@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/datagen"
 	"github.com/holdfast-io/holdfast/internal/await"
 	"github.com/holdfast-io/holdfast/internal/engine/faketest"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -27,9 +28,7 @@ func superseded(t *testing.T, metadata map[string]string) error {
 	st, err := status.New(codes.Unavailable, "generation 3 has replaced this version").WithDetails(&errdetails.ErrorInfo{
 		Reason: "SUPERSEDED", Domain: "holdfast", Metadata: metadata,
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return st.Err()
 }
 
@@ -65,9 +64,7 @@ func TestExecute_StandsByWhileAnotherReleaseHasTheJob(t *testing.T) {
 	}
 	again.Welcome(nil)
 	again.JobEnded(holdfastv1.JobStatus_JOB_STATUS_FINISHED)
-	if err := result(t, done); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, result(t, done))
 
 	first, second := <-h.Submitted, <-h.Submitted
 	if !first.GetFresh() || first.GetReplacesGeneration() != 1 || first.GetRelease() != "v1" || !slices.Equal(first.GetDroppedStates(), []string{"counter/seen", "old/*"}) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/kafka"
 	"github.com/holdfast-io/holdfast/clients/go/sink"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -28,9 +29,7 @@ func TestThrough_MakesTwoChains(t *testing.T) {
 		first := Map(KeyBy(numbers(env, "s"), constant), "m", &stateful{names: []string{"a"}})
 		Map(KeyBy(Rebalance(first), itself).Through(between("t")), "n", &stateful{names: []string{"b"}}).SetParallelism(3)
 		spec, err := env.job.Spec("job")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		var uids []string
 		for _, o := range spec.Operators {
 			uids = append(uids, o.Uid)
@@ -58,9 +57,7 @@ func TestThrough_DeadLettersHaveItsParallelism(t *testing.T) {
 	env.OnRecordError(DeadLetter(kafka.NewSink("letters", kafka.Properties{"bootstrap.servers": "k:1"})))
 	Map(KeyBy(numbers(env, "s").SetParallelism(2), itself).Through(between("t")), "n", &stateful{names: []string{"b"}}).SetParallelism(3)
 	spec, err := env.job.Spec("job")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, o := range spec.Operators {
 		want := map[string]uint32{"s": 2, "s-through-sink": 2, "s-dead-letters": 2, "s-through": 3, "n": 3, "s-through-dead-letters": 3}[o.Uid]
 		if o.Parallelism != want {

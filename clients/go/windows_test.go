@@ -11,6 +11,7 @@ import (
 
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/clients/go/holdfasttest"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // windowsOf are the windows of a vector.
@@ -33,9 +34,7 @@ func (v windowsOf) assigner(t *testing.T) holdfast.WindowAssigner {
 	a := holdfast.SlidingEventTimeWindows(ms(v.SizeMs), ms(v.SlideMs)).Offset(ms(v.OffsetMs))
 	if v.Zone != "" {
 		zone, err := time.LoadLocation(v.Zone)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		a = a.In(zone)
 	}
 	return a
@@ -59,15 +58,11 @@ type run struct {
 func runs(t *testing.T) []run {
 	t.Helper()
 	b, err := os.ReadFile("../conformance/windows.json")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var vectors struct {
 		Runs []run `json:"runs"`
 	}
-	if err := json.Unmarshal(b, &vectors); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, json.Unmarshal(b, &vectors))
 	if len(vectors.Runs) < 20 {
 		t.Fatalf("%d runs", len(vectors.Runs))
 	}

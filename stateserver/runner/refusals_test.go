@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 )
 
@@ -78,9 +79,7 @@ func TestPlans_AreRefusedWithTheCause(t *testing.T) {
 func TestSettings_AreThoseOfTheProgram(t *testing.T) {
 	t.Parallel()
 	c, onNode := cluster(t, 1), filepath.Join(t.TempDir(), "on-node.yaml")
-	if err := os.WriteFile(onNode, []byte("parallelism.default: 5"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(onNode, []byte("parallelism.default: 5"), 0o600))
 	for i, plan := range []string{
 		fmt.Sprintf(`environment { key: "HOLDFAST_CONFIG" value: %q }`, onNode),
 		`config_file: "parallelism.default: 2"`,
@@ -123,9 +122,7 @@ func answering(t *testing.T, name string, answer *simplev1.Answer) *program {
 
 func answerOf(t *testing.T, text string) *simplev1.Answer {
 	a := &simplev1.Answer{}
-	if err := prototext.Unmarshal([]byte(text), a); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, prototext.Unmarshal([]byte(text), a))
 	return a
 }
 

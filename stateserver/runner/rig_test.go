@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/daemon"
 )
 
@@ -46,9 +47,7 @@ type broker struct {
 
 func newBroker(t testing.TB, topics []string, opts ...kfake.Opt) *broker {
 	c, err := kfake.NewCluster(append(opts, kfake.NumBrokers(1), kfake.SeedTopics(2, topics...))...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	b := &broker{t: t, address: c.ListenAddrs()[0]}
 	if b.client, err = kgo.NewClient(kgo.SeedBrokers(b.address)); err != nil {
@@ -67,9 +66,7 @@ func (b *broker) plan(text string) string {
 }
 
 func (b *broker) write(records ...*kgo.Record) {
-	if err := b.client.ProduceSync(context.Background(), records...).FirstErr(); err != nil {
-		b.t.Fatal(err)
-	}
+	require.NoError(b.t, b.client.ProduceSync(context.Background(), records...).FirstErr())
 }
 
 // words writes n records of so many keys, each with its key as its value, and returns what a counter makes of them.
@@ -87,9 +84,7 @@ func (b *broker) words(topic string, n, keys int) (counts []string) {
 func (b *broker) read(topic string, n int) (all []*kgo.Record) {
 	b.t.Helper()
 	k, err := kgo.NewClient(kgo.SeedBrokers(b.address), kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(50*time.Millisecond))
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	require.NoError(b.t, err)
 	defer k.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), harness.Patience())
 	defer cancel()

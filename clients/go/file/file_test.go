@@ -14,14 +14,13 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 func write(t testing.TB, content string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "lines")
-	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, []byte(content), 0o600))
 	return path
 }
 
@@ -74,9 +73,7 @@ func TestSource_GoesOnFromEachPosition(t *testing.T) {
 		content := strings.Join(rapid.SliceOfN(rapid.StringMatching(`[a-z]{0,9}\r?`), 0, 20).Draw(rt, "lines"), "\n")
 		path := write(t, content)
 		all, positions, err := lines(path, 0, 7)
-		if err != nil {
-			rt.Fatal(err)
-		}
+		require.NoError(rt, err)
 		for i, p := range positions {
 			rest, _, err := lines(path, p, 3)
 			if err != nil || fmt.Sprint(rest) != fmt.Sprint(all[i+1:]) {
@@ -112,9 +109,7 @@ func TestSource_MissingAndShortFiles(t *testing.T) {
 	}
 	short := []source.Split{{Topic: write(t, "abc"), StartOffset: 4, Resolved: true}, {Topic: write(t, "ab"), StartOffset: 9, Resolved: true}}
 	r, err := NewSource("x").Open(context.Background(), source.OpenOptions{Splits: short, AcceptGap: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer r.Close()
 	if p := r.Positions(nil); p[0].NextOffset != 0 || p[1].NextOffset != 0 {
 		t.Errorf("after an accepted gap the files are read from %v", p)
@@ -129,9 +124,7 @@ func TestSource_SeveralFiles(t *testing.T) {
 		t.Fatalf("splits %v, %v", splits, err)
 	}
 	r, err := s.Open(context.Background(), source.OpenOptions{Splits: splits})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer r.Close()
 	var batch source.Batch
 	if err := r.Poll(context.Background(), &batch, 10); !errors.Is(err, io.EOF) || batch.Len() != 3 {

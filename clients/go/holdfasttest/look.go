@@ -3,6 +3,7 @@ package holdfasttest
 import (
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 
@@ -26,9 +27,7 @@ func List[T any, K holdfast.Key](test *Test, uid, state string, key K) (elements
 	b, rules, _ := stored(test, uid, state, key)
 	for len(b) > 0 {
 		e, rest, err := statevalue.NextElement(b, rules.TTLMs > 0)
-		if err != nil {
-			test.t.Fatal(err)
-		}
+		require.NoError(test.t, err)
 		elements, b = append(elements, decode[T](test, e.Value)), rest
 	}
 	return elements
@@ -47,9 +46,7 @@ func Map[MK MapKey, V any, K holdfast.Key](test *Test, uid, state string, key K)
 	entries := map[MK]V{}
 	for len(b) > 0 {
 		e, rest, err := statevalue.NextEntry(b, rules.TTLMs > 0)
-		if err != nil {
-			test.t.Fatal(err)
-		}
+		require.NoError(test.t, err)
 		entries[decode[MK](test, e.Key)], b = decode[V](test, e.Value), rest
 	}
 	return entries
@@ -80,9 +77,7 @@ func stored[K holdfast.Key](test *Test, uid, state string, key K) ([]byte, state
 	test.t.Helper()
 	n := test.start()
 	id, err := n.state.find(uid, state)
-	if err != nil {
-		test.t.Fatal(err)
-	}
+	require.NoError(test.t, err)
 	n.checkpoint()
 	return n.state.live(id, statecodec.KeyEncoder[K]()(nil, key), test.clock.Now())
 }
@@ -90,12 +85,8 @@ func stored[K holdfast.Key](test *Test, uid, state string, key K) ([]byte, state
 func decode[T any](test *Test, b []byte) T {
 	test.t.Helper()
 	c, err := statecodec.New[T]()
-	if err != nil {
-		test.t.Fatal(err)
-	}
+	require.NoError(test.t, err)
 	v, err := c.Decode(b)
-	if err != nil {
-		test.t.Fatal(err)
-	}
+	require.NoError(test.t, err)
 	return v
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/internal/engine/faketest"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -78,9 +79,7 @@ func (n *node) assign() {
 func (n *node) input(at int64, v sent) {
 	n.test.t.Helper()
 	value, err := n.test.values.Serialize(nil, v)
-	if err != nil {
-		n.test.t.Fatal(err)
-	}
+	require.NoError(n.test.t, err)
 	n.inputs++
 	batch := faketest.Columns(sink.Record{Value: value, Timestamp: time.UnixMilli(at)})
 	n.stream.Input(&holdfastv1.Input{FencingToken: n.token, InputSeq: n.inputs, EdgeId: 1, Batch: batch})
@@ -174,9 +173,7 @@ func (n *node) take(m *holdfastv1.OperatorMessage) {
 		}
 	case *holdfastv1.OperatorMessage_Flush:
 		if m.Flush.GetFencingToken() == n.token {
-			if err := n.state.apply(m.Flush, n.test.clock.Now()); err != nil {
-				n.test.t.Fatal(err)
-			}
+			require.NoError(n.test.t, n.state.apply(m.Flush, n.test.clock.Now()))
 			n.stream.Ack(n.token, m.Flush.GetSeq())
 		}
 	case *holdfastv1.OperatorMessage_CheckpointReady:

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 func (b *broker) createTopic(name string, partitions int32) {
@@ -88,9 +89,7 @@ func TestReader_AddSplits(t *testing.T) {
 	r := open(t, b.source(Properties{"auto.offset.reset": "latest"}), at(0, 0))
 	read(t, r, 1)
 	add := r.(source.SplitAdder)
-	if err := add.AddSplits(t.Context(), []source.Split{at(1, 1), {Topic: testTopic, Partition: 2}}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, add.AddSplits(t.Context(), []source.Split{at(1, 1), {Topic: testTopic, Partition: 2}}))
 	batch := read(t, r, 3)
 	got := map[string]bool{}
 	for i := range batch.Len() {
@@ -104,9 +103,7 @@ func TestReader_AddSplits(t *testing.T) {
 	}
 	await.Until(t, patience, "high watermarks", func() bool {
 		var more source.Batch
-		if err := r.Poll(t.Context(), &more, 1); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, r.Poll(t.Context(), &more, 1))
 		return fmt.Sprint(r.(source.HighWatermarker).HighWatermarks(nil)) == "[1 2 2]"
 	}, func() string { return fmt.Sprint(r.(source.HighWatermarker).HighWatermarks(nil)) })
 	r.CommitForDisplay(r.Positions(nil))
@@ -122,9 +119,7 @@ func TestReader_AddSplitsToNothing(t *testing.T) {
 	b := newBroker(t, 1)
 	b.produce(0, "a")
 	r := open(t, b.source(nil))
-	if err := r.(source.SplitAdder).AddSplits(t.Context(), []source.Split{at(0, 0)}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, r.(source.SplitAdder).AddSplits(t.Context(), []source.Split{at(0, 0)}))
 	if got := read(t, r, 1); string(got.Value(0)) != "a" {
 		t.Fatalf("read %q", got.Value(0))
 	}

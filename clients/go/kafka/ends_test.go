@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // Nobody knows where a partition ends whose broker hangs. Of the others it is known, also while nothing is read.
@@ -18,9 +19,7 @@ func TestReader_RecentEnds(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 2, kfake.NumBrokers(2))
 	for p := range int32(2) {
-		if err := b.cluster.MoveTopicPartition(testTopic, p, p); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, b.cluster.MoveTopicPartition(testTopic, p, p))
 	}
 	var hangs atomic.Bool
 	for _, key := range []kmsg.Key{kmsg.Fetch, kmsg.ListOffsets} {
@@ -46,8 +45,6 @@ func TestReader_RecentEnds(t *testing.T) {
 	hangs.Store(true)
 	b.produce(0, "b", "c")
 	expect("[2 -1]")
-	if err := b.cluster.MoveTopicPartition(testTopic, 1, 0); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, b.cluster.MoveTopicPartition(testTopic, 1, 0))
 	expect("[2 1]")
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // of returns a position that was read from the present topic.
@@ -28,9 +29,7 @@ func (b *broker) of(partition uint32, offset int64) source.Split {
 // recreate deletes the topic and creates another one of its name.
 func (b *broker) recreate(partitions int32) {
 	b.t.Helper()
-	if err := errors.Join(b.cluster.DeleteTopic(testTopic), b.cluster.CreateTopic(testTopic, partitions, nil)); err != nil {
-		b.t.Fatal(err)
-	}
+	require.NoError(b.t, errors.Join(b.cluster.DeleteTopic(testTopic), b.cluster.CreateTopic(testTopic, partitions, nil)))
 	b.connect()
 }
 
@@ -103,13 +102,9 @@ func TestSource_OpenTransactionIsNoGap(t *testing.T) {
 	b := newBroker(t, 1)
 	b.produce(0, "a", "b", "c")
 	tx, err := kgo.NewClient(kgo.SeedBrokers(b.cluster.ListenAddrs()...), kgo.DefaultProduceTopic(testTopic), kgo.TransactionalID("open"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer tx.Close()
-	if err := errors.Join(tx.BeginTransaction(), tx.ProduceSync(t.Context(), kgo.StringRecord("t")).FirstErr()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(tx.BeginTransaction(), tx.ProduceSync(t.Context(), kgo.StringRecord("t")).FirstErr()))
 	b.produce(0, "d", "e", "f")
 	b.commit("group", 0, 6) // by a consumer that reads uncommitted records, as Java's do
 	for _, reset := range []string{"earliest", "latest", "none"} {
@@ -121,9 +116,7 @@ func TestSource_OpenTransactionIsNoGap(t *testing.T) {
 		t.Errorf("the last record that may be read is before 3, and the source starts at %d", sp.StartOffset)
 	}
 	r := open(t, b.source(nil), b.of(0, 6))
-	if err := tx.EndTransaction(t.Context(), kgo.TryCommit); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, tx.EndTransaction(t.Context(), kgo.TryCommit))
 	if got := read(t, r, 1); string(got.Value(0)) != "f" {
 		t.Errorf("read %q", got.Value(0))
 	}
@@ -148,9 +141,7 @@ func TestReader_TopicCreatedAgain(t *testing.T) {
 	gapIn(t, openError(t, b.source(nil), next), want)
 
 	r, err := b.source(nil).Open(t.Context(), source.OpenOptions{Splits: []source.Split{next}, AcceptGap: true, Logger: quiet})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer r.Close()
 	if p := r.Positions(nil)[0]; p.NextOffset != 0 || p.Origin.TopicID != b.cluster.TopicInfo(testTopic).TopicID {
 		t.Errorf("the new topic is read from %v", p)
@@ -175,12 +166,8 @@ func TestReader_BoundedTopicCreatedAgain(t *testing.T) {
 	}{{s, 1}, {b.source(nil).WithBounded(Offsets(map[TopicPartition]int64{{testTopic, 0}: 3})), 3}} {
 		splits := []source.Split{split}
 		client, err := c.source.newClient(quiet)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := client.prepare(t.Context(), splits, true, client.start); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
+		require.NoError(t, client.prepare(t.Context(), splits, true, client.start))
 		client.close()
 		if splits[0].StartOffset != 0 || splits[0].StopOffset != c.stop {
 			t.Errorf("%v is read from %d to %d, want 0 to %d", c.source.stopping, splits[0].StartOffset, splits[0].StopOffset, c.stop)
@@ -225,9 +212,7 @@ func TestReader_FewerPartitions(t *testing.T) {
 	old.Origin = source.Origin{}
 	gapIn(t, openError(t, b.source(nil), old), source.OffsetOutOfRangeError{Partition: 1, Offset: 3, Gap: source.GapRecreated})
 	r, err := b.source(nil).Open(t.Context(), source.OpenOptions{Splits: []source.Split{old}, AcceptGap: true, Logger: quiet})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer r.Close()
 	grow := kmsg.NewPtrCreatePartitionsRequest()
 	tp := kmsg.NewCreatePartitionsRequestTopic()
@@ -247,9 +232,7 @@ func TestReader_FewerPartitions(t *testing.T) {
 func TestSource_Truncated(t *testing.T) {
 	b := newBroker(t, 1, kfake.NumBrokers(2))
 	b.produce(0, "a", "b")
-	if err := b.cluster.MoveTopicPartition(testTopic, 0, 1-b.cluster.LeaderFor(testTopic, 0)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, b.cluster.MoveTopicPartition(testTopic, 0, 1-b.cluster.LeaderFor(testTopic, 0)))
 	b.connect()
 	b.produce(0, "c", "d", "e")
 	lost := b.of(0, 4) // the leader of epoch 0 had four records
@@ -293,9 +276,7 @@ func TestSource_AnotherCluster(t *testing.T) {
 	}
 	logs := &safeBuffer{}
 	r, err := b.source(nil).Open(t.Context(), source.OpenOptions{Splits: []source.Split{one, two}, AcceptGap: true, Logger: slog.New(slog.NewTextHandler(logs, nil))})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer r.Close()
 	if p := r.Positions(nil); p[0].NextOffset != 2 || p[1].NextOffset != 0 || p[0].Origin.ClusterID != "mirror" {
 		t.Errorf("positions %v", p)

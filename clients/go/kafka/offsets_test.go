@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 func part(p uint32) TopicPartition { return TopicPartition{testTopic, p} }
@@ -104,9 +105,7 @@ func TestSource_WithoutItsGroup(t *testing.T) {
 	} {
 		splits, err := b.source(nil).WithStartingOffsets(start).DiscoverSplits(t.Context(),
 			source.DiscoverOptions{ResolveOffsets: true, WithoutGroup: true, Logger: slog.New(slog.DiscardHandler)})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if got := fmt.Sprint([]int64{splits[0].StartOffset, splits[1].StartOffset}); got != want {
 			t.Errorf("start offsets %s, want %s", got, want)
 		}
@@ -149,9 +148,7 @@ func TestSource_StopOffsets(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			for _, resolve := range []bool{true, false} {
 				splits, err := b.source(Properties{"group.id": "new"}).WithBounded(c.stop).DiscoverSplits(t.Context(), source.DiscoverOptions{ResolveOffsets: resolve, Logger: quiet})
-				if err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, err)
 				var got []int64
 				for _, sp := range splits {
 					if !sp.Bounded || sp.Resolved != resolve {
@@ -292,17 +289,9 @@ func TestReader_StopsBehindOffsetsWithoutRecords(t *testing.T) {
 func (b *broker) transaction(value string, end kgo.TransactionEndTry) {
 	b.t.Helper()
 	tx, err := kgo.NewClient(kgo.SeedBrokers(b.cluster.ListenAddrs()...), kgo.DefaultProduceTopic(testTopic), kgo.TransactionalID("tx-"+value))
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	require.NoError(b.t, err)
 	defer tx.Close()
-	if err := tx.BeginTransaction(); err != nil {
-		b.t.Fatal(err)
-	}
-	if err := tx.ProduceSync(b.t.Context(), kgo.StringRecord(value)).FirstErr(); err != nil {
-		b.t.Fatal(err)
-	}
-	if err := tx.EndTransaction(b.t.Context(), end); err != nil {
-		b.t.Fatal(err)
-	}
+	require.NoError(b.t, tx.BeginTransaction())
+	require.NoError(b.t, tx.ProduceSync(b.t.Context(), kgo.StringRecord(value)).FirstErr())
+	require.NoError(b.t, tx.EndTransaction(b.t.Context(), end))
 }

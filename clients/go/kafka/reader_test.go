@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 func TestReader_OffsetLostWhileReading(t *testing.T) {
@@ -32,9 +33,7 @@ func TestReader_RecordsAndPositions(t *testing.T) {
 	b.produce(1, "x")
 	sent := time.UnixMilli(1489738911249)
 	err := b.client.ProduceSync(t.Context(), &kgo.Record{Partition: 1, Key: []byte("k"), Timestamp: sent}).FirstErr()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	r := open(t, b.source(nil), at(1, 0), at(0, 1))
 	batch := read(t, r, 4)
 	got := map[string]bool{}
@@ -57,21 +56,13 @@ func TestReader_ReadCommittedPassesOverAbortedRecords(t *testing.T) {
 	b := newBroker(t, 1)
 	b.produce(0, "a")
 	tx, err := kgo.NewClient(kgo.SeedBrokers(b.cluster.ListenAddrs()...), kgo.DefaultProduceTopic(testTopic), kgo.TransactionalID("tx"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer tx.Close()
 	for _, commit := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit} {
-		if err := tx.BeginTransaction(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, tx.BeginTransaction())
 		value := fmt.Sprint("committed ", bool(commit))
-		if err := tx.ProduceSync(t.Context(), kgo.StringRecord(value)).FirstErr(); err != nil {
-			t.Fatal(err)
-		}
-		if err := tx.EndTransaction(t.Context(), commit); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, tx.ProduceSync(t.Context(), kgo.StringRecord(value)).FirstErr())
+		require.NoError(t, tx.EndTransaction(t.Context(), commit))
 	}
 	r := open(t, b.source(nil), at(0, 0))
 	batch := read(t, r, 2)
@@ -88,9 +79,7 @@ func TestReader_CommitsForDisplayOnly(t *testing.T) {
 	r, err := b.source(nil).Open(t.Context(), source.OpenOptions{
 		Splits: []source.Split{at(0, 0)}, CheckpointsEnabled: true, Logger: quiet,
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	read(t, r, 3)
 	if got := b.committed("group", 0); got > 0 {
 		t.Fatalf("offset %d was committed before a checkpoint", got)
@@ -99,9 +88,7 @@ func TestReader_CommitsForDisplayOnly(t *testing.T) {
 	r.CommitForDisplay([]source.Position{{NextOffset: 2, LeaderEpoch: 0}})
 	await.Until(t, patience, "the committed offset 2", func() bool { return b.committed("group", 0) == 2 },
 		func() string { return fmt.Sprint(b.committed("group", 0)) })
-	if err := r.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, r.Close())
 	if got := b.committed("group", 0); got != 2 {
 		t.Fatalf("closing committed %d", got)
 	}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // sinkRig is a writer whose news are counted.
@@ -32,9 +33,7 @@ func openSink(t *testing.T, s *Sink) *sinkRig {
 	t.Helper()
 	r := &sinkRig{t: t, news: make(chan struct{}, 1000)}
 	w, err := s.Open(t.Context(), sink.OpenOptions{Logger: quiet, Notify: func() { r.news <- struct{}{} }})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	r.writer = w
 	t.Cleanup(func() { _ = w.Close() }) // again, where the test closed it
 	return r
@@ -46,9 +45,7 @@ func (r *sinkRig) write(records ...sink.Record) {
 	for i := range records {
 		b = b.Append(&records[i])
 	}
-	if err := r.writer.Write(b); err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, r.writer.Write(b))
 	for i := range b {
 		b[i] = 0xff // the writer has its own
 	}
@@ -59,9 +56,7 @@ func (r *sinkRig) settle(generation uint64) {
 	r.t.Helper()
 	for {
 		g, err := r.writer.Safe()
-		if err != nil {
-			r.t.Fatal(err)
-		}
+		require.NoError(r.t, err)
 		if g >= generation {
 			return
 		}
@@ -101,9 +96,7 @@ func (b *broker) sink(properties Properties) *Sink {
 func (b *broker) read(n int) []*kgo.Record {
 	b.t.Helper()
 	c, err := kgo.NewClient(kgo.SeedBrokers(b.cluster.ListenAddrs()...), kgo.ConsumeTopics(testTopic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	require.NoError(b.t, err)
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(b.t.Context(), patience)
 	defer cancel()
@@ -268,17 +261,13 @@ func TestSink_Partitioner(t *testing.T) {
 		w, err := b.sink(properties).Open(t.Context(), sink.OpenOptions{
 			Logger: quiet, Notify: func() { news <- struct{}{} }, Properties: map[string]string{"partitioner": c.told},
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		r := &sinkRig{t: t, writer: w, news: news}
 		for k := range 12 {
 			r.write(sink.Record{Key: fmt.Append(nil, "k", k), Value: fmt.Append(nil, i)})
 		}
 		r.settle(r.writer.Mark())
-		if err := w.Close(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, w.Close())
 		for _, rec := range b.read(12 * (i + 1)) {
 			if want := c.want(rec.Key); string(rec.Value) == fmt.Sprint(i) && rec.Partition != want {
 				t.Errorf("by %q, told %q, key %s is in partition %d, want %d", c.mine, c.told, rec.Key, rec.Partition, want)
@@ -305,15 +294,11 @@ func TestSink_AtLeastOnceAsksAllReplicas(t *testing.T) {
 		for range 2 { // attempts
 			news := make(chan struct{}, 1000)
 			w, err := s.Open(t.Context(), sink.OpenOptions{Logger: slog.New(slog.NewTextHandler(&log, nil)), Notify: func() { news <- struct{}{} }})
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			r := &sinkRig{t: t, writer: w, news: news}
 			r.write(sink.Record{Value: []byte("x")})
 			r.settle(w.Mark())
-			if err := w.Close(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, w.Close())
 		}
 		if got, told := acks.Load(), strings.Count(log.String(), "runs with acks=all"); got != want || told != map[int32]int{1: 0, -1: 1}[want] {
 			t.Errorf("%s: acks %d, want %d; told %d times", guarantee, got, want, told)
@@ -352,9 +337,7 @@ func TestSink_WhatTheBrokerRefusesEndsTheAttempt(t *testing.T) {
 func silent(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = l.Close() })
 	return l.Addr().String()
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/kafka/internal/engine"
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 func TestSpec_CarriesNoSecrets(t *testing.T) {
@@ -18,9 +19,7 @@ func TestSpec_CarriesNoSecrets(t *testing.T) {
 		"client.id": "c",
 	})
 	spec, err := s.Spec()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	want := "map[auto.offset.reset:latest bootstrap.servers:127.0.0.1:1 group.id:g isolation.level:read_committed]"
 	if spec.Connector != "kafka" || fmt.Sprint(spec.Topics) != "[topic]" || fmt.Sprint(spec.Properties) != want {
 		t.Fatalf("spec is %v", spec)
@@ -84,9 +83,7 @@ func TestEngine_LibrdkafkaIsNotNeeded(t *testing.T) {
 	s := b.source(Properties{"engine": "librdkafka", "ssl.cipher.suites": "x", "queuing.strategy": "fifo"})
 	for range 2 {
 		r, err := s.Open(t.Context(), source.OpenOptions{Splits: []source.Split{at(0, 0)}, Logger: log})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if got := read(t, r, 2); string(got.Value(1)) != "b" {
 			t.Errorf("the second record is %q", got.Value(1))
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/kafka/internal/engine"
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // TestWriter_KnowsTheOldest of what waits, in whatever order partitions answer: its age ends an attempt, however
@@ -97,14 +98,10 @@ func TestWriter_RefusedLogin(t *testing.T) {
 	s := b.sink(Properties{"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.username": "me", "sasl.password": "hunter2"})
 	failed := make(chan struct{}, 10)
 	w, err := s.Open(t.Context(), sink.OpenOptions{Logger: slog.New(slog.NewTextHandler(logs, nil)), Notify: func() { failed <- struct{}{} }})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer w.Close()
 	var batch sink.Batch
-	if err := w.Write(batch.Append(&sink.Record{Value: []byte("x")})); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, w.Write(batch.Append(&sink.Record{Value: []byte("x")})))
 	select {
 	case <-failed:
 	case <-time.After(patience + loginRefusedFor):

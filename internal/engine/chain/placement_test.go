@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // Two hashes as good as those of Kafka's producers, and one that no producer is known to have.
@@ -70,15 +71,11 @@ func TestPlacement_AFewKeysProveNothing(t *testing.T) {
 	p := newPlaced(2, 2)
 	for range 1000 {
 		for _, key := range []string{"a", "b", "c"} {
-			if err := p.record(key, byFNV([]byte(key), 2)); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, p.record(key, byFNV([]byte(key), 2)))
 		}
 	}
 	for i := range 100 {
-		if err := p.record(fmt.Sprint("x", i), uint32(i%2)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, p.record(fmt.Sprint("x", i), uint32(i%2)))
 	}
 }
 
@@ -111,9 +108,7 @@ func TestPlacement_FindsKeysInSeveralPartitions(t *testing.T) {
 func TestPlacement_ManyPartitions(t *testing.T) {
 	p := newPlaced(200, 200)
 	p.hashes = nil
-	if err := p.some("k", 2000, byFNV, 200); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, p.some("k", 2000, byFNV, 200))
 	if err := p.some("k", 2000, byCRC32, 200); !errors.Is(err, slot.ErrKeySpread) {
 		t.Fatalf("2000 keys are in two partitions each: %v", err)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -57,20 +58,14 @@ type (
 func roundTrip[T any](t *testing.T, v T) T {
 	t.Helper()
 	c, err := New[T]()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	b, err := c.Encode([]byte{}, v)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for i := range len(b) { // what is cut off is an error or another value, never a panic
 		_, _ = c.Decode(b[:i])
 	}
 	got, err := c.Decode(b)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	clear(b)
 	return got
 }
@@ -86,9 +81,7 @@ func same[T any](t *testing.T, values ...T) {
 
 func TestNew_ValuesComeBackEqual(t *testing.T) {
 	berlin, err := time.LoadLocation("Europe/Berlin")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	same(t, "", "a", "\xff")
 	same(t, nil, []byte{}, []byte("x"))
 	same(t, 0, -1, math.MaxInt)
@@ -157,9 +150,7 @@ func TestNew_WhatWouldBeLostIsRefused(t *testing.T) {
 
 func TestEncode_AValueThatRefersToItselfIsAnError(t *testing.T) {
 	c, err := New[*node]()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	loop := &node{Name: "a"}
 	loop.Next = loop
 	if _, err := c.Encode([]byte{}, loop); err == nil || !strings.Contains(err.Error(), "refers to itself") {
@@ -169,9 +160,7 @@ func TestEncode_AValueThatRefersToItselfIsAnError(t *testing.T) {
 
 func TestCodec_AStructTakesNoAllocationToWrite(t *testing.T) {
 	c, err := New[line]()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	room := make([]byte, 0, 100)
 	if n := testing.AllocsPerRun(100, func() { _, _ = c.Encode(room, line{"a", 1}) }); n > 0 {
 		t.Fatalf("%v allocations", n)

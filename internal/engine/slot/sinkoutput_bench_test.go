@@ -9,6 +9,7 @@ import (
 	_ "google.golang.org/grpc/encoding/proto" // the codec that streams have
 
 	"github.com/holdfast-io/holdfast/clients/go/sink"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -37,9 +38,7 @@ func benchOutput(t testing.TB) (*SinkOutput, *encodingStream) {
 	s.session.attach(stream)
 	a := newAttempt(s, &assignment{gen: 1, assign: sinkAssign()})
 	o, err := (&Runtime{a}).SinkOutput(testSink, testTopics)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return o, stream
 }
 
@@ -58,9 +57,7 @@ func BenchmarkSinkOutput_Put(b *testing.B) {
 			o, stream := benchOutput(b)
 			b.ReportAllocs()
 			for b.Loop() {
-				if err := o.Put(&r); err != nil {
-					b.Fatal(err)
-				}
+				require.NoError(b, o.Put(&r))
 			}
 			o.send(true)
 			b.ReportMetric(float64(stream.bytes)/float64(b.N), "bytes/record")
@@ -77,9 +74,7 @@ func TestSinkOutput_PutAllocatesNothing(t *testing.T) {
 			o, stream := benchOutput(t)
 			round := func() {
 				for range 10_000 {
-					if err := o.Put(&r); err != nil {
-						t.Fatal(err)
-					}
+					require.NoError(t, o.Put(&r))
 				}
 			}
 			round()

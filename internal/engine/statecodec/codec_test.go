@@ -13,6 +13,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -83,9 +84,7 @@ func TestCodec_Proto(t *testing.T) {
 		t.Fatalf("codec %q, %v", c.Name, err)
 	}
 	b, err := c.Encode(nil, &holdfastv1.Position{Topic: "t", NextOffset: 3})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	back, err := c.Decode(b)
 	if err != nil || back.GetTopic() != "t" || back.GetNextOffset() != 3 {
 		t.Fatalf("came back as %v, %v", back, err)
@@ -95,17 +94,13 @@ func TestCodec_Proto(t *testing.T) {
 // A field that the program does not have, or that the value does not, is no reason to refuse it.
 func TestCodec_FieldsComeAndGo(t *testing.T) {
 	p, err := New[*holdfastv1.Position]()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	v, err := p.Decode([]byte("\x0a\x01t\x98\x3f\x05")) // field 1, and field 1011 of another version
 	if err != nil || v.GetTopic() != "t" || v.GetNextOffset() != 0 {
 		t.Errorf("%v, %v", v, err)
 	}
 	j, err := New[visit]()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if v, err := j.Decode([]byte(`{"Page":"p","Gone":{"a":1}}`)); err != nil || v.Page != "p" || v.At != nil {
 		t.Errorf("%v, %v", v, err)
 	}
@@ -128,9 +123,7 @@ func TestCodec_UnsignedNumbers(t *testing.T) {
 	golden(t, "int64", uint64(math.MaxInt64), "ffffffffffffff7f")
 	golden(t, "int64", uint(7), "0700000000000000")
 	c, err := New[uint64]()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if _, err := c.Encode(nil, math.MaxInt64+1); err == nil || !strings.Contains(err.Error(), "9223372036854775808 is too large for state of type uint64") {
 		t.Errorf("too large a number: %v", err)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 
@@ -15,9 +16,7 @@ import (
 func asJob(t *testing.T, id string, state []byte) *lineage {
 	t.Helper()
 	l := &lineage{job: originJob(id)}
-	if err := l.Open(&chain.Operator{Restored: func(string, string) []byte { return state }}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.Open(&chain.Operator{Restored: func(string, string) []byte { return state }}))
 	return l
 }
 
@@ -33,9 +32,7 @@ func (l *lineage) reads(t *testing.T, job string, after uint64) bool {
 // A job reads what the jobs before it put out up to the snapshots from which it went on, and all that it emits itself.
 func TestLineage(t *testing.T) {
 	cut := func(l *lineage, n uint64) []byte {
-		if err := l.SnapshotState(n); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, l.SnapshotState(n))
 		return content(t, l)
 	}
 	first := asJob(t, "first", nil)
@@ -87,9 +84,7 @@ func TestLineage_RecordsOfOthers(t *testing.T) {
 func cuts(t *testing.T, l *lineage) map[string]int64 {
 	t.Helper()
 	all, err := l.state.Entries()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return maps.Collect(all)
 }
 

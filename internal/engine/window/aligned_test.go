@@ -9,6 +9,8 @@ import (
 	_ "time/tzdata"
 
 	"pgregory.net/rapid"
+
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // spec is the windows of a vector.
@@ -33,9 +35,7 @@ func (s spec) aligned(t *testing.T) *Aligned {
 		s.SlideMs = s.SizeMs
 	}
 	a, err := NewAligned(ms(s.SizeMs), ms(s.SlideMs), ms(s.OffsetMs), zone)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return a
 }
 
@@ -48,9 +48,7 @@ func assigned(a *Aligned, at int64) (all []Window) {
 
 func TestAligned_Vectors(t *testing.T) {
 	b, err := os.ReadFile("../../../clients/conformance/windows.json")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var vectors struct {
 		Assign []struct {
 			spec
@@ -58,9 +56,7 @@ func TestAligned_Vectors(t *testing.T) {
 			Windows [][2]int64 `json:"windows"`
 		} `json:"assign"`
 	}
-	if err := json.Unmarshal(b, &vectors); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, json.Unmarshal(b, &vectors))
 	if len(vectors.Assign) < 30 {
 		t.Fatalf("%d vectors", len(vectors.Assign))
 	}

@@ -6,6 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -30,14 +31,10 @@ func asked(keys ...string) (*Store, []Entry, *Request) {
 
 func TestRequest_AnEntryThatHasAValueKeepsIt(t *testing.T) {
 	_, entries, r := asked("a", "b")
-	if err := r.Fill(&holdfastv1.Values{Sections: []*holdfastv1.ValueSection{found(0, "1")}}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, r.Fill(&holdfastv1.Values{Sections: []*holdfastv1.ValueSection{found(0, "1")}}))
 	entries[0].Put([]byte("mine"))
 	r.Restart()
-	if err := r.Fill(&holdfastv1.Values{Last: true, Sections: []*holdfastv1.ValueSection{found(0, "1", "2")}}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, r.Fill(&holdfastv1.Values{Last: true, Sections: []*holdfastv1.ValueSection{found(0, "1", "2")}}))
 	for i, want := range []string{"mine", "2"} {
 		if v, ok := entries[i].Value(); !ok || string(v) != want {
 			t.Errorf("entry %d is %q, want %q", i, v, want)

@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -210,9 +211,7 @@ func (m *kindModel) read(t *rapid.T, e Entry) {
 		found = len(parts) > 0
 	default:
 		value, ok, err := e.Read()
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		parts, found = []string{string(value)}, ok
 	}
 	want, there := m.truth[m.cell(e)]
@@ -229,9 +228,7 @@ func (m *kindModel) change(t *rapid.T, e Entry) {
 	old, there := m.truth[k]
 	text := rapid.SampledFrom([]string{"x", "yy", "long value"}).Draw(t, "value")
 	must := func(err error) {
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	}
 	clears := rapid.IntRange(0, 5).Draw(t, "clear") == 0
 	switch {

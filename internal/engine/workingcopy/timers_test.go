@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -132,9 +133,7 @@ func (m *timerModel) fire(t *rapid.T) {
 	for range rapid.IntRange(1, 4).Draw(t, "fire") {
 		if q := m.timers.Question(); q != nil {
 			applied := rapid.IntRange(m.acked, len(m.host.frames)).Draw(t, "applied")
-			if err := m.timers.Answer(m.host.answer(applied, q.GetDue(), rapid.IntRange(1, 3).Draw(t, "page")), q.GetDue().GetUntilMs()); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, m.timers.Answer(m.host.answer(applied, q.GetDue(), rapid.IntRange(1, 3).Draw(t, "page")), q.GetDue().GetUntilMs()))
 			continue
 		}
 		timer, ok := m.timers.PopDue()
@@ -190,9 +189,7 @@ func TestTimers_OnlyWhatIsLeftIsFlushed(t *testing.T) {
 	s := New(Options{MaxBytes: 1 << 20})
 	timers := s.Timers(1)
 	timers.Reach(0)
-	if err := timers.Answer(&holdfastv1.Timers{}, 0); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, timers.Answer(&holdfastv1.Timers{}, 0))
 	for i := range 100 {
 		timers.Set(s.NewTimer(0, 5, fmt.Append(nil, i), ""), true)
 		timers.Set(s.NewTimer(0, 6, nil, ""), true)
@@ -238,9 +235,7 @@ func BenchmarkTimers(b *testing.B) {
 		timers, fired, seq := s.Timers(1), 0, uint64(0)
 		timers.Reach(7)
 		for _, p := range pages {
-			if err := timers.Answer(p, 7); err != nil {
-				b.Fatal(err)
-			}
+			require.NoError(b, timers.Answer(p, 7))
 			for _, ok := timers.PopDue(); ok; _, ok = timers.PopDue() {
 				fired++
 			}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/kafka/internal/fetch"
 	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // fetches is what faults are for.
@@ -25,9 +26,7 @@ func TestReader_LeaderMoves(t *testing.T) {
 	r.open(fetch.Options{}, 0)
 	r.reads(10)
 	for node := range int32(3) {
-		if err := r.MoveTopicPartition(topic, 0, node); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, r.MoveTopicPartition(topic, 0, node))
 		r.write(0, 10)
 		r.reads(r.written[0])
 	}
@@ -73,9 +72,7 @@ func TestReader_OffsetOutOfRange(t *testing.T) {
 	r.open(fetch.Options{}, 0)
 	r.reads(10)
 	r.write(0, 10)
-	if err := r.DeleteRecords(topic, 0, 20); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, r.DeleteRecords(topic, 0, 20))
 	r.reader.Close()
 	r.next = nil
 	r.open(fetch.Options{}, 0)
@@ -98,9 +95,7 @@ func TestReader_Damaged(t *testing.T) {
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: topic, TopicID: r.TopicInfo(topic).TopicID, Partitions: []kmsg.FetchRequestTopicPartition{part}}}
 	req.SessionEpoch, req.MaxBytes = -1, 1<<20
 	resp, err := r.kafka.Broker(int(r.LeaderFor(topic, 0))).Request(t.Context(), req)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	raw := resp.(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches
 	raw[70]++ // in the first record
 	var once atomic.Bool
@@ -158,16 +153,12 @@ func TestReader_TopicDeleted(t *testing.T) {
 	}
 	r.open(fetch.Options{}, 0)
 	r.reads(10)
-	if err := r.DeleteTopic(topic); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, r.DeleteTopic(topic))
 	err := r.fails()
 	if !errors.Is(err, kerr.UnknownTopicOrPartition) {
 		t.Fatalf("Poll returned %v", err)
 	}
-	if err := r.CreateTopic(topic, 1, nil); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, r.CreateTopic(topic, 1, nil))
 	// The new topic is another one, and has other records at the same offsets.
 	r.kafka = connect(t, r.Cluster)
 	r.write(0, 20)
@@ -187,9 +178,7 @@ func TestReader_TopicCreatedAgainMeanwhile(t *testing.T) {
 	r.write(0, 10)
 	r.open(fetch.Options{HeldBytes: 1}, 0)
 	await.Until(t, patience, "an answer that waits", func() bool { return r.reader.HighWatermarks(nil)[0] == 10 })
-	if err := errors.Join(r.DeleteTopic(topic), r.CreateTopic(topic, 1, nil)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(r.DeleteTopic(topic), r.CreateTopic(topic, 1, nil)))
 	r.kafka = connect(t, r.Cluster)
 	r.write(0, 20)
 	if err := r.fails(); !errors.Is(err, kerr.InconsistentTopicID) || r.next[0] != 10 {
@@ -276,9 +265,7 @@ func (r *rig) readsBehindErrors(want int64) {
 // it again at once.
 func TestReader_PreferredReplica(t *testing.T) {
 	r := newRig(t, 1)
-	if err := r.MoveTopicPartition(topic, 0, 0); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, r.MoveTopicPartition(topic, 0, 0))
 	r.SetFollowers(topic, 0, []int32{2})
 	var leader, follower atomic.Int32
 	r.answers(func(node int32, req *kmsg.FetchRequest) *kmsg.FetchResponse {

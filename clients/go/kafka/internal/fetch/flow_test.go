@@ -8,15 +8,14 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/kafka/internal/fetch"
 	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // together are partitions 0 and 1 on one broker, in the first of which are so many batches.
 func together(t *testing.T, batches int) *rig {
 	r := newRig(t, 2)
 	for p := range int32(2) {
-		if err := r.MoveTopicPartition(topic, p, 0); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, r.MoveTopicPartition(topic, p, 0))
 	}
 	for range batches {
 		r.write(0, 100)
@@ -37,9 +36,7 @@ func TestReader_OnePartitionWaits(t *testing.T) {
 	r.write(1, 1)
 	await.Until(t, patience, "its record to arrive", func() bool { _, at := a.of(1); return at == 1 })
 	for r.next[1] == 0 {
-		if err := r.poll(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, r.poll())
 	}
 	if r.next[0] > 200 {
 		t.Errorf("%d records of the other partition came first", r.next[0])
@@ -54,9 +51,7 @@ func TestReader_AddWhileReading(t *testing.T) {
 		r.write(p, 100)
 		r.add(p)
 		r.write(0, 10)
-		if err := r.poll(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, r.poll())
 	}
 	r.reads(r.written...)
 }
@@ -69,9 +64,7 @@ func TestReader_LargeBatchesTakeTurns(t *testing.T) {
 	}
 	r.open(fetch.Options{PartitionBytes: 1, MaxBytes: 1}, 0, 1)
 	for r.next[0]+r.next[1] < 2000 {
-		if err := r.poll(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, r.poll())
 		if ahead := r.next[0] - r.next[1]; ahead < -300 || ahead > 300 {
 			t.Fatalf("the partitions are at %v", r.next)
 		}

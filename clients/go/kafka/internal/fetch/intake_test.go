@@ -12,26 +12,21 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/kafka/internal/fetch"
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 func TestReader_ReadsWhatWasWritten(t *testing.T) {
 	c, err := kfake.NewCluster(kfake.NumBrokers(3), kfake.SeedTopics(4, "in"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer c.Close()
 	k, err := kgo.NewClient(kgo.SeedBrokers(c.ListenAddrs()...), kgo.MaxVersions(fetch.MaxVersions()), kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer k.Close()
 	const each = 5000
 	for i := range 4 * each {
 		k.Produce(t.Context(), &kgo.Record{Topic: "in", Partition: int32(i % 4), Key: fmt.Appendf(nil, "k%d", i%100), Value: fmt.Appendf(nil, "v%d", i)}, nil)
 	}
-	if err := k.Flush(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, k.Flush(t.Context()))
 	r := fetch.NewReader(k, fetch.Options{}, slog.New(slog.NewTextHandler(t.Output(), nil)))
 	defer r.Close()
 	var splits []source.Split
@@ -42,9 +37,7 @@ func TestReader_ReadsWhatWasWritten(t *testing.T) {
 	next := make([]int64, 4)
 	var b source.Batch
 	for deadline := time.Now().Add(10 * time.Second); !r.Done(); b.Reset() {
-		if err := r.Poll(t.Context(), &b, 1000, 1<<20); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, r.Poll(t.Context(), &b, 1000, 1<<20))
 		for i := range b.Len() {
 			p := b.Split(i)
 			n := int(b.Offset(i))*4 + p

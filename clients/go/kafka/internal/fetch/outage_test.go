@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/kafka/internal/fetch"
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // lines are connections that can be cut. Their time is that of a synctest bubble.
@@ -73,24 +74,18 @@ func TestReader_Outage(t *testing.T) {
 func outage(t *testing.T, all bool) {
 	l := &lines{cut: map[string]bool{}, open: map[string][]net.Conn{}}
 	c, err := kfake.NewCluster(kfake.NumBrokers(3), kfake.Ports(1, 2, 3), kfake.ListenFn(l.Listen), kfake.SeedTopics(1, topic))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer c.Close()
 	client := func(dial func(context.Context, string, string) (net.Conn, error)) *kgo.Client {
 		k, err := kgo.NewClient(kgo.SeedBrokers(c.ListenAddrs()...), kgo.Dialer(dial), kgo.MaxVersions(fetch.MaxVersions()))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return k
 	}
 	writer, k := client(l.DialContext), client(l.dial)
 	defer writer.Close()
 	defer k.Close()
 	write := func() {
-		if err := writer.ProduceSync(t.Context(), &kgo.Record{Topic: topic}).FirstErr(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, writer.ProduceSync(t.Context(), &kgo.Record{Topic: topic}).FirstErr())
 	}
 	r := fetch.NewReader(k, fetch.Options{}, slog.New(slog.DiscardHandler))
 	defer r.Close()

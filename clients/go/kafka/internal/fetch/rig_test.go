@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/kafka/internal/fetch"
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 const (
@@ -36,9 +37,7 @@ type rig struct {
 func newRig(t *testing.T, partitions int, options ...kfake.Opt) *rig {
 	t.Helper()
 	c, err := kfake.NewCluster(append(options, kfake.NumBrokers(3), kfake.SeedTopics(int32(partitions), topic))...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	return &rig{Cluster: c, t: t, kafka: connect(t, c), written: make([]int64, partitions)}
 }
@@ -47,9 +46,7 @@ func connect(t *testing.T, c *kfake.Cluster) *kgo.Client {
 	t.Helper()
 	k, err := kgo.NewClient(kgo.SeedBrokers(c.ListenAddrs()...), kgo.MaxVersions(fetch.MaxVersions()),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(10*time.Millisecond))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(k.Close)
 	return k
 }
@@ -62,9 +59,7 @@ func (r *rig) write(partition, records int) {
 		all = append(all, &kgo.Record{Topic: topic, Partition: int32(partition), Value: fmt.Append(nil, r.written[partition])})
 		r.written[partition]++
 	}
-	if err := r.kafka.ProduceSync(r.t.Context(), all...).FirstErr(); err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, r.kafka.ProduceSync(r.t.Context(), all...).FirstErr())
 }
 
 // open reads partitions from their beginnings.
@@ -105,9 +100,7 @@ func (r *rig) poll() error {
 func (r *rig) reads(want ...int64) {
 	r.t.Helper()
 	await.Until(r.t, patience, fmt.Sprint("records ", want), func() bool {
-		if err := r.poll(); err != nil {
-			r.t.Fatal(err)
-		}
+		require.NoError(r.t, r.poll())
 		return fmt.Sprint(r.next) == fmt.Sprint(want)
 	}, func() string { return fmt.Sprint(r.next) })
 }
