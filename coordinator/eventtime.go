@@ -106,8 +106,8 @@ func dataTimeOr(data *int64, watermark int64) int64 {
 	return *data
 }
 
-// DataTimeOf returns the data time of a chain at a checkpoint; nil: it equals LeastWatermark. The subtasks of a source read different
-// splits, so the slowest counts. Those of other chains share their senders, and the fastest counts, since it may have given up windows.
+// DataTimeOf returns the data time of a chain at a checkpoint, or nil if it equals LeastWatermark. For a source the slowest subtask counts,
+// because subtasks read different splits. For other chains the fastest counts, because it may already have dropped windows.
 func DataTimeOf(c *holdfastv1.Checkpoint, head string, source bool) *int64 {
 	watermark := LeastWatermark(c, head)
 	if watermark == nil {

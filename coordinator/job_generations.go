@@ -252,7 +252,7 @@ func (m *Machine) applyGiveUpCandidate(index uint64, c *internalv1.GiveUpCandida
 func (m *Machine) applyMarkUnattended(index uint64, c *internalv1.MarkUnattended) *internalv1.CommandResult {
 	j := m.byID[c.JobId]
 	if j == nil || Ended(j.Status) || j.Unattended == c.Unattended && (c.RunningMs == 0 || j.RunningMs != 0) {
-		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_FENCED, "that is known, or the job has ended"))
+		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_FENCED, "the job is already marked that way, or has ended"))
 	}
 	j.Unattended, j.RunningMs = c.Unattended, max(j.RunningMs, c.RunningMs)
 	if next := m.CandidateOf(j); next != nil && next.StandsIn && !j.Unattended {

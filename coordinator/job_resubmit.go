@@ -122,9 +122,9 @@ func (m *Machine) BeginningOf(jobID string) string {
 	case from != nil && j.Restore.From.GetJob() != "" && j.Restore.CheckpointId != 0:
 		return fmt.Sprintf("it continues job %s, which is %s, with the state and the positions of checkpoint %d", from.JobId, statusName(from.Status), j.Restore.CheckpointId)
 	case from != nil && j.Restore.From.GetJob() != "":
-		return fmt.Sprintf("it continues job %s, which is %s and had completed no checkpoint: without state, and where that one began to read", from.JobId, statusName(from.Status))
+		return fmt.Sprintf("it continues job %s, which is %s and had completed no checkpoint: it starts without state, and reads from where that job began", from.JobId, statusName(from.Status))
 	case j.WithoutGroups:
-		return "it begins without state, and reads from where its sources start without a consumer group: what groups have committed is of an earlier job"
+		return "it begins without state, and ignores the offsets of consumer groups, because an earlier job committed them"
 	}
 	return ""
 }

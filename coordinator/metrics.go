@@ -21,9 +21,8 @@ const (
 	reasonSecondAck = "SECOND_ACK"
 )
 
-// Metrics count what the machine of a node applies. They are written and never
-// read by it, so that the machine stays deterministic. Every node applies the
-// whole log, entries that it replays at its start too.
+// Metrics count the commands that a node's machine applies. The machine never reads them, so it stays deterministic. Every node applies the
+// whole log, including the entries that it replays at its start.
 type Metrics struct {
 	applied  []prometheus.Counter // by field number of Command.command
 	names    []string             // the same
@@ -165,7 +164,7 @@ var (
 		"Size of the coordinator's state in a log snapshot.", nil, nil)
 )
 
-// DescribeState sends the descriptions of what StateMetrics returns.
+// DescribeState sends the descriptions of the metrics that StateMetrics returns.
 func DescribeState(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		jobsDesc, subtasksDesc, runningDesc, triggeredDesc, completedDesc, abortedDesc, failedInARowDesc, newestDesc, newestBytesDesc, startDelayDesc, alignmentDesc, inFlightDesc,

@@ -9,9 +9,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// DistributeOperatorStates says what each of parallelism new subtasks begins with,
-// given what the old ones had, in the order of their indexes (nil: nothing). It is
-// Flink's RoundRobinOperatorStateRepartitioner:
+// DistributeOperatorStates returns the operator state that each of parallelism new subtasks starts with, given that of the old subtasks by
+// index (nil for none). It follows Flink's RoundRobinOperatorStateRepartitioner:
 //
 //   - SPLIT_DISTRIBUTE: the elements of all, old subtask by old subtask, in slices whose
 //     sizes differ by one at most. Who gets one more goes round from state to state. At

@@ -28,8 +28,8 @@ func ForRegion(j jobState, v vertexState, f func(vertexState, subtaskState)) {
 	}
 }
 
-// FinishedForGood reports which subtasks of a job have finished and will not be assigned again. In a region that holds only once all its
-// subtasks have finished.
+// FinishedForGood reports which subtasks of a job have finished and will not be assigned again. A subtask in a region counts only once
+// the whole region has finished.
 func FinishedForGood(j jobState) func(vertexState, subtaskState) bool {
 	goesOn := map[uint32]bool{}
 	ForSubtasks(j, func(v vertexState, st subtaskState) {

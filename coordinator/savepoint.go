@@ -294,7 +294,7 @@ func (m *Machine) metadataWritten(j jobState, chk *holdfastv1.Checkpoint, c *int
 func (m *Machine) savepointWritten(index uint64, j jobState, chk *holdfastv1.Checkpoint, c *internalv1.RecordExport) *internalv1.CommandResult {
 	switch {
 	case chk.Kind != holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT:
-		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("checkpoint %d of job %q is no savepoint", chk.Id, j.Spec.Name)))
+		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("checkpoint %d of job %q is not a savepoint", chk.Id, j.Spec.Name)))
 	case chk.SavepointPath != "" || chk.ExportError != nil:
 		return &internalv1.CommandResult{}
 	}

@@ -144,9 +144,9 @@ func checkOutput(ref SubtaskRef, checkpoint uint64, number int, uid string, o *i
 	h := o.GetContent()
 	switch {
 	case o.GetOperatorUid() != uid || h.GetName() != uid || h.GetFormat() != OutputFormat:
-		return fmt.Sprintf("it is of %s, %s is due", Quote(o.GetOperatorUid()), Quote(uid))
+		return fmt.Sprintf("it belongs to %s, but %s was expected", Quote(o.GetOperatorUid()), Quote(uid))
 	case len(h.Sha256) != hashBytes || h.Shared:
-		return "output has a SHA-256 and is shared with nothing"
+		return "output needs a SHA-256, and cannot be shared"
 	case (o.Records == 0) != (h.Size == 0):
 		return fmt.Sprintf("it has %d records in %d bytes", o.Records, h.Size)
 	case h.File == "" && h.Size != uint64(len(h.Inline)):

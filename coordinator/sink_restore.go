@@ -124,7 +124,7 @@ func checkSinkSnapshots(r *internalv1.Restore) *holdfastv1.Error {
 	if ok {
 		return nil
 	}
-	return Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, "the sinks of the restore are no part of a snapshot", "field", "restore")
+	return Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, "the sinks of the restore do not come from a snapshot", "field", "restore")
 }
 
 // takeOverSinks gives a new job the sinks of the snapshot that it begins from. From then on

@@ -154,17 +154,17 @@ func TestOutput_Refusals(t *testing.T) {
 		return o
 	}
 	for why, outputs := range map[string][]*internalv1.SinkOutputHandle{
-		"the subtask has 1 sinks":                 {},
-		`it is of "other", "sink" is due`:         {InlineOutput("other", 1, "a")},
-		`it is of "sink", "sink" is due`:          {change(func(o *internalv1.SinkOutputHandle) { o.Content.Format = "x" })},
-		"output has a SHA-256 and is shared with": {change(func(o *internalv1.SinkOutputHandle) { o.Content.Sha256 = nil })},
-		"is shared with nothing":                  {change(func(o *internalv1.SinkOutputHandle) { o.Content.Shared = true })},
-		"it has 0 records in 3 bytes":             {change(func(o *internalv1.SinkOutputHandle) { o.Records = 0 })},
-		"it has 1 records in 0 bytes":             {InlineOutput("sink", 1, "")},
-		"0 of 3 bytes are inline":                 {change(func(o *internalv1.SinkOutputHandle) { o.Content.File = "" })},
-		"it has a file and bytes inline":          {change(func(o *internalv1.SinkOutputHandle) { o.Content.Inline = []byte("abc") })},
-		"its file is named " + name:               {change(func(o *internalv1.SinkOutputHandle) { o.Content.File = OutputFile(tok-1, n, 1, 1) })},
-		"output 1, \"\": the subtask has 1 sinks": {InlineOutput("sink", 1, "a"), InlineOutput("more", 1, "a")},
+		"the subtask has 1 sinks":                        {},
+		`it belongs to "other", but "sink" was expected`: {InlineOutput("other", 1, "a")},
+		`it belongs to "sink", but "sink" was expected`:  {change(func(o *internalv1.SinkOutputHandle) { o.Content.Format = "x" })},
+		"output needs a SHA-256, and cannot be shared":   {change(func(o *internalv1.SinkOutputHandle) { o.Content.Sha256 = nil })},
+		"cannot be shared":                               {change(func(o *internalv1.SinkOutputHandle) { o.Content.Shared = true })},
+		"it has 0 records in 3 bytes":                    {change(func(o *internalv1.SinkOutputHandle) { o.Records = 0 })},
+		"it has 1 records in 0 bytes":                    {InlineOutput("sink", 1, "")},
+		"0 of 3 bytes are inline":                        {change(func(o *internalv1.SinkOutputHandle) { o.Content.File = "" })},
+		"it has a file and bytes inline":                 {change(func(o *internalv1.SinkOutputHandle) { o.Content.Inline = []byte("abc") })},
+		"its file is named " + name:                      {change(func(o *internalv1.SinkOutputHandle) { o.Content.File = OutputFile(tok-1, n, 1, 1) })},
+		"output 1, \"\": the subtask has 1 sinks":        {InlineOutput("sink", 1, "a"), InlineOutput("more", 1, "a")},
 	} {
 		r := l.Refused(AckOutput(1, tok, n, outputs...), invalidReason)
 		if !strings.Contains(r.Error.Message, why) {

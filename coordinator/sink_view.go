@@ -47,7 +47,7 @@ func (m *Machine) OutputBoundsOf(subtask uint64) OutputBounds {
 	}
 }
 
-// OutputInlineOf is OutputBounds.Inline of the subtasks of a job.
+// OutputInlineOf returns how many bytes of output each subtask of a job may keep inline; see OutputBounds.Inline.
 func (m *Machine) OutputInlineOf(jobID string) int { return outputInlineOf(m.byID[jobID]) }
 
 // outputInlineOf returns the share of a subtask in what a job may have in the log.
@@ -95,8 +95,7 @@ type Publication struct {
 	Problem  *holdfastv1.Error
 }
 
-// Publications lists what a process of a node is to publish, by job and in the order of
-// the record.
+// Publications lists the sinks that a node's process is to publish, by job.
 func (m *Machine) Publications(nodeID, incarnation string) []Publication {
 	var out []Publication
 	for _, j := range m.jobs {

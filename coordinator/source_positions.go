@@ -63,7 +63,7 @@ func FillSplits(splits []*holdfastv1.Split) {
 	}
 }
 
-// ShortenSplits is ShortenPositions for splits.
+// ShortenSplits prepares a client's splits for the log, as ShortenPositions does for positions.
 func ShortenSplits(splits []*holdfastv1.Split, clusterVersion uint32) {
 	var o origins
 	for _, s := range splits {

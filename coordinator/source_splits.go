@@ -176,7 +176,7 @@ type SplitsOf struct {
 	Discover time.Duration
 }
 
-// SplitsOf returns what was added for a subtask.
+// SplitsOf returns the splits that were added to a subtask after its assignment.
 func (m *Machine) SplitsOf(subtask uint64) (out SplitsOf) {
 	ref, ok := m.bySubtask[subtask]
 	if !ok {

@@ -170,7 +170,7 @@ func (m *Machine) applyAssign(index uint64, c *internalv1.Assign) *internalv1.Co
 	for _, t := range c.Targets {
 		ref := m.bySubtask[t.SubtaskId]
 		if ref.Job != j {
-			return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, "a target is no subtask of the job"))
+			return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, "a target is not a subtask of the job"))
 		}
 		if ref.Subtask.FencingToken != t.ExpectedToken || done(ref.Vertex, ref.Subtask) || !ref.Vertex.SplitsRecorded {
 			return m.answer(ref.Subtask, fenced(ref.Subtask))

@@ -15,8 +15,7 @@ import (
 // Bounds of the notices of one subtask.
 const maxNotices, maxNoticeKind, maxNoticeText = 16, 32, 512
 
-// BoundTotals returns what is kept of the totals that a client reports: one entry for each operator of the chain that it names, with a bounded
-// number of short notices.
+// BoundTotals limits the totals that a client reports to one entry for each operator of the chain, with a bounded number of short notices.
 func BoundTotals(reported []*holdfastv1.OperatorTotals, chain []string) []*holdfastv1.OperatorTotals {
 	var known []*holdfastv1.OperatorTotals
 	room := maxNotices
@@ -110,7 +109,7 @@ func CurrentTotals(j jobState, reported func(subtaskState) []*holdfastv1.Operato
 	return ofJob(j, addTotals(lists...))
 }
 
-// SumLosses sets the counts of a summary.
+// SumLosses adds up the late, skipped and dead-lettered records of all operators in a job's summary.
 func SumLosses(s *holdfastv1.JobSummary, totals []*holdfastv1.OperatorTotals) {
 	s.Late, s.Skipped, s.DeadLettered = 0, 0, 0
 	for _, t := range totals {

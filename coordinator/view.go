@@ -75,8 +75,8 @@ func (m *Machine) SubtaskOfSession(session string) (SubtaskView, bool) {
 	return m.Subtask(id)
 }
 
-// SubtaskOfInstance returns the subtask of a job whose current attempt belongs
-// to a slot; one that has finished only if the slot has no other.
+// SubtaskOfInstance returns the subtask of a job whose current attempt runs in a slot. It returns a finished subtask only if the slot has no
+// other.
 func (m *Machine) SubtaskOfInstance(jobID, instance string) (SubtaskView, bool) {
 	j := m.byID[jobID]
 	if j == nil || instance == "" {

@@ -176,8 +176,7 @@ func (m *Machine) Checkpoint(jobID string, id uint64) *holdfastv1.Checkpoint {
 	return nil
 }
 
-// StateSizes asks size for the bytes and entries of every state of a described
-// subtask, by its place in the description. It asks about the memory backend alone:
+// StateSizes fills in the bytes and entries of every state of a job's described subtasks, by calling size. It covers only the memory backend;
 // state on hosts is not counted.
 func (m *Machine) StateSizes(jobID string, d *holdfastv1.JobDescription, size func(subtask uint64, state uint32) (bytes, entries int64)) {
 	j := m.byID[jobID]

@@ -75,8 +75,7 @@ func (b *Batch) GroupOf(section int) int { return b.groups[section] }
 // Bound returns an upper bound on the bytes that the batch can add to the state at an index, or 0 if it does not touch that state.
 func (b *Batch) Bound(state int) int64 { return b.bound[state] }
 
-// Grown returns the most bytes by which all operands of the batch for the state at an
-// index can make one value longer.
+// Grown returns the most bytes that the batch can add to a single value of the state at an index.
 func (b *Batch) Grown(state int) int64 { return b.grown[state] }
 
 // check validates a section against the configuration, looks up its state,

@@ -86,7 +86,7 @@ func (c *StateConfig) Visible(dst, stored []byte, nowMs int64) (value []byte, fo
 // number: no list or map to look into, and no times.
 func (c *StateConfig) Plain() bool { return c.Kind == KindValue && c.TTLMs == 0 }
 
-// Grows reports whether the length of a value after an op depends on the one before.
+// Grows reports whether the length of a value after an op depends on its length before.
 func Grows(op Op) bool { return op == OpAppend || op == OpMapPut }
 
 // Merge is like StateConfig.Combine for a plain value without a TTL. It appends the key's new value to dst, and reports whether the key still

@@ -19,7 +19,7 @@ const (
 	entryMagic = "\xff\xfeHF\x9b\x1d\xc3\xe7"
 	entryKeyAt = len(entryMagic) + 2
 
-	// RowHead is the one row that says that a key is kept by entry. It comes first.
+	// RowHead is the first row of a divided list or map. It marks that the key is stored by entry.
 	RowHead byte = 0
 	// RowEntry is a row with entries of a map, or elements of a list.
 	RowEntry byte = 1
@@ -30,7 +30,7 @@ const (
 
 var entryMagicWord = binary.LittleEndian.Uint64([]byte(entryMagic))
 
-// RowPrefix appends what the keys of all rows of a list or map begin with.
+// RowPrefix appends the prefix that the keys of all rows of a list or map share.
 func RowPrefix(dst, key []byte) []byte {
 	dst = append(dst, entryMagic...)
 	dst = binary.BigEndian.AppendUint16(dst, uint16(len(key)))
@@ -49,7 +49,7 @@ func SplitRow(row []byte) (key []byte, kind byte, which []byte, ok bool) {
 	return row[entryKeyAt:n], row[n], row[n+1:], true
 }
 
-// IsRow reports whether a key is that of a row of a list or map.
+// IsRow reports whether a key belongs to a row of a list or map.
 func IsRow(key []byte) bool {
 	_, _, _, ok := SplitRow(key)
 	return ok
@@ -61,7 +61,7 @@ func BeforeRows() []byte { return []byte(entryMagic) }
 // BehindRows reports whether an ordinary key sorts after all rows.
 func BehindRows(key []byte) bool { return string(key) > entryMagic }
 
-// HasRowPrefix reports whether a key is that of a row of the list or map with this RowPrefix.
+// HasRowPrefix reports whether a key belongs to a row of the list or map with this RowPrefix.
 func HasRowPrefix(row, prefix []byte) bool {
 	return bytes.HasPrefix(row, prefix) && len(row) > len(prefix)
 }

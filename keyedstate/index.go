@@ -17,8 +17,7 @@ func (x Index) Seek(hash uint32) uint64 {
 	}
 }
 
-// CloseGap empties a slot and moves back every later slot of the same run whose home
-// does not lie behind the gap.
+// CloseGap empties a slot, and moves back each later slot of the same run that could no longer be found across the gap.
 func (x Index) CloseGap(gap uint32) {
 	mask := uint32(len(x) - 1)
 	for i := (gap + 1) & mask; x[i] != 0; i = (i + 1) & mask {

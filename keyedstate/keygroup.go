@@ -1,6 +1,6 @@
 package keyedstate
 
-// ByHash as a key group says that the key's hash decides.
+// ByHash is passed in place of a key group to let the key's hash decide.
 const ByHash int64 = -1
 
 // KeyGroup returns the key group of a key among numGroups: the high 32 bits
@@ -31,7 +31,7 @@ func (c *SpaceConfig) ForeignKey(hash uint64) error {
 	return err
 }
 
-// OwnGroup is GroupOf for a key that must be of the subtask. Errors: ErrMalformed.
+// OwnGroup is like GroupOf, but returns ErrMalformed if the key does not belong to the subtask.
 func (c *SpaceConfig) OwnGroup(hash uint64) (int, error) {
 	g := groupOf(hash, c.NumGroups)
 	if g < c.Start || g >= c.End {

@@ -6,8 +6,8 @@ import (
 	"hash/crc32"
 )
 
-// MaxPayload bounds the payload of one command, in bytes. Larger values delay
-// heartbeats behind one write; they go in numbered parts or by storage.
+// MaxPayload bounds the payload of one command, in bytes. Larger ones would delay heartbeats, so large data is sent in numbered parts or
+// through the storage.
 const MaxPayload = 256 << 10
 
 // MaxRarePayload bounds the payload of a rare command, such as a restore, which is allowed to delay heartbeats by one write.

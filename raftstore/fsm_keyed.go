@@ -33,8 +33,7 @@ func (k *keyedState) Create(subtask uint64, sp coordinator.Space) {
 	k.must(k.store.Create(subtask, SpaceConfig(sp)))
 }
 
-// SpaceConfig describes the keyed state of a subtask to whoever holds it: the log's
-// own, or a state backend.
+// SpaceConfig converts the description of a subtask's keyed state for the memory backend or another state backend.
 func SpaceConfig(sp coordinator.Space) keyedstate.SpaceConfig {
 	cfg := keyedstate.SpaceConfig{Start: sp.KeyGroupStart, End: sp.KeyGroupEnd, NumGroups: sp.KeyGroups, CoPartitioned: sp.ByPartition}
 	for _, s := range sp.States {

@@ -15,11 +15,11 @@ type Membership int
 
 // The kinds of Membership.
 const (
-	// IsMember: the newest configuration that the node knows has it.
+	// IsMember: the node is part of the newest configuration that it knows.
 	IsMember Membership = iota + 1
-	// IsWaiting: it was started to join and has not been added yet.
+	// IsWaiting: the node was started to join, and has not been added yet.
 	IsWaiting
-	// WasRemoved: it was a member, and [Node.MarkRemoved] was called.
+	// WasRemoved: the node was a member, and [Node.MarkRemoved] was called.
 	WasRemoved
 )
 
@@ -110,8 +110,8 @@ func (n *Node) Responding(ctx context.Context) map[string]bool {
 	return up
 }
 
-// Quorum counts voters: all of them, those that answer, and how many of the
-// latter the cluster could lose and still commit; negative if it cannot now.
+// Quorum counts all voters, those that answer, and how many more the cluster could lose and still commit. The last number is negative if it
+// cannot commit now.
 type Quorum struct {
 	Voters, Up, Spare int
 }

@@ -25,7 +25,7 @@ func scored(change func(scorer *holdfastv1.Operator)) *holdfastv1.JobSpec {
 func TestElsewhere_Refused(t *testing.T) {
 	for want, change := range map[string]func(*holdfastv1.Operator){
 		`takes values of the unknown type "pickle"`:     func(o *holdfastv1.Operator) { o.Elsewhere.InputType = "pickle" },
-		`emits values of the unknown type ""`:        func(o *holdfastv1.Operator) { o.Elsewhere.OutputType = "" },
+		`emits values of the unknown type ""`:           func(o *holdfastv1.Operator) { o.Elsewhere.OutputType = "" },
 		`its keys have the type "json"`:                 func(o *holdfastv1.Operator) { o.Inputs[0].KeyType = "json" },
 		`its keys have the type ""`:                     func(o *holdfastv1.Operator) { o.Inputs[0].KeyType = "" },
 		`its records leave the subtask that reads them`: func(o *holdfastv1.Operator) { o.Inputs[0].Partitioning = coPartitioned },
@@ -60,9 +60,9 @@ func TestAttach_ComparesTypesAndNothingElse(t *testing.T) {
 		"":                    func(*holdfastv1.AttachedOperator) {},
 		"no keys of its own":  func(o *holdfastv1.AttachedOperator) { o.KeyType, o.States = "string", nil },
 		"another program has": func(o *holdfastv1.AttachedOperator) { o.Uid = "b" },
-		`operator "scorer" of job "graph" takes values of the type json, but the function of this program takes "string"`:        func(o *holdfastv1.AttachedOperator) { o.Types.InputType = "string" },
+		`operator "scorer" of job "graph" takes values of the type json, but the function of this program takes "string"`:     func(o *holdfastv1.AttachedOperator) { o.Types.InputType = "string" },
 		`operator "scorer" of job "graph" emits values of the type float64, but the function of this program returns "int64"`: func(o *holdfastv1.AttachedOperator) { o.Types.OutputType = "int64" },
-		`operator "scorer" of job "graph" has keys of the type string, but the function of this program takes "int64"`:           func(o *holdfastv1.AttachedOperator) { o.KeyType = "int64" },
+		`operator "scorer" of job "graph" has keys of the type string, but the function of this program takes "int64"`:        func(o *holdfastv1.AttachedOperator) { o.KeyType = "int64" },
 		`operator "scorer" of job "graph" has no state "other", which the function of this program uses: declare it where the job declares the operator`: func(o *holdfastv1.AttachedOperator) {
 			o.States[0].Name = "other"
 		},

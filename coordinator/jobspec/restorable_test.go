@@ -68,7 +68,7 @@ func TestNormalizeMigrates(t *testing.T) {
 	for want, older := range map[string][]*holdfastv1.MigratedType{
 		"":                                  {from(1, "int64"), from(0, "string")},
 		"two migrations from version 1":     {from(1, "json"), from(1, "int64")},
-		"only versions below its own":    {from(2, "json")},
+		"only versions below its own":       {from(2, "json")},
 		`unknown type "int32" of version 1`: {from(1, "int32")},
 	} {
 		d := &holdfastv1.OperatorStateDescriptor{Name: "s", Mode: unionMode, Type: "json", TypeVersion: 2, Migrates: older}

@@ -48,7 +48,7 @@ func normalizeStates(o *holdfastv1.Operator, field string) *holdfastv1.Error {
 	return nil
 }
 
-// NormalizeChange checks what a savepoint is to have of an operator, as a job with it is checked, and fills in defaults.
+// NormalizeChange validates the description of an operator for a savepoint, as it would be in a job, and fills in defaults.
 func NormalizeChange(c *holdfastv1.OperatorChange) *holdfastv1.Error {
 	if !jobname.Valid(c.OperatorUid) {
 		return invalid("operator_uid", fmt.Sprintf("the uid %s must have %s", coordinator.Quote(c.OperatorUid), jobname.Rule))

@@ -185,8 +185,8 @@ type Debug struct {
 	NoFsync bool `key:"debug.no-fsync" default:"false" about:"Never wait for the disk, only for tests and benchmarks. Acknowledged data is lost if the machine crashes before writing it."`
 }
 
-// Job has the defaults of jobs, for what their programs do not set themselves.
-// A node checks them and leaves them alone.
+// Job holds the defaults for settings that a job's program does not set itself. A node validates them, and applies them only in the simple
+// mode.
 type Job struct {
 	StateBackend  string          `key:"state.backend.type" group:"State" old:"state.backend" default:"memory" values:"memory=jobmanager,filesystem=hashmap,rocksdb=forst" open:"the name of a factory that the nodes have" about:"Where working state lives. memory: in the memory of all nodes, replicated; filesystem: on the heap of the node that hosts the subtask; rocksdb: on that node's disk."`
 	MemoryMaxSize flinkunits.Size `key:"state.memory.max-size" default:"5 mb" min:"1 bytes" max:"64 gb" about:"Largest size of one named state in one subtask, with the memory backend. Keys and values count."`

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Reader says for whom a configuration is read.
+// Reader names the kind of process that a configuration is read for.
 type Reader int
 
 const (

@@ -73,7 +73,7 @@ func (p Problem) Error() string {
 // flags.
 type Problems []Problem
 
-// Error implements error; more than one problem are lines of their own.
+// Error implements error. Several problems are put on separate lines.
 func (ps Problems) Error() string {
 	if len(ps) == 1 {
 		return ps[0].Error()

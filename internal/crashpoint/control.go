@@ -109,7 +109,7 @@ func (c *Control) Meetings() ([]Meeting, error) {
 	return out, lines.Err()
 }
 
-// Followed returns the newest meeting of a point at which an order was followed, if there is one.
+// Followed returns the newest record of a process that followed an order at a point, if there is one.
 func (c *Control) Followed(p Point) (m Meeting, ok bool, err error) {
 	all, err := c.Meetings()
 	for _, x := range all {

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Enabled tells that this build has crash points.
+// Enabled is true if this build has crash points.
 const Enabled = true
 
 // directory is where the process is told what to do; "" for nowhere.

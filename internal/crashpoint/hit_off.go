@@ -2,7 +2,7 @@
 
 package crashpoint
 
-// Enabled tells that this build has crash points.
+// Enabled is true if this build has crash points.
 const Enabled = false
 
 // Hit marks that the process has reached a point. It does nothing in this build.

@@ -12,7 +12,7 @@ const (
 	BeginCommitted Point = "leader-begin-committed"
 	// BarrierSent: the barrier is on its way to the operator.
 	BarrierSent Point = "host-barrier-sent"
-	// BarrierReceived: the operator has it, and has not cut.
+	// BarrierReceived: the operator has the barrier, and has not made the cut.
 	BarrierReceived Point = "operator-barrier-received"
 	// Sealed: the cut is made, and the host does not know.
 	Sealed Point = "operator-sealed"
@@ -23,7 +23,7 @@ const (
 	OutputSafe Point = "operator-output-safe"
 	// ReadySent: CheckpointReady is on its way to the host.
 	ReadySent Point = "operator-ready-sent"
-	// ReadyReceived: the host has it.
+	// ReadyReceived: the host has received CheckpointReady.
 	ReadyReceived Point = "host-ready-received"
 	// UploadDone: the snapshot is written, and no ack names it.
 	UploadDone Point = "host-upload-done"
@@ -93,8 +93,8 @@ func OfSinks() []Point {
 	}
 }
 
-// Recurring returns the points that a job meets with each checkpoint. The others of OfSinks are met when
-// a sink begins or is closed.
+// Recurring returns the points that a job reaches at every checkpoint. The other points of OfSinks are reached when a sink starts or is
+// closed.
 func Recurring() []Point {
 	return slices.DeleteFunc(All(), func(p Point) bool { return p == BeginningWritten || p == OpenedRecorded || p == ClosedWritten })
 }

@@ -180,7 +180,7 @@ func (g *Guard) TakeTemporary(ctx context.Context, n int) error {
 	return nil
 }
 
-// Unlinked notes that open files without a name, which no measurement finds, have grown by n bytes, or shrunk.
+// Unlinked notes that open, unlinked files have grown by n bytes, or shrunk if n is negative. A measurement cannot find such files.
 func (g *Guard) Unlinked(n int64) {
 	if g == nil {
 		return

@@ -18,7 +18,7 @@ type Codec struct{}
 
 var _ encoding.CodecV2 = Codec{}
 
-// Name implements [encoding.CodecV2]: the bytes are those of gRPC's own codec.
+// Name implements [encoding.CodecV2]. It returns the name of gRPC's own codec, because the encoding is the same.
 func (Codec) Name() string { return proto.Name }
 
 // Marshal implements [encoding.CodecV2].

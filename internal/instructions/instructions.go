@@ -39,7 +39,7 @@ const limitsFile = "testdata/instructions.json"
 // errRefused is a machine that does not let a process go step by step.
 var errRefused = errors.New("instructions cannot be counted here")
 
-// Cost is what a function takes.
+// Cost counts the instructions and allocations of a function.
 type Cost struct {
 	// Instructions are those of a record, on average over a batch.
 	Instructions float64 `json:"instructions_a_record"`

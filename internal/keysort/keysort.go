@@ -21,8 +21,8 @@ type Room struct{ places []Place }
 // few words are compared one with another.
 const few = 64
 
-// Order returns the places of n keys in the order of the keys. Keys that are equal are in the order of tie, if that is not nil, and
-// then in that of their numbers. The places are valid until the room is used again.
+// Order returns the places of n keys, sorted by key. Equal keys are sorted by tie, if that is not nil, and then by their index. The result is
+// valid until the room is used again.
 func Order[K string | []byte](room *Room, n int, key func(i uint32) K, tie func(i, j uint32) int) []Place {
 	room.places = slices.Grow(room.places[:0], 2*n)
 	places := room.places[:2*n]

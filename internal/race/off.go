@@ -4,5 +4,5 @@
 // what is on the heap, and makes everything slower.
 package race
 
-// Enabled tells that this build has the race detector.
+// Enabled is true if this build has the race detector.
 const Enabled = false

@@ -2,5 +2,5 @@
 
 package race
 
-// Enabled tells that this build has the race detector.
+// Enabled is true if this build has the race detector.
 const Enabled = true

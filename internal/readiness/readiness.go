@@ -24,7 +24,7 @@ const (
 // every is how often the file is made to agree.
 const every = 250 * time.Millisecond
 
-// Probe answers until it is closed.
+// Probe answers readiness checks until it is closed.
 type Probe struct {
 	ready   func() bool
 	file    string

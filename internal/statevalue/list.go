@@ -48,8 +48,7 @@ func AppendTimedElement(dst []byte, timeMs int64, value []byte) []byte {
 	return appendChunk(AppendTime(dst, timeMs), value)
 }
 
-// CheckList checks a list and counts its elements. Each has size bytes, where
-// size is above 0.
+// CheckList validates a list and counts its elements. If size is above 0, each element must have that many bytes.
 func CheckList(list []byte, timed bool, size int) (n int, err error) {
 	for ; len(list) > 0; n++ {
 		var e Element

@@ -32,8 +32,7 @@ func NextEntry(m []byte, timed bool) (e Entry, rest []byte, err error) {
 	return e, b, nil
 }
 
-// AppendEntry adds an entry to a map without times. Its key comes after those
-// that are there.
+// AppendEntry adds an entry to a map without timestamps. Its key must sort after all existing keys.
 func AppendEntry(dst, key, value []byte) []byte {
 	return appendChunk(appendChunk(dst, key), value)
 }
@@ -43,8 +42,7 @@ func AppendTimedEntry(dst []byte, timeMs int64, key, value []byte) []byte {
 	return AppendEntry(AppendTime(dst, timeMs), key, value)
 }
 
-// CheckMap checks a map and counts its entries. Each value has size bytes, where
-// size is above 0.
+// CheckMap validates a map and counts its entries. If size is above 0, each value must have that many bytes.
 func CheckMap(m []byte, timed bool, size int) (n int, err error) {
 	var last []byte
 	for ; len(m) > 0; n++ {
@@ -66,7 +64,7 @@ func CheckMap(m []byte, timed bool, size int) (n int, err error) {
 // NextKey takes the first key off keys that are not empty.
 func NextKey(keys []byte) (key, rest []byte, err error) { return chunk(keys) }
 
-// AppendKey adds a key, which comes after those that are there.
+// AppendKey adds a key, which must sort after all existing keys.
 func AppendKey(dst, key []byte) []byte { return appendChunk(dst, key) }
 
 // CheckKeys checks the keys of a map and counts them.

@@ -12,11 +12,10 @@ type TTL struct {
 
 func (t TTL) timed() bool { return t.Ms > 0 }
 
-// Expired reports whether what was last updated at timeMs is over.
+// Expired reports whether a value last updated at timeMs has expired.
 func (t TTL) Expired(timeMs int64) bool { return Expired(timeMs, t.Ms, t.NowMs) }
 
-// StampList appends a list without times to dst, with the time of now where the
-// state has a TTL.
+// StampList appends a list without timestamps to dst, and stamps each element with the current time if the state has a TTL.
 func StampList(dst, list []byte, t TTL) ([]byte, error) {
 	if !t.timed() {
 		return append(dst, list...), nil
@@ -36,7 +35,7 @@ func StampMap(dst, m []byte, t TTL) ([]byte, error) {
 	return MergeMap(dst, nil, m, t)
 }
 
-// HeadExpired reports whether the first element of a stored list is over.
+// HeadExpired reports whether the first element of a stored list has expired.
 func HeadExpired(list []byte, t TTL) bool {
 	if !t.timed() || len(list) == 0 {
 		return false
@@ -45,7 +44,7 @@ func HeadExpired(list []byte, t TTL) bool {
 	return err == nil && t.Expired(at)
 }
 
-// LiveList appends the elements of a stored list that are not over.
+// LiveList appends the elements of a stored list that have not expired.
 func LiveList(dst, list []byte, t TTL) ([]byte, error) {
 	for len(list) > 0 {
 		e, rest, err := NextElement(list, t.timed())
@@ -60,7 +59,7 @@ func LiveList(dst, list []byte, t TTL) ([]byte, error) {
 	return dst, nil
 }
 
-// LiveMap appends the entries of a stored map that are not over.
+// LiveMap appends the entries of a stored map that have not expired.
 func LiveMap(dst, m []byte, t TTL) ([]byte, error) { return MergeMap(dst, m, nil, t) }
 
 // AppendList appends a stored list to dst, followed by new elements that have no timestamps yet. If the old list's first element has expired,
@@ -108,7 +107,7 @@ func MergeMap(dst, old, entries []byte, t TTL) ([]byte, error) {
 	return dst, b.err
 }
 
-// RemoveKeys appends a stored map without some keys. What is over is left out.
+// RemoveKeys appends a stored map without the given keys. Expired entries are dropped too.
 func RemoveKeys(dst, old, keys []byte, t TTL) ([]byte, error) {
 	a := readEntries(old, t.timed())
 	for ; a.ok; a.next() {

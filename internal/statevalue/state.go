@@ -58,7 +58,7 @@ const (
 	OpStored Op = 64
 )
 
-// ErrType says that the kind and type of a state do not have an op.
+// ErrType means that an op is not defined for the kind and type of a state.
 var ErrType = errors.New("wrong kind or type")
 
 // State holds the kind, type and TTL that are needed to interpret a stored value.
@@ -244,7 +244,7 @@ func (s State) Live(dst, stored []byte, nowMs int64) (value []byte, found bool) 
 	return dst[from:], len(dst) > from
 }
 
-// AnyExpired reports whether a part of a stored value is over.
+// AnyExpired reports whether any part of a stored value has expired.
 func (s State) AnyExpired(stored []byte, nowMs int64) bool {
 	t := TTL{Ms: s.TTLMs, NowMs: nowMs}
 	for len(stored) > 0 {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// VersionBytes is what the version of its type adds to a value of a state with migrations.
+// VersionBytes is the size of the type version that precedes each value of a state with migrations.
 const VersionBytes = 4
 
 // AppendVersion adds the version of the type, which comes before the value and after its time.

@@ -39,8 +39,7 @@ func ExplainAccept(err error) error {
 	return explain(err)
 }
 
-// ExplainDial says why a handshake failed on the dialing end, also where that is
-// learned from the first read after it.
+// ExplainDial explains why a handshake failed on the dialing end, even if that shows only at the first read after it.
 func ExplainDial(err error) error {
 	var header tls.RecordHeaderError
 	switch {

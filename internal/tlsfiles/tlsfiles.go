@@ -21,7 +21,7 @@ import (
 	"time"
 )
 
-// File is the name of a file and the setting that has it.
+// File is the path of a file, and the name of the setting that gave it.
 type File struct{ Setting, Name string }
 
 // Files are the files of one end of connections.
@@ -102,7 +102,7 @@ func Open(files Files, check func(*Material) error, log *slog.Logger) (*Source, 
 	return s, nil
 }
 
-// Files are those that the source reads.
+// Files returns the files that the source reads.
 func (s *Source) Files() Files { return s.files }
 
 // Current returns the current content of the files. If that is unusable, for example while only one of two files has been replaced, it returns

@@ -55,7 +55,7 @@ func (s *State) mayDivide(i int) bool {
 	return st.Kind != keyedstate.KindValue || s.values && st.TTLMs == 0 && !st.Type.Numeric()
 }
 
-// Survey finds out which states have divided lists or maps, so that the others cost nothing.
+// Survey finds out which states have divided lists or maps, so that the other states need no extra lookups.
 func (s *State) Survey() error {
 	if _, known := s.store.(rowsKnown); known {
 		return nil

@@ -12,7 +12,7 @@ type Query struct {
 	Limit, MaxBytes int
 }
 
-// Due are timers in the order of their keys.
+// Due is a list of due timers, in the order of their keys.
 type Due struct {
 	Lengths   []uint32 // of the keys, in bytes
 	Keys      []byte

@@ -60,7 +60,7 @@ func New(cfg *keyedstate.SpaceConfig, stateID uint32) *Index {
 	return &Index{cfg: cfg, stateID: stateID}
 }
 
-// Read finds what is due.
+// Read returns the timers that are due.
 func (x *Index) Read(st Store, q Query) (*Due, error) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

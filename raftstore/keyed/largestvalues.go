@@ -61,7 +61,7 @@ func (s *Store) Largest(id uint64, stateID uint32) (key []byte, bytes int64) {
 	return key, bytes
 }
 
-// Longest returns a copy of the key whose value is the longest, and its size, if that is more than above.
+// Longest returns a copy of the key with the longest value, and that value's size, if the size exceeds the argument above.
 func (s *Store) Longest(id uint64, stateID uint32, above int) (key []byte, size int) {
 	sp, err := s.space(id)
 	if err != nil {

@@ -45,7 +45,7 @@ type Leadership struct {
 	wakeup chan struct{}
 }
 
-// NewLeadership makes the leadership of a node. now is the time that goes into commands.
+// NewLeadership creates the leadership of a node. now returns the time that goes into commands.
 func NewLeadership(store *raftstore.Store, cfg driver.Config, log *slog.Logger, now func() time.Time) *Leadership {
 	return &Leadership{store: store, cfg: cfg, log: log, now: now, wakeup: make(chan struct{}, 1)}
 }
@@ -148,7 +148,7 @@ func (l *Leadership) ShortOf(m *coordinator.Machine, job string, overrides []*ho
 	return l.driver.ShortOf(l.now(), m, job, overrides)
 }
 
-// DescribeFlow adds the flow through its subtasks to the description of a job, if this node leads.
+// DescribeFlow adds the rates of a job's subtasks to its description, if this node leads.
 func (l *Leadership) DescribeFlow(m *coordinator.Machine, d *holdfastv1.JobDescription) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

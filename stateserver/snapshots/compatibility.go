@@ -51,8 +51,8 @@ func (r *Reader) CheckFits(spec *holdfastv1.JobSpec, allow bool, cluster uint32)
 	return nil
 }
 
-// CheckDefinition refuses an operator whose windows or joins differ from those that the snapshot has under its uid. A job that was admitted
-// with such an operator has asked to drop that state, and must not restore it.
+// CheckDefinition refuses an operator whose windows or joins differ from those that the snapshot has under its uid. Such a job was admitted
+// only because it asked to drop that state, so the state must not be restored.
 func (r *Reader) CheckDefinition(now *holdfastv1.Operator) *holdfastv1.Error {
 	return jobspec.CheckDefinition(r.Operator(now.GetUid()).GetOperator(), now)
 }

@@ -20,8 +20,7 @@ const (
 	CutsKept = 64
 )
 
-// Spool is the output of one attempt, kept apart for each of its sinks. It is not safe
-// for concurrent use; a [Unit] that it gave out is.
+// Spool holds the output of one attempt, separately for each sink. It is not safe for concurrent use, but a [Unit] that it returns is.
 type Spool struct {
 	dir    string
 	made   bool

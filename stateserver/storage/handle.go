@@ -14,8 +14,7 @@ const DefaultInlineThreshold = 20 << 10
 // DefaultWorkers is how many files are read or looked for at a time.
 const DefaultWorkers = 4
 
-// DefaultMaxInline is what the jobmanager storage takes in one handle, as
-// Flink's JobManagerCheckpointStorage does: 5 MiB.
+// DefaultMaxInline is the most that the jobmanager storage takes in one handle: 5 MiB, as in Flink's JobManagerCheckpointStorage.
 const DefaultMaxInline = 5 << 20
 
 // FileHandle refers to a committed file, and has the size and hashes that its content must match.

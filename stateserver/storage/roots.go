@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Roots are the directories below which jobs and callers may name theirs.
+// Roots are the directories below which jobs and callers may keep their files.
 type Roots struct {
 	any  bool
 	list []Location

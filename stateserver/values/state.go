@@ -79,8 +79,7 @@ func element(v any) string {
 	return Text(v)
 }
 
-// Updated is when a value of a state with a TTL was last updated; of a list or map it
-// is one time for each element or entry, in their order.
+// Updated holds the time of the last update of a value with a TTL. For a list or map it has one time for each element or entry, in order.
 type Updated []time.Time
 
 // MarshalJSON encodes a single time as a string, and several as an array.

@@ -66,7 +66,7 @@ func (g *Groups) Report(host string, slowest map[Group]int64, now time.Time) {
 	maps.DeleteFunc(g.hosts, func(_ string, r report) bool { return len(r.slowest) == 0 || now.Sub(r.at) >= believed })
 }
 
-// Slowest returns the time of the slowest member of a group as of the newest report; End: there is none.
+// Slowest returns the time of a group's slowest member as last reported, or End if the group has no member.
 func (g *Groups) Slowest(group Group) int64 {
 	slowest := End
 	for _, r := range g.hosts {

@@ -28,7 +28,7 @@ type Mark struct {
 	data int64
 }
 
-// DataTime returns how far the records alone have moved time.
+// DataTime returns data time: the part of the watermark's progress that records caused, as opposed to idleness or the clock.
 func (m Mark) DataTime() int64 {
 	if m.lags {
 		return m.data
@@ -61,7 +61,7 @@ func (m Mark) WithDataTimeMs(data *int64) Mark {
 	return m.WithDataTime(*data)
 }
 
-// Before returns the mark, or the earlier one if this is the end of time.
+// Before returns the mark itself or, if it is the end of time, the given earlier mark.
 func (m Mark) Before(earlier Mark) Mark {
 	if m.Time == End {
 		return earlier
@@ -72,7 +72,7 @@ func (m Mark) Before(earlier Mark) Mark {
 // Start is the mark before anything is known.
 var Start = Mark{Time: None}
 
-// Role says how an input counts.
+// Role says whether an input can advance the watermark, and whether it can hold the watermark back.
 type Role uint8
 
 const (

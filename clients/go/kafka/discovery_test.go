@@ -186,7 +186,7 @@ func TestSpec_Discovery(t *testing.T) {
 	}
 	for want, s := range map[string]*Source{
 		`partition.discovery.interval.ms is "often"`:               NewSource("t", p("often")),
-		`the topic pattern "(" is no regular expression`:           NewTopicPatternSource("(", p("5")),
+		`the topic pattern "(" is not a valid regular expression`:  NewTopicPatternSource("(", p("5")),
 		"a topic and bootstrap.servers are needed":                 NewTopicsSource(nil, p("5")),
 		"enable.partition.eof must be true":                        NewSource("t", Properties{"bootstrap.servers": "b:1", "enable.partition.eof": "false"}),
 		"group.instance.id has no effect":                          NewSource("t", Properties{"bootstrap.servers": "b:1", "group.instance.id": "x"}),

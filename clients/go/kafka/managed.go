@@ -102,7 +102,7 @@ func (s *topicSource) checkConfig(ctx context.Context, admin *kadm.Client, log *
 	for _, c := range found[0].Configs {
 		switch v := c.MaybeValue(); {
 		case c.Key == "cleanup.policy" && strings.Contains(v, "compact"):
-			return fmt.Errorf("%w: the topic %q is compacted (cleanup.policy=%s): of each key only the newest record would get to the part of the job behind it; "+
+			return fmt.Errorf("%w: the topic %q is compacted (cleanup.policy=%s): of each key only the newest record would get to the part of the job after it; "+
 				"set cleanup.policy=delete", source.ErrPermanent, s.topic.name, v)
 		case c.Key == "retention.ms" && v != "-1":
 			log.Warn("Kafka deletes records of the topic between two parts of the job by the time of their events, read or not; retention.ms=-1 keeps them",

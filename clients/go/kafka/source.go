@@ -89,7 +89,7 @@ func NewTopicPatternSource(pattern string, properties Properties) *Source {
 	s := NewTopicsSource(nil, properties)
 	re, err := regexp.Compile("^(?:" + pattern + ")$")
 	if err != nil {
-		re, s.wrong = regexp.MustCompile("^$"), fmt.Errorf("%w: the topic pattern %q is no regular expression: %w", source.ErrPermanent, pattern, err)
+		re, s.wrong = regexp.MustCompile("^$"), fmt.Errorf("%w: the topic pattern %q is not a valid regular expression: %w", source.ErrPermanent, pattern, err)
 	}
 	s.pattern = re
 	return s

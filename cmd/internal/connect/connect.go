@@ -135,9 +135,8 @@ func (c *Cluster) Patience() time.Duration { return c.patience }
 // Call is one call on one node.
 type Call func(context.Context, grpc.ClientConnInterface) error
 
-// Do runs call on one node after the other until one gives an answer other
-// than "not me, not now". call must be safe to repeat: reads are, and changes
-// carry a request id. The error is an *exit.Error.
+// Do runs call on one node after another, until a node gives an answer other than "not me" or "not now". call must be safe to repeat: reads
+// are, and changes carry a request id. The error is an *exit.Error.
 func (c *Cluster) Do(ctx context.Context, call Call) error {
 	share := c.patience / time.Duration(len(c.conns))
 	return c.do(ctx, min(max(share, minTry), maxTry), call)

@@ -20,7 +20,7 @@ const Administrators = "administrators"
 
 // What lies in the directory of a cluster.
 const (
-	// TLSDir has the authorities, and the following.
+	// TLSDir is the directory with the certificate authorities and the files that the following constants name.
 	TLSDir = "tls"
 	// Client is the first user's certificate, without .crt and .key; TokenFile has the same user's token.
 	Client    = "client"

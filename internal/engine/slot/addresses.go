@@ -22,7 +22,7 @@ type Addresses struct {
 	given, slots int
 }
 
-// NewAddresses starts with the ones that the program was given.
+// NewAddresses returns a list that starts with the addresses that the program was given.
 func NewAddresses(list []string) *Addresses {
 	return &Addresses{list: slices.Clone(list), given: len(list)}
 }

@@ -56,7 +56,7 @@ var ErrTooLarge = errors.New("above the limit")
 // ErrKeySpread means that records of one key are in several partitions of a co-partitioned source.
 var ErrKeySpread = errors.New("the source is not partitioned by the key")
 
-// Run is some records of a batch, one after the other.
+// Run is a sequence of consecutive records of a batch.
 type Run struct {
 	batch    *source.Batch
 	splits   []source.Split
@@ -240,7 +240,7 @@ func (rt *Runtime) CheckTimer(t workingcopy.Timer) error {
 	return nil
 }
 
-// CheckPieced compares the size of a value that may leave in pieces with its limit.
+// CheckPieced checks the size of a value against the limit for values that may be sent in pieces.
 func (rt *Runtime) CheckPieced(n int) error {
 	if limit := int(rt.a.assign.GetPiecedValueBytes()); limit > 0 {
 		if n > limit {

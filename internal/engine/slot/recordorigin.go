@@ -106,7 +106,7 @@ func (r *Run) IsRevision(i int) bool {
 	return r.revisions != nil && r.revisions[i]
 }
 
-// MarkRevision makes IsRevision true for a record of a source.
+// MarkRevision marks a source's record as a revision, so that IsRevision returns true for it.
 func (r *Run) MarkRevision(i int) {
 	if r.revisions == nil {
 		r.revisions = map[int]bool{}

@@ -21,7 +21,7 @@ const tripsShare, longestRun = 10, time.Second
 // quick.
 func (rt *Runtime) TakesRuns() { rt.a.runs.most = 1 }
 
-// TakesLongRuns is TakesRuns where each run costs round trips: runs are as long as their pace allows.
+// TakesLongRuns is like TakesRuns for a task in which each run costs round trips. Runs then grow as long as their pace allows.
 func (rt *Runtime) TakesLongRuns() { rt.a.runs.most, rt.a.runs.costsTrips = 1, true }
 
 // runLength chooses how many records the next run has.

@@ -86,7 +86,7 @@ func (o *SinkOutput) Put(r *sink.Record) error {
 // ToSubtask is passed to PutRow in place of a subtask index to let the node choose the subtask.
 const ToSubtask = byKey
 
-// PutRow is Put for other subtasks: of a record with a time in ms since 1970, to the subtask of this index or to ToSubtask.
+// PutRow emits a record for another subtask, with a time in ms since 1970. The target is a subtask index, or ToSubtask.
 func (o *SinkOutput) PutRow(key, value []byte, timestampMillis int64, subtask int32, from Origin) error {
 	if o.a.stopped != nil {
 		return o.a.stopped

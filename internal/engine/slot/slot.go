@@ -63,7 +63,7 @@ type Config struct {
 	BatchRecords int
 }
 
-// WithDefaults fills what is zero.
+// WithDefaults returns the configuration with defaults in place of zero fields.
 func (c Config) WithDefaults() Config {
 	if c.WorkingCopyBytes == 0 {
 		c.WorkingCopyBytes = 128 << 20

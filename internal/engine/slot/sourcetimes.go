@@ -35,7 +35,7 @@ type sourceTimes struct {
 // tableSilence is how long nothing must come of a table that does not know its end, until it counts as read.
 const tableSilence = time.Second
 
-// LoadsTable is called while the task is made, where the source is a table.
+// LoadsTable declares that the source is a table. Call it while the task is being made.
 func (rt *Runtime) LoadsTable() { rt.a.time.source.loads = true }
 
 // splitTime holds the event-time progress of a split, and the values last sent to the host.
@@ -169,7 +169,7 @@ func (t *timing) resume() {
 	t.source.tell(true)
 }
 
-// OwnTimestamps is called while the task is made, where the program makes the timestamps.
+// OwnTimestamps declares that the program assigns the timestamps. Call it while the task is being made.
 func (rt *Runtime) OwnTimestamps() { rt.a.time.source.own = true }
 
 // forgetTimes begins a run in which no record has a timestamp of the program yet.

@@ -19,11 +19,11 @@ type Part struct {
 	Acc     []byte
 }
 
-// PartFormat is how the parts of a key are written, one after the other, in little endian:
+// PartFormat describes the stored form of a key's open windows. Each part, which is a slice or a session, is written in little endian as:
 //
 //	start * 2 + changed, 8 bytes | end, 8 bytes, not of slices | first and last, 16 bytes, of counted values | accumulator
 //
-// Before an accumulator that is not a number stands its length, in 4 bytes. So a count in a tumbling window has 16 bytes, which is what
+// An accumulator that is not a number is preceded by its length, in 4 bytes. So a count in a tumbling window has 16 bytes, which is what
 // the working copy keeps beside its key.
 //
 // After the sessions come those whose results a revision is to replace, with start and end swapped and an empty accumulator.

@@ -12,7 +12,7 @@ func (e Entry) Loading() bool { return e.loading }
 // Key returns the encoded key.
 func (e Entry) Key() string { return string(e.keyBytes()) }
 
-// Is reports whether the entry is that of a key. It may be asked after Evict, too.
+// Is reports whether the entry belongs to a key. It may be called after Evict, too.
 func (e Entry) Is(group uint32, key []byte) bool {
 	return e.live && e.group == group && string(e.keyBytes()) == string(key)
 }

@@ -84,9 +84,8 @@ type Frame struct {
 // flush (docs/protocol.md, section 10).
 const opOverheadBytes = 6
 
-// NextFrame takes changes of at most maxBytes, overhead included, at least one
-// change, as the frame with number seq; nil if there is none to take. While a
-// seal is unfinished it takes sealed changes only.
+// NextFrame takes at least one change and at most maxBytes of them, overhead included, as the frame with number seq. It returns nil if there
+// is no change to take. While a seal is unfinished it takes only sealed changes.
 func (s *Store) NextFrame(seq uint64, maxBytes int) *Frame {
 	f := frameBuilder{store: s, seq: seq, maxBytes: maxBytes}
 	for _, t := range s.tables {

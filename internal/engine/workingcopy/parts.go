@@ -117,7 +117,7 @@ func (p *Part) Learn() error {
 	return nil
 }
 
-// Appended calls f with the elements that were put at the end of a divided list and that its host need not have yet.
+// Appended calls f with the elements that were appended to a divided list and that its host may not have yet.
 func (e Entry) Appended(f func(element []byte) error) error {
 	changes := []*change{&e.detail().pending}
 	if e.aside != 0 {

@@ -6,8 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 )
 
-// Rules say what a table holds where that is more than plain values: lists, maps,
-// values with a TTL, or values that are changed without being known.
+// Rules describe a table that holds more than plain values: lists, maps, values with a TTL, or values that are changed without being read.
 type Rules struct {
 	State statevalue.State
 	// ReturnExpired: what is over is returned as long as it is there.
@@ -66,8 +65,7 @@ func (e Entry) Known() bool {
 	return !e.loading
 }
 
-// Want puts an entry that is not known on the list of what the next Get asks for.
-// From now on the table asks for its keys ahead: the program reads them.
+// Want adds an entry that is not known to the next Get. From then on the table prefetches its keys, since the program evidently reads them.
 func (e Entry) Want() {
 	e.table.blind = false
 	if !e.Known() && !e.loading {

@@ -83,7 +83,7 @@ func (s *Store) Ack(seq uint64) {
 // UnflushedBytes counts keys and values of the changes that are in no frame.
 func (s *Store) UnflushedBytes() int { return s.unflushed }
 
-// Bytes is about what the copy takes in memory.
+// Bytes returns about how much memory the copy takes.
 func (s *Store) Bytes() int { return s.bytes }
 
 // SetMaxBytes changes where eviction begins.

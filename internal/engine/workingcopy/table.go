@@ -36,9 +36,8 @@ func (t *Table) of(group uint32) *index {
 	return x
 }
 
-// Entry finds the entry of a key. One that is not in the copy is made, in the
-// loading state, and put on the list of what the next Get asks for, unless its table
-// is blind. group is 0 unless the store is co-partitioned.
+// Entry returns the entry of a key. If the copy lacks the key, a loading entry is created and added to the next Get, unless the table is
+// blind. group is 0 unless the store is co-partitioned.
 func (t *Table) Entry(group uint32, key []byte) Entry {
 	return t.entry(group, hashOf(key), key)
 }
@@ -119,7 +118,7 @@ func Warm(entries []Entry) (sum uint32) {
 	return sum
 }
 
-// WarmValues is Warm for values that do not fit into their lines, after Warm.
+// WarmValues does for values stored outside their entry what Warm does for entries. Call it after Warm.
 func WarmValues(entries []Entry) (sum uint32) {
 	var room [warmKeys]*overflow
 	for len(entries) > 0 {

@@ -60,7 +60,7 @@ func (t Timer) Size() int { return len(t.raw) }
 // Key returns the encoded key.
 func (t Timer) Key() string { return t.raw[timerHead : timerHead+t.keyLength()] }
 
-// Name tells timers of one key and time apart.
+// Name returns the name that distinguishes timers of the same key and time.
 func (t Timer) Name() string { return t.raw[timerHead+t.keyLength():] }
 
 // compare returns the order in which timers fire.

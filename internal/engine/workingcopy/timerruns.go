@@ -70,7 +70,7 @@ func readTimers(a *holdfastv1.Timers, coPartitioned bool) ([]timerChange, error)
 	}
 	all, groups := string(a.GetTimers()), a.GetKeyGroups()
 	if coPartitioned && len(groups) != len(a.GetLengths()) {
-		return nil, fmt.Errorf("%w: timers without their key groups", ErrMalformed)
+		return nil, fmt.Errorf("%w: the answer has timers, but not their key groups", ErrMalformed)
 	}
 	page := make([]timerChange, len(a.GetLengths()))
 	for i, n := range a.GetLengths() {
@@ -78,7 +78,7 @@ func readTimers(a *holdfastv1.Timers, coPartitioned bool) ([]timerChange, error)
 			return nil, fmt.Errorf("%w: timers are shorter than their lengths", ErrMalformed)
 		}
 		if _, ok := readTimer(0, all[:n]); !ok {
-			return nil, fmt.Errorf("%w: a key that is no timer", ErrMalformed)
+			return nil, fmt.Errorf("%w: a key is not a valid timer", ErrMalformed)
 		}
 		page[i], all = timerChange{raw: all[:n], number: ofHost, set: true}, all[n:]
 		if coPartitioned {

@@ -124,7 +124,7 @@ func (t *Timers) collect(until int64) {
 	t.store.dueTimers = due
 }
 
-// Ask makes the timers due that the host knows to be.
+// Ask makes the next Question ask the host which timers are due by its clock.
 func (t *Timers) Ask() {
 	if !t.asks {
 		t.asks, t.hostNext = true, math.MaxInt64
@@ -195,7 +195,7 @@ func (t *Timers) Upcoming(dst []Timer, most int) []Timer {
 // PopDue deletes the first timer that is due and returns it. If it finds none, the host may still have some: see Question.
 func (t *Timers) PopDue() (timer Timer, ok bool) { return t.PopDueExcept(nil) }
 
-// PopDueExcept is PopDue, unless the next timer may be of one of some keys.
+// PopDueExcept is like PopDue, but returns nothing if the next timer may belong to one of the given keys.
 func (t *Timers) PopDueExcept(keys map[string]struct{}) (timer Timer, ok bool) {
 	for run := t.front(); run != nil; run = t.front() {
 		if len(keys) > 0 {

@@ -23,14 +23,14 @@ func TestNormalize_NamesWhatIsWrong(t *testing.T) {
 	const look = holdfastv1.Role_ROLE_LOOK
 	of := func(g *holdfastv1.Grant) *holdfastv1.Rules { return &holdfastv1.Rules{Grants: []*holdfastv1.Grant{g}} }
 	for want, r := range map[string]*holdfastv1.Rules{
-		"name either a user or a group":  of(&holdfastv1.Grant{User: "a", Group: "b", Role: look, Jobs: "*"}),
-		`got the user ""`:            of(nil),
-		"no control characters": of(&holdfastv1.Grant{User: "a\n", Role: look, Jobs: "*"}),
-		"none of the roles":          of(&holdfastv1.Grant{User: "a", Role: 99, Jobs: "*"}),
-		`the job pattern ""`:  of(&holdfastv1.Grant{User: "a", Role: look}),
+		"name either a user or a group": of(&holdfastv1.Grant{User: "a", Group: "b", Role: look, Jobs: "*"}),
+		`got the user ""`:               of(nil),
+		"no control characters":         of(&holdfastv1.Grant{User: "a\n", Role: look, Jobs: "*"}),
+		"none of the roles":             of(&holdfastv1.Grant{User: "a", Role: 99, Jobs: "*"}),
+		`the job pattern ""`:            of(&holdfastv1.Grant{User: "a", Role: look}),
 		`pattern "a,b"`:                 of(&holdfastv1.Grant{User: "a", Role: look, Jobs: "a,b"}),
-		"write env:VARIABLE":         {Secrets: []*holdfastv1.SecretGrant{{Secret: "kafka", Jobs: "*"}}},
-		"at most 2000":               {Grants: make([]*holdfastv1.Grant, MaxGrants+1)},
+		"write env:VARIABLE":            {Secrets: []*holdfastv1.SecretGrant{{Secret: "kafka", Jobs: "*"}}},
+		"at most 2000":                  {Grants: make([]*holdfastv1.Grant, MaxGrants+1)},
 	} {
 		if _, err := Normalize(r); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)

@@ -37,7 +37,7 @@ type Problem struct {
 	Detail      string
 }
 
-// String is one line.
+// String describes the problem in one line.
 func (p Problem) String() string {
 	s := fmt.Sprintf("%s: %s", p.Path, p.Fault)
 	if p.Detail != "" {

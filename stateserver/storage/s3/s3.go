@@ -52,7 +52,7 @@ const (
 	tries = 5
 )
 
-// NewScheme makes s3://. The connections are shared by all storages.
+// NewScheme returns the scheme s3://. All its storages share their connections.
 func NewScheme(c Config) (*Scheme, error) {
 	host, secure, err := endpoint(c.Endpoint)
 	if err != nil {

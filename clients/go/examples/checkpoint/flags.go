@@ -29,7 +29,7 @@ func parseMode(text string) (holdfast.CheckpointingMode, error) {
 	case "AT_LEAST_ONCE":
 		return holdfast.AtLeastOnce, nil
 	}
-	return 0, fmt.Errorf("-checkpoint-mode must be EXACTLY_ONCE or AT_LEAST_ONCE, and is %q", text)
+	return 0, fmt.Errorf("-checkpoint-mode must be EXACTLY_ONCE or AT_LEAST_ONCE, got %q", text)
 }
 
 func parseGuarantee(text string, checkpoints bool) (sink.DeliveryGuarantee, error) {
@@ -44,7 +44,7 @@ func parseGuarantee(text string, checkpoints bool) (sink.DeliveryGuarantee, erro
 			return g, nil
 		}
 	}
-	return 0, fmt.Errorf("-delivery-guarantee must be none, at-least-once or exactly-once, and is %q", text)
+	return 0, fmt.Errorf("-delivery-guarantee must be none, at-least-once or exactly-once, got %q", text)
 }
 
 // readProperties reads the file of a flag as Kafka's own tools take it with --consumer.config.

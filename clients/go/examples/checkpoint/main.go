@@ -196,7 +196,7 @@ func parse(args []string) (*flags, error) {
 		return nil, err
 	}
 	if f.keyBy != "constant" && f.keyBy != "record" {
-		return nil, fmt.Errorf("-key-by must be constant or record, and is %q", f.keyBy)
+		return nil, fmt.Errorf("-key-by must be constant or record, got %q", f.keyBy)
 	}
 	return f, nil
 }

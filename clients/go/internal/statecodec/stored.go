@@ -10,25 +10,25 @@ import (
 // Migration converts values of an older version of a type to T.
 type Migration[T any] = statecodec.Migration[T]
 
-// State is a declared state and how its values, or its elements, are written.
+// State is a declared state together with the codec of its values or elements.
 type State[T any] struct {
 	Descriptor *holdfastv1.StateDescriptor
 	Values     statecodec.Codec[T]
 }
 
-// MapState is State for maps.
+// MapState is a declared map state together with the codecs of its keys and values.
 type MapState[K, V any] struct {
 	State[V]
 	Keys statecodec.Codec[K]
 }
 
-// OperatorState is State for operator state.
+// OperatorState is a declared operator list state together with the codec of its elements.
 type OperatorState[T any] struct {
 	Descriptor *holdfastv1.OperatorStateDescriptor
 	Values     statecodec.Codec[T]
 }
 
-// BroadcastState is OperatorState for maps.
+// BroadcastState is a declared broadcast state together with the codecs of its keys and values.
 type BroadcastState[K, V any] struct {
 	OperatorState[V]
 	Keys statecodec.Codec[K]

@@ -12,14 +12,13 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
-// Librdkafka is the engine of that name, nil in a program that does not import it. Its package sets it
-// before main.
+// Librdkafka is the librdkafka engine, or nil in a program that does not import it. That package sets it before main runs.
 var Librdkafka Engine
 
 // Module is what a program imports to have [Librdkafka].
 const Module = "github.com/holdfast-io/holdfast/clients/go/kafka/librdkafka"
 
-// Engine makes readers and writers. No error needs to be free of secrets.
+// Engine creates readers and writers. Its errors may contain secrets.
 type Engine interface {
 	// Reader makes one without splits. It waits for no connection, but says what is wrong with the properties.
 	Reader(ClientOptions) (Reader, error)
@@ -27,7 +26,7 @@ type Engine interface {
 	Writer(WriterOptions) (sink.Writer, error)
 }
 
-// ClientOptions are those of a reader, and of any client.
+// ClientOptions are the options that every Kafka client has, and all that a reader needs.
 type ClientOptions struct {
 	// Properties are librdkafka's.
 	Properties map[string]string
@@ -37,7 +36,7 @@ type ClientOptions struct {
 	Token func(context.Context) (value string, extensions map[string]string, err error)
 }
 
-// WriterOptions are those of a writer.
+// WriterOptions are the options of a writer.
 type WriterOptions struct {
 	ClientOptions
 	// Notify is that of [sink.OpenOptions].
@@ -50,7 +49,7 @@ type WriterOptions struct {
 	NoAnswer func(error)
 }
 
-// Reader reads splits. One goroutine uses it, but for HighWatermarks.
+// Reader reads splits. Only HighWatermarks may be called from another goroutine.
 type Reader interface {
 	// Add reads more splits, from StartOffset on and up to StopOffset where they are bounded. Their
 	// indexes in batches and positions follow those that are there.

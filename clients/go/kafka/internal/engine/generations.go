@@ -2,8 +2,8 @@ package engine
 
 import "sync"
 
-// Generations count what a writer has not written yet. What is open belongs to a generation, and
-// is closed in any order: a generation is safe when it and all before it have nothing open.
+// Generations counts the records that a writer has not yet written. Each record belongs to a generation, and records complete in any order. A
+// generation is safe once it and all earlier ones have no open record.
 type Generations struct {
 	Notify func() // as in sink.OpenOptions
 
@@ -15,12 +15,12 @@ type Generations struct {
 	over  bool
 }
 
-// NewGenerations counts from the first one; notify is that of sink.OpenOptions.
+// NewGenerations returns a counter that starts at the first generation. notify is the callback from sink.OpenOptions.
 func NewGenerations(notify func()) *Generations {
 	return &Generations{Notify: notify, open: []int{0}, first: 1}
 }
 
-// Add opens n more in the generation that is written now, which it returns.
+// Add adds n open records to the current generation, and returns that generation.
 func (g *Generations) Add(n int) uint64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -28,7 +28,7 @@ func (g *Generations) Add(n int) uint64 {
 	return g.first + uint64(len(g.open)) - 1
 }
 
-// Done closes one of a generation, and tells of the last one.
+// Done completes one record of a generation, and calls notify if it was the last.
 func (g *Generations) Done(generation uint64) {
 	g.mu.Lock()
 	i := int(generation - g.first)
@@ -73,7 +73,7 @@ func (g *Generations) Fail(err error) {
 	}
 }
 
-// End says that the writer is closed: what fails from now on is no news. false: it was.
+// End notes that the writer is closed, so that later failures are ignored. It returns false if the writer was closed already.
 func (g *Generations) End() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -62,7 +62,7 @@ func (a *answer) nextBatch(u *unpacker, readCommitted bool) (more bool, err erro
 	}
 	size, whole, err := sizeOf(a.raw)
 	if err == nil && !whole {
-		err = damaged("%d bytes are no batch", len(a.raw))
+		err = damaged("%d bytes are too few for a batch", len(a.raw))
 	}
 	if err != nil {
 		return false, err

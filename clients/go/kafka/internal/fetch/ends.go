@@ -21,8 +21,8 @@ const (
 	anyBroker = -1
 )
 
-// Ends keeps asking where partitions end, each broker by itself. What a fetch has said cannot tell that a partition has nothing:
-// nothing comes of a broker that is away either, and nothing is fetched while the program is behind. Any goroutine may use it.
+// Ends keeps asking each broker where its partitions end. Fetch responses cannot show that a partition has no more records, because a broker
+// that is down sends nothing either, and nothing is fetched while the program is behind. It is safe for concurrent use.
 type Ends struct {
 	kafka   *kgo.Client
 	ctx     context.Context
@@ -61,7 +61,8 @@ func (e *Ends) Add(splits []source.Split) {
 	}
 }
 
-// Recent appends the high watermark of each split, -1 where its leader has not said it a moment ago, or was asked before a time.
+// Recent appends the high watermark of each split. It appends -1 if the split's leader has not answered recently, or was last asked before the
+// given time.
 func (e *Ends) Recent(dst []int64, since time.Time) []int64 {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -133,8 +133,7 @@ func (e *PartitionError) Error() string {
 // Unwrap returns the cause.
 func (e *PartitionError) Unwrap() error { return e.Err }
 
-// TruncatedError is a log that was cut behind what was read: an unclean election lost
-// records that were acknowledged.
+// TruncatedError means that a log was truncated below the read position: an unclean election lost records that were acknowledged.
 type TruncatedError struct {
 	// EndOffset is where the log of the last epoch that was read ends now.
 	EndOffset int64

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
 
-// Options are how a [Reader] reads. What is 0 has Kafka's default.
+// Options configure a [Reader]. A zero field means Kafka's default.
 type Options struct {
 	ReadCommitted bool
 	// MaxBytes of one answer (fetch.max.bytes), and of one partition in it
@@ -64,7 +64,7 @@ type Reader struct {
 	wake chan struct{} // has one when something may be fetched
 }
 
-// NewReader makes a reader on the connections of a client, which stays the caller's.
+// NewReader creates a reader on the connections of a client, which the caller still owns.
 func NewReader(client *kgo.Client, o Options, log *slog.Logger) *Reader {
 	if o.MaxBytes == 0 {
 		o.MaxBytes = defaultMaxBytes
@@ -122,7 +122,7 @@ func (r *Reader) all() []*partition {
 	return r.partitions
 }
 
-// Positions appends what is read next of each split.
+// Positions appends the next read position of each split.
 func (r *Reader) Positions(dst []source.Position) []source.Position {
 	for _, p := range r.all() {
 		dst = append(dst, p.position)
@@ -149,9 +149,8 @@ func (r *Reader) Done() bool {
 	return true
 }
 
-// Poll appends at most most records to b, and at most one more than fit into maxBytes bytes, of
-// which there are at most 1 GiB. It returns as soon as it has some, and without any after a short
-// while or when ctx ends.
+// Poll appends up to most records to b. It stops after the record that exceeds maxBytes, which may be at most 1 GiB. It returns as soon as it
+// has records, and returns without any after a short while or when ctx ends.
 //
 // # Errors
 //
