@@ -10,7 +10,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Never is the quiet time of a source whose time the clock never moves.
+// Never, as a quiet time, keeps the clock from ever advancing the watermark of a source.
 const Never time.Duration = math.MaxInt64
 
 // Watermarks say how a source derives its watermark. Durations of 0 mean the defaults, except for OutOfOrderness.

@@ -70,7 +70,7 @@ type Reader interface {
 	Close()
 }
 
-// ErrFatal is of a reader that cannot continue.
+// ErrFatal means that a reader cannot continue.
 var ErrFatal = errors.New("the consumer cannot continue")
 
 // ErrClosed is of a writer that is closed again.
