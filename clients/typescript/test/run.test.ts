@@ -56,5 +56,5 @@ test("a setting that cannot work is final", async (t) => {
   const { env } = (await node(t)).options
   const refused = { reason: "INVALID_SETTING", exitStatus: 78, message: /HOLDFAST_TLS_KEY_FILE is missing/ }
   await assert.rejects(run(job, { env: { ...env, HOLDFAST_TLS_CERT_FILE: "cert" } }), refused)
-  await assert.rejects(run(job, { env: { ...env, HOLDFAST_READY_ADDRESS: "nowhere" } }), /HOLDFAST_READY_ADDRESS is "nowhere"/)
+  await assert.rejects(run(job, { env: { ...env, HOLDFAST_READY_ADDRESS: "nowhere" } }), /READY_ADDRESS .* but is "nowhere"/)
 })

@@ -232,7 +232,7 @@ const mistakes: Record<string, [() => hf.Stream<unknown>, RegExp]> = {
   ],
   "keyed state in open": [
     () => words().process({ n: hf.value(hf.integer) }, (word) => word, { open: ({ n }) => n.get() }),
-    /the state n needs a record or a timer of a keyed stream/,
+    /the state n is available only while a record or a timer/,
   ],
   "a key of another type": [
     () =>

@@ -82,7 +82,7 @@ public final class SingleOutputStreamOperator<T> extends DataStream<T> {
     /** Lets the function of an operator that is {@code elsewhere} have timers. */
     public SingleOutputStreamOperator<T> withTimers() {
         if (!named.step.hasElsewhere()) {
-            throw new IllegalStateException("withTimers applies only to elsewhere; a function of this program has timers if it has onTimer");
+            throw new IllegalStateException("withTimers is only for elsewhere; a function of this program has timers if it has onTimer");
         }
         named.step.setElsewhere(named.step.getElsewhere().toBuilder().setTimers(true));
         return this;
