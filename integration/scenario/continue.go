@@ -100,7 +100,7 @@ func EndedNames(t *testing.T, c *harness.Cluster, backend string) {
 		env := []string(nil)
 		switch name {
 		case "cancelled":
-			if _, refused, code := c.CommandLine().Run("restore", cfg.Job, "--checkpoint", "999"); code == 0 || !strings.Contains(refused, "of checkpoint 999") {
+			if _, refused, code := c.CommandLine().Run("restore", cfg.Job, "--checkpoint", "999"); code == 0 || !strings.Contains(refused, "at checkpoint 999") {
 				t.Errorf("a checkpoint that never was is restored: %d, %s", code, refused)
 			}
 			c.CommandLine().Must("restore", cfg.Job)
