@@ -86,8 +86,8 @@ clean: ## remove bin/ and build/ (tools come back from their cache)
 ##@ Test
 
 # What `make test` takes of the larger tiers: of each kind of failure and of each part the test that finds most.
-QUICK_INTEGRATION := ^Test(Imports|Results_|LeaderKill|HostKill_Resumes|OperatorKill_GoesOn|AllNodesRestart|BoundedSource|Kinds_Filesystem|OperatorStates_Memory|Sink_ExactlyOnce|SavepointChain_Memory|EndedNames|StopWithSavepoint_Filesystem|Membership_ReplaceNode|BadInput_Calls|TLS_LeaderKill|KeyBy_Counts|Shuffle_(BadGraphs|Completed))
-QUICK_E2E         := ^Test(Process_Kills|DeadLetters|Nightly|WalkThrough_CheckpointsEnabled|Sink_ExactlyOnce$$|Pages|OurCommands)
+QUICK_INTEGRATION := ^Test(Imports|Results_|LeaderKill|HostKill_Resumes|OperatorKill_GoesOn|AllNodesRestart|BoundedSource|Kinds_Filesystem|OperatorStates_Memory|Sink_ExactlyOnce|StopWithSavepoint_Filesystem|Membership_ReplaceNode|BadInput_Calls|TLS_LeaderKill|KeyBy_Counts|Shuffle_(BadGraphs|Completed))
+QUICK_E2E         := ^Test(Process_Kills|DeadLetters|Sink_ExactlyOnce$$|Pages|OurCommands)
 
 .PHONY: test
 test: needs-test build-bench venv-python ## the tests that find most, with one real Kafka: about twelve minutes
