@@ -91,7 +91,8 @@ QUICK_E2E         := ^Test(Process_Kills|DeadLetters|Sink_ExactlyOnce$$|Pages|Ou
 
 .PHONY: test
 test: needs-test build-bench venv-python ## the tests that find most, with one real Kafka: about twelve minutes
-	scripts/together.sh '$(MAKE) test-python test-quick-librdkafka' '$(MAKE) test-short test-compat test-generated'
+	scripts/together.sh '$(MAKE) test-python' '$(MAKE) test-short test-quick-librdkafka'
+	scripts/together.sh '$(MAKE) test-compat' '$(MAKE) test-generated'
 	scripts/together.sh '$(MAKE) test-conformance test-quick-integration' '$(MAKE) test-quick-e2e'
 
 .PHONY: test-quick-integration

@@ -164,7 +164,7 @@ def test_source_has_the_time_of_a_sink_once_it_has_read_what_was_there(begin, ka
     running.node.watermark(0, pause=True)
     kafka.write(request.node.name, "b", timestamp=2000)
     running.node.watermark(0, pause=True, time_at_end_ms=5000)
-    running.node.wait("source_times")
+    time.sleep(0.5)  # a source that told the time now, with "b" unread, would not tell it again below
     running.node.watermark(0, time_at_end_ms=5000)
     newest, told = 1000, pb.SourceTimes()
     while not told.HasField("time_at_end_ms"):
