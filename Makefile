@@ -90,10 +90,10 @@ QUICK_INTEGRATION := ^Test(Imports|Results_|LeaderKill|HostKill_Resumes|Operator
 QUICK_E2E         := ^Test(Process_Kills|DeadLetters|Sink_ExactlyOnce$$|Pages|OurCommands)
 
 .PHONY: test
-test: needs-test build-bench venv-python ## the tests that find most, with one real Kafka: about twelve minutes
-	scripts/together.sh '$(MAKE) test-python' '$(MAKE) test-short test-quick-librdkafka'
+test: needs-test build-bench venv-python ## the tests that find most, with one real Kafka: about eight minutes with warm caches
+	scripts/together.sh '$(MAKE) test-python' '$(MAKE) test-short test-quick-librdkafka test-conformance'
 	scripts/together.sh '$(MAKE) test-compat' '$(MAKE) test-generated'
-	scripts/together.sh '$(MAKE) test-conformance test-quick-integration' '$(MAKE) test-quick-e2e'
+	scripts/together.sh '$(MAKE) test-quick-integration' '$(MAKE) test-quick-e2e'
 
 .PHONY: test-quick-integration
 test-quick-integration:
