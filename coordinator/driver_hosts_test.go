@@ -85,7 +85,7 @@ func TestDriver_NeedsTheRegisteredProcess(t *testing.T) {
 	l.session("s2")
 }
 
-// A host says what a stream had in hand when it ended, but for one that was asked to stop and for a host that is gone.
+// A host reports the record that a stream was processing when it ended, unless the stream was asked to stop or the host is gone.
 func TestDriver_SaysWhichRecordAProcessDiedWith(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(l *leader)

@@ -127,7 +127,7 @@ func TestHome_AcceptedGapBeginsAnew(t *testing.T) {
 	l.Status(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
 }
 
-// A process of a node registers once, behind the one that was there.
+// A new process of a node must name the process that it replaces, so a replaced one cannot register again.
 func TestRegisterNode_NamesTheProcessBefore(t *testing.T) {
 	l := NewLog(t)
 	l.Refused(RegisterHost("n", "a", "x"), fencedReason)

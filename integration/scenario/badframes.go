@@ -35,7 +35,7 @@ type badFrame struct {
 	coPartitioned bool
 }
 
-// violates returns what a frame that breaks a rule of docs/protocol.md is told.
+// violates returns the failure expected for a frame that breaks the given rule of docs/protocol.md.
 func violates(rule, text string) failure {
 	return failure{
 		code: codes.InvalidArgument, reason: violation, outcome: "final",

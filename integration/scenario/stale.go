@@ -215,7 +215,7 @@ func (s *staleOperator) round(withHost bool) harness.Refusals {
 	return got
 }
 
-// toldFenced returns how many streams of all nodes were told that they are fenced.
+// toldFenced returns the number of streams that the nodes have ended as fenced.
 func (s *staleOperator) toldFenced() uint64 {
 	sum := uint64(0)
 	for i := range s.c.Size() {

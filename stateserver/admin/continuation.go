@@ -95,7 +95,7 @@ func (s *Services) fitsLast(ctx context.Context, c *internalv1.SubmitJob, last *
 	return e
 }
 
-// beginning returns what a program is told of the state and the positions that a new job begins with.
+// beginning returns notes that tell the program which state and source positions its new job starts from.
 func (s *Services) beginning(r *internalv1.CommandResult) (notes []string) {
 	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
 		if note := m.BeginningOf(r.JobId); note != "" && !r.Joined {

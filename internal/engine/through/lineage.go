@@ -92,7 +92,7 @@ func (l *lineage) SnapshotState(checkpoint uint64) error {
 	return l.state.Put(l.own, int64(checkpoint))
 }
 
-// take returns what a record has after its origin, nil where null was put out; ok is false if it is not of this job.
+// take strips the origin from a record and returns its value, or nil for null. ok is false for a record of another job.
 func (l *lineage) take(b []byte) (value []byte, ok bool, err error) {
 	if len(b) < originSize || b[0] != nullValue && b[0] != someValue {
 		return nil, false, errForeign
