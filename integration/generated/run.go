@@ -353,11 +353,27 @@ func (x *run) lacks(checkpoint *holdfastv1.Checkpoint, round int) string {
 			return "the timers of " + n.ID + " may not have fired yet"
 		}
 	}
+	for _, n := range x.Job.Nodes {
+		if n.Kind == job.TableJoin && x.waitsForTable(checkpoint, n) {
+			return "values may still wait for the table of " + n.ID
+		}
+	}
 	return ""
 }
 
-// needsTime reports whether a node, or one after it, has results that depend on the node's watermark. That of a table join shows that no
-// value waits for the table any more: after the next start it would be joined with newer rows.
+// waitsForTable reports whether a checkpoint may have values that wait for the table of a join. After the next start they would be joined
+// with newer rows. No watermark shows this in a hasty job, or in a round in which time stands still.
+func (x *run) waitsForTable(checkpoint *holdfastv1.Checkpoint, join job.Node) bool {
+	state := &holdfastv1.StateSelector{Job: x.request.Name, OperatorUid: join.ID, StateName: "left-values", CheckpointId: checkpoint.GetId()}
+	var waiting *holdfastv1.ScanResponse
+	err := x.cluster.On(0, func(ctx context.Context, conn *grpc.ClientConn) (err error) {
+		waiting, err = holdfastv1.NewStateServiceClient(conn).Scan(ctx, &holdfastv1.ScanRequest{State: state, KeysOnly: true})
+		return err
+	})
+	return err != nil || len(waiting.GetEntries()) > 0
+}
+
+// needsTime reports whether a node, or one after it, has results that depend on the node's watermark.
 func (x *run) needsTime(n job.Node) bool {
 	return n.Timed() || n.Kind == job.TableJoin || slices.ContainsFunc(x.Job.Nodes, func(next job.Node) bool {
 		return slices.Contains(next.In, n.ID) && (next.Kind != job.TableJoin || next.In[0] == n.ID) && x.needsTime(next)
