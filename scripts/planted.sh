@@ -62,7 +62,7 @@ while IFS=$'\t' read -r package tests; do
     printf '%-26s %-36s passes      %3d s\n' '-' "$package" $((SECONDS - begin))
   else
     printf '%-26s %-36s FAILS WITHOUT A BUG: %s\n' '-' "$package" "$tests"
-    { grep -e '^ *--- ' "$out"; tail -n 30 "$out"; } >&2 || true
+    grep -v '^ *time=\|^=== ' "$out" | tail -n 60 >&2 || true # without the logs of nodes, which hide the test's message
     bad=1
   fi
 done < <(cut -f2,3 <<<"$selected" | sort -u |
