@@ -91,8 +91,8 @@ QUICK_E2E         := ^Test(Process_Kills|DeadLetters|Sink_ExactlyOnce$$|Pages|Ou
 
 .PHONY: test
 test: needs-test build-bench venv-python ## the tests that find most, with one real Kafka: about eight minutes with warm caches
-	scripts/together.sh '$(MAKE) test-python' '$(MAKE) test-short test-quick-librdkafka test-conformance'
-	scripts/together.sh '$(MAKE) test-compat' '$(MAKE) test-generated'
+	scripts/together.sh '$(MAKE) test-python' '$(MAKE) test-short test-quick-librdkafka test-conformance test-compat'
+	$(MAKE) test-generated
 	scripts/together.sh '$(MAKE) test-quick-integration' '$(MAKE) test-quick-e2e'
 
 .PHONY: test-quick-integration
