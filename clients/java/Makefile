@@ -20,8 +20,11 @@ TESTS := $(shell find src/test/java examples -name '*.java')
 # Flags for JUnit's console, as in: make test TEST_ARGS='-m io.holdfast.JobsTest$$Local#sum'
 TEST_ARGS ?= --scan-classpath $(OUT)/test-classes
 
-.PHONY: build test lint proto
+.PHONY: build classes test lint proto
 build: $(OUT)/test-classes/.built
+
+# The client without its tests.
+classes: $(OUT)/classes/.built
 
 # With HOLDFAST_TEST_CLUSTER and HOLDFAST_TEST_KAFKA, which TestJava_Features of integration/e2e sets, also against nodes.
 test: build
@@ -30,7 +33,8 @@ test: build
 
 # The example is left as its authors wrote it.
 lint: build $(OUT)/lint-classpath
-	java $(QUICK) -cp $$(cat $(OUT)/lint-classpath) com.puppycrawl.tools.checkstyle.Main -c checkstyle.xml src/main/java src/test/java
+	java $(QUICK) -cp $$(cat $(OUT)/lint-classpath) com.puppycrawl.tools.checkstyle.Main -c checkstyle.xml src/main/java src/test/java \
+	  $$(find ../../integration/nexmark/java -name '*.java')
 	scripts/generate.sh check
 
 proto:

@@ -1,0 +1,172 @@
+import io.holdfast.*;
+import io.holdfast.functions.*;
+import io.holdfast.kafka.*;
+import io.holdfast.state.*;
+import io.holdfast.time.*;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+
+/** The queries of the benchmark, in one text for Holdfast and Flink. For Flink, run.sh replaces the imports of io.holdfast. */
+public class Queries {
+    static final int PERSON = 0;
+    static final int AUCTION = 1;
+    static final int BID = 2;
+    private static final Duration WINDOW = Duration.ofSeconds(10);
+    private static final AtomicLong READ = new AtomicLong();
+    private static final AtomicLong RESULTS = new AtomicLong();
+    private static final AtomicLong SUM = new AtomicLong();
+
+    static class Count implements AggregateFunction<Event, Long, Long> {
+        @Override
+        public Long createAccumulator() {
+            return 0L;
+        }
+
+        @Override
+        public Long add(Event event, Long count) {
+            return count + 1;
+        }
+
+        @Override
+        public Long getResult(Long count) {
+            return count;
+        }
+
+        @Override
+        public Long merge(Long a, Long b) {
+            return a + b;
+        }
+    }
+
+    /** Keeps the newest bid of each key, and emits 1 for a new key. */
+    static class LastBid extends RichFlatMapFunction<Event, Long> {
+        private transient ValueState<Event> last;
+
+        @Override
+        public void open(OpenContext context) {
+            last = getRuntimeContext().getState(new ValueStateDescriptor<>("last", Event.class));
+        }
+
+        @Override
+        public void flatMap(Event bid, Collector<Long> out) throws Exception {
+            Event before = last.value();
+            if (before == null) {
+                out.collect(1L);
+            }
+            if (before == null || bid.time >= before.time) {
+                last.update(bid);
+            }
+        }
+    }
+
+    /** Joins each bid with the one other event of its key, whichever comes first. */
+    static class Enrich extends RichFlatMapFunction<Event, Long> {
+        private final JoinFunction<Event, Event, Long> join;
+        private transient ValueState<Event> partner;
+        private transient ListState<Event> waiting;
+
+        Enrich(JoinFunction<Event, Event, Long> join) {
+            this.join = join;
+        }
+
+        @Override
+        public void open(OpenContext context) {
+            partner = getRuntimeContext().getState(new ValueStateDescriptor<>("partner", Event.class));
+            waiting = getRuntimeContext().getListState(new ListStateDescriptor<>("waiting", Event.class));
+        }
+
+        @Override
+        public void flatMap(Event event, Collector<Long> out) throws Exception {
+            if (event.kind != BID) {
+                for (Event bid : waiting.get()) {
+                    out.collect(join.join(bid, event));
+                }
+                waiting.clear();
+                partner.update(event);
+                return;
+            }
+            Event known = partner.value();
+            if (known == null) {
+                waiting.add(event);
+            } else {
+                out.collect(join.join(event, known));
+            }
+        }
+    }
+
+    static class Markup extends ProcessJoinFunction<Event, Event, Long> {
+        @Override
+        public void processElement(Event auction, Event bid, Context context, Collector<Long> out) {
+            out.collect(bid.price - auction.price);
+        }
+    }
+
+    static class TopThree extends ProcessAllWindowFunction<Long, Long, TimeWindow> {
+        @Override
+        public void process(Context context, Iterable<Long> counts, Collector<Long> out) {
+            List<Long> all = new ArrayList<>();
+            counts.forEach(all::add);
+            all.stream().sorted(Comparator.reverseOrder()).limit(3).forEach(out::collect);
+        }
+    }
+
+    /** The arguments are: servers topic query backend dir job events parallelism. */
+    public static void main(String[] args) throws Exception {
+        String query = args[2];
+        long half = Long.parseLong(args[6]) / 2;
+        StreamExecutionEnvironment env = Engine.environment(args[3], args[4]);
+        env.enableCheckpointing(1000);
+        env.setParallelism(Integer.parseInt(args[7]));
+        KafkaSource<Event> source = KafkaSource.<Event>builder().setBootstrapServers(args[0]).setTopics(args[1])
+                .setStartingOffsets(OffsetsInitializer.earliest()).setBounded(OffsetsInitializer.latest())
+                .setValueOnlyDeserializer(new JsonDeserializationSchema<>(Event.class)).build();
+        WatermarkStrategy<Event> time = WatermarkStrategy.<Event>forBoundedOutOfOrderness(Duration.ofSeconds(4))
+                .withTimestampAssigner((event, recordTime) -> event.time);
+        int otherKind = switch (query) {
+            case "join", "interval", "left-interval" -> AUCTION;
+            case "table" -> PERSON;
+            default -> BID;
+        };
+        DataStream<Event> events = env.fromSource(source, time, "events").uid("events").filter(event -> {
+            if (READ.incrementAndGet() == half) {
+                System.out.println("HALF");
+            }
+            return event.kind == BID || event.kind == otherKind;
+        });
+        results(query, events).filter(number -> {
+            RESULTS.incrementAndGet();
+            SUM.addAndGet(number);
+            return false;
+        }).print();
+        env.execute(args[5]);
+        System.out.println("RESULT " + RESULTS + " " + SUM);
+    }
+
+    private static DataStream<Long> results(String query, DataStream<Event> events) {
+        return switch (query) {
+            case "map" -> events.map(bid -> bid.price * 908 / 1000);
+            case "sliding" -> events.keyBy(bid -> bid.auction).window(SlidingEventTimeWindows.of(WINDOW, Duration.ofSeconds(2)))
+                    .aggregate(new Count()).uid("count");
+            case "sessions" -> events.keyBy(bid -> bid.person).window(EventTimeSessionWindows.withGap(WINDOW))
+                    .aggregate(new Count()).uid("count");
+            case "last" -> events.keyBy(bid -> bid.person + "/" + bid.auction).flatMap(new LastBid()).uid("last");
+            case "join" -> events.keyBy(event -> event.auction).flatMap(new Enrich((bid, auction) -> bid.price - auction.price))
+                    .uid("join");
+            case "interval" -> byAuction(events, AUCTION).intervalJoin(byAuction(events, BID))
+                    .between(Duration.ZERO, Duration.ofSeconds(2)).process(new Markup()).uid("join");
+            case "left-interval" -> Engine.leftIntervalJoin(byAuction(events, BID), byAuction(events, AUCTION));
+            case "table" -> Engine.tableJoin(events, (bid, person) -> bid.price + person.time % 1000);
+            case "top" -> events.keyBy(bid -> bid.auction).window(TumblingEventTimeWindows.of(WINDOW)).aggregate(new Count()).uid("count")
+                    .windowAll(TumblingEventTimeWindows.of(WINDOW)).process(new TopThree()).uid("top");
+            default -> throw new IllegalArgumentException("the query must be map, sliding, sessions, last, join, interval, "
+                    + "left-interval, table or top, got " + query);
+        };
+    }
+
+    private static KeyedStream<Event, Long> byAuction(DataStream<Event> events, int kind) {
+        return events.filter(event -> event.kind == kind).keyBy(event -> event.auction);
+    }
+}

@@ -1,0 +1,41 @@
+#!/usr/bin/env bash
+# Builds and runs the benchmark's queries in Java. SYSTEM is java (Holdfast) or flink.
+#
+#   run.sh fetch DIR                copies Flink's jars, which flink/pom.xml lists, into DIR. Set FLINK_LIB to that directory.
+#   run.sh build SYSTEM OUT         compiles into the directory OUT
+#   run.sh run SYSTEM OUT ARGS...   ARGS: servers topic query backend dir job events parallelism
+set -euo pipefail
+here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+root=$here/../../..
+
+case "${1:-} ${2:-}" in
+  "fetch "?*)
+    mkdir -p "$2"
+    ${MVN:-mvn} -B -q -f "$here/flink/pom.xml" org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
+      -DoutputDirectory="$(cd "$2" && pwd)"
+    ;;
+  "build java")
+    make -s -C "$root/clients/java" classes
+    mkdir -p "$3"
+    rm -rf "$3/classes"
+    cp -r "$root/build/java/classes" "$root/build/java/classpath" "$3"
+    javac -proc:none -Xlint:all,-serial -Werror -cp "$3/classes:$(cat "$3/classpath")" -d "$3/classes" "$here"/*.java "$here/holdfast/Engine.java"
+    ;;
+  "build flink")
+    mkdir -p "$3"
+    { cat "$here/flink/imports.txt"; grep -v '^import io\.holdfast\.' "$here/Queries.java"; } >"$3/Queries.java"
+    javac -proc:none -nowarn -cp "${FLINK_LIB:?must name the directory with the jars of Flink}/*" -d "$3/flink-classes" \
+      "$3/Queries.java" "$here/Event.java" "$here/flink/Engine.java"
+    ;;
+  "run java")
+    exec java -Xmx4g -cp "$3/classes:$(cat "$3/classpath")" Queries "${@:4}"
+    ;;
+  "run flink")
+    exec java -Xms4g -Xmx4g --add-opens=java.base/{java.{util,lang,io,net,nio,time,util.concurrent.atomic},sun.nio.ch}=ALL-UNNAMED \
+      -cp "$3/flink-classes:${FLINK_LIB:?must name the directory with the jars of Flink}/*" Queries "${@:4}"
+    ;;
+  *)
+    echo "usage: run.sh fetch DIR | build java|flink OUT | run java|flink OUT ARGS..." >&2
+    exit 2
+    ;;
+esac
