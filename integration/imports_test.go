@@ -58,7 +58,7 @@ const runnerDir, kafkaConnector = "stateserver/runner", "clients/go/kafka"
 
 // engineOrder lists the packages of the engine. Each may import only those before it.
 var engineOrder = []string{
-	"clock", "statecodec", "edgecodec", "aggregate", "workingcopy", "slot", "chain", "state", "window", "through", "job", "rounds", "faketest",
+	"clock", "jsoncodec", "statecodec", "edgecodec", "aggregate", "workingcopy", "slot", "chain", "state", "window", "through", "job", "rounds", "faketest",
 }
 
 // serverRooms tells for each room of the server which others its packages may import outside of tests; see

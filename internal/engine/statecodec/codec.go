@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/engine/jsoncodec"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -231,12 +232,9 @@ func jsonCodec[T any]() Codec[T] {
 	c := Codec[T]{
 		Name:    "json",
 		Mutable: true,
-		Encode: func(dst []byte, v T) ([]byte, error) {
-			b, err := json.Marshal(&v) // else methods of pointers are not seen
-			return append(dst, b...), err
-		},
+		Encode:  jsoncodec.Append[T],
 		Decode: func(b []byte) (v T, err error) {
-			if err = json.Unmarshal(b, &v); err != nil {
+			if v, err = jsoncodec.Decode[T](b); err != nil {
 				err = fmt.Errorf("%w; if %T has changed, raise TypeVersion and convert older values with MigrateFrom", err, v)
 			}
 			return v, err

@@ -6,7 +6,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"flag"
 	"log"
 	"os"
@@ -38,20 +37,16 @@ func main() {
 	env.EnableCheckpointing(time.Second)
 
 	source := kafka.NewSource(*in, kafka.Properties{"bootstrap.servers": *servers, "auto.offset.reset": "earliest"})
-	payments := holdfast.FromSource(env, "payments", source, func(r holdfast.Record) (p Payment, err error) {
-		err = json.Unmarshal(r.Value, &p)
-		return p, err
-	})
+	payments := holdfast.FromSource(env, "payments", source, holdfast.JSON[Payment])
 	large := holdfast.Filter(payments, "large", holdfast.FilterFunc[Payment](func(p Payment) (bool, error) {
 		return p.Amount >= 100, nil
 	}))
 	accounts := holdfast.KeyBy(large, func(p Payment) string { return p.Account })
 	scores := holdfast.Elsewhere[Score](accounts, "scorer")
 	output := kafka.NewSink(*out, kafka.Properties{"bootstrap.servers": *servers}).WithDeliveryGuarantee(sink.ExactlyOnce)
-	holdfast.SinkTo(scores, "scores", output, func(s Score, r *sink.Record) (err error) {
+	holdfast.SinkTo(scores, "scores", output, func(s Score, r *sink.Record) error {
 		r.Key = []byte(s.ID)
-		r.Value, err = json.Marshal(s)
-		return err
+		return holdfast.JSONSerializer(s, r)
 	})
 
 	if err := env.Execute(context.Background(), "payments"); err != nil {

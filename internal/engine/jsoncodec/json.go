@@ -1,0 +1,52 @@
+// Package jsoncodec reads and writes JSON with the results of encoding/json, several times faster.
+//
+// The work is done by github.com/goccy/go-json. encoding/json takes over in the few cases in which that library is known to differ,
+// and whenever it reports an error. So the errors are those of encoding/json too, with the types that programs look for.
+package jsoncodec
+
+import (
+	"bytes"
+	"encoding/json"
+
+	fast "github.com/goccy/go-json"
+)
+
+// Decode returns the value that json.Unmarshal makes of b. The value shares no memory with b.
+func Decode[T any](b []byte) (v T, err error) {
+	switch t := traitsOf[T](); {
+	case t.quoted || t.bytes && bytes.Contains(b, []byte("null")):
+	case t.methods:
+		if v, err := decodeOnHeap[T](b, fast.Unmarshal); err == nil {
+			return v, nil
+		}
+	case fast.UnmarshalOf(b, &v) == nil:
+		return v, nil
+	}
+	return decodeOnHeap[T](b, json.Unmarshal)
+}
+
+func decodeOnHeap[T any](b []byte, unmarshal func([]byte, any) error) (v T, err error) {
+	err = unmarshal(b, &v)
+	return v, err
+}
+
+// Append appends the bytes that json.Marshal makes of a pointer to v. With a pointer, the methods of *T apply too.
+func Append[T any](dst []byte, v T) ([]byte, error) {
+	switch t := traitsOf[T](); {
+	case t.float32 || t.quoted:
+	case t.methods:
+		if out, err := appendOnHeap(dst, v, fast.Marshal); err == nil {
+			return out, nil
+		}
+	default:
+		if b, err := fast.MarshalOf(v); err == nil {
+			return append(dst, b...), nil
+		}
+	}
+	return appendOnHeap(dst, v, json.Marshal)
+}
+
+func appendOnHeap[T any](dst []byte, v T, marshal func(any) ([]byte, error)) ([]byte, error) {
+	b, err := marshal(&v)
+	return append(dst, b...), err
+}

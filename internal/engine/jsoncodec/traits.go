@@ -1,0 +1,70 @@
+package jsoncodec
+
+import (
+	"encoding"
+	"encoding/json"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// traits say what values of a type may contain that decides how they are read and written.
+type traits struct {
+	// methods: a type that reads or writes itself. Such a method may keep the address of its receiver, so the value must stay in place.
+	methods bool
+	// quoted: a field with the option "string". The library accepts more in the quotes than encoding/json does, such as "+7".
+	quoted bool
+	// bytes: a []byte. If its key appears twice, the library does not clear it for a null.
+	bytes bool
+	// float32: a float32, or an interface that may hold one. Between two equally short decimals the library picks the other one.
+	float32 bool
+}
+
+var knownTraits sync.Map // reflect.Type to *traits
+
+func traitsOf[T any]() *traits {
+	typ := reflect.TypeFor[T]()
+	if t, found := knownTraits.Load(typ); found {
+		return t.(*traits)
+	}
+	t := new(traits)
+	t.add(typ, map[reflect.Type]bool{})
+	knownTraits.Store(typ, t)
+	return t
+}
+
+func (t *traits) add(typ reflect.Type, seen map[reflect.Type]bool) {
+	if seen[typ] {
+		return
+	}
+	seen[typ] = true
+	t.methods = t.methods || HasMethods(typ)
+	switch typ.Kind() {
+	case reflect.Float32, reflect.Interface:
+		t.float32 = true
+	case reflect.Slice, reflect.Array, reflect.Pointer:
+		t.bytes = t.bytes || typ.Kind() == reflect.Slice && typ.Elem().Kind() == reflect.Uint8
+		t.add(typ.Elem(), seen)
+	case reflect.Map:
+		t.add(typ.Key(), seen)
+		t.add(typ.Elem(), seen)
+	case reflect.Struct:
+		for f := range typ.Fields() {
+			if f.IsExported() || f.Anonymous {
+				t.quoted = t.quoted || slices.Contains(strings.Split(f.Tag.Get("json"), ",")[1:], "string")
+				t.add(f.Type, seen)
+			}
+		}
+	}
+}
+
+var methodSets = []reflect.Type{
+	reflect.TypeFor[json.Marshaler](), reflect.TypeFor[json.Unmarshaler](),
+	reflect.TypeFor[encoding.TextMarshaler](), reflect.TypeFor[encoding.TextUnmarshaler](),
+}
+
+// HasMethods reports whether a type reads or writes its own JSON or text.
+func HasMethods(t reflect.Type) bool {
+	return slices.ContainsFunc(methodSets, reflect.PointerTo(t).Implements)
+}
