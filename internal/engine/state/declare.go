@@ -83,7 +83,7 @@ func CodecOf[T any](op *chain.Operator, name string, version uint32, migrations 
 		}
 	}
 	c, err := statecodec.Versioned(version, migrations)
-	return statecodec.Watch(c, func(lost string) {
+	return statecodec.Watch(statecodec.Cached(c), func(lost string) {
 		op.Log.Warn(fmt.Sprintf("state %q%s; encoding/json keeps exported fields of concrete types (`json:\"-\"` on a field says that it is not to be kept)", name, lost))
 	}), err
 }
