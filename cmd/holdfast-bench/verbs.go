@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/procs"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
+	"github.com/holdfast-io/holdfast/internal/machine"
 )
 
 // longestBench bounds the duration flags: a slip of the keyboard should not
@@ -69,7 +70,7 @@ func firstError(errs ...error) error {
 }
 
 // printBench prints a report: the machine, then the table.
-func (p *program) printBench(m bench.Machine, report any, t render.Table, after ...string) error {
+func (p *program) printBench(m machine.Description, report any, t render.Table, after ...string) error {
 	return p.Print(report, func(w io.Writer) error {
 		fmt.Fprintf(w, "machine: %s\n\n", m)
 		if err := p.Table(w, t); err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/cmd/internal/bug"
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
+	"github.com/holdfast-io/holdfast/internal/machine"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -26,11 +27,11 @@ type CheckpointsConfig struct {
 
 // CheckpointsReport is what many checkpoints leave behind on a node.
 type CheckpointsReport struct {
-	Machine   Machine         `json:"machine"`
-	Fsync     bool            `json:"fsync"`
-	Jobs      int             `json:"jobs"`
-	PerSecond float64         `json:"checkpoints_per_second"`
-	Curve     []CheckpointRow `json:"curve"`
+	Machine   machine.Description `json:"machine"`
+	Fsync     bool                `json:"fsync"`
+	Jobs      int                 `json:"jobs"`
+	PerSecond float64             `json:"checkpoints_per_second"`
+	Curve     []CheckpointRow     `json:"curve"`
 	// Bounds has what each column of the curve was compared with.
 	Bounds []Bound `json:"bounds"`
 	// Level tells that the run was long enough to see whether the columns rise.
@@ -68,7 +69,7 @@ const checkpointKeys = 1000
 // Checkpoints takes one checkpoint after the other, as fast as they complete, of
 // jobs whose state changes before each.
 func Checkpoints(ctx context.Context, cfg Config, f CheckpointsConfig) (r *CheckpointsReport, err error) {
-	r = &CheckpointsReport{Machine: ThisMachine(), Fsync: f.Fsync, Jobs: f.Jobs}
+	r = &CheckpointsReport{Machine: machine.Describe(), Fsync: f.Fsync, Jobs: f.Jobs}
 	var flags []string
 	if !f.Fsync {
 		flags = append(flags, "--debug-no-fsync")

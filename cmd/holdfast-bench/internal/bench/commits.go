@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/machine"
 )
 
 // CommitsConfig says how many callers commit, and how long.
@@ -21,8 +23,8 @@ type CommitsConfig struct {
 
 // CommitsReport is how many small commits a log takes from many callers.
 type CommitsReport struct {
-	Machine Machine      `json:"machine"`
-	Rows    []CommitsRow `json:"rows"`
+	Machine machine.Description `json:"machine"`
+	Rows    []CommitsRow        `json:"rows"`
 }
 
 // CommitsRow is a number of callers.
@@ -69,7 +71,7 @@ func (p *CommitsPeer) sum() {
 
 // Commits measures small commits.
 func Commits(ctx context.Context, cfg Config, f CommitsConfig) (r *CommitsReport, err error) {
-	r = &CommitsReport{Machine: ThisMachine()}
+	r = &CommitsReport{Machine: machine.Describe()}
 	for _, n := range f.Callers {
 		row, err := commitsOf(ctx, cfg, f, n)
 		if err != nil {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/cmd/internal/connect"
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
+	"github.com/holdfast-io/holdfast/internal/machine"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -31,8 +32,8 @@ type CountConfig struct {
 
 // CountReport is what one operator process counts on one slot.
 type CountReport struct {
-	Machine Machine `json:"machine"`
-	Keys    int64   `json:"keys"`
+	Machine machine.Description `json:"machine"`
+	Keys    int64               `json:"keys"`
 	// RecordsPerSecond is by the clock, RecordsPerCoreSecond by the processor time
 	// of the operator process.
 	RecordsPerSecond     float64 `json:"records_per_second"`
@@ -45,7 +46,7 @@ type CountReport struct {
 
 // Count runs the counter on a generated source in a process of its own.
 func Count(ctx context.Context, cfg Config, f CountConfig) (r *CountReport, err error) {
-	r = &CountReport{Machine: ThisMachine(), Keys: f.Keys}
+	r = &CountReport{Machine: machine.Describe(), Keys: f.Keys}
 	c, err := open(ctx, cfg)
 	if err != nil {
 		return nil, err

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/bug"
+	"github.com/holdfast-io/holdfast/internal/machine"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 )
@@ -34,10 +35,10 @@ type CutsConfig struct {
 // CutsReport is what checkpoints of a state cost under full load: the owner of the
 // state reads and writes batches all the time, also while a snapshot is written.
 type CutsReport struct {
-	Machine Machine  `json:"machine"`
-	Keys    int      `json:"keys"`
-	Dirty   int      `json:"dirty_keys"`
-	Rows    []CutRow `json:"rows"`
+	Machine machine.Description `json:"machine"`
+	Keys    int                 `json:"keys"`
+	Dirty   int                 `json:"dirty_keys"`
+	Rows    []CutRow            `json:"rows"`
 }
 
 // CutRow is one backend.
@@ -87,7 +88,7 @@ func microscopic(d []time.Duration) Microscopic {
 // Cuts takes checkpoints of each backend in this process: what a host does with the
 // state of one subtask.
 func Cuts(ctx context.Context, cfg Config, f CutsConfig) (r *CutsReport, err error) {
-	r = &CutsReport{Machine: ThisMachine(), Keys: f.Keys, Dirty: f.Dirty}
+	r = &CutsReport{Machine: machine.Describe(), Keys: f.Keys, Dirty: f.Dirty}
 	dir, err := os.MkdirTemp("", "holdfast-bench-cuts-")
 	if err != nil {
 		return nil, err

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/machine"
 )
 
 // FailoverConfig says how many leaders to kill.
@@ -12,9 +14,9 @@ type FailoverConfig struct{ Kills int }
 // FailoverReport is the time from SIGKILL to a leader until a flush that was sent
 // after it is durable.
 type FailoverReport struct {
-	Machine Machine      `json:"machine"`
-	Gap     Distribution `json:"gap"`
-	Gaps    []float64    `json:"gaps_ms"`
+	Machine machine.Description `json:"machine"`
+	Gap     Distribution        `json:"gap"`
+	Gaps    []float64           `json:"gaps_ms"`
 }
 
 // flushEvery is the pause between flushes while leaders are killed.
@@ -25,7 +27,7 @@ const beforeKill = 20
 
 // Failover kills leader after leader under traffic on another node.
 func Failover(ctx context.Context, cfg Config, f FailoverConfig) (r *FailoverReport, err error) {
-	r = &FailoverReport{Machine: ThisMachine()}
+	r = &FailoverReport{Machine: machine.Describe()}
 	c, err := open(ctx, cfg)
 	if err != nil {
 		return nil, err

@@ -3,6 +3,8 @@ package bench
 import (
 	"context"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/machine"
 )
 
 // FlushConfig says how long and how much to flush.
@@ -23,11 +25,11 @@ const updateKeys = 100_000
 
 // FlushReport is what one flush takes, and what a steady stream of them does.
 type FlushReport struct {
-	Machine Machine       `json:"machine"`
-	Changes int           `json:"changes"`
-	Leader  Distribution  `json:"leader"`
-	Other   Distribution  `json:"other_node"`
-	Updates *UpdateReport `json:"updates,omitempty"`
+	Machine machine.Description `json:"machine"`
+	Changes int                 `json:"changes"`
+	Leader  Distribution        `json:"leader"`
+	Other   Distribution        `json:"other_node"`
+	Updates *UpdateReport       `json:"updates,omitempty"`
 }
 
 // UpdateReport is a stream of updates on schedule, through another node than the
@@ -43,7 +45,7 @@ type UpdateReport struct {
 
 // Flush measures flushes.
 func Flush(ctx context.Context, cfg Config, f FlushConfig) (r *FlushReport, err error) {
-	r = &FlushReport{Machine: ThisMachine(), Changes: f.Changes}
+	r = &FlushReport{Machine: machine.Describe(), Changes: f.Changes}
 	c, err := open(ctx, cfg)
 	if err != nil {
 		return nil, err

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/machine"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -45,12 +46,12 @@ func intakeReaders() []string { return []string{columnar, "franz-go", "librdkafk
 
 // IntakeReport is what reading a topic takes, without doing anything with its records.
 type IntakeReport struct {
-	Machine     Machine     `json:"machine"`
-	RecordBytes int         `json:"record_bytes"`
-	Records     int         `json:"records"`
-	Partitions  int         `json:"partitions"`
-	BatchBytes  int         `json:"batch_bytes"`
-	Rows        []IntakeRow `json:"rows"`
+	Machine     machine.Description `json:"machine"`
+	RecordBytes int                 `json:"record_bytes"`
+	Records     int                 `json:"records"`
+	Partitions  int                 `json:"partitions"`
+	BatchBytes  int                 `json:"batch_bytes"`
+	Rows        []IntakeRow         `json:"rows"`
 }
 
 // IntakeRow is one reader of one topic.
@@ -77,7 +78,7 @@ type intakeTurn struct {
 
 // Intake measures how fast records are read.
 func Intake(ctx context.Context, cfg Config, f IntakeConfig) (*IntakeReport, error) {
-	r := &IntakeReport{Machine: ThisMachine(), RecordBytes: intakeBytes, Records: f.Records, Partitions: f.Partitions, BatchBytes: intakeBatch}
+	r := &IntakeReport{Machine: machine.Describe(), RecordBytes: intakeBytes, Records: f.Records, Partitions: f.Partitions, BatchBytes: intakeBatch}
 	for _, codec := range f.Codecs {
 		rows, err := intakeOf(ctx, cfg, f, codec)
 		if err != nil {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/machine"
 )
 
 // JobsConfig says how many jobs run at a time.
@@ -22,10 +24,10 @@ type JobsConfig struct {
 
 // JobsReport is what many small jobs cost a cluster.
 type JobsReport struct {
-	Machine    Machine   `json:"machine"`
-	Nodes      int       `json:"nodes"`
-	IntervalMs float64   `json:"interval_ms"`
-	Rows       []JobsRow `json:"rows"`
+	Machine    machine.Description `json:"machine"`
+	Nodes      int                 `json:"nodes"`
+	IntervalMs float64             `json:"interval_ms"`
+	Rows       []JobsRow           `json:"rows"`
 }
 
 // JobsRow is of one number of jobs.
@@ -50,7 +52,7 @@ type JobsRow struct {
 
 // Jobs runs many small jobs on three nodes, each number of them on new ones.
 func Jobs(ctx context.Context, cfg Config, f JobsConfig) (*JobsReport, error) {
-	r := &JobsReport{Machine: ThisMachine(), Nodes: size, IntervalMs: milliseconds(f.Interval)}
+	r := &JobsReport{Machine: machine.Describe(), Nodes: size, IntervalMs: milliseconds(f.Interval)}
 	for _, n := range f.Jobs {
 		row, err := manyJobs(ctx, cfg, f, n)
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/machine"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -28,8 +29,8 @@ type MapPeerConfig struct {
 // MapPeerReport is the counter with its working copy, on the filesystem backend with
 // checkpoints, beside the same loop on a plain map without any.
 type MapPeerReport struct {
-	Machine Machine   `json:"machine"`
-	Rows    []MapPeer `json:"rows"`
+	Machine machine.Description `json:"machine"`
+	Rows    []MapPeer           `json:"rows"`
 }
 
 // MapPeer is that for one number of keys.
@@ -52,7 +53,7 @@ type MapPeer struct {
 
 // BesideMap runs a counter and a plain map by turns.
 func BesideMap(ctx context.Context, cfg Config, f MapPeerConfig) (r *MapPeerReport, err error) {
-	r = &MapPeerReport{Machine: ThisMachine()}
+	r = &MapPeerReport{Machine: machine.Describe()}
 	c, err := openSized(ctx, cfg, alone, "--storage-allowed-roots", "file://"+roomFlag+"/checkpoints")
 	if err != nil {
 		return nil, err

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/machine"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -17,10 +18,10 @@ type MemoryConfig struct {
 
 // MemoryReport is what the nodes of a cluster take whose one job has no records.
 type MemoryReport struct {
-	Machine     Machine      `json:"machine"`
-	Seconds     float64      `json:"seconds"`
-	Checkpoints uint64       `json:"checkpoints"`
-	Nodes       []NodeMemory `json:"nodes"`
+	Machine     machine.Description `json:"machine"`
+	Seconds     float64             `json:"seconds"`
+	Checkpoints uint64              `json:"checkpoints"`
+	Nodes       []NodeMemory        `json:"nodes"`
 }
 
 // NodeMemory is the memory of one node at the end.
@@ -32,7 +33,7 @@ type NodeMemory struct {
 
 // MemoryOfEmptyJob runs a job without records and with checkpoints.
 func MemoryOfEmptyJob(ctx context.Context, cfg Config, f MemoryConfig) (r *MemoryReport, err error) {
-	r = &MemoryReport{Machine: ThisMachine(), Seconds: f.Duration.Seconds()}
+	r = &MemoryReport{Machine: machine.Describe(), Seconds: f.Duration.Seconds()}
 	c, err := open(ctx, cfg)
 	if err != nil {
 		return nil, err

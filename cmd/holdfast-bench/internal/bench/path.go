@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/bug"
+	"github.com/holdfast-io/holdfast/internal/machine"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -39,12 +40,12 @@ const moreBatches = 8
 // PathReport is what reading, changing and writing batches takes, over the stream
 // without a working copy.
 type PathReport struct {
-	Machine    Machine   `json:"machine"`
-	Keys       int       `json:"keys"`
-	Slots      int       `json:"slots"`
-	Batch      int       `json:"batch"`
-	CacheBytes int64     `json:"cache_bytes"`
-	Peers      []PathRow `json:"peers"`
+	Machine    machine.Description `json:"machine"`
+	Keys       int                 `json:"keys"`
+	Slots      int                 `json:"slots"`
+	Batch      int                 `json:"batch"`
+	CacheBytes int64               `json:"cache_bytes"`
+	Peers      []PathRow           `json:"peers"`
 	// RocksDBToPebble is the rate of rocksdb over the stream by that of Pebble
 	// embedded, round by round; of processor time it is the other way round.
 	RocksDBToPebble    *Spread `json:"rocksdb_to_pebble,omitempty"`
@@ -88,7 +89,7 @@ type pathPeer struct {
 
 // Path measures the state path.
 func Path(ctx context.Context, cfg Config, f PathConfig) (r *PathReport, err error) {
-	r = &PathReport{Machine: ThisMachine(), Keys: f.Keys, Slots: f.Slots, Batch: f.Batch, CacheBytes: f.CacheBytes}
+	r = &PathReport{Machine: machine.Describe(), Keys: f.Keys, Slots: f.Slots, Batch: f.Batch, CacheBytes: f.CacheBytes}
 	c, err := openSized(ctx, cfg, alone, "--state-cache-size", fmt.Sprintf("%d bytes", f.CacheBytes))
 	if err != nil {
 		return nil, err

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/machine"
 )
 
 // Memory is what the kernel says of a process, in bytes.
@@ -28,7 +30,7 @@ type Memory struct {
 func memoryOf(pid int) (m Memory, err error) {
 	path := filepath.Join("/proc", strconv.Itoa(pid), "status")
 	for name, to := range map[string]*uint64{"VmRSS": &m.Resident, "VmHWM": &m.Peak, "RssAnon": &m.Anonymous, "RssFile": &m.File} {
-		text, _, _ := strings.Cut(field(path, name), " ")
+		text, _, _ := strings.Cut(machine.Field(path, name), " ")
 		kb, err := strconv.ParseUint(text, 10, 64)
 		if err != nil {
 			return m, fmt.Errorf("%s has no %s: the process has ended, or this system does not tell", path, name)

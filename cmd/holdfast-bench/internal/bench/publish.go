@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/machine"
 )
 
 // PublishConfig says what to put out, and where to.
@@ -31,12 +33,12 @@ type PublishConfig struct {
 // PublishReport is what output with the guarantee exactly-once takes beside the guarantee
 // none, which a producer in the operator writes.
 type PublishReport struct {
-	Machine     Machine      `json:"machine"`
-	RecordBytes int          `json:"record_bytes"`
-	Records     int          `json:"records"`
-	Partitions  int          `json:"partitions"`
-	IntervalMs  float64      `json:"interval_ms"`
-	Rows        []PublishRow `json:"rows"`
+	Machine     machine.Description `json:"machine"`
+	RecordBytes int                 `json:"record_bytes"`
+	Records     int                 `json:"records"`
+	Partitions  int                 `json:"partitions"`
+	IntervalMs  float64             `json:"interval_ms"`
+	Rows        []PublishRow        `json:"rows"`
 	// Ratio is of exactly-once to none, of pairs of turns that followed each other, and
 	// CoreRatio that of the records a core-second.
 	Ratio     Spread           `json:"ratio"`
@@ -73,7 +75,7 @@ const exactlyOnce, none, atLeastOnce = "exactly-once", "none", "at-least-once"
 // Publish measures output into Kafka.
 func Publish(ctx context.Context, cfg Config, f PublishConfig) (r *PublishReport, err error) {
 	r = &PublishReport{
-		Machine: ThisMachine(), RecordBytes: outputBytes, Records: f.Records, Partitions: f.Partitions,
+		Machine: machine.Describe(), RecordBytes: outputBytes, Records: f.Records, Partitions: f.Partitions,
 		IntervalMs: float64(f.Interval) / float64(time.Millisecond),
 	}
 	broker, err := openBroker(f.Servers, int32(f.Partitions))

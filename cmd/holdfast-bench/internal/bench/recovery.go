@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/cmd/internal/bug"
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
+	"github.com/holdfast-io/holdfast/internal/machine"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -37,12 +38,12 @@ type RecoveryConfig struct {
 
 // RecoveryReport is what a job sees of the death of its operator and of leaders.
 type RecoveryReport struct {
-	Versions   Versions `json:"versions"`
-	Machine    Machine  `json:"machine"`
-	Keys       int      `json:"keys"`
-	Rate       int      `json:"records_per_second"`
-	Nodes      int      `json:"nodes"`
-	IntervalMs float64  `json:"interval_ms"`
+	Versions   Versions            `json:"versions"`
+	Machine    machine.Description `json:"machine"`
+	Keys       int                 `json:"keys"`
+	Rate       int                 `json:"records_per_second"`
+	Nodes      int                 `json:"nodes"`
+	IntervalMs float64             `json:"interval_ms"`
 	// Parallelism is that of RecoveryConfig.
 	Parallelism int `json:"parallelism"`
 	// FirstRecord is the time from SIGKILL to the operator to the first record that the next
@@ -67,7 +68,7 @@ const steadyTime = 3 * time.Second
 
 // Recovery kills the operator of a job, and then leaders, under an even load.
 func Recovery(ctx context.Context, cfg Config, f RecoveryConfig) (r *RecoveryReport, err error) {
-	r = &RecoveryReport{Versions: TheseVersions(), Machine: ThisMachine(), Keys: f.Keys, Rate: f.Rate, Nodes: size, Parallelism: f.Parallelism,
+	r = &RecoveryReport{Versions: TheseVersions(), Machine: machine.Describe(), Keys: f.Keys, Rate: f.Rate, Nodes: size, Parallelism: f.Parallelism,
 		IntervalMs: float64(f.Interval) / float64(time.Millisecond)}
 	b, err := openBroker(f.Servers, recoveryPartitions)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/cmd/internal/bug"
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
+	"github.com/holdfast-io/holdfast/internal/machine"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/snapshots"
 )
@@ -24,9 +25,9 @@ type SavepointConfig struct {
 // SavepointReport is what a savepoint takes of the one node that hosts the state and
 // writes it.
 type SavepointReport struct {
-	Machine Machine `json:"machine"`
-	Backend string  `json:"backend"`
-	Keys    int     `json:"keys"`
+	Machine machine.Description `json:"machine"`
+	Backend string              `json:"backend"`
+	Keys    int                 `json:"keys"`
 	// Before is the anonymous memory of the node before the savepoint, Peak the most
 	// while it was written; what it holds beside the state is their difference.
 	Before uint64 `json:"before_anonymous_bytes"`
@@ -41,7 +42,7 @@ type SavepointReport struct {
 
 // Savepoint fills a state, writes a savepoint of it, and compares every entry.
 func Savepoint(ctx context.Context, cfg Config, f SavepointConfig) (r *SavepointReport, err error) {
-	r = &SavepointReport{Machine: ThisMachine(), Backend: f.Backend, Keys: f.Keys}
+	r = &SavepointReport{Machine: machine.Describe(), Backend: f.Backend, Keys: f.Keys}
 	c, err := openSized(ctx, cfg, alone, "--storage-allowed-roots", "file://"+roomFlag+"/checkpoints",
 		"--state-cache-size", fmt.Sprintf("%d bytes", f.CacheBytes))
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
+	"github.com/holdfast-io/holdfast/internal/machine"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -32,12 +33,12 @@ func SlowFunctions() []string {
 
 // SlowReport is what checkpoints of slow functions take.
 type SlowReport struct {
-	Versions Versions  `json:"versions"`
-	Machine  Machine   `json:"machine"`
-	TakesMs  float64   `json:"takes_ms"`
-	Waiting  int       `json:"waiting_records"`
-	GiveMs   float64   `json:"give_ms"`
-	Rows     []SlowRow `json:"rows"`
+	Versions Versions            `json:"versions"`
+	Machine  machine.Description `json:"machine"`
+	TakesMs  float64             `json:"takes_ms"`
+	Waiting  int                 `json:"waiting_records"`
+	GiveMs   float64             `json:"give_ms"`
+	Rows     []SlowRow           `json:"rows"`
 }
 
 // SlowRow is one function. A time of 0 is more than SlowReport.GiveMs.
@@ -51,7 +52,7 @@ type SlowRow struct {
 
 // Slow takes a checkpoint and a savepoint while records wait before a slow function.
 func Slow(ctx context.Context, cfg Config, f SlowConfig) (r *SlowReport, err error) {
-	r = &SlowReport{Versions: TheseVersions(), Machine: ThisMachine(), TakesMs: milliseconds(f.Takes), Waiting: f.Waiting, GiveMs: milliseconds(f.Give)}
+	r = &SlowReport{Versions: TheseVersions(), Machine: machine.Describe(), TakesMs: milliseconds(f.Takes), Waiting: f.Waiting, GiveMs: milliseconds(f.Give)}
 	b, err := openBroker(f.Servers, 1)
 	if err != nil {
 		return nil, err

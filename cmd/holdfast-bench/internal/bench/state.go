@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/machine"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -18,11 +19,11 @@ type StateConfig struct {
 
 // StateReport is what a read-modify-write of batches of random keys takes.
 type StateReport struct {
-	Machine Machine    `json:"machine"`
-	Keys    int        `json:"keys"`
-	Batch   int        `json:"batch"`
-	Leader  StateTimes `json:"leader"`
-	Other   StateTimes `json:"other_node"`
+	Machine machine.Description `json:"machine"`
+	Keys    int                 `json:"keys"`
+	Batch   int                 `json:"batch"`
+	Leader  StateTimes          `json:"leader"`
+	Other   StateTimes          `json:"other_node"`
 }
 
 // StateTimes are those of one node.
@@ -34,7 +35,7 @@ type StateTimes struct {
 
 // State measures Get, add one, Flush, wait for the ack: one batch at a time.
 func State(ctx context.Context, cfg Config, f StateConfig) (r *StateReport, err error) {
-	r = &StateReport{Machine: ThisMachine(), Keys: f.Keys, Batch: f.Batch}
+	r = &StateReport{Machine: machine.Describe(), Keys: f.Keys, Batch: f.Batch}
 	c, err := open(ctx, cfg)
 	if err != nil {
 		return nil, err

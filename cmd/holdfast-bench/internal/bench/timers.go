@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/holdfast-io/holdfast/internal/machine"
 )
 
 // TimersConfig says how many timers are due at once.
@@ -22,11 +24,11 @@ type TimersConfig struct {
 
 // TimersReport is how long it takes until all have fired.
 type TimersReport struct {
-	Versions   Versions    `json:"versions"`
-	Machine    Machine     `json:"machine"`
-	Timers     int         `json:"timers"`
-	IntervalMs float64     `json:"interval_ms"`
-	Rows       []TimersRow `json:"rows"`
+	Versions   Versions            `json:"versions"`
+	Machine    machine.Description `json:"machine"`
+	Timers     int                 `json:"timers"`
+	IntervalMs float64             `json:"interval_ms"`
+	Rows       []TimersRow         `json:"rows"`
 }
 
 // TimersRow is one backend. The time is from the last record to the last timer, and the processor time that of the operator and
@@ -39,7 +41,7 @@ type TimersRow struct {
 
 // Timers lets timers fire that are all due at the same time.
 func Timers(ctx context.Context, cfg Config, f TimersConfig) (r *TimersReport, err error) {
-	r = &TimersReport{Versions: TheseVersions(), Machine: ThisMachine(), Timers: f.Timers, IntervalMs: milliseconds(f.Interval)}
+	r = &TimersReport{Versions: TheseVersions(), Machine: machine.Describe(), Timers: f.Timers, IntervalMs: milliseconds(f.Interval)}
 	c, err := openWithRoom(ctx, cfg, f.Profiles.nodeFlags()...)
 	if err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/machine"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -89,15 +90,15 @@ func windowsOf(other string) string {
 
 // TopicReport is what counting topics by key takes.
 type TopicReport struct {
-	Versions    Versions  `json:"versions"`
-	Machine     Machine   `json:"machine"`
-	Began       time.Time `json:"began"`
-	RecordBytes int       `json:"record_bytes"`
-	Records     int       `json:"records"`
-	Partitions  int       `json:"partitions"`
-	Codec       string    `json:"codec"`
-	BatchBytes  int       `json:"batch_bytes"`
-	Nodes       int       `json:"nodes"`
+	Versions    Versions            `json:"versions"`
+	Machine     machine.Description `json:"machine"`
+	Began       time.Time           `json:"began"`
+	RecordBytes int                 `json:"record_bytes"`
+	Records     int                 `json:"records"`
+	Partitions  int                 `json:"partitions"`
+	Codec       string              `json:"codec"`
+	BatchBytes  int                 `json:"batch_bytes"`
+	Nodes       int                 `json:"nodes"`
 	// WorkingCopyBytes is 0 for the client's default.
 	WorkingCopyBytes int        `json:"working_copy_bytes"`
 	Rows             []TopicRow `json:"rows"`
@@ -188,7 +189,7 @@ func (r *TopicReport) IdleNodes() float64 {
 // CountTopics measures how fast records of Kafka are counted by key.
 func CountTopics(ctx context.Context, cfg Config, f TopicConfig) (r *TopicReport, err error) {
 	r = &TopicReport{
-		Versions: TheseVersions(), Machine: ThisMachine(), Began: time.Now(), RecordBytes: intakeBytes, Records: f.Records, Partitions: f.Partitions,
+		Versions: TheseVersions(), Machine: machine.Describe(), Began: time.Now(), RecordBytes: intakeBytes, Records: f.Records, Partitions: f.Partitions,
 		Codec: f.Codec, BatchBytes: intakeBatch, Nodes: size, WorkingCopyBytes: f.WorkingCopy,
 	}
 	b, err := openBroker(f.Servers, int32(f.Partitions), kgo.ProducerBatchCompression(intakeCodecs[f.Codec]()), kgo.ProducerBatchMaxBytes(intakeBatch),

@@ -11,12 +11,13 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
+	"github.com/holdfast-io/holdfast/internal/machine"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // turn lets a new process of one peer count the topic, and compares what it counted.
 func (m *topicMeasure) turn(ctx context.Context, row *TopicRow, files TopicProfiles) (t TopicTurn, err error) {
-	t.Began, t.Load = time.Now(), ThisMachine().Load
+	t.Began, t.Load = time.Now(), machine.Describe().Load
 	leader, others, err := m.c.nodes(ctx)
 	if err != nil {
 		return t, err

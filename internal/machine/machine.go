@@ -1,4 +1,5 @@
-package bench
+// Package machine describes the machine that a benchmark runs on.
+package machine
 
 import (
 	"bufio"
@@ -11,8 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Machine is the size of the machine that a figure is of.
-type Machine struct {
+// Description names the hardware on which a figure was measured, and its load.
+type Description struct {
 	CPU   string `json:"cpu"`
 	Cores int    `json:"cores"`
 	// MemoryBytes is 0 where the system does not say.
@@ -26,10 +27,10 @@ type Machine struct {
 	OS   string  `json:"os"`
 }
 
-// ThisMachine describes this machine, as far as the system tells.
-func ThisMachine() Machine {
-	m := Machine{Cores: runtime.NumCPU(), OS: runtime.GOOS + "/" + runtime.GOARCH, CPU: field("/proc/cpuinfo", "model name")}
-	if kb, _, _ := strings.Cut(field("/proc/meminfo", "MemTotal"), " "); kb != "" {
+// Describe returns what the operating system reports about this machine.
+func Describe() Description {
+	m := Description{Cores: runtime.NumCPU(), OS: runtime.GOOS + "/" + runtime.GOARCH, CPU: Field("/proc/cpuinfo", "model name")}
+	if kb, _, _ := strings.Cut(Field("/proc/meminfo", "MemTotal"), " "); kb != "" {
 		n, _ := strconv.ParseUint(kb, 10, 64)
 		m.MemoryBytes = n << 10
 	}
@@ -44,8 +45,8 @@ func ThisMachine() Machine {
 	return m
 }
 
-// field finds "key : value" in a file; empty if it is not there.
-func field(path, key string) string {
+// Field returns the value of the line "key: value" in a file of /proc, or "" if there is no such line.
+func Field(path, key string) string {
 	f, err := os.Open(path)
 	if err != nil {
 		return ""
@@ -82,7 +83,7 @@ func fileSystem(dir string) string {
 }
 
 // String is one line for people.
-func (m Machine) String() string {
+func (m Description) String() string {
 	cpu := m.CPU
 	if cpu == "" {
 		cpu = m.OS
