@@ -98,6 +98,7 @@ test: needs-test build-bench venv-python ## the tests that find most, with one r
 .PHONY: test-quick-integration
 test-quick-integration:
 	scripts/gotest.sh 'scenarios in process' $(INTEGRATION_LIMIT) ./integration -- $(CLUSTER_FLAGS) -run='$(QUICK_INTEGRATION)'
+	scripts/gotest.sh 'oracle of the benchmark' $(UNIT_LIMIT) ./integration/nexmark/go/loop -- $(UNIT_FLAGS)
 
 .PHONY: test-quick-e2e
 test-quick-e2e:
@@ -331,7 +332,7 @@ bench-intake: build-bench ## reading a real Kafka with each engine and with fran
 	scripts/bench-kafka.sh intake
 
 .PHONY: figures
-figures: ## write the table of docs/performance.md from the raw results of scripts/bench-figures.sh
+figures: ## write the tables of docs/performance.md and README.md from the raw results of scripts/bench-figures.sh
 	scripts/figures.py
 
 # Flags of bench-count; `make bench-count COUNT_ARGS='--keys 100000 --records 3000000 --rounds 1'` is one to try.
@@ -362,6 +363,12 @@ WINDOWS_ARGS ?= --records 3000000 --rounds 1
 bench-windows: build-bench ## windows of a minute and of an hour over a real Kafka, beside the plain count, and a million timers due at once: two minutes
 	scripts/bench-kafka.sh count --peers job,minutes,hours $(WINDOWS_ARGS)
 	bin/holdfast bench timers --rounds 1
+
+# Flags and groups of bench-nexmark; `make bench-nexmark NEXMARK_ARGS='-rounds 1 go,loop/five/400000'` is one to try.
+NEXMARK_ARGS ?=
+.PHONY: bench-nexmark
+bench-nexmark: ## queries over auction events in JSON in four languages, beside Flink (FLINK_LIB), Quix Streams and Bytewax: hours
+	go run ./integration/nexmark $(NEXMARK_ARGS)
 
 .PHONY: bench-large
 bench-large: build-bench ## rocksdb and Pebble with ten million keys and a cache of an eighth of them: minutes

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # bench-figures.sh [NAME...] - measures the raw results in docs/figures again (all, or those named), one after the other.
-# Half an hour on two quiet cores; `make figures` then writes the page.
+# An hour on two quiet cores; `make figures` then writes the pages. nexmark needs FLINK_LIB, and passes on the flags in NEXMARK_ARGS.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -28,8 +28,19 @@ declare -A commands=(
   [flush]='bin/holdfast bench flush'
   [jobs]='bin/holdfast bench jobs'
 )
-order=(failover flush jobs path path-large cuts publish publish-half recovery recovery-region intake count count-rocksdb count-memory count-intervals clients simple exchange windows timers slow)
+order=(failover flush jobs path path-large cuts publish publish-half recovery recovery-region intake count count-rocksdb count-memory count-intervals clients simple exchange windows timers slow nexmark)
+# The groups of integration/nexmark/README.md that are published.
+nexmark=(
+  'go,flink,loop/five/2000000'
+  'go,flink/sliding:2,join:2/2000000'
+  'nodes,nodes-released/idle'
+)
 for name in "${@:-${order[@]}}"; do
+  if [ "$name" = nexmark ]; then
+    # shellcheck disable=SC2086
+    go run ./integration/nexmark -report docs/figures/nexmark.json ${NEXMARK_ARGS:-} "${nexmark[@]}"
+    continue
+  fi
   [ -n "${commands[$name]:-}" ] || { echo "bench-figures.sh: $name is none of ${order[*]}" >&2; exit 2; }
   echo "== $name" >&2
   # shellcheck disable=SC2086

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""figures.py [--check] - writes the tables of docs/performance.md from the raw results in docs/figures.
+"""figures.py [--check] - writes the tables of docs/performance.md and of README.md from the raw results in docs/figures.
 
 docs/figures/NAME.json is what `scripts/bench-figures.sh NAME` printed, with the machine and its load. table.json has the
 rows of each section: what the figure is, the NAME, where it stands in that file, and its unit. Rows whose file is missing
-are left out. The table of many jobs has a column for each number of them. --check changes nothing, and fails if the page does not match the files.
+are left out. The table of many jobs has a column for each number of them. nexmark.json is the report of integration/nexmark, and has
+tables of its own. --check changes nothing, and fails if a page does not match the files.
 """
 import json
 import pathlib
@@ -13,9 +14,24 @@ from typing import Any
 
 DOCS = pathlib.Path(__file__).resolve().parent.parent / "docs"
 FIGURES = DOCS / "figures"
-PAGE = DOCS / "performance.md"
-BEGIN, END = "<!-- figures: written by scripts/figures.py -->", "<!-- end of figures -->"
-BEGIN_JOBS, END_JOBS = "<!-- jobs: written by scripts/figures.py -->", "<!-- end of jobs -->"
+NAMES = {
+    "go": "Go",
+    "java": "Java",
+    "typescript": "TypeScript",
+    "python": "Python",
+    "loop": "a plain Go loop",
+    "flink": "Flink",
+    "quix": "Quix Streams",
+    "bytewax": "Bytewax",
+    "quix or bytewax": "the better of Quix Streams and Bytewax",
+    "python-released": "the previous release",
+}
+
+
+def result(name: str) -> Any:
+    """A raw result, or None if it has not been measured."""
+    path = FIGURES / f"{name}.json"
+    return json.loads(path.read_text()) if path.exists() else None
 
 
 def find(value: Any, path: str) -> Any:
@@ -67,7 +83,7 @@ def machines(results: dict[str, Any]) -> str:
 def table() -> str:
     sections = json.loads((FIGURES / "table.json").read_text())
     names = {row[1] for section in sections for row in section["rows"]}
-    results = {n: json.loads((FIGURES / f"{n}.json").read_text()) for n in names if (FIGURES / f"{n}.json").exists()}
+    results = {n: r for n in names if (r := result(n))}
     lines = [machines(results), "", "| | median (least to most) | raw result |", "|---|---|---|"]
     for section in sections:
         rows = [row for row in section["rows"] if row[1] in results]
@@ -79,7 +95,7 @@ def table() -> str:
 
 def jobs() -> str:
     """What many jobs cost, by their number."""
-    rows = json.loads((FIGURES / "jobs.json").read_text())["rows"]
+    rows = result("jobs")["rows"]
     figures = {
         "mean time of a checkpoint": lambda r: cell(r["checkpoint_mean_ms"], "ms"),
         "one more job works after": lambda r: cell(r["one_more_job_ms"], "ms"),
@@ -92,19 +108,118 @@ def jobs() -> str:
     return "\n".join(lines + ["| " + " | ".join([what, *map(of, rows)]) + " |" for what, of in figures.items()])
 
 
-def replace(text: str, begin: str, new: str, end: str) -> str:
+def markdown(head: list[str], rows: list[list[str]]) -> str:
+    return "\n".join(["| " + " | ".join(head) + " |", "|" + "---|" * len(head), *("| " + " | ".join(row) + " |" for row in rows)])
+
+
+def grid(columns: dict[str, list[tuple[Any, str]]]) -> list[list[str]]:
+    """A table row for each row and size of the benchmark. A column has pairs of an entry of the report and its cell."""
+    cells: dict[tuple[str, int], dict[str, str]] = {}
+    for title, entries in columns.items():
+        for entry, text in entries:
+            cells.setdefault((entry["row"], entry["events"]), {})[title] = text
+    return [[f"`{row}`", number(events), *(found.get(title, "") for title in columns)] for (row, events), found in cells.items()]
+
+
+def ratios(report: Any, system: str, peer: str) -> list[Any]:
+    return [r for r in report["ratios"] or [] if (r["system"], r["peer"]) == (system, peer)]
+
+
+def mean(report: Any, system: str, peer: str) -> Any:
+    return next((m for m in report["means"] or [] if (m["system"], m["peer"]) == (system, peer)), None)
+
+
+def comparison(report: Any, title: str, wanted: list[tuple[str, str, str]]) -> list[str]:
+    """A titled table of ratios, if any was measured. Each wanted column is a system, its peer and a figure."""
+    suffixes = {"per_core_second": "", "per_second": ", events per second", "memory": ", peak memory"}
+    columns, means = {}, []
+    for system, peer, figure in wanted:
+        if found := ratios(report, system, peer):
+            columns[f"{NAMES[system]} against {NAMES[peer]}{suffixes[figure]}"] = [(r, cell(r[figure], "ratio")) for r in found]
+            m = mean(report, system, peer) if figure == "per_core_second" else None
+            means.append(f"**{number(m['per_core_second'])}** ({len(m['rows'])} rows)" if m else "")
+    rows = [*grid(columns), ["geometric mean", "", *means]]
+    return [title, markdown(["row", "events", *columns], rows)] if columns else []
+
+
+def nexmark() -> str:
+    """The ratios of the benchmark of auction events, and the absolute figures behind them."""
+    if not (report := result("nexmark")):
+        return ""
+    if report.get("failed"):
+        raise SystemExit("docs/figures/nexmark.json has failed turns: fix their cause and measure again")
+    per_core, queries = "per_core_second", [r for r in report["rows"] if r["row"] != "idle"]
+    absolute = {
+        NAMES[system]: [(r, number(r[per_core]["median"])) for r in queries if r["system"] == system]
+        for system in dict.fromkeys(r["system"] for r in queries)
+    }
+    idle = {r["system"]: number(r["cores"]["median"]) for r in report["rows"] if r["row"] == "idle"}
+    parts = [
+        f"{machines({'nexmark': report})} The previous release is commit {report['release']}. [Raw result](figures/nexmark.json).",
+        *comparison(
+            report,
+            "**Go.** Ratios are of events per core-second unless the column names another figure. The geometric mean covers `map`, `sliding`,\n"
+            "`sessions`, `last`, `join`, `sliding:2` and `join:2`, as far as they were measured.",
+            [("go", "flink", per_core), ("go", "flink", "per_second"), ("go", "flink", "memory"), ("go", "loop", per_core)],
+        ),
+        *comparison(report, "**Simple mode.**", [("java", "flink", per_core), ("java", "flink", "memory"), ("typescript", "flink", per_core)]),
+        *comparison(report, "**Python.**", [("python", peer, per_core) for peer in ("python-released", "quix", "bytewax", "flink")]),
+        "**Events per core-second.**",
+        markdown(["row", "events", *absolute], grid(absolute)),
+    ]
+    if len(idle) == 2:
+        parts.append(f"Three nodes without a job take {idle['nodes']} cores; those of the previous release take {idle['nodes-released']}.")
+    return "\n\n".join(parts)
+
+
+def headline() -> str:
+    """The few figures of the README."""
+    rows = []
+    if report := result("nexmark"):
+        for system, peer in ("go", "flink"), ("java", "flink"), ("python", "quix or bytewax"), ("go", "loop"):
+            if m := mean(report, system, peer):
+                each = [r["per_core_second"]["median"] for r in ratios(report, system, peer) if r["row"] in m["rows"]]
+                text = f"{m['per_core_second']:.2g} times (geometric mean of {len(each)} cases, from {min(each):.2g} to {max(each):.2g})"
+                rows.append([f"{NAMES[system]} against {NAMES[peer]}, in events per core-second", text])
+
+    def figure(name: str, path: str) -> str:
+        value = find(result(name), path)
+        return number(value["median"] if isinstance(value, dict) else value)
+
+    counted = figure("count", "rows[keys=100000,peer=job,backend=filesystem].per_second")
+    published = figure("publish", "rows[guarantee=exactly-once].per_second")
+    share = 100 * find(result("publish"), "ratio.median")
+    failover = f"{figure('failover', 'gap.p50_ms')} ms in the median, {figure('failover', 'gap.max_ms')} ms at most"
+    recovery = f"{figure('recovery', 'operator_killed_first_record_ms')} ms in the median"
+    rows += [
+        ["count strings of 20 bytes by 100,000 keys, a checkpoint every second", f"{counted} records a second"],
+        ["exactly-once output into Kafka", f"{published} records a second, {share:.0f} % of a plain producer"],
+        ["leader killed, until the next commit", failover],
+        ["worker killed, until the next one processes a record, 1,000,000 keys", recovery],
+    ]
+    return markdown(["", ""], rows)
+
+
+def replace(text: str, name: str, new: str) -> str:
+    """Puts a new table between the comments that name it."""
+    begin, end = f"<!-- {name}: written by scripts/figures.py -->", f"<!-- end of {name} -->"
     before, rest = text.split(begin)
     return before + begin + "\n" + new + "\n" + end + rest.split(end)[1]
 
 
 def main() -> None:
-    page = PAGE.read_text()
-    text = replace(replace(page, BEGIN, table(), END), BEGIN_JOBS, jobs(), END_JOBS)
-    if "--check" in sys.argv[1:]:
-        if page != text:
-            sys.exit("docs/performance.md does not match docs/figures: run `make figures`")
-        return
-    PAGE.write_text(text)
+    pages = {
+        DOCS / "performance.md": {"nexmark": nexmark(), "figures": table(), "jobs": jobs()},
+        DOCS.parent / "README.md": {"headline": headline()},
+    }
+    for page, tables in pages.items():
+        text = before = page.read_text()
+        for name, new in tables.items():
+            text = replace(text, name, new)
+        if "--check" not in sys.argv[1:]:
+            page.write_text(text)
+        elif text != before:
+            sys.exit(f"{page.relative_to(DOCS.parent)} does not match docs/figures: run `make figures`")
 
 
 if __name__ == "__main__":

@@ -1,0 +1,41 @@
+// Command job runs one query of the benchmark on Holdfast. ../../README.md describes the queries and the arguments.
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	holdfast "github.com/holdfast-io/holdfast/clients/go"
+	"github.com/holdfast-io/holdfast/clients/go/kafka"
+	"github.com/holdfast-io/holdfast/integration/nexmark/go/program"
+)
+
+func main() { program.Main(execute) }
+
+func execute(run *program.Run) error {
+	query, ok := queries[run.Query]
+	if !ok {
+		return fmt.Errorf("there is no query %q; README.md of the benchmark lists them", run.Query)
+	}
+	env := holdfast.GetExecutionEnvironment()
+	env.EnableCheckpointing(time.Second)
+	env.EnableIncrementalCheckpoints(true)
+	env.SetRestartStrategy(holdfast.NoRestart())
+	env.SetStateBackend(holdfast.NamedStateBackend{Name: run.Backend})
+	env.SetCheckpointStorage(run.Dir)
+	env.SetParallelism(run.Parallelism)
+
+	source := kafka.NewSource(run.Topic, kafka.Properties{"bootstrap.servers": run.Servers}).
+		WithStartingOffsets(kafka.Earliest()).WithBounded(kafka.Latest())
+	all := holdfast.FromSource(env, "events", source, func(r holdfast.Record) (event, error) {
+		run.Read()
+		return holdfast.JSON[event](r)
+	})
+	times := holdfast.ForBoundedOutOfOrderness[event](4 * time.Second).WithTimestampAssigner(func(e event, _ int64) int64 { return e.Time })
+	holdfast.Filter(query(holdfast.AssignTimestampsAndWatermarks(all, times)), "tally", holdfast.FilterFunc[int64](func(n int64) (bool, error) {
+		run.Emit(n)
+		return false, nil
+	})).Print()
+	return env.Execute(context.Background(), run.Job)
+}

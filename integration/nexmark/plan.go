@@ -1,0 +1,139 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/integration/nexmark/generator"
+	"github.com/holdfast-io/holdfast/integration/nexmark/oracle"
+)
+
+// idle is the row in which three nodes run without a job.
+const idle = "idle"
+
+// row is a query with its settings.
+type row struct {
+	query, backend string
+	parallelism    int
+	// large and even select the input; see generator.Options.
+	large, even bool
+}
+
+// parseRow reads a query, followed by its settings in any order, as in join:rocksdb:2:large.
+func parseRow(text string) (row, error) {
+	words := strings.Split(text, ":")
+	r := row{query: words[0], backend: "filesystem", parallelism: 1}
+	if text != idle && !slices.Contains(oracle.Queries, r.query) {
+		return r, fmt.Errorf("a row must be %s or begin with one of %s, got %q", idle, strings.Join(oracle.Queries, ", "), text)
+	}
+	for _, word := range words[1:] {
+		switch n, err := strconv.Atoi(word); {
+		case err == nil && n > 0:
+			r.parallelism = n
+		case word == "filesystem" || word == "rocksdb":
+			r.backend = word
+		case word == "large":
+			r.large = true
+		case word == "even":
+			r.even = true
+		default:
+			return r, fmt.Errorf("a setting of a row must be a parallelism, filesystem, rocksdb, large or even, got %q in %s", word, text)
+		}
+	}
+	return r, nil
+}
+
+// String returns the shortest text from which parseRow makes the row.
+func (r row) String() string {
+	text := r.query
+	if r.backend != "filesystem" {
+		text += ":" + r.backend
+	}
+	if r.parallelism != 1 {
+		text += ":" + strconv.Itoa(r.parallelism)
+	}
+	if r.large {
+		text += ":large"
+	}
+	if r.even {
+		text += ":even"
+	}
+	return text
+}
+
+// The rows over which geometric means are taken: five queries, and two of them at parallelism 2 as well.
+const (
+	fiveRows = "map,sliding,sessions,last,join"
+	heapRows = fiveRows + ",sliding:2,join:2"
+)
+
+// rowSets are names for several rows.
+var rowSets = map[string]string{
+	"five": fiveRows,
+	"heap": heapRows,
+	"all":  strings.Join(oracle.Queries, ",") + "," + strings.Join(oracle.Queries, ":2,") + ":2,last:rocksdb",
+}
+
+// defaultPlan is what runs without arguments.
+var defaultPlan = []string{
+	"go,loop,flink,java/all",
+	"go,loop,flink/sliding:even,join:even",
+	"go,loop,flink/map:large,join:large/500000",
+	"typescript/all/1000000",
+	"python,python-released,quix,bytewax/all/400000",
+	"nodes,nodes-released/idle",
+}
+
+// group is a part of a plan: each of its systems runs each of its rows.
+type group struct {
+	systems []system
+	rows    []row
+	events  int64
+	rounds  int64
+}
+
+// parseGroup reads SYSTEMS/ROWS[/EVENTS[/ROUNDS]]. The arguments events and rounds are the defaults.
+func parseGroup(text string, events, rounds int64) (group, error) {
+	g := group{events: events, rounds: rounds}
+	parts := strings.Split(text, "/")
+	if len(parts) < 2 || len(parts) > 4 {
+		return g, fmt.Errorf("expected SYSTEMS/ROWS[/EVENTS[/ROUNDS]], as in go,flink/map,join:2; got %q", text)
+	}
+	for name := range strings.SplitSeq(parts[0], ",") {
+		s, err := systemNamed(name)
+		if err != nil {
+			return g, err
+		}
+		g.systems = append(g.systems, s)
+	}
+	for name := range strings.SplitSeq(parts[1], ",") {
+		if set, ok := rowSets[name]; ok {
+			name = set
+		}
+		for text := range strings.SplitSeq(name, ",") {
+			r, err := parseRow(text)
+			if err != nil {
+				return g, err
+			}
+			g.rows = append(g.rows, r)
+		}
+	}
+	for i, number := range parts[2:] {
+		n, err := strconv.ParseInt(number, 10, 64)
+		if err != nil {
+			return g, fmt.Errorf("events and rounds must be numbers, got %q in %s", number, text)
+		}
+		*[]*int64{&g.events, &g.rounds}[i] = n
+	}
+	if g.events < 1000 || g.rounds < 1 {
+		return g, fmt.Errorf("expected at least 1000 events and one round, got %d and %d for %s", g.events, g.rounds, text)
+	}
+	return g, nil
+}
+
+// input returns the options with which the generator produces the row's events.
+func (r row) input(events int64) generator.Options {
+	return generator.Options{Events: events, Large: r.large, Even: r.even}
+}

@@ -1,0 +1,181 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/holdfast-io/holdfast/internal/machine"
+)
+
+// report is what scripts/figures.py makes the tables of the manual from.
+type report struct {
+	Machine machine.Description `json:"machine"`
+	Commit  string              `json:"commit"`
+	Release string              `json:"release"`
+	Rows    []figures           `json:"rows"`
+	Ratios  []ratio             `json:"ratios"`
+	Means   []mean              `json:"means"`
+	Failed  []turn              `json:"failed,omitempty"`
+}
+
+// spread sums up one figure over several rounds.
+type spread struct {
+	Rounds int     `json:"rounds"`
+	Median float64 `json:"median"`
+	Min    float64 `json:"min"`
+	Max    float64 `json:"max"`
+}
+
+func spreadOf[T any](all []T, figure func(T) float64) spread {
+	var values []float64
+	for _, one := range all {
+		values = append(values, figure(one))
+	}
+	slices.Sort(values)
+	n := len(values)
+	return spread{Rounds: n, Median: (values[(n-1)/2] + values[n/2]) / 2, Min: values[0], Max: values[n-1]}
+}
+
+// subject names the turns that are summed up together.
+type subject struct {
+	Row    string `json:"row"`
+	Events int64  `json:"events"`
+	System string `json:"system"`
+}
+
+// figures are the absolute figures of one system in one row.
+type figures struct {
+	subject
+	PerCoreSecond spread `json:"per_core_second"`
+	PerSecond     spread `json:"per_second"`
+	Cores         spread `json:"cores"`
+	NodesPart     spread `json:"nodes_part"`
+	PeakBytes     spread `json:"peak_bytes"`
+}
+
+// ratio has the figures of a system divided by those of a peer, round by round.
+type ratio struct {
+	subject
+	Peer          string `json:"peer"`
+	PerCoreSecond spread `json:"per_core_second,omitzero"`
+	PerSecond     spread `json:"per_second,omitzero"`
+	Cores         spread `json:"cores"`
+	Memory        spread `json:"memory"`
+}
+
+// mean is the geometric mean of the median ratios per core-second, over those of heapRows that were measured.
+type mean struct {
+	System        string   `json:"system"`
+	Peer          string   `json:"peer"`
+	Rows          []string `json:"rows"`
+	PerCoreSecond float64  `json:"per_core_second"`
+}
+
+// comparisons are the ratios that are reported. Where a system has several peers, the better peer in each row counts.
+var comparisons = []struct{ system, peers string }{
+	{"go", "flink"}, {"go", "loop"}, {"java", "flink"}, {"typescript", "flink"}, {"python", "flink"},
+	{"python", "python-released"}, {"python", "quix"}, {"python", "bytewax"}, {"python", "quix or bytewax"}, {"nodes", "nodes-released"},
+}
+
+// summarize fills in the figures of the report.
+func (r *report) summarize(turns []turn) {
+	var order []subject
+	of := map[subject][]turn{}
+	for _, t := range turns {
+		s := subject{t.Row, t.Events, t.System}
+		if t.Error != "" {
+			r.Failed = append(r.Failed, t)
+			continue
+		}
+		if of[s] == nil {
+			order = append(order, s)
+		}
+		of[s] = append(of[s], t)
+	}
+	for _, s := range order {
+		r.Rows = append(r.Rows, figures{
+			s, spreadOf(of[s], turn.perCoreSecond), spreadOf(of[s], turn.perSecond), spreadOf(of[s], turn.cores),
+			spreadOf(of[s], turn.nodesPart), spreadOf(of[s], turn.memory),
+		})
+	}
+	for _, c := range comparisons {
+		m, logs := mean{System: c.system, Peer: c.peers}, 0.0
+		for _, s := range order {
+			if s.System != c.system {
+				continue
+			}
+			found, ok := compare(s, c.peers, of)
+			if !ok {
+				continue
+			}
+			r.Ratios = append(r.Ratios, found)
+			if slices.Contains(strings.Split(heapRows, ","), s.Row) && !slices.Contains(m.Rows, s.Row) {
+				m.Rows, logs = append(m.Rows, s.Row), logs+math.Log(found.PerCoreSecond.Median)
+			}
+		}
+		if len(m.Rows) > 0 {
+			m.PerCoreSecond = math.Exp(logs / float64(len(m.Rows)))
+			r.Means = append(r.Means, m)
+		}
+	}
+}
+
+// compare returns the ratio of a subject against the best of the peers, and reports whether any peer shared a round with it.
+func compare(s subject, peers string, of map[subject][]turn) (lowest ratio, ok bool) {
+	for peer := range strings.SplitSeq(peers, " or ") {
+		var pairs [][2]turn
+		for _, ours := range of[s] {
+			for _, theirs := range of[subject{s.Row, s.Events, peer}] {
+				if ours.Round == theirs.Round {
+					pairs = append(pairs, [2]turn{ours, theirs})
+				}
+			}
+		}
+		if len(pairs) == 0 {
+			continue
+		}
+		divided := func(figure func(turn) float64) spread {
+			return spreadOf(pairs, func(p [2]turn) float64 { return figure(p[0]) / figure(p[1]) })
+		}
+		r := ratio{subject: s, Peer: peers, Cores: divided(turn.cores), Memory: divided(turn.memory)}
+		if s.Row != idle {
+			r.PerCoreSecond, r.PerSecond = divided(turn.perCoreSecond), divided(turn.perSecond)
+		}
+		if !ok || r.PerCoreSecond.Median < lowest.PerCoreSecond.Median {
+			lowest, ok = r, true
+		}
+	}
+	return lowest, ok
+}
+
+// print writes the report as tables.
+func (r *report) print(out io.Writer) {
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	defer w.Flush()
+	fmt.Fprintf(w, "%s\n\nrow\tevents\tsystem\trounds\tper core-second\tper second\tcores\tnodes\tMiB\n", r.Machine)
+	for _, f := range r.Rows {
+		fmt.Fprintf(w, "%s\t%d\t%s\t%d\t%.0f\t%.0f\t%.3f\t%.0f %%\t%.0f\n", f.Row, f.Events, f.System, f.Cores.Rounds,
+			f.PerCoreSecond.Median, f.PerSecond.Median, f.Cores.Median, 100*f.NodesPart.Median, f.PeakBytes.Median/(1<<20))
+	}
+	fmt.Fprint(w, "\nratio\trow\tper core-second (least to most)\tper second\tmemory\n")
+	for _, c := range r.Ratios {
+		if c.Row == idle {
+			fmt.Fprintf(w, "%s against %s\t%s\tprocessor time: %s\t\t%.2f\n", c.System, c.Peer, c.Row, c.Cores, c.Memory.Median)
+		} else {
+			fmt.Fprintf(w, "%s against %s\t%s\t%s\t%.2f\t%.2f\n", c.System, c.Peer, c.Row, c.PerCoreSecond, c.PerSecond.Median, c.Memory.Median)
+		}
+	}
+	fmt.Fprint(w, "\ngeometric mean\tper core-second\trows\n")
+	for _, m := range r.Means {
+		fmt.Fprintf(w, "%s against %s\t%.2f\t%s\n", m.System, m.Peer, m.PerCoreSecond, strings.Join(m.Rows, " "))
+	}
+	for _, t := range r.Failed {
+		fmt.Fprintf(w, "\n%s\n", t)
+	}
+}
+
+func (s spread) String() string { return fmt.Sprintf("%.2f (%.2f to %.2f)", s.Median, s.Min, s.Max) }
