@@ -14,7 +14,7 @@ from pkgutil import extend_path
 
 __path__ = extend_path(__path__, __name__)  # a package holdfast.v1 of generated code may lie elsewhere
 
-from .environment import SimpleStringSchema, StreamExecutionEnvironment
+from .environment import StreamExecutionEnvironment
 from .aggregates import Average, Count, Max, Min, Sum, ToList
 from .attach import Attached, AttachedOperator
 from .datastream import ConnectedStreams, DataStream, DataStreamSink, KeyedStream
@@ -36,6 +36,7 @@ from .kafkasink import DeliveryGuarantee, KafkaSink
 from .offsets import KafkaOffsetsInitializer
 from .operatorstate import BroadcastState, OperatorListState
 from .policies import RecordErrors, dead_letter, fail, retry, skip
+from .schemas import JsonDeserializationSchema, JsonSerializationSchema, SimpleStringSchema
 from .settings import CheckpointingMode, ExternalizedCheckpointRetention, RestartStrategies
 from .sinks import ProducerRecord
 from .state import AggregatingState, ListState, MapState, ReducingState, ValueState
@@ -56,7 +57,8 @@ __all__ = [
     "BroadcastState", "CheckpointingMode", "CoFlatMapFunction", "CoMapFunction", "CoProcessFunction", "ConnectedStreams",
     "Count", "DataStream", "DataStreamSink", "DeliveryGuarantee", "EXIT_REFUSED", "EventTimeSessionWindows",
     "EventTimeTimer", "ExecutionError", "ExternalizedCheckpointRetention", "FilterFunction", "FlatMapFunction", "Function",
-    "HoldfastError", "JobError", "JobProgramError", "KafkaOffsetsInitializer", "KafkaSink", "KafkaSource", "KafkaTopic",
+    "HoldfastError", "JobError", "JobProgramError", "JsonDeserializationSchema", "JsonSerializationSchema",
+    "KafkaOffsetsInitializer", "KafkaSink", "KafkaSource", "KafkaTopic",
     "KeyedBatch", "KeyedBatchFunction", "KeyedCoProcessFunction", "KeyedProcessFunction", "KeyedStream", "ListState",
     "ListStateDescriptor", "MapFunction", "MapState", "MapStateDescriptor", "Max", "Min", "OperatorListState", "OutputTag",
     "ProcessAllWindowFunction", "ProcessFunction", "ProcessWindowFunction", "ProcessingTimeSessionWindows",

@@ -24,6 +24,7 @@ from .nodes import check, find
 from .onnodes import is_on_nodes, settle, steps, take_records
 from .recorderrors import Policies
 from .release import complete
+from .schemas import JsonDeserializationSchema, SimpleStringSchema
 from .settings import Settings
 from .task import Task
 from .through import Ends, align, check_topics, strategies
@@ -31,17 +32,6 @@ from .uids import judge, numbered, renamed
 from .watermarks import WatermarkStrategy, tell_time
 
 log = logging.getLogger("holdfast")
-
-
-class SimpleStringSchema:
-    """Reads the value of a record as text; null becomes an empty string."""
-
-    def deserialize_all(self, records: list[Any]) -> list[str]:
-        value = type(records[0]).value
-        try:
-            return list(map(bytes.decode, map(value, records)))
-        except TypeError:
-            return [(value(record) or b"").decode() for record in records]
 
 
 class StreamExecutionEnvironment(Settings):
@@ -91,7 +81,7 @@ class StreamExecutionEnvironment(Settings):
         """Starts a stream with the records of a KafkaSource.
 
         The deserializer turns a confluent_kafka.Message into a value; by default the values are the text of the records.
-        The job finds its positions again by the `uid` of the source."""
+        `JsonDeserializationSchema` reads JSON. The job finds its positions again by the `uid` of the source."""
         if isinstance(deserializer, WatermarkStrategy):
             raise JobProgramError("from_source takes no watermarks: call assign_timestamps_and_watermarks after it")
         node = self.add(Node(uid, f"Source: {uid}", source=source))
@@ -172,6 +162,7 @@ class StreamExecutionEnvironment(Settings):
                 node.enter(task)
             else:
                 task.deserialize = _deserialize(node.deserializer)
+                task.makes_new_values = type(node.deserializer) is JsonDeserializationSchema
                 task.head, task.is_table = node.connect(task, None), task.is_table or node.is_table
             policies.apply(task, name)
 

@@ -13,13 +13,14 @@ from typing import Any
 
 from ._proto import operator_pb2 as pb
 from .copies import copied, copied_all, repeats
-from .crossing import Head
+from .crossing import Head, Pickled, Typed
 from .errors import USER_CODE, Failure, HoldfastError, StateError, TooLargeError, blame, blamed
 from .failures import Failed, Tolerance, message, text
 from .functions import collected, instance
 from .operators import Operator
 from .origins import NOWHERE, REVISED, Came, Origins, Place
 from .placement import placement
+from .schemas import NO_VALUE, WithGaps
 from .sinks import Output, Published
 from .stages import Columns, Each, Stage, nothing
 from .timekeeper import Ask, Timekeeper
@@ -82,6 +83,8 @@ class Task:
         self.totals, self.units = Totals(), Units(self)
         self.ended = {(record.topic, record.partition, record.offset) for record in assign.failed_records}
         self.deserialize: Callable[[list[Any]], list[Any]] = list
+        self.makes_new_values = False  # the deserializer is known to return no object twice
+        self._gaps = False  # it may have left out records of the batch
         self.head: Columns = nothing
         self.uid = assign.operator_uid  # of the first operator
         self.reuses_objects = False  # values go from function to function without being copied
@@ -148,6 +151,7 @@ class Task:
         if self.tolerance is not None:
             self.tolerance.begin(done)
         self.failing, self.together, self.batch, self.failed, self._settled = None, 1, records, {}, 0
+        self._gaps = False
         self.totals.begin()
         for stage in self.stages:
             stage.clear()
@@ -156,6 +160,9 @@ class Task:
             indexes = self._without_ended(records)
             records = [records[index] for index in indexes]
         values, _, indexes = self.for_all(self._deserialize_all, self._deserialize_one, records, indexes, self.uid)
+        if self._gaps:
+            kept = [value is not NO_VALUE for value in values]
+            values, indexes = list(compress(values, kept)), list(compress(indexes, kept))
         self.head(values, indexes)
         if self.failed:
             for stage in self.stages:
@@ -165,10 +172,12 @@ class Task:
     def _deserialize_all(self, records: list[Any]) -> list[Any]:
         """Deserializers make new values, so those are not copied. One that returns an object twice is called for each record."""
         values = self.deserialize(records)
-        return [] if not self.reuses_objects and repeats(values) else values
+        self._gaps = type(values) is WithGaps
+        return values if self.makes_new_values or self.reuses_objects or not repeats(values) else []
 
     def _deserialize_one(self, record: Any) -> Any:
         value = _only(self.deserialize([record]))
+        self._gaps |= value is NO_VALUE
         return value if self.reuses_objects else copied(value)
 
     def chooses_key_type(self) -> bool:
@@ -184,6 +193,7 @@ class Task:
             lengths = [length - 1 for length in body.batch.key_lengths]
             self.arrived = head.keys.unpack(b"\x01" * len(lengths), lengths, body.batch.keys)
         self.deserialize, self.head = head.codec.give_all, head.take
+        self.makes_new_values = type(head.codec) in (Pickled, Typed)
         return head.codec.read(body.batch)
 
     def next_place(self, records: list[Any], index: int) -> Place | None:

@@ -16,6 +16,7 @@ from .graph import Graph, Input, Node, crossing, sources
 from .kafkasink import DeliveryGuarantee, KafkaSink
 from .keys import Keys
 from .operators import Operator
+from .schemas import NO_VALUE, WithGaps
 from .sinks import Output, ProducerRecord, writable
 from .stages import Columns, Stage
 from .task import Task
@@ -28,7 +29,6 @@ MAX_ORIGINS = 500  # jobs before this one that may have records in a topic which
 SERVERS = "bootstrap.servers"
 REVISION, TIME = "__holdfast.revision", "__holdfast.timestamp"
 """The headers of a record that comes from a revised result, and of one with a time that Kafka would refuse as its timestamp."""
-DROPPED = object()  # in place of a record that belongs to another job
 
 
 class ThroughSink:
@@ -158,7 +158,7 @@ class Arriving:
     """Makes values of records."""
 
     def __init__(self, task: Task, lineage: Lineage, codec: Crossing, take: Columns) -> None:
-        self._task, self._lineage, self._codec, self._take, self._dropped = task, lineage, codec, take, False
+        self._task, self._lineage, self._codec, self._take = task, lineage, codec, take
 
     def deserialize(self, records: list[Any]) -> list[Any]:
         cells = [record.value() for record in records]
@@ -166,15 +166,11 @@ class Arriving:
         cells = [cell[1 + JOB_SIZE + CUT_SIZE :] for cell, own in zip(cells, mine) if own]
         values = self._codec.give_all(self._codec.unpack(list(map(len, cells)), b"".join(cells))) if cells else []
         if len(values) < len(records):
-            self._dropped, left = True, iter(values)
-            values = [next(left) if own else DROPPED for own in mine]
+            left = iter(values)
+            values = WithGaps([next(left) if own else NO_VALUE for own in mine])
         return values
 
     def take(self, values: list[Any], records: Sequence[int]) -> None:
-        if self._dropped:
-            self._dropped = False
-            records = [record for value, record in zip(values, records) if value is not DROPPED]
-            values = [value for value in values if value is not DROPPED]
         if self._task.event_time:
             self._read_headers(records)
         self._take(values, records)

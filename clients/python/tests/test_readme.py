@@ -3,6 +3,7 @@
 import os
 import pathlib
 import re
+import runpy
 import subprocess
 import sys
 
@@ -59,6 +60,7 @@ def test_parts_of_programs_have_what_they_need():
     orders.key_by(str).process(defined["Carts"](), uid="carts")
     orders.key_by(str).process_batch(defined["Totals"](), uid="totals")
     defined["write"](orders)
+    defined["copy_large_orders"](env, orders._node.source, hf.KafkaSink("large", {"bootstrap.servers": "127.0.0.1:1"}))
     defined["count_per_minute"](orders)
     defined["test_counts_words_a_minute"]()
     defined["join"](orders, orders, orders)
@@ -105,3 +107,23 @@ def test_windowed_count_of_the_quick_start():
     test.send("kelp", "reef", "kelp")
     test.end()
     assert test.output() == ["(kelp,2)", "(reef,1)"]
+
+
+def test_orders_of_the_quick_start(monkeypatch):
+    (program,) = re.findall(r"```python orders.py\n(.*?)```", (CLIENT / "../../docs/quickstart-python.md").read_text(), re.DOTALL)
+    monkeypatch.setattr(hf.StreamExecutionEnvironment, "execute", lambda *_: None)
+    defined = {"__name__": __name__}
+    exec(program, defined)
+    order, source = defined["Order"], defined["env"]._nodes[0]
+    test = StreamTest(lambda orders: orders.returns(order).key_by(lambda order: order.customer).sum("cents"))
+    test.send(*[source.deserializer.deserialize(b'{"customer": "anna", "cents": 250}')] * 2)
+    assert test.output() == [order("anna", 250), order("anna", 500)]
+
+
+def test_example_of_orders():
+    example = runpy.run_path(str(CLIENT / "examples/orders.py"))
+    env = hf.StreamExecutionEnvironment("127.0.0.1:1")
+    example["build"](env, "127.0.0.1:1")
+    test = StreamTest(lambda orders: orders.key_by(lambda order: order.customer).flat_map(example["add_up"]))
+    test.send(*[env._nodes[0].deserializer.deserialize(b'{"customer": "anna", "cents": 250}')] * 2)
+    assert hf.JsonSerializationSchema()(test.output()[-1]) == b'{"customer":"anna","orders":2,"cents":500}'

@@ -1,0 +1,128 @@
+"""Deserializers and serializers that come with the client."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from typing import Any
+
+import msgspec
+
+from .errors import JobProgramError
+
+NO_VALUE: Any = object()
+"""What a deserializer of the client returns for a record that is to be left out."""
+
+
+class WithGaps(list[Any]):
+    """The values of a batch, among which NO_VALUE may be. A plain list is not searched for it."""
+
+
+class SimpleStringSchema:
+    """Reads the value of a record as text; null becomes an empty string."""
+
+    def deserialize_all(self, records: list[Any]) -> list[str]:
+        value = type(records[0]).value
+        try:
+            return list(map(bytes.decode, map(value, records)))
+        except TypeError:
+            return [(value(record) or b"").decode() for record in records]
+
+
+class JsonDeserializationSchema:
+    """Reads the value of a record as JSON, several times faster than `json.loads` and with the same result:
+
+        orders = env.from_source(source, JsonDeserializationSchema(Order))
+
+    `type` is a dataclass, a TypedDict, a msgspec Struct, a pydantic model, or a type such as `dict` or `list[Order]`. A record
+    fails if it does not match the annotations, or lacks a field that has no default. Fields that the type does not have are
+    skipped. Without a type the values are dicts, lists and so on.
+
+    Records whose value is null, which mark deleted rows, are left out."""
+
+    def __init__(self, type: Any = Any) -> None:
+        self._type, self._name = type, getattr(type, "__name__", str(type))
+        try:
+            self._decode = msgspec.json.Decoder(type, dec_hook=_model).decode
+            if isinstance(info := msgspec.inspect.type_info(type), msgspec.inspect.CustomType) and not _is_model(info.cls):
+                raise TypeError("expected a dataclass, a TypedDict, a pydantic model, or a type such as dict")
+        except (TypeError, NameError) as error:
+            raise JobProgramError(f"JsonDeserializationSchema cannot read the type {type!r}: {error}") from None
+
+    def deserialize(self, data: bytes | str) -> Any:
+        """Reads one JSON text, for use in a deserializer of your own. Raises ValueError with the cause."""
+        try:
+            return self._decode(data)
+        except (msgspec.DecodeError, ValueError, RecursionError):
+            pass  # json.loads also takes NaN, numbers beyond the range of a float, half surrogate pairs, and UTF-16
+        try:
+            found = json.loads(data)
+            return found if self._type is Any else msgspec.convert(found, self._type, str_keys=True, dec_hook=_model)
+        except msgspec.ValidationError as error:
+            raise ValueError(f"the JSON does not match the type {self._name}: {error}") from None
+        except RecursionError:
+            raise ValueError("the JSON is nested more deeply than Python's recursion limit allows") from None
+        except ValueError as error:
+            raise ValueError(f"the value is not valid JSON: {error}") from None
+
+    def deserialize_all(self, records: list[Any]) -> list[Any]:
+        cells = list(map(type(records[0]).value, records))
+        try:
+            return list(map(self._decode, cells))
+        except (msgspec.DecodeError, ValueError, RecursionError, TypeError):
+            return WithGaps([NO_VALUE if cell is None else self.deserialize(cell) for cell in cells])
+
+
+class JsonSerializationSchema:
+    """Writes each value as JSON: a dataclass, a dict, a list, a pydantic model and the like.
+
+        orders.sink_to(sink, JsonSerializationSchema(key=lambda order: order.customer))
+
+    `key` returns the key of the record, as str or bytes; without it records have none. Times are written as in RFC 3339,
+    decimals as strings, and bytes in base64. A value with NaN or an infinity fails, because JSON has no such numbers."""
+
+    def __init__(self, key: Callable[[Any], str | bytes | None] | None = None) -> None:
+        if key is not None and (isinstance(key, type) and key not in (str, bytes) or not callable(key)):
+            raise JobProgramError(f"JsonSerializationSchema takes a function that returns the key of a record, not {key!r}")
+        self._key, self._encode = key, msgspec.json.Encoder(enc_hook=_fields).encode
+
+    def serialize(self, value: Any) -> bytes:
+        """Returns the JSON of a value, for use in a serializer of your own. Raises ValueError with the cause."""
+        try:
+            try:
+                text = self._encode(value)
+            except UnicodeEncodeError:  # half a surrogate pair, which json.dumps escapes
+                return _dumps(value)
+            if b"null" in text:  # msgspec also writes null for NaN
+                _dumps(value)
+            return text
+        except (TypeError, ValueError, RecursionError) as error:
+            raise ValueError(f"this {type(value).__name__} cannot be written as JSON: {error}") from None
+
+    def __call__(self, value: Any) -> bytes | tuple[str | bytes | None, bytes]:
+        return self.serialize(value) if self._key is None else (self._key(value), self.serialize(value))
+
+
+_strict = json.JSONEncoder(allow_nan=False, separators=(",", ":")).encode
+
+
+def _dumps(value: Any) -> bytes:
+    return _strict(msgspec.to_builtins(value, str_keys=True, enc_hook=_fields)).encode()
+
+
+def _is_model(kind: Any) -> bool:
+    return hasattr(kind, "model_validate_json")
+
+
+def _model(kind: Any, found: Any) -> Any:
+    """Makes a pydantic model, for which msgspec has no reader."""
+    if not _is_model(kind):
+        raise TypeError(f"a {kind.__name__} cannot be read from JSON")
+    return kind.model_validate_json(json.dumps(found))
+
+
+def _fields(value: Any) -> Any:
+    """Returns the fields of a pydantic model, for which msgspec has no writer."""
+    if not _is_model(type(value)):
+        raise TypeError(f"JSON has no form for a {type(value).__name__}; convert it to a dataclass or a dict")
+    return value.model_dump(mode="json", by_alias=True)
