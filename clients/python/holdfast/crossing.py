@@ -3,9 +3,12 @@ one program, so the bytes mean nothing to others."""
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import pickle
 from collections.abc import Callable, Sequence
+from itertools import repeat
+from operator import itemgetter
 from typing import Any
 
 from ._proto import operator_pb2 as pb
@@ -69,6 +72,9 @@ class Pickled:
             return values
         if len(kinds) == 1 and (reference := self._reference(values[0])):
             return [pickle.dumps((reference, value.__dict__), 5) + FIELDS for value in values]
+        if len(kinds) == 1 and kinds != {str}:
+            with contextlib.suppress(Exception):  # `hold` says what is wrong
+                return list(map(pickle.dumps, values, repeat(5)))
         return list(map(self.hold, values))
 
     def hold(self, value: Any) -> Any:
@@ -114,7 +120,9 @@ class Pickled:
 
     def give_all(self, held: list[Any]) -> list[Any]:
         kinds = set(map(type, held))
-        return held if kinds == {str} else list(map(_made if kinds == {bytes} else self.give, held))
+        if kinds != {bytes}:
+            return held if kinds == {str} else list(map(self.give, held))
+        return list(map(_made if FIELDS in bytes(map(itemgetter(-1), held)) else pickle.loads, held))
 
     def give(self, held: Any) -> Any:
         return held if type(held) is str else _made(held)

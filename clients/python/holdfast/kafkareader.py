@@ -18,7 +18,7 @@ from .kafkaclient import Client, Futures, topic_id
 from .kafkaends import Ends
 from .kafkaoutage import UNKNOWN, connect
 from .poller import Batch
-from .positions import Split
+from .positions import Split, last_records
 
 LOOK_EVERY = 0.1  # s
 WATCH_EVERY = 3.0  # s between two looks whether the topics are the same, and whether Kafka is back
@@ -204,6 +204,9 @@ class Reader:
         return lambda: all(same(*answer) for answer in answers.items())
 
     def _until_stops(self, records: list[Any], batch: Batch) -> list[Any]:
+        last = last_records(records, self.splits) if records else {}
+        if all(record.offset() + 1 < self.splits[name].stop_offset for name, record in last.items()):
+            return records
         kept = []
         for record in records:
             split = self.splits[record.topic(), record.partition()]

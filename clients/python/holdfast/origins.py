@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain, groupby
 from typing import Any, NamedTuple
 
 from ._proto import operator_pb2 as pb
@@ -42,7 +43,7 @@ class Came(NamedTuple):
 
 
 class Origins:
-    """Those of the current batch. The columns are made when somebody asks for the first one."""
+    """Those of the current batch. Each column is made when somebody first asks for it."""
 
     def __init__(self, assign: pb.Assign) -> None:
         self._source, self._topics = assign.operator_uid, {split.topic for split in assign.splits}
@@ -50,7 +51,9 @@ class Origins:
         self._numbers: dict[tuple[str, str, int], int] = {}
         self._records: list[Any] = []
         self._batch: pb.OutputBatch | None = None
-        self._columns: Came | None = None
+        self._times: list[int] | None = None
+        self._splits: list[int] | None = None
+        self._offsets: list[int] | None = None
         self.has_revisions = False  # the batch in hand has
         self.first = 0  # where the records that are taken together begin in the batch
 
@@ -60,32 +63,44 @@ class Origins:
 
     def read(self, records: list[Any]) -> None:
         """Begins a batch of a source."""
-        self._records, self._batch, self._columns, self.first = records, None, None, 0
+        self._records, self._batch, self.first = records, None, 0
+        self._times = self._splits = self._offsets = None
         self.has_revisions = False
 
     def enter(self, batch: pb.OutputBatch) -> None:
         """Begins a batch of another subtask."""
-        self._batch, self._columns, self.first = batch, None, 0
+        self._batch, self.first = batch, 0
+        self._times = self._splits = self._offsets = None
         self.has_revisions = any(origin.revision for origin in batch.origins)
 
     def came(self, records: Sequence[int]) -> Came:
         """Those of the records with these indexes."""
-        columns, first = self._made(), self.first
+        columns = self._all_times(), self._all_splits(), self._all_offsets()
+        return Came(*[self._part(column, records) for column in columns])
+
+    def _part(self, column: list[int], records: Sequence[int]) -> list[int]:
+        first = self.first
         if isinstance(records, range) and records.step == 1:
-            start, stop = first + records.start, first + records.stop
-            return Came(*(column[start:stop] for column in columns))
-        return Came(*([column[first + record] for record in records] for column in columns))
+            return column[first + records.start : first + records.stop]
+        return [column[first + record] for record in records] if first else [column[record] for record in records]
 
     def time(self, record: int) -> int:
         """That of one record; 0 if it has none."""
-        return self._made().times[self.first + record]
+        return (self._times or self._all_times())[self.first + record]
 
-    def times(self, records: Sequence[int]) -> Sequence[int]:
+    def times(self, records: Sequence[int]) -> list[int]:
         """Those of some records, as a column."""
-        column, first = self._made().times, self.first
-        if isinstance(records, range) and records.step == 1:
-            return column[first + records.start : first + records.stop]
-        return [column[first + record] for record in records]
+        return self._part(self._all_times(), records)
+
+    def offset(self, record: int) -> int:
+        return self._records[record].offset() if self._batch is None else self._all_offsets()[self.first + record]
+
+    def by_split(self, start: int, stop: int) -> dict[int, Sequence[int]]:
+        """Returns the indexes of some records by the numbers of their splits. Those of a split mostly follow each other."""
+        runs: dict[int, list[range]] = {}
+        for number, run in groupby(self._part(self._all_splits(), range(start, stop))):
+            runs.setdefault(number, []).append(range(start, start := start + len(list(run))))
+        return {number: some[0] if len(some) == 1 else list(chain.from_iterable(some)) for number, some in sorted(runs.items())}
 
     def times_for_windows(self, records: Sequence[int]) -> Sequence[int]:
         """The same, where a revision has the lowest time."""
@@ -93,33 +108,28 @@ class Origins:
         return [UNTIMED if self.is_revision(r) else at for r, at in zip(records, times)] if self.has_revisions else times
 
     def is_revision(self, record: int) -> bool:
-        return self._made().splits[self.first + record] == REVISED
+        return self._all_splits()[self.first + record] == REVISED
 
     def mark_revision(self, record: int) -> None:
         """Notes that a record of a source comes from a revised result of a window."""
-        self._made().splits[self.first + record], self.has_revisions = REVISED, True
+        self._all_splits()[self.first + record], self.has_revisions = REVISED, True
 
     def set_time(self, record: int, time: int) -> None:
-        self._made().times[self.first + record] = time
+        self._all_times()[self.first + record] = time
 
-    def set_times(self, records: Sequence[int], times: Sequence[int]) -> None:
-        """Takes the times that the program gives to records of the batch. The others have none."""
-        column, first = self._made().times, self.first
-        if len(records) < len(column):
-            column[:] = [UNTIMED] * len(column)
+    def set_times(self, records: Sequence[int], times: list[int]) -> None:
+        """Takes the times that the program gives to records of a source. The others have none."""
+        if len(records) == len(self._records):
+            self._times = times
+            return
+        self._times = column = [UNTIMED] * len(self._records)
         for record, time in zip(records, times):
-            column[first + record] = time
+            column[record] = time
 
     def place(self, record: int) -> Place | None:
         """The record of a source that it is, or comes from; None if nobody knows."""
-        columns, at = self._made(), self.first + record
-        split = columns.splits[at]
-        return None if split <= REVISED else Place(*self.splits[split], columns.offsets[at])
-
-    def _made(self) -> Came:
-        if self._columns is None:
-            self._columns = self._of_source() if self._batch is None else self._of_edge(self._batch)
-        return self._columns
+        split = self._all_splits()[self.first + record]
+        return None if split <= REVISED else Place(*self.splits[split], self.offset(record))
 
     def _number(self, split: tuple[str, str, int]) -> int:
         if split not in self._numbers:
@@ -127,35 +137,44 @@ class Origins:
             self.splits.append(split)
         return self._numbers[split]
 
-    def _of_source(self) -> Came:
-        records = self._records
-        if not records:
-            return Came([], [], [])
-        kind = type(records[0])
-        times = [time if has_time else 0 for has_time, time in map(kind.timestamp, records)]
-        partitions = list(map(kind.partition, records))
-        if len(self._topics) > 1:
-            topics = list(map(kind.topic, records))
-            splits = [self._number((self._source, topic, partition)) for topic, partition in zip(topics, partitions)]
-        else:
-            topic = records[0].topic()
-            numbers = {partition: self._number((self._source, topic, partition)) for partition in set(partitions)}
-            splits = list(map(numbers.__getitem__, partitions))
-        return Came(times, splits, list(map(kind.offset, records)))
+    def _of_records(self, method: str) -> Iterator[Any]:
+        """Calls a method of each record of a source."""
+        return map(getattr(type(self._records[0]), method), self._records) if self._records else iter(())
 
-    def _of_edge(self, batch: pb.OutputBatch) -> Came:
-        count, times = len(batch.key_lengths), list(batch.timestamps_ms)
+    def _all_times(self) -> list[int]:
+        if self._times is None and self._batch is None:
+            self._times = [time if has_time else 0 for has_time, time in self._of_records("timestamp")]
+        elif self._times is None:
+            self._times = list(self._batch.timestamps_ms)  # type: ignore[union-attr]
+        return self._times
+
+    def _all_splits(self) -> list[int]:
+        if self._splits is None:
+            self._splits = self._splits_of_source() if self._batch is None else self._splits_of_edge(self._batch)
+        return self._splits
+
+    def _all_offsets(self) -> list[int]:
+        if self._offsets is None:
+            self._offsets = list(self._of_records("offset")) if self._batch is None else _offsets_of_edge(self._batch)
+        return self._offsets
+
+    def _splits_of_source(self) -> list[int]:
+        partitions = self._of_records("partition")
+        if len(self._topics) > 1:
+            return [self._number((self._source, *name)) for name in zip(self._of_records("topic"), partitions)]
+        splits: list[int] = []
+        for partition, run in groupby(partitions):
+            splits += [self._number((self._source, self._records[0].topic(), partition))] * len(list(run))
+        return splits
+
+    def _splits_of_edge(self, batch: pb.OutputBatch) -> list[int]:
         if not batch.record_offsets:  # of a client that says nothing
-            return Came(times, [NOWHERE] * count, [0] * count)
+            return [NOWHERE] * len(batch.key_lengths)
         numbers = [
             REVISED if of.revision else self._number((of.operator_uid, of.topic, of.partition)) if of.topic else NOWHERE
             for of in batch.origins
         ]
-        starts = [of.offset for of in batch.origins]
-        if not batch.record_origins:
-            return Came(times, numbers[:1] * count, [starts[0] + offset for offset in batch.record_offsets])
-        of = batch.record_origins
-        return Came(times, [numbers[i] for i in of], [starts[i] + offset for i, offset in zip(of, batch.record_offsets)])
+        return [numbers[i] for i in batch.record_origins] or numbers[:1] * len(batch.key_lengths)
 
     def columns(self, splits: list[int], offsets: list[int]) -> dict[str, Any]:
         """What a batch for other subtasks says of records."""
@@ -174,3 +193,12 @@ class Origins:
             "origins": origins, "record_origins": list(map(at.__getitem__, splits)),
             "record_offsets": [offset - starts[number] for number, offset in zip(splits, offsets)],
         }
+
+
+def _offsets_of_edge(batch: pb.OutputBatch) -> list[int]:
+    if not batch.record_offsets:
+        return [0] * len(batch.key_lengths)
+    starts = [of.offset for of in batch.origins]
+    if not batch.record_origins:
+        return [starts[0] + offset for offset in batch.record_offsets]
+    return [starts[i] + offset for i, offset in zip(batch.record_origins, batch.record_offsets)]

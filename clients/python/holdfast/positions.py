@@ -2,13 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from typing import Any
 
 from ._proto import job_pb2 as job
 from ._proto import operator_pb2 as pb
 
 Split = tuple[str, int]  # topic, partition
+
+
+def last_records(records: list[Any], splits: Collection[Split]) -> dict[Split, Any]:
+    """Returns the last of some records for each split that has one."""
+    if len(splits) == 1:
+        return dict.fromkeys(splits, records[-1])
+    if len(topics := {topic for topic, _ in splits}) > 1:
+        return {(record.topic(), record.partition()): record for record in records}
+    last = dict(zip(map(type(records[0]).partition, records), records))
+    return {(topic, partition): record for topic in topics for partition, record in last.items()}
 
 
 class Positions:
@@ -41,13 +51,7 @@ class Positions:
 
     def advance(self, records: list[Any]) -> None:
         """Notes records that were processed."""
-        if len(self.splits) == 1:
-            self._last = dict.fromkeys(self.splits, records[-1])
-        elif len(topics := {topic for topic, _ in self.splits}) == 1:
-            last = {partition: record for partition, record in zip(map(type(records[0]).partition, records), records)}
-            self._last.update({(topic, partition): record for topic in topics for partition, record in last.items()})
-        else:
-            self._last.update({(record.topic(), record.partition()): record for record in records})
+        self._last |= last_records(records, self.splits)
 
     def reach(self, ends: dict[Split, int]) -> None:
         """Takes positions after a whole batch, which may lie beyond its last records."""

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from itertools import accumulate, groupby
-from operator import countOf, sub
+from itertools import accumulate
+from operator import sub
 from typing import Any, NamedTuple
 
 from .origins import UNTIMED, Place
@@ -35,38 +35,40 @@ class SplitTimes:
     def note(self, start: int, stop: int) -> None:
         """Takes records of the current batch that were processed."""
         origins = self._task.origins
-        times, splits, offsets = origins.came(range(start, stop))
         now = self._task.copy.host_ms() if self._with_clock else -UNTIMED
-        if splits and countOf(splits, splits[0]) == len(splits):
-            return self._take(origins.splits[splits[0]], times, offsets, now)
-        for number, group in groupby(sorted(range(len(splits)), key=splits.__getitem__), splits.__getitem__):
-            rows = list(group)
-            self._take(origins.splits[number], list(map(times.__getitem__, rows)), list(map(offsets.__getitem__, rows)), now)
+        for number, records in origins.by_split(start, stop).items():
+            self._take(origins.splits[number], origins.times(records), records, now)
 
-    def _take(self, split: tuple[str, str, int], times: Sequence[int], offsets: Sequence[int], now: int) -> None:
-        """Takes records of one split, in their order."""
+    def _offset(self, record: int) -> int:
+        return self._task.origins.offset(record)
+
+    def _place(self, split: tuple[str, str, int], record: int) -> Place:
+        return Place(*split, self._offset(record))
+
+    def _take(self, split: tuple[str, str, int], times: Sequence[int], records: Sequence[int], now: int) -> None:
+        """Takes records of one split, in their order, by their times and their indexes in the batch."""
         low, high, name = min(times), max(times), split[1:]
         if not split[1]:
             return  # revisions that came through a topic
         if high > now + DAY:
             at = next(i for i, time in enumerate(times) if time > now + DAY)
-            self._note_ahead(Place(*split, offsets[at]), times[at], now)
+            self._note_ahead(self._place(split, records[at]), times[at], now)
         if low == UNTIMED or high > now + DAY and not self._task.strict:
             latest = high if self._task.strict else now + DAY
-            kept = [(time, offset) for time, offset in zip(times, offsets) if UNTIMED < time <= latest]
+            kept = [(time, record) for time, record in zip(times, records) if UNTIMED < time <= latest]
             if not kept:
                 return
-            times, offsets = zip(*kept)
+            times, records = zip(*kept)
             low, high = min(times), max(times)
         if high >= SECONDS_FROM and low <= (now + DAY) // 1000 and self._with_clock:
-            self._look_for_seconds(split, times, offsets, now)
+            self._look_for_seconds(split, times, records, now)
         before = self.newest.get(name)
         if self._bound is not None and max(high, before.time if before else high) - low > self._bound:
-            self._look_for_disorder(split, times, offsets, before)
+            self._look_for_disorder(split, times, records, before)
         data_time = high if self._task.strict else min(high, now)
         if before is None or high > before.time:
             data_time = max(data_time, before.data_time) if before else data_time
-            self.newest[name] = Newest(high, data_time, offsets[times.index(high)])
+            self.newest[name] = Newest(high, data_time, self._offset(records[times.index(high)]))
         elif data_time > before.data_time:
             self.newest[name] = before._replace(data_time=data_time)
 
@@ -78,27 +80,29 @@ class SplitTimes:
             "timestamps-ahead", f"{place} has the time {moment(time)}, more than a day ahead of the clock. {cause}. {effect}"
         )
 
-    def _look_for_seconds(self, split: tuple[str, str, int], times: Sequence[int], offsets: Sequence[int], now: int) -> None:
-        for time, offset in () if "timestamps-in-seconds" in self._tally.notices else zip(times, offsets):
+    def _look_for_seconds(self, split: tuple[str, str, int], times: Sequence[int], records: Sequence[int], now: int) -> None:
+        for time, record in () if "timestamps-in-seconds" in self._tally.notices else zip(times, records):
             if SECONDS_FROM <= time <= (now + DAY) // 1000:
                 return self._tally.notice("timestamps-in-seconds", (
-                    f"{Place(*split, offset)} has the time {time}, which is {moment(time)}. It looks like seconds, and times "
-                    "must be in ms since 1970: multiply it by 1000"
+                    f"{self._place(split, record)} has the time {time}, which is {moment(time)}. It looks like seconds, and "
+                    "times must be in ms since 1970: multiply it by 1000"
                 ))
 
     def _look_for_disorder(
-        self, split: tuple[str, str, int], times: Sequence[int], offsets: Sequence[int], before: Newest | None
+        self, split: tuple[str, str, int], times: Sequence[int], records: Sequence[int], before: Newest | None
     ) -> None:
         """Names the first record that is further out of order than the watermark strategy allows, and the one that it follows."""
         bound: Any = self._bound
+        if times[0] >= (before.time if before else times[0]) - bound and sorted(times) == times:
+            return
         highs = list(accumulate(times, max, initial=before.time if before else times[0]))
         if max(map(sub, highs, times)) <= bound:
             return
         at = next(i for i, time in enumerate(times) if highs[i] - time > bound)
-        earlier = before.offset if before and before.time == highs[at] else offsets[times.index(highs[at])]
+        earlier = before.offset if before and before.time == highs[at] else self._offset(records[times.index(highs[at])])
         self._bound = None
         self._tally.notice("out-of-order", (
-            f"{Place(*split, offsets[at])} has the time {moment(times[at])}, and came after offset {earlier} with the time "
-            f"{moment(highs[at])}. That is more than the out-of-orderness of {bound} ms, so such records may be late: correct "
-            "the timestamps, or allow more with for_bounded_out_of_orderness"
+            f"{self._place(split, records[at])} has the time {moment(times[at])}, and came after offset {earlier} with the "
+            f"time {moment(highs[at])}. That is more than the out-of-orderness of {bound} ms, so such records may be late: "
+            "correct the timestamps, or allow more with for_bounded_out_of_orderness"
         ))

@@ -115,13 +115,14 @@ class Assigning:
     def __init__(self, task: Any, uid: str, assigner: Any, head: Callable[[list[Any], Sequence[int]], None]) -> None:
         assign = getattr(assigner, "extract_timestamp", assigner)
         self._task, self._uid, self._head = task, uid, head
-        self._assign: Callable[..., Any] = assign if _takes_two(assign) else lambda value, _: assign(value)
+        self._assign, self._takes_two = assign, _takes_two(assign)
 
     def take(self, values: list[Any], records: Sequence[int]) -> None:
         """Takes a batch. Records that come no further have no time, and say nothing of how far it has come."""
-        task, given = self._task, self._task.origins.came(records).times
-        times, values, records = task.for_each(self._assign, values, records, self._uid, given)
-        if set(map(type, times)) - {int} or max(map(abs, times), default=0) > LATEST:
+        task = self._task
+        given = [task.origins.times(records)] if self._takes_two else []
+        times, values, records = task.for_each(self._assign, values, records, self._uid, *given)
+        if times and (set(map(type, times)) != {int} or min(times) < -LATEST or max(times) > LATEST):
             times, values, records = task.for_each(lambda _, at: millis(at), values, records, self._uid, times)
         task.origins.set_times(records, times)
         self._head(values, records)

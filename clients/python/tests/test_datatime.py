@@ -12,7 +12,8 @@ from timenode import CLOCK, COUNT, DATA, EVENT, SILENCE, WINDOWS, TimeNode
 
 import holdfast as hf
 from holdfast import through
-from holdfast.origins import Came
+from holdfast._proto import operator_pb2 as pb
+from holdfast.origins import Origins
 from holdfast.splittimes import SplitTimes
 from holdfast.totals import Totals
 
@@ -161,18 +162,19 @@ def test_strict_time_needs_nodes_that_know_it(host):
 def noted(*batches, strict=False, bound=None):
     """What a source makes of the times of some batches. A time may be a pair with its partition."""
     task = SimpleNamespace(totals=Totals(), strict=strict, copy=SimpleNamespace(host_ms=lambda: NOW))
-    times, offset = SplitTimes(task, "s", bound), 0
+    times, offset = SplitTimes(task, "s", bound), -1
     for batch in batches:
         rows = [row if isinstance(row, tuple) else (row, 0) for row in batch]
-        came = Came([at for at, _ in rows], [partition for _, partition in rows], list(range(offset, offset := offset + len(rows))))
-        task.origins = SimpleNamespace(came=lambda _, came=came: came, splits=[("s", "t", 0), ("s", "t", 1)])
+        task.origins = Origins(pb.Assign(operator_uid="s"))
+        task.origins.read([Record("", partition, offset := offset + 1) for _, partition in rows])
+        task.origins.set_times(range(len(rows)), [at for at, _ in rows])
         times.note(0, len(rows))
     return {name[1]: newest[:2] for name, newest in times.newest.items()}, task.totals.of("s").notices
 
 
 @pytest.mark.parametrize("batch, strict, newest, told", [
     ([NOW - 5, NOW + 2 * HOUR], False, {0: (NOW + 2 * HOUR, NOW)}, ""),
-    ([NOW - 5, NOW + 9000 * HOUR, NOW - 4], False, {0: (NOW - 4, NOW - 4)}, "t[0] offset 1 has the time 2028-01-25"),
+    ([NOW - 5, NOW + 9000 * HOUR, NOW - 4], False, {0: (NOW - 4, NOW - 4)}, "words[0] offset 1 has the time 2028-01-25"),
     ([NOW + 9000 * HOUR], True, {0: (NOW + 9000 * HOUR,) * 2}, "makes older records late"),
     ([NOW * 1000], False, {}, "looks like microseconds"), ([NOW * 10**6], False, {}, "looks like nanoseconds"),
     ([NOW // 1000], False, {0: (NOW // 1000,) * 2}, "looks like seconds"), ([(5, 1), (9, 0), (7, 1), -(1 << 63)], False, {0: (9, 9), 1: (7, 7)}, ""),
@@ -186,7 +188,7 @@ def test_the_record_that_makes_others_late_is_named():
     assert noted([100, (500, 1), 90], [95, (495, 1)], bound=10)[1] == {}
     for batches in ([100, 500, 495, 110],), ([100, 500], [495, 110]):
         text = noted(*batches, bound=10)[1]["out-of-order"]
-        assert text.startswith("t[0] offset 3 has the time 1970-01-01 00:00:00.110 UTC, and came after offset 1 with the time")
+        assert text.startswith("words[0] offset 3 has the time 1970-01-01 00:00:00.110 UTC, and came after offset 1 with the time")
 
 
 def test_a_source_tells_its_data_time_where_a_record_is_ahead_of_the_clock(run):
