@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import operator
 from collections.abc import Callable, Sequence
-from functools import reduce
+from functools import partial, reduce
 from typing import Any
 
 from ._proto import job_pb2 as job
@@ -17,6 +17,7 @@ KINDS = {
     Count: "count", Sum: "sum", Min: "min", Max: "max", Average: "average", Reduced: "reduce", ToList: "values",
     ToBothLists: "values",
 }
+FOLDS: dict[str, Callable[[list[Any]], Any]] = {"sum": partial(reduce, operator.add), "min": min, "max": max}
 
 
 class Accumulator:
@@ -30,6 +31,7 @@ class Accumulator:
     def __init__(self, aggregate: Any, type_: Any) -> None:
         self.kind, self._aggregate = KINDS.get(type(aggregate), "aggregate"), aggregate
         self.codec = _codec(self.kind, aggregate, type_)
+        self.combines = self.kind in ("count", "average") or self.kind in FOLDS and type_ in UNTYPED  # has `add_rows`
         hold, give = self.codec.hold, self.codec.give
         if self.kind in ("count", "values"):
             self.add, self.merge, self.result = (lambda _, held: (held or 0) + 1), operator.add, same
@@ -40,6 +42,26 @@ class Accumulator:
 
         self.add, self.merge = add, lambda a, b: hold(aggregate.merge(give(a), give(b)))
         self.result = lambda held: aggregate.get_result(give(held))
+
+    def column(self, values: list[Any]) -> list[Any] | None:
+        """Returns what the aggregate takes from each value. Raises TypeError unless those are all plain numbers."""
+        if self.kind == "count":
+            return None
+        numbers = list(map(self._aggregate._of, values))
+        if not {int, float}.issuperset(map(type, numbers)):
+            raise TypeError("only plain numbers are combined")
+        return list(map(float, numbers)) if self.kind == "average" else numbers
+
+    def add_rows(self, column: Any, rows: list[int], held: Any) -> Any:
+        """Adds some rows of a column one after the other, so that floats give the result that `add` gives."""
+        if column is None:
+            return (held or 0) + len(rows)
+        numbers = [column[row] for row in rows]
+        if self.kind == "average":
+            total, count = held or (0.0, 0)
+            return reduce(operator.add, numbers, total), count + len(rows)
+        before = None if held is None else self.codec.give(held)
+        return self.codec.hold(FOLDS[self.kind](numbers if before is None else [before, *numbers]))
 
     def of_nothing(self) -> Any:
         """Returns the result of a window that has had no value since a new version of the program added the aggregate."""
@@ -88,6 +110,8 @@ class Accumulators:
         self.add: Callable[[Any, Any], Any]
         self.merge: Callable[[Any, Any], Any]
         self.result: Callable[[Any], Any]
+        self.combines = all(part.combines for part in self._parts)
+        self.only_counts = not names and self._parts[0].kind == "count"
         if names:
             self._labels = [f"{name}:{part.kind}" for name, part in zip(names, self._parts)]
             self._json = codec_of(None, "the accumulators of a window")
@@ -99,6 +123,13 @@ class Accumulators:
 
     def definitions(self) -> list[job.AggregateDefinition]:
         return [job.AggregateDefinition(name=name, kind=part.kind) for name, part in zip(self._names or [""], self._parts)]
+
+    def adder(self, values: list[Any]) -> Callable[[list[int], Any], Any]:
+        """Returns a function that adds some of the values, by their indexes, to what is held."""
+        adds = [partial(part.add_rows, part.column(values)) for part in self._parts]
+        if not self._names:
+            return adds[0]
+        return lambda rows, held: [add(rows, one) for add, one in zip(adds, held or [None] * len(adds))]
 
     def whole(self, parts: list[Any]) -> Any:
         """Returns the result of a window from what is held of its parts."""

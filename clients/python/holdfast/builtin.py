@@ -9,7 +9,7 @@ from ._proto import job_pb2 as job
 from .codec import same
 from .copies import UNCHANGING, copied
 from .functions import Function, OutputTag, RuntimeContext
-from .timers import DATA_TIME, END_OF_TIME, TimeDomain
+from .timers import DATA_TIME, END_OF_TIME, EVENT_TIME, TimeDomain
 from .totals import moment
 
 Each = Callable[[Any], Any]
@@ -34,6 +34,10 @@ class Builtin(Function):
     def quick(self, take: Each) -> Each:
         """Returns what handles each value; `take` handles any."""
         return take
+
+    def combiner(self) -> Callable[..., bool] | None:
+        """Returns what takes many values at once, as `stages.Combine` describes it, or None if each has to come alone."""
+        return None
 
     def open(self, runtime_context: RuntimeContext) -> None:
         operator: Any = runtime_context._operator
@@ -63,7 +67,7 @@ class Builtin(Function):
     def _wake(self, at: int, reached: int) -> None:
         """Sets a timer for a moment: of event time if that has only `reached` an earlier one, and else of data time."""
         if at <= END_OF_TIME or reached < END_OF_TIME:
-            self._time.set_timer(TimeDomain.EVENT_TIME if at > reached else DATA_TIME, min(at, END_OF_TIME), "")
+            self._time.set_timer(EVENT_TIME if at > reached else DATA_TIME, at if at < END_OF_TIME else END_OF_TIME, "")
 
     def _late(self, value: Any, time: int, why: str) -> None:
         """Counts a value that comes too late, and puts it out at the side if the program reads that output."""

@@ -50,7 +50,8 @@ class Codec:
                 return list(map(len, held)), text.encode()
         elif self.column:
             return [8] * len(held), struct.pack(f"<{len(held)}{self.column}", *held)
-        cells = list(map(self.encode, held))
+        ready = self.encode is same or self.encode is _octets and set(map(type, held)) == {bytes}
+        cells = held if ready else list(map(self.encode, held))
         return list(map(len, cells)), b"".join(cells)
 
     def unpack(self, found: bytes, lengths: Sequence[int], data: bytes) -> list[Any]:

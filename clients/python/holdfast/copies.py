@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import copy
 import copyreg
+import dataclasses
 import logging
 import types
 from collections.abc import Callable, Iterable
@@ -11,8 +12,12 @@ from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from enum import Enum
 from fractions import Fraction
+from functools import partial
+from operator import attrgetter
 from typing import Any
 from uuid import UUID
+
+import msgspec
 
 Copy = Callable[[Any], Any]
 
@@ -46,6 +51,26 @@ def copied_all(values: list[Any]) -> list[Any]:
 def listed(results: Iterable[Any] | None) -> list[Any]:
     """Returns what a function yields, each value as it was when it was yielded."""
     return [result if type(result) in UNCHANGING else copied(result) for result in results or ()]
+
+
+def shallow_copier(value: Any) -> Callable[[], Any] | None:
+    """Returns a function that makes copies of a value whose parts cannot be changed, or None for any other value."""
+    kind = type(value)
+    copier = _COPIERS.get(kind) or _COPIERS.setdefault(kind, _copier(value))
+    if kind is dict or kind is list:
+        return value.copy if _fixed(value.values() if kind is dict else value) else None
+    if _fixed([value]) or copier is _tuple and _fixed(value):
+        return partial(_same, value)
+    if copier is _fields and _fixed(value.__dict__.values()):
+        return partial(_with_fields, kind, value.__dict__)
+    if isinstance(copier, _Slots) and _fixed(parts := copier.parts(value)):
+        return partial(copier.make, parts)
+    return None
+
+
+def _fixed(values: Iterable[Any]) -> bool:
+    """Reports whether none of the values can be changed. UNCHANGING also has the classes that own a resource."""
+    return all(kind in UNCHANGING and not hasattr(kind, "__del__") for kind in set(map(type, values)))
 
 
 def repeats(values: list[Any]) -> bool:
@@ -95,9 +120,50 @@ def _tuple(value: tuple[Any, ...]) -> tuple[Any, ...]:
 def _fields(value: Any) -> Any:
     if not value.__dict__:
         return value  # a marker, which programs compare with `is`
-    made = object.__new__(type(value))
-    made.__dict__.update(_dict(value.__dict__))
+    return _with_fields(type(value), _dict(value.__dict__))
+
+
+def _with_fields(kind: type, fields: dict[str, Any]) -> Any:
+    made: Any = object.__new__(kind)
+    made.__dict__.update(fields)
     return made
+
+
+def _struct(value: Any) -> Any:
+    return value.__copy__() if _unchanging(map(type, msgspec.structs.astuple(value))) else _deep(value)
+
+
+class _Slots:
+    """Copies the objects of a dataclass that has its fields in slots. Its constructor is not called, as with `deepcopy`."""
+
+    def __init__(self, kind: type, names: list[str]) -> None:
+        self._kind, self._setters = kind, [getattr(kind, name).__set__ for name in names]
+        self.parts: Callable[[Any], Any] = attrgetter(*names) if len(names) > 1 else lambda value: (getattr(value, names[0]),)
+
+    def make(self, parts: Iterable[Any]) -> Any:
+        made: Any = object.__new__(self._kind)
+        for setter, part in zip(self._setters, parts):
+            setter(made, part)
+        return made
+
+    def __call__(self, value: Any) -> Any:
+        try:
+            parts = self.parts(value)
+        except AttributeError:  # a field is not set
+            return _deep(value)
+        return self.make(parts if _unchanging(map(type, parts)) else _list(parts))
+
+
+def _slots_of(value: Any) -> list[str]:
+    """Returns the fields of a dataclass whose objects consist of nothing but those fields, in slots. Else it returns none."""
+    kind = type(value)
+    if not dataclasses.is_dataclass(kind) or hasattr(value, "__dict__") or kind in copyreg.dispatch_table:
+        return []
+    hooks = [getattr(kind, name) for name in HOOKS if getattr(kind, name, None) is not getattr(object, name, None)]
+    names = [field.name for field in dataclasses.fields(kind)]
+    slots = {name for base in kind.__mro__ for name in vars(base).get("__slots__", ())} - {"__weakref__"}
+    plain = all(getattr(hook, "__module__", "") == "dataclasses" for hook in hooks) and kind.__new__ is object.__new__
+    return names if plain and slots == set(names) else []
 
 
 def _deep(value: Any) -> Any:
@@ -123,8 +189,14 @@ def _copier(value: Any) -> Copy:
         return _same
     if isinstance(value, tuple) and hasattr(kind, "_fields") and not hasattr(value, "__dict__"):
         return _tuple
+    if hasattr(kind, "__deepcopy__"):
+        return _deep
+    if isinstance(value, msgspec.Struct) and not hasattr(value, "__dict__"):
+        return _struct
+    if names := _slots_of(value):
+        return _Slots(kind, names)
     try:
-        return _fields if not hasattr(kind, "__deepcopy__") and only_fields(value) else _deep
+        return _fields if only_fields(value) else _deep
     except TypeError:  # a class written in C that pickle does not take
         return _deep
 

@@ -8,6 +8,7 @@ from operator import itemgetter
 from typing import Any, TextIO
 
 from ._proto import job_pb2 as job
+from .builtin import Builtin
 from .calls import columns, each
 from .codec import SCALARS
 from .crossing import Typed, arrived
@@ -473,10 +474,11 @@ def operate(env: Graph, kind: str, function: Any, uid: str, inputs: list[Input])
         shares = node.shares_results(task)
         if behind is not None and not operator.keyed:
             return each(kind, operator, opened, node.connect(task, behind), node.sides(task, behind), given.argument, shares)
-        stage = Stage(operator, given.selector, behind)
+        stage = task.made[given] = Stage(operator, given.selector, behind)
         if behind is None:
             task.stages.append(stage)
             stage.times, stage.routed = getattr(opened, "take_times", None), node.uid == task.uid
+            stage.combine = opened.combiner() if isinstance(opened, Builtin) else None
         stage.call = each(kind, operator, opened, node.connect(task, stage), node.sides(task, stage), given.argument, shares)
         stage.whole = kind == "KeyedBatchProcess"
         return stage.collect if behind is None else stage.each

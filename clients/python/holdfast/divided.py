@@ -63,7 +63,7 @@ class DividedList(list[Any]):
     def __bool__(self) -> bool:
         return True
 
-    def extend(self, added: Any) -> None:
+    def append(self, cell: Any) -> None:
         pass
 
     def whole(self, now: int) -> list[Any]:

@@ -9,6 +9,7 @@ from collections.abc import Callable
 from typing import Any
 
 from ._proto import operator_pb2 as pb
+from .codec import split
 from .inputs import Inputs
 from .poller import Batch, Poller
 from .positions import Split
@@ -33,10 +34,8 @@ class DueRequest(Request):
 
     def fill(self, answer: pb.Values) -> None:
         for section in answer.sections:
-            found, timers, at = section.timers, [], 0
-            for length in found.lengths:
-                timers.append(found.timers[at : at + length])
-                at += length
+            found = section.timers
+            timers = split(found.lengths, found.timers)
             next_ = found.next_ms if found.HasField("next_ms") else None
             self.due = Due(self.due.timers + timers, self.due.groups + list(found.key_groups), next_)
         self.done = answer.last

@@ -15,6 +15,7 @@ from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from enum import Enum
 from fractions import Fraction
+from math import isfinite
 from operator import index
 from typing import Any, NamedTuple
 from uuid import UUID
@@ -24,6 +25,7 @@ import msgspec
 log = logging.getLogger("holdfast")
 
 ATOMS = {str, int, float, bool, type(None)}
+EXACT = ATOMS - {float}  # JSON has a form for each of their values
 MARK = b" "
 
 encode, decode = msgspec.json.Encoder().encode, msgspec.json.Decoder().decode
@@ -118,7 +120,8 @@ def of_numpy(value: Any) -> Any:
 
 
 def plain(value: Any) -> bool:
-    """Whether JSON gives a value back as it was: only lists, dicts with texts as keys, and what has no parts."""
+    """Whether JSON gives a value back as it was: only lists, dicts with texts as keys, and what has no parts.
+    NaN and the infinities are no JSON: msgspec would write null for them."""
     kind = type(value)
     if kind is dict:
         for key in value:
@@ -126,9 +129,9 @@ def plain(value: Any) -> bool:
                 return False
         value = value.values()
     elif kind is not list:
-        return kind in ATOMS
+        return isfinite(value) if kind is float else kind in ATOMS
     for part in value:  # noqa: SIM110 - a generator for all() takes twice as long
-        if type(part) not in ATOMS and not plain(part):
+        if type(part) not in EXACT and not plain(part):
             return False
     return True
 
@@ -161,14 +164,18 @@ class ExactJson:
     def keep(self, value: Any) -> bytes:
         """A value whose type is not declared."""
         if plain(value):
-            text = encode(value)
-            return text if b"null" not in text else dumps(value).encode()  # msgspec writes null for NaN, too
+            return encode(value)
         text = self.write(value)
         return MARK + text if b'{"$' in text else text
 
     def give(self, text: bytes) -> Any:
         """What `keep` has kept, or another program has written."""
-        return self.read(text) if text[:1] == MARK else loads(text)
+        if text[:1] == MARK:
+            return self.read(text)
+        try:
+            return decode(text)  # `loads`, without a call
+        except msgspec.DecodeError:
+            return json.loads(text)
 
     def form(self, kind: type) -> Form | None:
         return self._forms.get(kind)

@@ -254,9 +254,15 @@ def _follow(task: Task, node: Node, given: Input, behind: Stage | None, slot: in
 
 def _join(task: Task, node: Node, given: Input, behind: Stage | None) -> Any:
     """Makes an operator that has several inputs in its chain. Some may come through stages and others not, so it takes one value
-    at a time, behind a stage that stands for all of them."""
+    at a time, behind a stage that stands for all of them. An input with keys that has no stage before it is a stage itself, so
+    that the keys of a batch are requested together."""
     relay = task.made.setdefault(node, Stage(Operator(node.uid, False, task), None, None))
     take, stage = node.build(task, given, relay), behind or Stage(relay.operator, None, None)  # type: ignore[misc]
+    own = task.made.get(given)
+    if behind is None and own is not None and own.selector is not None and not own.whole:
+        own.puts_out = relay.puts_out
+        task.stages.append(own)
+        return own.collect
     if relay.puts_out:
         stage.publishes()
 

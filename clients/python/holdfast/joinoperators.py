@@ -154,6 +154,7 @@ class TableJoinAsOf(Joining):
         self._rows = Values(declare, versions, RIGHT)  # each is a list of one row, or of none where the key was deleted
         self._former_waiting = Values(former, value_type, "waiting")
         self._former_rows, self._former_deleted = Values(former, row_type, "rows"), Values(former, bool, "deleted")
+        self._has_former = any(values.exists() for values in (self._former_waiting, self._former_rows, self._former_deleted))
 
     def process_element1(self, value: Any) -> None:
         self._convert()
@@ -184,22 +185,23 @@ class TableJoinAsOf(Joining):
         self._convert()
         for time, number, value in self._waiting.items(FIRST, timestamp + 1):
             self._waiting.remove_one(time, number)
-            versions = self._rows.places(FIRST, time + 1)
-            row = self._rows.get(*versions[-1]) if versions else []
+            version = self._rows.last_place(time + 1)
+            row = [] if version is None else self._rows.get(*version)
             if row or self._join.left:
                 self._joined(value, row[0] if row else None, time)
         self._give_up(min(timestamp, self._time.data_time))
-        if kept := self._rows.places(self._time.data_time + 1, timestamp + 1):
-            self._wake(kept[-1][0], timestamp)
+        if (kept := self._rows.last_place(timestamp + 1)) is not None and kept[0] > self._time.data_time:
+            self._wake(kept[0], timestamp)
 
     def _give_up(self, horizon: int) -> None:
         """Keeps only the newest version up to a time, and not even that one if it is a deletion."""
-        if versions := self._rows.places(FIRST, horizon + 1):
-            newest = versions[-1][0]
-            self._rows.remove(FIRST, newest if self._rows.get(*versions[-1]) else newest + 1)
+        if (newest := self._rows.last_place(horizon + 1)) is not None:
+            self._rows.remove(FIRST, newest[0] if self._rows.get(*newest) else newest[0] + 1)
 
     def _convert(self) -> None:
         """Moves what the key has in the states of earlier releases to today's."""
+        if not self._has_former:
+            return
         _move(self._former_waiting, self._waiting)
         for former, deleted in (self._former_rows, False), (self._former_deleted, True):
             for time, _, row in former.take_all() if former.exists() else ():

@@ -149,21 +149,16 @@ class Keys:
     def __init__(self, stored: str = "") -> None:
         self.stored = stored  # the type by which there is state, as nodes know it; of keys that have come since, too
         self.codec = BYTES
-        self._type: type | None = None
+        self.known_type: type | None = None  # of all keys; None before the first one
         self._held: set[type] = set()
         self._encode: Callable[[Any], Any] = BYTES.encode
         self._decode: Callable[[Any], Any] = BYTES.decode
         self._declared: Any = None
         self._named: set[type] = set()  # subclasses of the type that are declared, or that the log has named
 
-    @property
-    def known_type(self) -> type | None:
-        """The type of all keys; None before the first one."""
-        return self._type
-
     def is_known_at_restore(self, checkpoints: bool) -> bool:
         """Reports whether a later attempt knows the type of the keys before it has seen one: a checkpoint names scalar types."""
-        return self._type in (int, float, bool) and (checkpoints or self._declared is not None)
+        return self.known_type in (int, float, bool) and (checkpoints or self._declared is not None)
 
     def declare(self, type_: Any) -> None:
         """Takes the type that the program names for all keys, if it names one."""
@@ -184,7 +179,7 @@ class Keys:
         """The keys of values, as the working copy has them. Texts are often keys themselves, by `str`."""
         if selector is str and self._held == {str} and set(map(type, values)) == {str}:
             return values
-        if self._type is None:
+        if self.known_type is None:
             return self.column(self._first(selector, values))
         return self.column(list(map(selector, values)))
 
@@ -208,7 +203,7 @@ class Keys:
 
     def one(self, key: Any) -> Any:
         type_ = type(key)
-        if type_ is not self._type:
+        if type_ is not self.known_type:
             key, type_ = of_numpy(key), _type_of(key)
             self._check(key, type_)
         try:
@@ -221,11 +216,11 @@ class Keys:
 
     def _check(self, key: Any, type_: type) -> None:
         """Refuses a key of another type than the stream has, and reports a class that its keys would lose."""
-        if self._type is None:
+        if self.known_type is None:
             self.begin(type_)
-        if type_ is not self._type:
+        if type_ is not self.known_type:
             _texts(type_)
-            known = self._type.__name__  # type: ignore[union-attr]
+            known = self.known_type.__name__  # type: ignore[union-attr]
             if self._declared is not None:
                 raise TypeError(f"key_by has key_type={self._declared.__name__}, but the key {key!r:.60} is {type_.__name__}")
             raise TypeError(
@@ -259,7 +254,7 @@ class Keys:
             self._encode, self._decode = SCALARS[type_].encode, SCALARS[type_].decode
         elif texts is not None:
             self.codec, self._encode, self._decode = STRING, texts.encode, texts.decode
-        self._type = type_
+        self.known_type = type_
 
     def pack(self, held: list[Any]) -> tuple[list[int], bytes]:
         """The lengths and the bytes of keys. Raises StateError for a text with half a character, or too large a number."""

@@ -111,7 +111,7 @@ class Operator:
         self.key, self.keyless = key, False
         for table in self.tables:
             if key not in table.entries:
-                task.fetch([(table, [key])])
+                task.fetch([(table, [key]) for table in self.tables if key not in table.entries])
             table.current = table.entries[key]
             if task.undo is not None:
                 task.undo.entry(table, table.current)

@@ -8,7 +8,7 @@ from typing import Any
 
 
 class OrderedMap(dict[bytes, Any]):
-    """Only setting, deleting and `pop` of one key keep the order: state does nothing else."""
+    """Only setting, deleting and `pop` of one key, and `cut`, keep the order: state does nothing else."""
 
     __slots__ = ("_order",)
 
@@ -19,10 +19,10 @@ class OrderedMap(dict[bytes, Any]):
     def __setitem__(self, key: bytes, cell: Any) -> None:
         if key not in self:
             insort(self._order, key)
-        super().__setitem__(key, cell)
+        dict.__setitem__(self, key, cell)
 
     def __delitem__(self, key: bytes) -> None:
-        super().__delitem__(key)
+        dict.__delitem__(self, key)
         del self._order[bisect_left(self._order, key)]
 
     def pop(self, key: bytes, default: Any = None) -> Any:
@@ -34,6 +34,13 @@ class OrderedMap(dict[bytes, Any]):
     def between(self, first: bytes, end: bytes) -> list[bytes]:
         """The keys from one on and before another."""
         return self._order[bisect_left(self._order, first) : bisect_left(self._order, end)]
+
+    def cut(self, first: bytes, end: bytes) -> None:
+        """Removes the keys from one on and before another. One by one, each would move all keys behind it."""
+        part = slice(bisect_left(self._order, first), bisect_left(self._order, end))
+        for key in self._order[part]:
+            dict.__delitem__(self, key)
+        del self._order[part]
 
     def first(self, first: bytes) -> bytes | None:
         """The first key from one on."""

@@ -5,8 +5,9 @@ from __future__ import annotations
 import logging
 from bisect import bisect_left
 from collections.abc import Callable, Container, Sequence
-from itertools import compress, islice
-from operator import length_hint, lt
+from itertools import compress, islice, repeat
+from operator import length_hint, lt, not_
+from types import SimpleNamespace
 from typing import Any
 
 from .codec import split
@@ -21,6 +22,11 @@ from .workingcopy import NO_ENTRY, Entry, Missing
 Each = Callable[[Any], Any]
 Columns = Callable[[list[Any], Sequence[int]], None]
 """Takes the values of a batch, and the indexes of the records that they came from."""
+Combine = Callable[[Sequence[Entry], list[Any], Sequence[int]], bool]
+"""Takes values with the entries of their keys and their times, and emits nothing. If it returns False it has changed nothing."""
+
+FEWEST_COMBINED = 4  # values
+UNCOMBINED = 16  # batches that are taken value by value after one that could not be combined
 
 log = logging.getLogger("holdfast")
 
@@ -46,6 +52,8 @@ class Stage:
         self.simple = False  # it has one table, and now one value a record
         self.certain = False  # nothing can fail once the batch is collected
         self.times: Callable[[Sequence[int]], None] | None = None  # takes those of the next records
+        self.combine: Combine | None = None  # takes many values at once, where no function of the program sees them
+        self._without_combining = 0  # batches to go, after one that could not be combined
         self.puts_out = False  # records that the host takes, here or behind it
         self.values: list[Any] = []
         self.keys: Sequence[Any] = []
@@ -115,7 +123,7 @@ class Stage:
             entries = table.find(self.keys)
             self.entries.append(entries)
             if not all(entries):
-                missing.append((table, {key for key, entry in zip(self.keys, entries) if entry is None}))
+                missing.append((table, set(compress(self.keys, map(not_, entries)))))
         if missing and self.task.placement is not None:
             table, batch = self.tables[0], self.task.batch
             new = zip(self.records, self.keys, self.entries[0])
@@ -142,6 +150,8 @@ class Stage:
             step = 1 if self.task.origins.has_revisions else max(end - first, 1)  # what a revision causes keeps its mark
             for i in range(first, end, step):
                 self._run_batch(i, i + step, [entries[i : i + step] for entries in self.entries])
+        elif self._combined(first, end):
+            pass
         elif len(self.tables) == 1:
             (table,), left = self.tables, iter(self.entries[0][first:end])
             self.task.hand = records, left, end
@@ -158,24 +168,54 @@ class Stage:
                 self._blame(error, records[end - length_hint(left) - 1])
                 raise
         else:
-            if self.times is not None:
-                self.times(self.task.origins.times_for_windows(records[first:end]))
-            for i in range(first, end):
-                self._take(i)
-                try:
-                    call(values[i])
-                except USER_CODE as error:
-                    self._blame(error, records[i])
-                    raise
-                if inbox and (i + 1 == end or records[i + 1] != records[i]):
-                    return records[i] + 1
+            return self._run_tables(first, end, inbox) or stop
         return stop
+
+    def _run_tables(self, first: int, end: int, inbox: Any) -> int | None:
+        """Processes values for any number of tables. Returns the next record if it ends early."""
+        records, call, operator, left = self.records, self.call, self.operator, iter(self.keys[first:end])
+        spare = SimpleNamespace(), repeat(None)  # the loop itself sets two tables, which is much faster than a loop inside it
+        columns: Any = [(table, iter(entries[first:end])) for table, entries in zip(self.tables, self.entries)]
+        (one, of_one), (two, of_two), *more = columns + [spare] * (2 - len(columns))
+        self.task.hand = records, left, end
+        if self.times is not None:
+            self.times(self.task.origins.times_for_windows(records[first:end]))
+        try:
+            for operator.key, one.current, two.current, value in zip(left, of_one, of_two, self.values[first:end]):
+                if more:
+                    for table, entries in more:
+                        table.current = next(entries)
+                call(value)
+                if inbox:
+                    i = end - length_hint(left)
+                    if i == end or records[i] != records[i - 1]:
+                        return records[i - 1] + 1
+        except USER_CODE as error:
+            self._blame(error, records[end - length_hint(left) - 1])
+            raise
+        return None
+
+    def _combined(self, first: int, end: int) -> bool:
+        """Lets the operator take the values all at once, and reports whether it has."""
+        if self.combine is None or end - first < FEWEST_COMBINED:
+            return False
+        if self._without_combining:
+            self._without_combining -= 1
+            return False
+        records = self.records[first:end]
+        self.task.hand = records, (), 1
+        if self.combine(self.entries[0][first:end], self.values[first:end], self.task.origins.times_for_windows(records)):
+            return True
+        self._without_combining = UNCOMBINED
+        return False
 
     def run_undoable(self, start: int, stop: int, inbox: Any) -> int:
         """The same, where a record with which a function fails is undone and the others go on. For one table, and one value a
         record, which is what most programs have: what a record may change is noted in local variables."""
         undo, records, values, call = self.task.undo, self.records, self.values, self.call
         first, end = bisect_left(records, start), bisect_left(records, stop)
+        if self._combined(first, end):
+            return stop
         (table,), left, steps, rows = self.tables, iter(self.entries[0][first:end]), undo.steps, undo.counter()
         self.task.hand, self.task.several, self.operator.keyless = (records, left, end), False, False
         if self.times is not None:
@@ -226,13 +266,6 @@ class Stage:
         else:
             self.call(self.values[i])
 
-    def _take(self, i: int) -> None:
-        """Makes a value the one in hand."""
-        self.operator.key = self.keys[i]
-        self.task.hand = self.records, (), i + 1
-        for table, entries in zip(self.tables, self.entries):
-            table.current = entries[i]
-
     def _blame(self, error: BaseException, record: int) -> None:
         blame(error, self.operator.uid)
         self.task.failing = record
@@ -262,7 +295,7 @@ class Stage:
             self.operator.key, self.operator.keyless = key, self.keyless
             for table in self.tables:
                 if key not in table.entries:
-                    self.task.fetch([(table, [key])])
+                    self.task.fetch([(table, [key]) for table in self.tables if key not in table.entries])
                 table.current = table.entries[key]
                 if self.task.undo is not None:
                     self.task.undo.entry(table, table.current)

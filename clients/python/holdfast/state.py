@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, Generic, TypeVar
 
 from .codec import Codec
+from .decoded import Decoded
 from .divided import DividedList, DividedMap
 from .errors import StateError
 from .keys import refused_key
@@ -16,6 +17,7 @@ from .workingcopy import Entry, Table, Values, WorkingCopy
 T = TypeVar("T")
 K = TypeVar("K")
 V = TypeVar("V")
+NO_ENTRIES = OrderedMap({})  # is only read
 PART_BYTES = 16  # what an element of a list or an entry of a map takes beside its bytes, at most
 
 
@@ -23,22 +25,24 @@ class State:
     """The base of all keyed states. State belongs to the key of the current record, and may be used only while that record is
     processed."""
 
-    __slots__ = ("_table", "_copy", "_ttl_ms", "_ttl", "_hold", "_give", "_default", "_type", "_short")
+    __slots__ = ("_table", "_copy", "_ttl_ms", "_ttl", "_keep", "_hold", "_give", "_default", "_type", "_short")
 
     def __init__(self, table: Table, copy: WorkingCopy, ttl: StateTtlConfig | None, default: Any = None) -> None:
         self._table, self._copy, self._default = table, copy, default
         self._ttl, self._ttl_ms = ttl, ttl.ttl_ms if ttl else 0
         codec: Codec = table.kind.codec
-        self._hold, self._give, self._type = codec.hold, codec.give, codec.type
+        self._keep, self._hold, self._give, self._type = codec.hold, codec.hold, codec.give, codec.type
         self._short = table.most() // 4 - PART_BYTES  # characters or bytes with which a value cannot be too large
         if codec.type not in (int, float, bool):
             self._hold = self._hold_bounded
+        if codec.name == "json":
+            self._give = Decoded(codec.give).give
 
     def _hold_bounded(self, value: Any) -> Any:
         """Refuses a value above the limit at once, so that the record that makes it is the one that fails."""
-        table = self._table
-        held = table.kind.codec.hold(value)
+        held = self._keep(value)
         if len(held) > self._short:
+            table = self._table
             size = len(table.kind.codec.encode(held))
             if isinstance(table.kind, Values):
                 table.check_size(table.current, size, table.most())
@@ -174,7 +178,15 @@ class HeldValueState(ValueState[T]):
             raise self._at_key(error) from error.__cause__
 
     def update(self, value: T | None) -> None:
-        self._put(None if value is None else self._hold(value))
+        held = None if value is None else self._hold(value)
+        if self._ttl_ms:
+            return self._put(held)
+        table = self._table
+        entry = table.current
+        entry.value = held
+        if entry.generation != table.generation:  # Table.put, without a call
+            entry.generation = table.generation
+            table.dirty.append(entry)
 
     def get_all(self, keys: Iterable[Any]) -> list[T | None]:
         return [self._of(entry, self.value) for entry in self._table.entries_of(keys)]
@@ -265,16 +277,22 @@ class ListState(State, Generic[T]):
         return iter(self.get())
 
     def add(self, value: T) -> None:
-        self.add_all((value,))
+        self._append([self._hold(value)])
 
     def add_all(self, values: Iterable[T]) -> None:
-        added, now, entry = [self._hold(value) for value in values], self._now(), self._table.current
-        if added:
-            entry.value, change = entry.value or [], self._table.change(entry)
-            if self._table.undo is not None:
-                self._table.undo.growing(entry.value, change)
-            entry.value.extend((now, held) for held in added)
-            change.extend(added)
+        if added := [self._hold(value) for value in values]:
+            self._append(added)
+
+    def _append(self, added: list[Any]) -> None:
+        table, now = self._table, self._copy.now() if self._ttl_ms else 0
+        entry = table.current
+        entry.value, change = entry.value or [], table.change(entry)
+        if table.undo is not None:
+            table.undo.growing(entry.value, change)
+        for held in added:
+            entry.value.append((now, held))
+        change += added
+        if not self._copy.divides:
             self._grown(added)
 
     def update(self, values: Iterable[T]) -> None:
@@ -282,7 +300,9 @@ class ListState(State, Generic[T]):
         self._replace([self._hold(value) for value in values])
 
     def clear(self) -> None:
-        self._replace([])
+        entry = self._table.current
+        if entry.value is not None or self._ttl_ms:  # with a TTL the node may have elements that it does not show
+            self._replace([])
 
     def _replace(self, held: list[Any]) -> None:
         entry, now = self._table.current, self._now()
@@ -392,12 +412,23 @@ class MapState(State, Generic[K, V]):
 
     def _ordered(self) -> OrderedMap:
         """All entries, which stay in order from here on: a range costs what is in it."""
-        held = self._held()
+        held = self._table.current.value
         if type(held) is not OrderedMap:
-            held = OrderedMap(held)
-            if held:
-                self._table.current.value = held
+            if not (entries := self._held()):
+                return NO_ENTRIES
+            held = self._table.current.value = OrderedMap(entries)
         return held
+
+    def _remove_between(self, first: bytes, end: bytes) -> None:
+        """Removes the entries from one encoded key on and before another."""
+        held = self._ordered()
+        if keys := held.between(first, end):
+            change = self._table.change(self._table.current)
+            if self._table.undo is not None:
+                for key in keys:
+                    self._table.undo.changing(key, held, change)
+            held.cut(first, end)
+            change.update(dict.fromkeys(keys))
 
     def _held(self) -> Mapping[bytes, Any]:
         """All entries as they are held, by the encoded keys."""
@@ -432,7 +463,7 @@ class MapState(State, Generic[K, V]):
         if held is None:
             del entry.value[key]
         else:
-            entry.value[key] = (self._now(), held)
+            entry.value[key] = (self._copy.now() if self._ttl_ms else 0, held)
         change[key] = held
-        if held is not None:
+        if held is not None and not self._copy.divides:
             self._grown((held,), len(key))

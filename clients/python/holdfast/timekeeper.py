@@ -13,9 +13,9 @@ from .errors import USER_CODE, Failure, StateError
 from .failures import Unit
 from .keys import Keys
 from .timerkeys import behind, read_timer, timer_key, type_name, type_of
-from .timers import BEGIN_OF_TIME, DATA_TIME, END_OF_TIME, PENDING, TimeDomain
+from .timers import BEGIN_OF_TIME, DATA_TIME, END_OF_TIME, EVENT_TIME, PENDING, TimeDomain
 from .units import fatal
-from .workingcopy import NO_ENTRY, Entry, Table, Values, WorkingCopy
+from .workingcopy import DELETE, NO_ENTRY, PUT, Columns, Entry, Table, Values, WorkingCopy
 
 PAGE = 4096  # timers that are asked for at a time, with the state of their keys
 TRIM_FROM = 10_000  # changes that are remembered before it is looked which of them are stored
@@ -44,6 +44,9 @@ class TimerValues(Values):
 
     key_room = 1024
 
+    def columns(self, entries: list[Entry]) -> tuple[list[Entry], Columns]:
+        return entries, (bytes([DELETE if entry.value is None else PUT for entry in entries]), [0] * len(entries), b"")
+
 
 class Timers:
     """Those of one operator and domain."""
@@ -64,14 +67,18 @@ class Timers:
             return False  # it is set
         if timestamp > self._until:
             heapq.heappush(self._ahead, item)
-            self.next = min(self.next, timestamp)
+            if timestamp < self.next:
+                self.next = timestamp
             return False
         self._add(item)
         return True
 
     def delete(self, item: Item) -> None:
         self._put(item, None)
-        self._drop(item)
+        if item in self._due:
+            self._due.remove(item)
+            if self.table.undo is not None:
+                self.table.undo.steps.append((self._back, (item,)))
 
     def waiting(self) -> bool:
         """Whether any is due that has not fired."""
@@ -86,7 +93,10 @@ class Timers:
             return False
         if table.undo is not None:
             table.undo.entry(table, entry)
-        table.put(entry, value)
+        entry.value = value
+        if entry.generation != table.generation:  # Table.put, without a call
+            entry.generation = table.generation
+            table.dirty.append(entry)
         return True
 
     def _add(self, item: Item) -> None:
@@ -96,15 +106,14 @@ class Timers:
             if self.table.undo is not None:
                 self.table.undo.steps.append((self._due.discard, (item,)))
 
-    def _drop(self, item: Item) -> None:
-        if item in self._due:
-            self._due.remove(item)
-            if self.table.undo is not None:
-                self.table.undo.steps.append((self._back, (item,)))
-
     def _back(self, item: Item) -> None:
         self._due.add(item)
         heapq.heappush(self._order, item)
+
+    def _all_back(self, items: list[Item]) -> None:
+        self._due.update(items)
+        self._order += items
+        self._order.sort()  # a sorted list is a heap, and these are sorted already
 
     def due(self, until: int, ask: Ask, turn: Callable[[list[Item]], None]) -> Iterator[Item]:
         """Takes out those up to a time in their order, also those that are set meanwhile. `turn` is called with each page."""
@@ -117,8 +126,7 @@ class Timers:
             page = ask(self.table, None if by_clock else until, after)
             items = list(zip(page.timers, page.groups)) if page.groups else page.timers
             new = [item for item in items if item not in self._due and not self._leaving(item, stored)]
-            for item in new:
-                self._back(item)
+            self._all_back(new)
             turn(new)
             more = page.next is not None and page.next <= until and bool(items)
             if more:
@@ -130,12 +138,11 @@ class Timers:
 
     def _begin(self, until: int) -> None:
         """Timers up to this time are due that are on their way to the node, and may not be there when it is asked."""
-        ahead, stored, last = self._ahead, self.table.acknowledged, behind(until)
+        ahead, stored, last, passed = self._ahead, self.table.acknowledged, behind(until), []
         while ahead and _key(ahead[0]) < last:
-            item = heapq.heappop(ahead)
-            entry = self._leaving(item, stored)
-            if entry is not None and entry.value is not None and item not in self._due:
-                self._back(item)
+            passed.append(heapq.heappop(ahead))
+        leaving = [item for item in passed if (entry := self._leaving(item, stored)) and entry.value is not None]
+        self._all_back([item for item in leaving if item not in self._due])
         if len(self.table.entries) > self._trim_at:
             self._trim()
         self.next = read_timer(_key(ahead[0]))[0] if ahead else NEVER
@@ -145,7 +152,7 @@ class Timers:
         table = self.table
         for key in [key for key, entry in table.entries.items() if entry.generation <= table.acknowledged]:
             del table.entries[key]
-        self._ahead = [item for item in self._ahead if self._leaving(item, table.acknowledged)]
+        self._ahead = [item for item in self._ahead if (item if type(item) is bytes else item[::-1]) in table.entries]
         heapq.heapify(self._ahead)
         self._trim_at = max(TRIM_FROM, 2 * len(table.entries))
 
@@ -173,6 +180,7 @@ class OperatorTime:
         self.loading = False  # it waits for its table, and none of its timers fires
         self.call: Callable[[int, Any, str], None] | None = None  # fires a timer of the key in hand
         self._builtin = False
+        self._key_type: str | None = None  # as the timers name it, once one was set
         self._set_at_end: dict[Any, int] = {}  # by the keys
 
     def serve(self, function: Any, data_timers: int | None) -> None:
@@ -191,10 +199,10 @@ class OperatorTime:
         return self._task.copy.now()
 
     def set_timer(self, domain: Any, timestamp: int, name: str) -> None:
-        event = domain is TimeDomain.EVENT_TIME
+        event = domain is EVENT_TIME
         if event and self.reached == END_OF_TIME and not self._builtin and not self._may_set_at_end():
             return
-        due = self._timers(domain).set(self._item(timestamp, name), timestamp)
+        due = (self.timers.get(domain) or self._timers(domain)).set(self._item(timestamp, name), timestamp)
         if due and domain is not DATA_TIME and not (event and self._task.strict):
             self._task.time.overdue()
 
@@ -231,8 +239,11 @@ class OperatorTime:
         if name and ("\0" in name or len(name) > LONGEST_NAME):
             raise StateError(f"the name of a timer may have at most {LONGEST_NAME} characters, and no NUL: {name!r:.100}")
         held, keys = operator.held_key(), operator.keys
-        plain = self._builtin and not former and keys.is_known_at_restore(self._task.checkpoints)  # as other clients have it
-        type_ = "" if plain else type_name(keys.known_type)
+        if (type_ := self._key_type) is None:
+            plain = self._builtin and keys.is_known_at_restore(self._task.checkpoints)  # as other clients have it
+            type_ = self._key_type = "" if plain else type_name(keys.known_type)
+        if former:
+            type_ = type_name(keys.known_type)
         if not self._task.copy.co_partitioned:
             return timer_key(timestamp, keys.codec.encode(held), name, type_)
         return timer_key(timestamp, keys.codec.encode(held[1]), name, type_), held[0]
@@ -334,7 +345,7 @@ class Timekeeper:
         def turn(items: list[Item]) -> None:
             self.pause(True)
             known.clear()
-            known.update((item, self._read(operator, item)) for item in items)
+            known.update({item: self._read(operator, item) for item in items})
             self._fetch(operator, {held for _, _, held in known.values()})
 
         for item in timers.due(until, self._ask, turn):
@@ -369,7 +380,7 @@ class Timekeeper:
 
     def _read(self, operator: Any, item: Item) -> tuple[int, str, Any]:
         """The time and the name of a timer, and its key as the working copy has it."""
-        keys, (timestamp, key, name, type_) = operator.keys, read_timer(_key(item))
+        keys, (timestamp, key, name, type_) = operator.keys, read_timer(item if type(item) is bytes else item[0])
         if keys.known_type is None:
             keys.begin(type_of(type_ or SCALAR.get(keys.stored, "")))
         held = keys.codec.decode(key)

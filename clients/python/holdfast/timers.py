@@ -24,7 +24,10 @@ class TimeDomain(enum.Enum):
     EVENT_TIME = 0
     PROCESSING_TIME = 1
 
+    __hash__ = object.__hash__  # that of Enum is written in Python, and each timer is found by its domain
 
+
+EVENT_TIME = TimeDomain.EVENT_TIME  # for code that runs for each timer: a member of an enum is slow to look up
 BOTH = (TimeDomain.EVENT_TIME, TimeDomain.PROCESSING_TIME)
 
 

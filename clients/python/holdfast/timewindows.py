@@ -146,6 +146,13 @@ class TimeWindows:
             self._newest = start, self._after(start)
         return self._newest[0]
 
+    def slices_of(self, times: Sequence[int]) -> list[int]:
+        """The same for many moments."""
+        if self._clock is not None:
+            return list(map(self.slice_of, times))
+        step, offset = self._step, self.offset
+        return [time - (time - offset) % step for time in times]
+
     def slice_end(self, slice_: int) -> int:
         """When a slice ends."""
         return slice_ + self._step if self._clock is None else self._after(slice_)

@@ -11,16 +11,18 @@ from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime, time
 from enum import Enum
 from functools import partial
+from types import NoneType
 from typing import Any
 
 import msgspec
 
 from .exactjson import ATOMS, MARK, ExactJson, Unkept, dumps, encode, loads
-from .typewalk import UNIONS, Known, Types, belongs, parts
+from .typewalk import UNIONS, Known, Types, belongs, is_bare, parts
 
 log = logging.getLogger("holdfast")
 
 MISFITS = 100  # values that did not fit their annotations, until msgspec is not asked any more
+SHAPES = 1000  # that are remembered, at most
 NO_LISTS = (str, bytes, bytearray, Mapping)  # although they can be iterated over
 _SCALARS = (str, int, float, bytes, type(None))
 
@@ -53,6 +55,8 @@ class TypedJson:
             self._decode = self._decode_slowly
         if any(known.constructs for known in self._known.values()):  # msgspec would not call their __init__
             self._decode = self._decode_slowly
+        self._bare = self._known.get(type_) if isinstance(type_, type) and is_bare(type_) else None
+        self._shapes: set[tuple[type, ...]] = set()  # the types of its fields, with which every value comes back
 
     def _rename(self, renamed: Mapping[str, str]) -> list[bytes]:
         """Looks up the classes that have the fields, and returns the old names as JSON has them. Only extended JSON has names of
@@ -70,8 +74,16 @@ class TypedJson:
 
     def keep(self, value: Any) -> bytes:
         try:
-            text = self._encode(value)
+            text, shape = self._encode(value), None
+            if (bare := self._bare) is not None and type(value) is bare.kind:
+                shape = tuple(map(type, bare.values(value)))
+                if len(getattr(value, "__dict__", shape)) != len(shape) or float in shape and b"null" in text:
+                    shape = None  # it has more attributes, or perhaps NaN
+                elif shape in self._shapes:
+                    return text
             if self._comes_back(text, value):
+                if shape is not None:
+                    self._note_shape(shape, text)
                 return text
             if b"null" in text:  # msgspec writes it for NaN, too
                 text = dumps(msgspec.to_builtins(value, str_keys=True, enc_hook=_encoded)).encode()
@@ -89,6 +101,14 @@ class TypedJson:
         if not self._comes_back(text, value):
             raise Unkept(f"it would come back as something else{self._lost(self.give(text), value)}")
         return text
+
+    def _note_shape(self, shape: tuple[type, ...], text: bytes) -> None:
+        """Takes the types of the fields of a value that has come back. If each is a number, a text or None as declared, and
+        all fields were written, later values with these types need no comparison."""
+        known: Any = self._bare
+        declared = all(kind is NoneType or kind in known.simple.get(name, ()) for name, kind in zip(known.fields, shape))
+        if declared and len(self._shapes) < SHAPES and list(loads(text)) == list(known.fields):
+            self._shapes.add(shape)
 
     def _comes_back(self, text: bytes, value: Any) -> bool:
         self._tries = True

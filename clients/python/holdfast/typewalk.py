@@ -85,6 +85,20 @@ def fields_of(kind: type) -> dict[str, Callable[[], Any] | None] | None:
     }
 
 
+def is_bare(kind: type) -> bool:
+    """Reports whether a dataclass or a Struct has no code of its own that runs when its fields are set or read."""
+    if not dataclasses.is_dataclass(kind) and not issubclass(kind, msgspec.Struct) or hasattr(kind, "__post_init__"):
+        return False
+    attributes = [inspect.getattr_static(kind, name, None) for name in fields_of(kind) or ()]
+    return not _constructs(kind) and all(inspect.ismemberdescriptor(one) or not hasattr(one, "__get__") for one in attributes)
+
+
+def _constructs(kind: type) -> bool:
+    """Reports whether a dataclass has an __init__ that the program has written."""
+    code = getattr(kind.__init__, "__code__", None)  # type: ignore[misc]
+    return code is not None and code.co_filename != "<string>" and dataclasses.is_dataclass(kind)
+
+
 def _default_of(field: Any) -> Callable[[], Any]:
     return lambda: field.get_default(call_default_factory=True)
 
@@ -106,9 +120,7 @@ class Known:
         self.listed: tuple[str, ...] = tuple(fields) if issubclass(kind, tuple) else ()  # what a list in JSON has
         if issubclass(kind, msgspec.Struct):
             self._add_config(kind)
-        code = getattr(kind.__init__, "__code__", None)  # type: ignore[misc]
-        own = code is not None and code.co_filename != "<string>"
-        self.constructs = own and dataclasses.is_dataclass(kind)  # by an __init__ that the program has written
+        self.constructs = _constructs(kind)
         names = tuple(fields)
         self.values: Callable[[Any], tuple[Any, ...]] = lambda value: tuple(getattr(value, name) for name in names)
         if len(names) > 1:

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Callable
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable, Sequence
+from functools import lru_cache, reduce
 from math import gcd
 from typing import Any
 
@@ -12,6 +14,18 @@ from .functions import RuntimeContext
 from .timewindows import SessionWindows, TimeWindow, TimeWindows
 from .windowoperators import SMALL, Plan, WindowOperator
 from .windowstate import BLOCK, SESSION, SLICE, Parts
+from .workingcopy import Entry
+
+NO_PARTS = Parts()  # is only read
+REMEMBERED = 256  # answers about the bounds of windows
+
+
+def _rows_by(column: Iterable[Any]) -> dict[Any, list[int]]:
+    """Returns the indexes at which each value of a column stands."""
+    rows = defaultdict(list)
+    for row, value in enumerate(column):
+        rows[value].append(row)
+    return rows
 
 
 class SlicedWindows(WindowOperator):
@@ -21,6 +35,16 @@ class SlicedWindows(WindowOperator):
 
     _windows: TimeWindows
     _fields = SLICE
+
+    def open(self, runtime_context: RuntimeContext) -> None:
+        super().open(runtime_context)
+        # The timers of a moment ask the same for every key.
+        self._next_end, self._ending_at = lru_cache(REMEMBERED)(self._windows.next_end), lru_cache(REMEMBERED)(self._window_to)
+
+    def _window_to(self, last: int) -> TimeWindow | None:
+        """Returns the window with this last ms, if there is one."""
+        start = self._windows.ending_at(last + 1)
+        return None if start is None else TimeWindow(start, last + 1)
 
     def _quick(self, take: Callable[[Any], None]) -> Callable[[Any], None]:
         """Handles values that are ahead of the watermark with as few calls as possible, and leaves the others to `take`."""
@@ -51,6 +75,28 @@ class SlicedWindows(WindowOperator):
 
         return handle
 
+    def _changes(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int]) -> list[Any] | None:
+        """Returns the new accumulator of each key and slice."""
+        starts = self._windows.slices_of(times)
+        if self._windows.size < self._windows.slide or not self._has_room(set(entries), len(set(starts))):
+            return None
+        if self._accumulators.only_counts:
+            counts = Counter(zip(entries, starts)).items()
+            return [(entry, start, count + (entry.value or NO_PARTS).get(start, 0)) for (entry, start), count in counts]
+        add, groups = self._accumulators.adder(values), _rows_by(zip(entries, starts)).items()
+        return [(entry, start, add(rows, (entry.value or NO_PARTS).get(start))) for (entry, start), rows in groups]
+
+    def _apply(self, changes: list[Any], values: list[Any], times: Sequence[int]) -> None:
+        table, reached = self._table, self._time.reached
+        first_ends = {start: self._next_of(start, reached) for start in {start for _, start, _ in changes}}
+        for entry, start, part in changes:
+            held = entry.value or Parts()
+            if start not in held:
+                table.current = entry
+                self._wake(first_ends[start], reached)
+            held[start] = part
+            table.put(entry, held)
+
     def _take(self, value: Any, time: int) -> None:
         windows, reached = self._windows, self._reached()
         slice_ = windows.slice_of(time)
@@ -76,7 +122,7 @@ class SlicedWindows(WindowOperator):
             if self._given_up(last, reached):
                 continue
             if last + self._lateness > reached:
-                self._put_window(held, start)
+                self._put_window(held, TimeWindow(start, last + 1))
             else:
                 self._revise_later(str(start))
 
@@ -85,24 +131,26 @@ class SlicedWindows(WindowOperator):
         end = self._windows.next_end(part, reached + 1)
         return self._windows.last_end(part) - 1 + self._lateness if end is None else end - 1
 
-    def _put_window(self, held: Parts, start: int, revised: bool = False) -> None:
+    def _put_window(self, held: Parts, window: TimeWindow, revised: bool = False) -> None:
         """Emits the result of a window, if it has a value."""
-        end = self._windows.end(start)
-        if parts := [held[part] for part in sorted(held) if start <= part < end]:
-            if revised:
-                self._revision(TimeWindow(start, end), parts)
-            else:
-                self._result(TimeWindow(start, end), parts, start, end)
+        (start, end), parts = window, []
+        for part in sorted(held):
+            if start <= part < end:
+                parts.append(held[part])
+        if parts and revised:
+            self._revision(window, parts)
+        elif parts:
+            self._result(window, parts, start, end)
 
     def _over(self, held: Parts, at: int) -> None:
-        if (start := self._windows.ending_at(at + 1)) is not None:
-            self._put_window(held, start)
+        if (window := self._ending_at(at)) is not None:
+            self._put_window(held, window)
         self._tidy(held, at)
 
     def _tidy(self, held: Parts, reached: int) -> None:
         windows, closed, next_, like = self._windows, 0, None, None
         for part in sorted(held):
-            if (end := windows.next_end(part, reached + 1)) is not None:
+            if (end := self._next_end(part, reached + 1)) is not None:
                 next_ = end - 1 if next_ is None else min(next_, end - 1)
                 break  # the windows of later slices do not end before
             last = windows.last_end(part) - 1
@@ -124,14 +172,14 @@ class SlicedWindows(WindowOperator):
             self._note_kept(held, closed, like)
 
     def _revise(self, held: Parts, name: str) -> None:
-        self._put_window(held, int(name), revised=True)
+        self._put_window(held, TimeWindow(int(name), self._windows.end(int(name))), revised=True)
 
     def _early(self, held: Parts, reached: int) -> None:
         starts = {start for part in held.changed for start in self._windows.starts(part)}
         held.changed = frozenset()
         for start in sorted(starts):
-            if self._windows.end(start) - 1 > reached:
-                self._put_window(held, start)
+            if (end := self._windows.end(start)) - 1 > reached:
+                self._put_window(held, TimeWindow(start, end))
 
     def _adopt(self, held: Parts, parts: dict[int, Any], timer: int) -> None:
         for start, part in parts.items():
@@ -162,6 +210,46 @@ class Sessions(WindowOperator):
             take(value)
 
         return handle
+
+    def _changes(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int]) -> list[Any] | None:
+        """Returns, for each key, its rows and the one session that they all fall into: its former start, its start, its end and
+        its accumulator. Where they may make or merge several sessions, there is None in its place."""
+        gap, reached, groups = self._windows.gap, self._time.reached, _rows_by(entries)
+        if not self._has_room(groups, min((max(times) - min(times)) // gap + 1, max(map(len, groups.values())))):
+            return None
+        add, changes = self._accumulators.adder(values), []
+        for entry, rows in groups.items():
+            first = last = times[rows[0]]
+            if len(rows) > 1:
+                own = [times[row] for row in rows]
+                first, last = min(own), max(own)
+            session, held = None, entry.value
+            if not held:
+                session = (None, first, last + gap, add(rows, None)) if last - first <= gap else None
+            elif len(held) == 1:
+                ((start, (end, part)),) = held.items()
+                if start - gap <= first and last <= end and end - 1 > reached:
+                    session = start, start if start < first else first, end if end > last + gap else last + gap, add(rows, part)
+            if session is None:
+                add(rows, reduce(self._accumulators.merge, [part for _, part in held.values()]) if held else None)  # it may fail
+            changes.append((entry, rows, session))
+        return changes
+
+    def _apply(self, changes: list[Any], values: list[Any], times: Sequence[int]) -> None:
+        table, reached = self._table, self._time.reached
+        for entry, rows, session in changes:
+            table.current = entry
+            if session is None:
+                for row in rows:
+                    self._take(values[row], times[row])
+                continue
+            (former, start, end, part), held = session, entry.value or Parts()
+            if former is None:
+                self._wake(end - 1, reached)
+            elif former != start:
+                del held[former]
+            held[start] = end, part
+            table.put(entry, held)
 
     def _take(self, value: Any, time: int) -> None:
         reached, lateness, held = self._reached(), self._lateness, self._state.to_change()

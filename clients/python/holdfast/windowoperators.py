@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from operator import attrgetter
 from typing import Any
 
 from ._proto import job_pb2 as job
@@ -19,12 +20,14 @@ from .timewindows import TimeWindow
 from .totals import moment
 from .windowfunctions import emitter
 from .windowstate import OpenWindows, PartFormat, Parts, WindowState, former_windows, wrapped_sides
+from .workingcopy import Entry
 
 EARLY, REVISE = "early", "revise:"
 """The name of the timers of early results, and how the names of pending revisions begin."""
 MOST_KEPT = 256  # parts that a key holds only for revisions, before data time is asked to move on
 FARTHEST = 1 << 62  # ms from 1970 at which a part cannot be stored any more
 SMALL = (int, float)  # accumulators that never grow
+NUMBER_BYTES = 24  # of a number in JSON, at most
 
 
 @dataclasses.dataclass(frozen=True)
@@ -145,6 +148,36 @@ class WindowOperator(Builtin):
         """Returns what handles values where one that is in time changes nothing but an accumulator."""
         return take
 
+    def combiner(self) -> Callable[..., bool] | None:
+        plain = self._event and not self._plan.early and self._former is None and self._accumulators.combines
+        return self._combine if plain else None
+
+    def _combine(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int]) -> bool:
+        """Adds the values of a batch by key and part. It leaves the batch to `process_element`, and returns False, if any of
+        the values might be late or fail."""
+        earliest, latest = min(times), max(times)
+        if earliest <= max(self._time.reached, self._closed_through, -FARTHEST) or latest >= FARTHEST - self._windows.span:
+            return False
+        try:
+            changes = self._changes(entries, values, times)
+        except USER_CODE:
+            return False  # the error comes again with the record that it is about
+        if changes is not None:
+            self._apply(changes, values, times)
+        return changes is not None
+
+    def _changes(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int]) -> list[Any] | None:
+        """Computes what values change, for `_apply`, and changes nothing yet. None: they have to come one by one."""
+        return None
+
+    def _apply(self, changes: list[Any], values: list[Any], times: Sequence[int]) -> None:
+        """Makes the changes. Nothing in it can fail."""
+
+    def _has_room(self, entries: Iterable[Entry], parts: int) -> bool:
+        """Reports whether each of the keys can have as many more parts of numbers, and still be far below the limit."""
+        most = max(map(len, filter(None, map(attrgetter("value"), entries))), default=0) + parts
+        return most * (self._format.head_bytes + NUMBER_BYTES * len(self._plan.aggregates)) <= self._table.most() // 2
+
     def _now(self) -> int:
         """Returns the time that counts for the current value."""
         if not self._event:
@@ -160,7 +193,7 @@ class WindowOperator(Builtin):
 
     def _given_up(self, last: int, reached: int) -> bool:
         """Reports whether a window with this last ms takes no more values."""
-        horizon = min(self._time.data_time, reached) if self._revises else reached
+        horizon = self._time.data_time if self._revises and self._time.data_time < reached else reached
         return last + self._lateness <= horizon or last <= self._closed_through
 
     def _too_late(self, value: Any, time: int) -> None:
@@ -187,7 +220,7 @@ class WindowOperator(Builtin):
 
     def _estimate(self, held: Parts, like: Any) -> int:
         """Returns the bytes of the parts if all their accumulators were like one."""
-        size = sum(len(one) if type(one) in (bytes, str) else 24 for one in (like if self._plan.names else (like,)))
+        size = sum(len(one) if type(one) in (bytes, str) else NUMBER_BYTES for one in (like if self._plan.names else (like,)))
         return len(held) * (self._format.head_bytes + size)
 
     def _note_kept(self, held: Parts, closed: int, like: Any) -> None:
@@ -236,11 +269,12 @@ class WindowOperator(Builtin):
         return value
 
     def _compute(self, window: TimeWindow, parts: list[Any], start: int, end: int) -> None:
-        value, join = self._value(parts, start, end), self._plan.join
+        value, join = self._value(parts, start, end) if self._lists else self._accumulators.whole(parts), self._plan.join
         if window.is_revision:
             self._counts[self._tally.revised] += 1
         if join is None:
-            self._put_out(self._emit(self._operator.current_key(), window, value), window[1] - 1)
+            results = (value,) if self._function is None else self._emit(self._operator.current_key(), window, value)
+            self._put_out(results, window[1] - 1)
             return
         lefts, rights = value
         for left in lefts:
@@ -280,6 +314,7 @@ class WindowOperator(Builtin):
         if self._table.current.value is None:
             return
         held = self._state.to_change()
+        before = len(held), held.changed, held.notes  # a timer changes no accumulator
         if name == EARLY:
             self._early(held, self._reached())
         elif domain is not DATA_TIME:
@@ -288,11 +323,12 @@ class WindowOperator(Builtin):
             self._revise(held, name.removeprefix(REVISE))
         else:
             self._tidy(held, self._time.reached)
-        self._state.put(held)
+        if before != (len(held), held.changed, held.notes):
+            self._state.put(held)
 
     def _wake(self, at: int, reached: int) -> None:
         if self._event:
-            super()._wake(at, reached)
+            Builtin._wake(self, at, reached)
         else:
             self._time.set_timer(TimeDomain.PROCESSING_TIME, at + 1, "")  # the clock has to be behind the ms
 

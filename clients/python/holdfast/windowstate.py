@@ -158,16 +158,14 @@ class Values:
         if self._typed:
             self._map.put(_place(time, number), value)
             return
-        kind = type(value).__name__
-        hint = f"say which type the values have: returns({kind}) on the stream, before key_by"
         if hasattr(value, "_fields"):
-            raise StateError(f"a {kind} would come back as a tuple; {hint}")
+            raise StateError(f"a {type(value).__name__} would come back as a tuple; {_hint(value)}")
         try:
             self._map.put(_place(time, number), [value])
         except StateError as error:
             if type(error) is not StateError:
                 raise  # it is too large
-            raise StateError(f"{error}; {hint}") from None
+            raise StateError(f"{error}; {_hint(value)}") from None
 
     def places(self, start: int, end: int) -> list[tuple[int, int]]:
         """Returns the times and numbers of the values from one time on and before another."""
@@ -179,7 +177,11 @@ class Values:
 
     def items(self, start: int, end: int) -> list[tuple[int, int, Any]]:
         """Returns the values from one time on and before another, with their times and numbers."""
-        return [(time, number, self.get(time, number)) for time, number in self.places(start, end)]
+        found, get = [], self._map.get
+        for key in self._map._ordered().between(_place(start), _place(end)):
+            (time, number), value = _PLACE.unpack(key), get(key)
+            found.append((time - SIGN, number, value if self._typed else value[0]))  # type: ignore[index]
+        return found
 
     def between(self, start: int, end: int, by_number: bool = False) -> list[Any]:
         """Returns the same values alone, in the order of their times or of their numbers."""
@@ -191,10 +193,14 @@ class Values:
         found = self._map._ordered().first(_place(start))
         return None if found is None else _time_and_number(found)[0]
 
+    def last_place(self, end: int) -> tuple[int, int] | None:
+        """Returns the time and number of the latest value before some time."""
+        found = self._map._ordered().last(b"", _place(end))
+        return None if found is None else _time_and_number(found)
+
     def remove(self, start: int, end: int) -> None:
         """Removes the values from one time on and before another."""
-        for key in self._map._ordered().between(_place(start), _place(end)):
-            self._map.remove(key)
+        self._map._remove_between(_place(start), _place(end))
 
     def remove_one(self, time: int, number: int) -> None:
         self._map.remove(_place(time, number))
@@ -207,10 +213,14 @@ class Values:
         return found
 
 
+def _hint(value: Any) -> str:
+    return f"say which type the values have: returns({type(value).__name__}) on the stream, before key_by"
+
+
 def _place(time: int, number: int = 0) -> bytes:
     if time >= SIGN:
         return b"\xff" * _PLACE.size
-    return _PLACE.pack(max(time, -SIGN) + SIGN, number)
+    return _PLACE.pack(time + SIGN if time > -SIGN else 0, number)
 
 
 def _time_and_number(key: bytes) -> tuple[int, int]:

@@ -7,6 +7,7 @@ from bisect import bisect_right
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import accumulate, chain, islice
+from operator import itemgetter
 from typing import Any
 
 from ._proto import cluster_pb2 as cluster
@@ -92,6 +93,7 @@ class Values:
 class Parts:
     """How lists and maps are held and flushed, by what changed of them."""
 
+    no_parts: Any  # makes an empty change
     divided: Any  # makes what is held of a large one
     key_room = 0
 
@@ -122,15 +124,14 @@ class Parts:
 class Elements(Parts):
     """A list is held as (time, element) pairs; a change is what was added, or the whole."""
 
-    divided = DividedList
+    no_parts, divided = list, DividedList
 
     def size(self, held: Any) -> int:
         return self._size([value for _, value in held or ()])
 
     def operations(self, replaced: bool, parts: list[Any]) -> Iterator[tuple[int, bytes]]:
         op, operand = PUT if replaced else APPEND, bytearray()
-        for value in parts:
-            element = chunk(self.codec.encode(value))
+        for element in map(chunk, parts if self.codec.encode is same else map(self.codec.encode, parts)):
             if operand and len(operand) + len(element) > self.most:
                 yield op, bytes(operand)
                 op, operand = APPEND, bytearray()
@@ -144,14 +145,14 @@ class Elements(Parts):
 class Entries(Parts):
     """A map is held as a dict from encoded keys to (time, value) pairs; a change has None for what was removed."""
 
-    divided = DividedMap
+    no_parts, divided = dict, DividedMap
 
     def size(self, held: Any) -> int:
         return self._size({key: value for key, (_, value) in (held or {}).items()})
 
     def operations(self, replaced: bool, parts: dict[bytes, Any]) -> Iterator[tuple[int, bytes]]:
         removed, put = bytearray(), bytearray()
-        for key, value in sorted(parts.items(), key=lambda entry: entry[0]):
+        for key, value in sorted(parts.items(), key=itemgetter(0)):
             if value is not None:
                 entry = chunk(key) + chunk(self.codec.encode(value))
                 if put and len(put) + len(entry) > self.most:
@@ -211,7 +212,7 @@ class Table:
         if replaced is not None:
             entry.change = True, replaced
         elif not begun:
-            entry.change = False, self.kind.parts(b"")
+            entry.change = False, self.kind.no_parts()
         return entry.change[1]
 
     def find(self, keys: Sequence[Any]) -> Sequence[Any]:
