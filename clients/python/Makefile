@@ -4,6 +4,9 @@ VENV   := $(TOP)/build/venv-python
 PYTHON ?= $(VENV)/bin/python
 BUILD  := $(TOP)/build/venv-wheel
 
+# The Python programs of the benchmark of auction events, which `check` covers too.
+NEXMARK := $(TOP)/integration/nexmark/python
+
 # PyFlink and its Kafka connector, for bench-pyflink alone. apache-flink 2.2 knows Python 3.9 to 3.12: FLINK_PYTHON names one.
 FLINK        := $(abspath $(TOP))/build/venv-pyflink/flink-sql-connector-kafka-5.0.0-2.2.jar
 FLINK_PYTHON ?= python3
@@ -26,8 +29,8 @@ bench-pyflink: $(VENV) $(FLINK) ## the same beside PyFlink, which it installs; n
 
 .PHONY: check
 check: $(VENV) ## style, types, and the messages as the protos give them
-	$(PYTHON) -m ruff check .
-	$(PYTHON) -m mypy holdfast
+	$(PYTHON) -m ruff check --config pyproject.toml . $(NEXMARK)
+	$(PYTHON) -m mypy holdfast $(NEXMARK)
 	$(PYTHON) scripts/proto.py --check
 
 .PHONY: proto

@@ -1,0 +1,125 @@
+"""The queries on Quix Streams, with its state in RocksDB and in changelog topics, and a checkpoint every second.
+
+It runs with its default guarantee, at least once, which is cheaper than what Holdfast gives. Its stream has no end, so the
+program makes one: behind the last event it sends markers with a far later time, which close the last windows of every
+partition."""
+
+from typing import Any
+
+import auctions
+import msgspec
+from auctions import BID, Event
+from confluent_kafka.admin import AdminClient
+from quixstreams import Application, State
+from quixstreams.dataframe import StreamingDataFrame
+from quixstreams.dataframe.windows import Count
+from quixstreams.models.serializers import JSONDeserializer
+
+MARKER = -1  # the kind of an event that marks the end
+MARKERS = 64  # with different keys, so that each partition gets some
+FAR_LATER = 4_000_000_000_000  # ms since 1970
+
+arrived = 0  # markers
+
+
+def wanted_and_markers(event: Event) -> list[Event]:
+    kept = [event] if auctions.wanted(event) else []
+    if auctions.read == auctions.EVENTS:
+        kept += [Event(kind=MARKER, auction=-n, person=-n, price=0, time=FAR_LATER) for n in range(1, MARKERS + 1)]
+    return kept
+
+
+def grouped(app: Application, events: StreamingDataFrame, key: Any) -> StreamingDataFrame:
+    """Repartitions the events by a key, and stops the application after the last marker."""
+
+    def stop_at_end(event: Event) -> None:
+        global arrived
+        if event["kind"] == MARKER:
+            arrived += 1
+            if arrived == MARKERS:
+                app.stop()
+
+    with_markers = events.apply(wanted_and_markers, expand=True).set_timestamp(lambda event, *_: event["time"])
+    return with_markers.group_by(key, name="keyed", value_deserializer=deserializer()).update(stop_at_end)
+
+
+def deserializer() -> JSONDeserializer:
+    return JSONDeserializer(loads=msgspec.json.Decoder().decode)
+
+
+def last_bid(bid: Event, state: State) -> list[int]:
+    before = state.get("last")
+    if before is None or bid["time"] >= before["time"]:
+        state.set("last", bid)
+    return [1] if before is None and bid["kind"] != MARKER else []
+
+
+def enrich(event: Event, state: State) -> list[int]:
+    """Joins each bid with its auction or person, whichever comes first. The joins of Quix Streams do not serve here: they miss a
+    partner that has an earlier time and arrives later."""
+    if event["kind"] != BID:
+        waiting = state.get("waiting", [])
+        state.delete("waiting")
+        state.set("first", event)
+        return [number for bid in waiting for number in auctions.matches(event, bid)]
+    if (first := state.get("first")) is not None:
+        return auctions.matches(first, event)
+    state.set("waiting", [*state.get("waiting", []), event])
+    return []
+
+
+def counted(windows: Any) -> StreamingDataFrame:
+    return windows.agg(count=Count()).final(closing_strategy="partition").apply(lambda window: window["count"])
+
+
+def converted(app: Application, events: StreamingDataFrame) -> StreamingDataFrame:
+    def wanted_until_end(event: Event) -> bool:
+        if auctions.read == auctions.EVENTS - 1:
+            app.stop()
+        return auctions.wanted(event)
+
+    return events.filter(wanted_until_end).apply(auctions.convert)
+
+
+def query(app: Application, events: StreamingDataFrame) -> StreamingDataFrame:
+    def by(field: str) -> StreamingDataFrame:
+        return grouped(app, events, lambda event: str(event[field]))
+
+    match auctions.QUERY:
+        case "map":
+            return converted(app, events)
+        case "sliding":
+            return counted(by("auction").hopping_window(10_000, 2_000, grace_ms=auctions.PEER_DELAY_MS))
+        case "sessions":
+            return counted(by("person").session_window(10_000, grace_ms=auctions.PEER_DELAY_MS))
+        case "last":
+            return grouped(app, events, auctions.bidder_and_auction).apply(last_bid, stateful=True, expand=True)
+        case _:
+            return by("person" if auctions.QUERY == "table" else "auction").apply(enrich, stateful=True, expand=True)
+
+
+def delete_own_topics() -> None:
+    """Deletes the repartition and changelog topics of this run."""
+    admin = AdminClient({"bootstrap.servers": auctions.SERVERS})
+    prefixes = f"repartition__{auctions.JOB}--", f"changelog__{auctions.JOB}--"
+    if own := [topic for topic in admin.list_topics(timeout=30).topics if topic.startswith(prefixes)]:
+        for deleted in admin.delete_topics(own).values():
+            deleted.result()
+
+
+def main() -> None:
+    if auctions.QUERY == "top":
+        auctions.skip("Quix Streams allows no second group_by behind the first, which the query top needs")
+    auctions.skip_unless_for_peers()
+    app = Application(
+        broker_address=auctions.SERVERS, consumer_group=auctions.JOB, auto_offset_reset="earliest", commit_interval=1.0,
+        state_dir=auctions.DIRECTORY.removeprefix("file://"), loglevel="WARNING",
+    )
+    query(app, app.dataframe(app.topic(auctions.TOPIC, value_deserializer=deserializer()))).filter(auctions.tally)
+    app.run()
+    auctions.print_result()
+    delete_own_topics()
+
+
+if __name__ == "__main__":
+    main()
