@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Callable
 from typing import Any
 
 import msgspec
 
+from .defaults import has_class_defaults, set_defaults
 from .errors import JobProgramError
 
 NO_VALUE: Any = object()
 """What a deserializer of the client returns for a record that is to be left out."""
+NOT_FINITE = re.compile(rb"\xcb[\x7f\xff][\xf0-\xff]")  # how such a float begins in msgpack
 
 
 class WithGaps(list[Any]):
@@ -44,13 +47,21 @@ class JsonDeserializationSchema:
         self._type, self._name = type, getattr(type, "__name__", str(type))
         try:
             self._decode = msgspec.json.Decoder(type, dec_hook=_model).decode
-            if isinstance(info := msgspec.inspect.type_info(type), msgspec.inspect.CustomType) and not _is_model(info.cls):
+            info = msgspec.inspect.type_info(type)
+            if isinstance(info, msgspec.inspect.CustomType) and not _is_model(info.cls):
                 raise TypeError("expected a dataclass, a TypedDict, a pydantic model, or a type such as dict")
         except (TypeError, NameError) as error:
             raise JobProgramError(f"JsonDeserializationSchema cannot read the type {type!r}: {error}") from None
+        self._has_defaults = has_class_defaults(info)
 
     def deserialize(self, data: bytes | str) -> Any:
         """Reads one JSON text, for use in a deserializer of your own. Raises ValueError with the cause."""
+        value = self._read(data)
+        if self._has_defaults:
+            set_defaults([value])
+        return value
+
+    def _read(self, data: bytes | str) -> Any:
         try:
             return self._decode(data)
         except (msgspec.DecodeError, ValueError, RecursionError):
@@ -68,9 +79,12 @@ class JsonDeserializationSchema:
     def deserialize_all(self, records: list[Any]) -> list[Any]:
         cells = list(map(type(records[0]).value, records))
         try:
-            return list(map(self._decode, cells))
+            values = list(map(self._decode, cells))
         except (msgspec.DecodeError, ValueError, RecursionError, TypeError):
             return WithGaps([NO_VALUE if cell is None else self.deserialize(cell) for cell in cells])
+        if self._has_defaults:
+            set_defaults(values)
+        return values
 
 
 class JsonSerializationSchema:
@@ -85,19 +99,28 @@ class JsonSerializationSchema:
         if key is not None and (isinstance(key, type) and key not in (str, bytes) or not callable(key)):
             raise JobProgramError(f"JsonSerializationSchema takes a function that returns the key of a record, not {key!r}")
         self._key, self._encode = key, msgspec.json.Encoder(enc_hook=_fields).encode
+        self._pack = msgspec.msgpack.Encoder(enc_hook=_fields).encode
 
     def serialize(self, value: Any) -> bytes:
         """Returns the JSON of a value, for use in a serializer of your own. Raises ValueError with the cause."""
         try:
+            set_defaults([value])
             try:
                 text = self._encode(value)
             except UnicodeEncodeError:  # half a surrogate pair, which json.dumps escapes
                 return _dumps(value)
-            if b"null" in text:  # msgspec also writes null for NaN
+            if b"null" in text and self._may_have_nan(value):  # msgspec writes null for NaN
                 _dumps(value)
             return text
         except (TypeError, ValueError, RecursionError) as error:
             raise ValueError(f"this {type(value).__name__} cannot be written as JSON: {error}") from None
+
+    def _may_have_nan(self, value: Any) -> bool:
+        """Looks for the bits of NaN and the infinities in msgpack, which takes a fraction of what `json.dumps` takes."""
+        try:
+            return NOT_FINITE.search(self._pack(value)) is not None
+        except OverflowError:  # an integer of more than 64 bits
+            return True
 
     def __call__(self, value: Any) -> bytes | tuple[str | bytes | None, bytes]:
         return self.serialize(value) if self._key is None else (self._key(value), self.serialize(value))

@@ -78,7 +78,7 @@ class TypedJson:
             if (bare := self._bare) is not None and type(value) is bare.kind:
                 shape = tuple(map(type, bare.values(value)))
                 if len(getattr(value, "__dict__", shape)) != len(shape) or float in shape and b"null" in text:
-                    shape = None  # it has more attributes, or perhaps NaN
+                    shape = None  # it has other attributes, or perhaps NaN
                 elif shape in self._shapes:
                     return text
             if self._comes_back(text, value):
@@ -107,7 +107,7 @@ class TypedJson:
         all fields were written, later values with these types need no comparison."""
         known: Any = self._bare
         declared = all(kind is NoneType or kind in known.simple.get(name, ()) for name, kind in zip(known.fields, shape))
-        if declared and len(self._shapes) < SHAPES and list(loads(text)) == list(known.fields):
+        if declared and len(self._shapes) < SHAPES and loads(text).keys() == known.fields.keys():
             self._shapes.add(shape)
 
     def _comes_back(self, text: bytes, value: Any) -> bool:

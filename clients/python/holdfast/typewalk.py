@@ -55,10 +55,10 @@ def same(value: Any) -> Any:
     return value
 
 
-def _simple(hint: Any) -> set[type]:
+def simple_types(hint: Any) -> set[type]:
     """The types of a number, text or null; empty where it may be anything else."""
     kind, args = parts(hint)
-    found = [_simple(arg) for arg in args] if kind in UNIONS else []
+    found = [simple_types(arg) for arg in args] if kind in UNIONS else []
     return {kind} & ATOMS if not found else set().union(*found) if all(found) else set()
 
 
@@ -294,7 +294,7 @@ class Types:
             self._complete(kind)
         known.hints, unread = hints_of(kind)
         self.unread += unread
-        known.simple = {name: simple for name, hint in known.hints.items() if (simple := _simple(hint))}
+        known.simple = {name: simple for name, hint in known.hints.items() if (simple := simple_types(hint))}
         for name, default in (known.fields or dict.fromkeys(known.hints)).items():
             hint = known.hints.get(name, Any)
             try:

@@ -155,6 +155,21 @@ def test_unknown_fields_are_skipped_and_missing_ones_have_their_defaults():
     assert hf.JsonDeserializationSchema(Reading).deserialize(b'{"new":[{}],"count":1}') == Reading(1, 0.0, None)
 
 
+@dataclasses.dataclass(frozen=True)
+class Tree:
+    readings: dict[str, list[Reading]]
+    next: "Tree | None" = None
+
+
+def test_defaults_are_set_and_written_like_other_fields(monkeypatch):
+    monkeypatch.setattr(Record, "value", lambda record: record.text)
+    text, schema = b'{"readings":{"a":[{"count":1}]}}', hf.JsonDeserializationSchema(Tree)
+    for tree in schema.deserialize(text), *schema.deserialize_all([Record(text)]):
+        assert vars(tree.readings["a"][0]) == vars(Reading(1)) and "next" in vars(tree)
+    of_state = msgspec.json.decode(text, type=Tree)
+    assert json.loads(hf.JsonSerializationSchema()(of_state)) == dataclasses.asdict(of_state)
+
+
 def test_a_key_function_makes_pairs():
     assert hf.JsonSerializationSchema(key=lambda line: line.sku)(Line("a", Decimal(1))) == ("a", b'{"sku":"a","price":"1"}')
 
