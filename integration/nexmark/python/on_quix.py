@@ -1,7 +1,7 @@
 """The queries on Quix Streams, with its state in RocksDB and in changelog topics, and a checkpoint every second.
 
 It runs with its default guarantee, at least once, which is cheaper than what Holdfast gives. Its stream has no end, so the
-program makes one: behind the last event it sends markers with a far later time, which close the last windows of every
+program makes one: behind the last event it sends markers with a later time, which close the last windows of every
 partition."""
 
 from typing import Any
@@ -17,7 +17,7 @@ from quixstreams.models.serializers import JSONDeserializer
 
 MARKER = -1  # the kind of an event that marks the end
 MARKERS = 64  # with different keys, so that each partition gets some
-FAR_LATER = 4_000_000_000_000  # ms since 1970
+LATER_MS = auctions.PEER_DELAY_MS + 60_000  # than the last event
 
 arrived = 0  # markers
 
@@ -25,7 +25,8 @@ arrived = 0  # markers
 def wanted_and_markers(event: Event) -> list[Event]:
     kept = [event] if auctions.wanted(event) else []
     if auctions.read == auctions.EVENTS:
-        kept += [Event(kind=MARKER, auction=-n, person=-n, price=0, time=FAR_LATER) for n in range(1, MARKERS + 1)]
+        time = event["time"] + LATER_MS
+        kept += [Event(kind=MARKER, auction=-n, person=-n, price=0, time=time) for n in range(1, MARKERS + 1)]
     return kept
 
 
@@ -39,8 +40,8 @@ def grouped(app: Application, events: StreamingDataFrame, key: Any) -> Streaming
             if arrived == MARKERS:
                 app.stop()
 
-    with_markers = events.apply(wanted_and_markers, expand=True).set_timestamp(lambda event, *_: event["time"])
-    return with_markers.group_by(key, name="keyed", value_deserializer=deserializer()).update(stop_at_end)
+    keyed = events.apply(wanted_and_markers, expand=True).group_by(key, name="keyed", value_deserializer=deserializer())
+    return keyed.set_timestamp(lambda event, *_: event["time"]).update(stop_at_end)
 
 
 def deserializer() -> JSONDeserializer:
@@ -56,15 +57,19 @@ def last_bid(bid: Event, state: State) -> list[int]:
 
 def enrich(event: Event, state: State) -> list[int]:
     """Joins each bid with its auction or person, whichever comes first. The joins of Quix Streams do not serve here: they miss a
-    partner that has an earlier time and arrives later."""
+    partner that has an earlier time and arrives later. Its state has no lists, so each waiting bid is a value of its own."""
     if event["kind"] != BID:
-        waiting = state.get("waiting", [])
-        state.delete("waiting")
+        names = [f"bid-{n}" for n in range(state.get("waiting", 0))]
+        waiting = [state.get(name) for name in names]
+        for name in "waiting", *names:
+            state.delete(name)
         state.set("first", event)
         return [number for bid in waiting for number in auctions.matches(event, bid)]
     if (first := state.get("first")) is not None:
         return auctions.matches(first, event)
-    state.set("waiting", [*state.get("waiting", []), event])
+    count = state.get("waiting", 0)
+    state.set(f"bid-{count}", event)
+    state.set("waiting", count + 1)
     return []
 
 
