@@ -19,7 +19,7 @@ from .checkpoint import Checkpoints, is_safe
 from .divided import Pages
 from .errors import Failure, StateError, TooLargeError
 from .eventtime import TELL_EVERY, DueRequest, EventTime
-from .failures import failure
+from .failures import failure, fitted
 from .inputs import Inputs
 from .keys import VOTERS
 from .pace import Pace
@@ -205,7 +205,7 @@ class Attempt:
                 self.wait()
         except Over:
             return
-        self.link.send(pb.OperatorMessage(failed=report))
+        self.link.send(pb.OperatorMessage(failed=fitted(report, self.window.limits.message_bytes)))
         self.slot.failed(self.id, report)
 
     def _drain(self) -> None:

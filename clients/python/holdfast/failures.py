@@ -25,6 +25,7 @@ PREFIX = "__holdfast.errors."  # of the headers of a dead letter
 SAID = "topic", "partition", "offset", "operator"  # of what a failure says, in the headers of a dead letter
 ERROR_BYTES = 8 << 10  # of what the host is told of an error
 PIECE_BYTES, ERROR_CHARACTERS, STACK_CHARACTERS = 100, 2000, 8 << 10
+ENVELOPE_BYTES = 32  # what a message has around a report, at most
 WINDOW = 60.0  # s of which a share is counted
 JUDGED_FROM = 100  # failures in a window, before their share says something
 LOG_LINES, LOG_WINDOW = 10, 10.0  # lines about records that were passed over, at most, in as many s
@@ -333,3 +334,11 @@ def failure(error: BaseException, record: Any = None, together: int = 1) -> pb.F
         return failed(pb.FAILURE_CLASS_USER, reason, where + (str(error) if large else text(error)), {"stack": stack(error)})
     more = metadata(record, why) | {"stack": stack(error)}
     return failed(pb.FAILURE_CLASS_USER, reason, message(record, why, together), more)
+
+
+def fitted(report: pb.Failed, message_bytes: int) -> pb.Failed:
+    """Cuts the end off the stack of a report that would not fit into a message."""
+    excess = report.ByteSize() + ENVELOPE_BYTES - message_bytes
+    if excess > 0 and "stack" in report.error.metadata:
+        report.error.metadata["stack"] = report.error.metadata["stack"].encode()[:-excess].decode(errors="ignore")
+    return report

@@ -419,3 +419,11 @@ def test_record_that_ended_attempts_is_named_where_none_may_fail():
 ])
 def test_piece_of_a_value(value, shown):
     assert failures.shown(value) == shown
+
+
+def test_a_report_loses_the_end_of_its_stack_to_fit_into_a_message():
+    report = failure(ValueError("é" * 300))
+    whole, size = report.error.metadata["stack"], report.ByteSize()
+    assert failures.fitted(report, size + 100).error.metadata["stack"] == whole
+    cut = failures.fitted(report, size - 100).error.metadata["stack"]
+    assert report.ByteSize() < size - 100 and cut and whole.startswith(cut)
