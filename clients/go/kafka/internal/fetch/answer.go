@@ -13,6 +13,7 @@ type answer struct {
 	p       *partition
 	err     error
 	bytes   int    // what it holds in memory
+	since   int    // Reader.released when it arrived
 	raw     []byte // whole batches that are not begun
 	records records
 	aborted []kmsg.FetchResponseTopicPartitionAbortedTransaction // by first offset
@@ -73,7 +74,7 @@ func (a *answer) nextBatch(u *unpacker, readCommitted bool) (more bool, err erro
 	if err != nil {
 		return false, err
 	}
-	a.records = records{header: h}
+	a.records, a.p.timestamp = records{header: h}, h.maxTimestamp
 	if readCommitted && a.skips(&h, b) || h.is(controlBit) {
 		return true, nil
 	}

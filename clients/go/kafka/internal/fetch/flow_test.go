@@ -1,10 +1,13 @@
 package fetch_test
 
 import (
+	"fmt"
 	"runtime"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/holdfast-io/holdfast/clients/go/kafka/internal/fetch"
 	"github.com/holdfast-io/holdfast/internal/await"
@@ -58,8 +61,9 @@ func TestReader_AddWhileReading(t *testing.T) {
 
 // A batch that is larger than the limits comes alone, and in its turn.
 func TestReader_LargeBatchesTakeTurns(t *testing.T) {
-	r := together(t, 20)
+	r := together(t, 0)
 	for range 20 {
+		r.write(0, 100)
 		r.write(1, 100)
 	}
 	r.open(fetch.Options{PartitionBytes: 1, MaxBytes: 1}, 0, 1)
@@ -101,4 +105,32 @@ func TestReader_CloseEndsLongPolls(t *testing.T) {
 func stacks() string {
 	b := make([]byte, 1<<20)
 	return string(b[:runtime.Stack(b, true)])
+}
+
+// An answer with many batches does not take its partition far ahead of the others, and the turns lose no record.
+func TestReader_PartitionsAdvanceTogether(t *testing.T) {
+	const batches, records = 10, 300
+	r := together(t, 0)
+	for batch := range int64(batches) {
+		for partition := range int32(2) {
+			all := make([]*kgo.Record, records)
+			for i := range all {
+				all[i] = &kgo.Record{Topic: topic, Partition: partition, Timestamp: time.Unix(1+batch, 0), Value: fmt.Append(nil, batch*records+int64(i))}
+			}
+			require.NoError(t, r.kafka.ProduceSync(t.Context(), all...).FirstErr())
+		}
+	}
+	a := r.observe()
+	r.open(fetch.Options{}, 0, 1)
+	await.Until(t, patience, "all records to arrive", func() bool {
+		_, first := a.of(0)
+		_, second := a.of(1)
+		return first+second == 2*batches*records
+	})
+	for r.next[0]+r.next[1] < 2*batches*records {
+		require.NoError(t, r.poll())
+		if ahead := r.next[0] - r.next[1]; max(ahead, -ahead) > 3*records {
+			t.Fatalf("the partitions are at %v, want them at most three batches apart", r.next)
+		}
+	}
 }

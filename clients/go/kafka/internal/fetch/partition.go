@@ -20,7 +20,9 @@ type partition struct {
 
 	// position is what Poll gives next; its goroutine has it.
 	position source.Position
-	high     atomic.Int64
+	// timestamp is the highest of the batch that Poll began last; its goroutine has it too.
+	timestamp int64
+	high      atomic.Int64
 
 	// The rest is guarded by Reader.mu.
 

@@ -37,6 +37,8 @@ const (
 	firstPoll = 50 * time.Millisecond
 	// rowsAtOnce is how many records are decoded at a time.
 	rowsAtOnce = 1024
+	// turnRecords is how many records an answer gives before another may have its turn, at the end of a batch.
+	turnRecords = 256
 )
 
 // Reader reads partitions, each from an offset on. Poll, Add and Positions are for one
@@ -51,6 +53,7 @@ type Reader struct {
 	unpack  *unpacker
 
 	current *answer // what Poll takes records from; nil: the next one
+	given   int     // records of current in this turn
 	rows    []source.Row
 	ready   chan struct{} // has one when something has arrived
 
@@ -59,6 +62,7 @@ type Reader struct {
 	partitions []*partition
 	arrived    []*answer
 	heldBytes  int // of those that arrived and are not released
+	released   int // bytes of all answers so far
 	feeds      int // how often a partition got records
 
 	wake chan struct{} // has one when something may be fetched
@@ -176,6 +180,11 @@ func (r *Reader) Poll(ctx context.Context, b *source.Batch, most, maxBytes int) 
 			r.putBack(a.p)
 			return a.p.failed(err)
 		}
+		if more && a.records.left == 0 && len(a.raw) > 0 && r.given >= turnRecords {
+			r.mu.Lock()
+			r.current, r.arrived = nil, slices.Insert(r.arrived, 0, a) // before later answers of its partition
+			r.mu.Unlock()
+		}
 	}
 	return nil
 }
@@ -186,8 +195,9 @@ func (r *Reader) next(ctx context.Context, wait bool) *answer {
 	for {
 		r.mu.Lock()
 		if len(r.arrived) > 0 {
-			a := r.arrived[0]
-			r.arrived = slices.Delete(r.arrived, 0, 1)
+			i := r.choose()
+			a := r.arrived[i]
+			r.arrived, r.given = slices.Delete(r.arrived, i, i+1), 0
 			r.mu.Unlock()
 			return a
 		}
@@ -208,12 +218,31 @@ func (r *Reader) next(ctx context.Context, wait bool) *answer {
 	}
 }
 
+// choose returns the index of the answer whose partition is furthest back in time, unless another one has waited too long. Partitions then
+// advance together, so windows and joins hold less while a backlog is read. The caller holds mu.
+func (r *Reader) choose() int {
+	earliest, oldest := 0, 0
+	for i, a := range r.arrived {
+		if a.p.timestamp < r.arrived[earliest].p.timestamp {
+			earliest = i
+		}
+		if a.since < r.arrived[oldest].since {
+			oldest = i
+		}
+	}
+	if r.released-r.arrived[oldest].since > r.options.HeldBytes/4 {
+		return oldest
+	}
+	return earliest
+}
+
 // release is done with an answer, which makes room for another.
 func (r *Reader) release(a *answer) {
 	r.current = nil
 	r.mu.Lock()
 	a.p.held--
 	r.heldBytes -= a.bytes
+	r.released += a.bytes
 	r.mu.Unlock()
 	r.notify()
 }
@@ -262,7 +291,7 @@ func (r *Reader) take(a *answer, b *source.Batch, most, room int) (more bool, er
 	for i := range rows[:n] {
 		rows[i].Split = p.index
 	}
-	if n > 0 {
+	if r.given += n; n > 0 {
 		b.AppendRecords(a.records.data[begin:a.records.at], rows[:n])
 		p.advance(rows[n-1].Offset+1, a.records.leaderEpoch)
 	}

@@ -198,6 +198,7 @@ func (r *Reader) batches(p *partition, f *kmsg.FetchResponseTopicPartition) {
 func (r *Reader) report(p *partition, err error) { r.hand(&answer{p: p, err: err}) }
 
 func (r *Reader) hand(a *answer) {
+	a.since = r.released
 	a.p.held++
 	r.heldBytes += a.bytes
 	r.arrived = append(r.arrived, a)
