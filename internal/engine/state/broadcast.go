@@ -29,7 +29,7 @@ func NewBroadcast[K, V any](op *chain.Operator, d Spec[V]) (*Broadcast[K, V], er
 	if err != nil {
 		return nil, fmt.Errorf("operator state %q: keys: %w", d.Name, err)
 	}
-	values, err := CodecOf(op, d.Name, d.Version, d.Migrations)
+	values, err := elementCodec(op, d)
 	if err != nil {
 		return nil, fmt.Errorf("operator state %q: %w", d.Name, err)
 	}

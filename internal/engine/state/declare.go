@@ -75,16 +75,25 @@ func (d *declaration) valueType() statevalue.Type {
 	return statevalue.Other
 }
 
-// CodecOf returns the codec for the values of a state. The codec logs a warning if encoding loses a part of a value.
+// CodecOf returns the codec for a state with one value for each key. The codec logs a warning if encoding loses a part of a value.
 func CodecOf[T any](op *chain.Operator, name string, version uint32, migrations []statecodec.Migration[T]) (statecodec.Codec[T], error) {
+	return codecOf(op, Spec[T]{Name: name, Version: version, Migrations: migrations}, true)
+}
+
+// elementCodec is like CodecOf for the elements of a list or map, which are seldom read right after they are written.
+func elementCodec[T any](op *chain.Operator, d Spec[T]) (statecodec.Codec[T], error) {
+	return codecOf(op, d, false)
+}
+
+func codecOf[T any](op *chain.Operator, d Spec[T], rereads bool) (statecodec.Codec[T], error) {
 	if op.Values != nil {
-		if rows, ok := op.Values.Codec(name).(statecodec.Codec[T]); ok {
+		if rows, ok := op.Values.Codec(d.Name).(statecodec.Codec[T]); ok {
 			return rows, nil
 		}
 	}
-	c, err := statecodec.Versioned(version, migrations)
-	return statecodec.Watch(statecodec.Cached(c), func(lost string) {
-		op.Log.Warn(fmt.Sprintf("state %q%s; encoding/json keeps exported fields of concrete types (`json:\"-\"` on a field says that it is not to be kept)", name, lost))
+	c, err := statecodec.Versioned(d.Version, d.Migrations)
+	return statecodec.Watch(statecodec.Cached(c, rereads), func(lost string) {
+		op.Log.Warn(fmt.Sprintf("state %q%s; encoding/json keeps exported fields of concrete types (`json:\"-\"` on a field says that it is not to be kept)", d.Name, lost))
 	}), err
 }
 

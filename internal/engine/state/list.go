@@ -21,7 +21,7 @@ type List[T any] struct {
 
 // NewList declares a state with a list for each key.
 func NewList[T any](op *chain.Operator, d Spec[T]) (*List[T], error) {
-	c, err := CodecOf(op, d.Name, d.Version, d.Migrations)
+	c, err := elementCodec(op, d)
 	if err != nil {
 		return nil, fmt.Errorf("state %q: %w", d.Name, err)
 	}

@@ -29,7 +29,7 @@ func NewMap[K, V any](op *chain.Operator, d Spec[V]) (*Map[K, V], error) {
 	if err != nil {
 		return nil, fmt.Errorf("state %q: keys: %w", d.Name, err)
 	}
-	values, err := CodecOf(op, d.Name, d.Version, d.Migrations)
+	values, err := elementCodec(op, d)
 	if err != nil {
 		return nil, fmt.Errorf("state %q: %w", d.Name, err)
 	}

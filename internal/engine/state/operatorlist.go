@@ -21,7 +21,7 @@ type OperatorList[T any] struct {
 
 // NewOperatorList declares a list that belongs to the subtask.
 func NewOperatorList[T any](op *chain.Operator, d Spec[T], mode holdfastv1.OperatorStateMode) (*OperatorList[T], error) {
-	c, err := CodecOf(op, d.Name, d.Version, d.Migrations)
+	c, err := elementCodec(op, d)
 	if err != nil {
 		return nil, fmt.Errorf("operator state %q: %w", d.Name, err)
 	}

@@ -26,11 +26,13 @@ type cache[T any] struct {
 type cached[T any] struct {
 	encoded []byte
 	value   T
+	// missed is the hash of the last value that was looked for here and not found.
+	missed uint64
 }
 
-// Cached returns a codec that does not parse JSON again which it has recently read or written. Each caller still gets a value of its
-// own. The codec is not safe for concurrent use.
-func Cached[T any](c Codec[T]) Codec[T] {
+// Cached returns a codec that does not parse JSON again which it reads often. Each caller still gets a value of its own. Set rereads
+// if what is written is usually read next, as in a value state. The codec is not safe for concurrent use.
+func Cached[T any](c Codec[T], rereads bool) Codec[T] {
 	t := reflect.TypeFor[T]()
 	if c.Name != "json" || len(c.Migrates) > 0 || !copyable(t, nil) {
 		return c
@@ -38,21 +40,23 @@ func Cached[T any](c Codec[T]) Codec[T] {
 	recent := &cache[T]{seed: maphash.MakeSeed(), unshare: unsharer(t), room: new(T)}
 	encode, decode := c.Encode, c.Decode
 	c.Decode = func(b []byte) (T, error) {
-		slot := recent.slot(b)
+		slot, hash := recent.slot(b)
 		if len(b) > 0 && bytes.Equal(slot.encoded, b) {
 			return recent.copy(slot.value), nil
 		}
 		v, err := decode(b)
-		if err == nil {
+		if err == nil && slot.missed == hash { // values that are read only once would push out the others
 			recent.put(slot, b, v)
 		}
+		slot.missed = hash
 		return v, err
 	}
-	if roundTrips(t) {
+	if rereads && roundTrips(t) {
 		c.Encode = func(dst []byte, v T) ([]byte, error) {
 			out, err := encode(dst, v)
 			if b := out[len(dst):]; err == nil && !mayHaveReplacements(b) {
-				recent.put(recent.slot(b), b, v)
+				slot, _ := recent.slot(b)
+				recent.put(slot, b, v)
 			}
 			return out, err
 		}
@@ -65,11 +69,12 @@ func mayHaveReplacements(b []byte) bool {
 	return bytes.IndexByte(b, '\\') >= 0 || bytes.IndexByte(b, "\uFFFD"[0]) >= 0
 }
 
-func (c *cache[T]) slot(encoded []byte) *cached[T] {
+func (c *cache[T]) slot(encoded []byte) (*cached[T], uint64) {
 	if c.slots == nil {
 		c.slots = make([]cached[T], cacheSlots)
 	}
-	return &c.slots[maphash.Bytes(c.seed, encoded)%cacheSlots]
+	hash := maphash.Bytes(c.seed, encoded)
+	return &c.slots[hash%cacheSlots], hash
 }
 
 func (c *cache[T]) put(slot *cached[T], encoded []byte, v T) {

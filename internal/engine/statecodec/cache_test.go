@@ -68,7 +68,7 @@ func readsAsJSON[T any](t interface{ Fatalf(string, ...any) }, c Codec[T], v T) 
 	if err := json.Unmarshal(b, &want); err != nil {
 		t.Fatalf("%s: %v", b, err)
 	}
-	for read := range 3 {
+	for read := range 4 {
 		got, err := c.Decode(b)
 		if err != nil || !reflect.DeepEqual(got, want) {
 			t.Fatalf("read %d of %s: got %+v (%v), want %+v", read, b, got, err, want)
@@ -80,7 +80,7 @@ func readsAsJSON[T any](t interface{ Fatalf(string, ...any) }, c Codec[T], v T) 
 func cachedCodec[T any](t *testing.T) Codec[T] {
 	c, err := New[T]()
 	require.NoError(t, err)
-	return Cached(c)
+	return Cached(c, true)
 }
 
 func TestCached_SharesNothing(t *testing.T) {
@@ -117,20 +117,21 @@ func TestCached_LosesWhatJSONLoses(t *testing.T) {
 	check(t, tree{[]tree{{[]tree{{}}}}})
 }
 
-func TestCached_ParsesOnce(t *testing.T) {
+func TestCached_SparesParsing(t *testing.T) {
 	plain, err := New[line]()
 	require.NoError(t, err)
 	parsed, decode := 0, plain.Decode
 	plain.Decode = func(b []byte) (line, error) { parsed++; return decode(b) }
-	c := Cached(plain)
+	c := Cached(plain, true)
 	written, err := c.Encode(nil, line{SKU: "written"})
 	require.NoError(t, err)
-	for _, b := range [][]byte{written, written, []byte(`{"sku":"fetched"}`), []byte(`{"sku":"fetched"}`)} {
+	fetched := []byte(`{"sku":"fetched"}`)
+	for _, b := range [][]byte{written, written, fetched, fetched, fetched, fetched} {
 		_, err := c.Decode(b)
 		require.NoError(t, err)
 	}
-	if parsed != 1 {
-		t.Errorf("%d values were parsed, want only the one that was not written here, once", parsed)
+	if parsed != 2 {
+		t.Errorf("%d values were parsed, want 2: the first two reads of the value that was not written here", parsed)
 	}
 	if _, err := c.Decode(nil); err == nil {
 		t.Error("no bytes were decoded to a value, want an error")
@@ -141,7 +142,8 @@ func TestCache_IsBounded(t *testing.T) {
 	c := &cache[int]{seed: maphash.MakeSeed()}
 	for i := range 3000 {
 		b := fmt.Append(nil, i, strings.Repeat("x", i*i%20_000))
-		c.put(c.slot(b), b, i)
+		slot, _ := c.slot(b)
+		c.put(slot, b, i)
 	}
 	held := 0
 	for _, slot := range c.slots {

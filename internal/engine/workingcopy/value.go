@@ -119,7 +119,7 @@ func (e Entry) Elements(f func(element []byte) error) error {
 	}
 	r, ttl := e.table.rules, e.table.ttl()
 	var live []byte
-	over := 0
+	over, kept, refreshes := 0, 0, r.RefreshOnRead && ttl.Ms > 0
 	for list := e.valueBytes(); len(list) > 0; {
 		el, rest, err := statevalue.NextElement(list, ttl.Ms > 0)
 		if err != nil {
@@ -134,13 +134,15 @@ func (e Entry) Elements(f func(element []byte) error) error {
 			if err := f(el.Value); err != nil {
 				return err
 			}
-			live = statevalue.AppendElement(live, el.Value)
+			if kept++; refreshes {
+				live = statevalue.AppendElement(live, el.Value)
+			}
 		}
 	}
 	switch {
-	case len(live) == 0 && over > 0:
+	case kept == 0 && over > 0:
 		return e.Apply(statevalue.OpDelete, nil)
-	case r.RefreshOnRead && ttl.Ms > 0 && over == 0:
+	case refreshes && over == 0:
 		return e.Apply(statevalue.OpPut, live)
 	}
 	return nil
