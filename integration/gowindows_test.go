@@ -10,6 +10,8 @@ import (
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/clients/go/datagen"
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // expectLines executes a program until it ends, and kills a node once it has put out some lines. Each of them is one of those that are
@@ -113,4 +115,36 @@ func TestGoTableJoin_ReadsTheTableFirst(t *testing.T) {
 		return fmt.Sprintf("%s@%d=%d", e.Key, e.At.UnixMilli()/10, *newest), nil
 	})).PrintTo(out)
 	expectLines(t, c, env, out, want)
+}
+
+// Values are combined before they are sent, which shows neither in the results nor in the totals.
+func TestGoWindows_CombinedValuesCountSingly(t *testing.T) {
+	const records = 3000
+	c, out, name := harness.InProcess(t, harness.Options{Size: 1}), &lines{}, harness.RandomName("combined")
+	env := windowsEnv(t, c, 2)
+	keyed := holdfast.KeyBy(everyTenMs(env, "events", records, 0), func(e event) string { return e.Key })
+	sums, ofTimes := map[string]int64{}, holdfast.SumOf(func(e event) int64 { return e.At.UnixMilli() })
+	for offset := range int64(records) {
+		sums[fmt.Sprintf("k%d@%d", offset%7, offset/1000)] += 2 * offset * 10
+	}
+	type sum = holdfast.WindowResult[string, int64]
+	results := holdfast.AggregateWindow(holdfast.Window(keyed, holdfast.TumblingEventTimeWindows(10*time.Second)), "sums", ofTimes)
+	holdfast.Map(results, "lines", holdfast.MapFunc[sum, string](func(s sum) (string, error) {
+		return fmt.Sprintf("%s@%d=%d", s.Key, s.Window.Start/10_000, s.Value), nil
+	})).PrintTo(out)
+	require.NoError(t, env.Execute(t.Context(), name))
+	var want []string
+	for window, n := range sums {
+		want = append(want, fmt.Sprintf("%s=%d", window, n))
+	}
+	if got := slices.Sorted(slices.Values(out.all())); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
+		t.Errorf("got  %q\nwant %q", got, want)
+	}
+	d, err := c.Describe(name)
+	require.NoError(t, err)
+	if !slices.ContainsFunc(d.GetTotals(), func(o *holdfastv1.OperatorTotals) bool {
+		return o.GetOperatorUid() == "sums" && o.GetRecordsIn() == 2*records
+	}) {
+		t.Errorf("the totals are %v, want %d records into sums", d.GetTotals(), 2*records)
+	}
 }

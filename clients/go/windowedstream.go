@@ -87,11 +87,16 @@ func (w *WindowedStream[K, T]) EarlyResults(every time.Duration) *WindowedStream
 }
 
 // AggregateWindow computes one result for each window with fn. Only the accumulator is stored, not the values.
+//
+// [Count], [MinOf], [MaxOf] and [SumOf] of integers are the cheapest choice for tumbling and sliding windows, because their values are
+// combined before they are sent to other subtasks. A function that extracts their numbers may therefore run in the sending subtask.
 func AggregateWindow[K Key, T, ACC, OUT any](w *WindowedStream[K, T], uid string, fn AggregateFunction[T, ACC, OUT]) *DataStream[WindowResult[K, OUT]] {
 	start := func() (window.Contents[T, OUT], window.Finisher[K, OUT, WindowResult[K, OUT]], any) {
 		return &window.Aggregated[T, ACC, OUT]{Fn: fn}, asResult[K, OUT], nil
 	}
-	return &DataStream[WindowResult[K, OUT]]{window.Add(&w.windows, uid, aggregate.Kind(fn, "aggregate"), chain.IsNilValue(fn), start)}
+	out := window.Add(&w.windows, uid, aggregate.Kind(fn, "aggregate"), chain.IsNilValue(fn), start)
+	window.Combine[T, ACC, OUT](out.Node, w.windows.Plan, fn)
+	return &DataStream[WindowResult[K, OUT]]{out}
 }
 
 // ReduceWindow combines all values of each window into one with fn.

@@ -144,6 +144,18 @@ func Kind(fn any, own string) string {
 	return own
 }
 
+// Commutes reports whether fn is a built-in function whose accumulator is a number that does not depend on the order of the values. A sum of
+// floats does, through rounding.
+func Commutes[IN, ACC, OUT any](fn Function[IN, ACC, OUT]) bool {
+	switch Kind(fn, "") {
+	case "count", "min", "max":
+		return true
+	case "sum":
+		return !reflect.ValueOf(*new(ACC)).CanFloat()
+	}
+	return false
+}
+
 // meanLike is Mean, or the public type with the same fields.
 type meanLike interface {
 	~struct {

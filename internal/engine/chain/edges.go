@@ -69,7 +69,7 @@ func AddInput[T any](s Input[T], n *Node, open opener[T]) {
 			if err != nil {
 				return value
 			}
-			v, err := codec.Decode(value)
+			v, _, err := codec.DecodeFirst(value)
 			if err != nil {
 				return value
 			}
@@ -87,7 +87,10 @@ func AddInput[T any](s Input[T], n *Node, open opener[T]) {
 			out, err := open(b, false)
 			return func(value []byte) error {
 				here.Enter()
-				v, err := codec.Decode(value)
+				v, rest, err := codec.DecodeFirst(value)
+				if err == nil && len(rest) > 0 {
+					err = b.Task.noteCombined(n, rest)
+				}
 				if err != nil {
 					return fmt.Errorf("decode a value of %s: %w", p.out.Node.UID, err)
 				}
@@ -184,7 +187,7 @@ func (o *Output[T]) send(b *Builder, c consumer[T], e *holdfastv1.EdgeId, direct
 	}
 	here, out := b.Place(c.to.UID), b.Runtime.EdgeOutput(e)
 	key, room := []byte{}, []byte{}
-	return UnkeyedInput(b, direct, func(v T) error {
+	send := func(v T, more *Combined) error {
 		here.Enter()
 		var k []byte
 		if c.by != nil {
@@ -211,11 +214,19 @@ func (o *Output[T]) send(b *Builder, c consumer[T], e *holdfastv1.EdgeId, direct
 		if err != nil {
 			return fmt.Errorf("encode a value of %s: %w", o.Node.UID, err)
 		}
+		if more != nil && more.Others > 0 {
+			value = more.append(value)
+		}
 		if value != nil {
 			room = value
 		}
 		return out.PutRow(k, value, b.Task.Timestamp(), subtask, b.Task.origin())
-	}), nil
+	}
+	// What a failed record has added to an accumulator cannot be taken back.
+	if c.to.Combining != nil && c.to.Combining.New != nil && codec.Delimited() && !direct && b.Task.Guard == nil && b.Task.Scheduler == nil {
+		return combiningInput(b, here, c, send), nil
+	}
+	return UnkeyedInput(b, direct, func(v T) error { return send(v, nil) }), nil
 }
 
 // Codec returns a codec for the values of the output. The codec is not safe for concurrent use.

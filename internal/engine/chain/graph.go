@@ -78,6 +78,8 @@ type Node struct {
 	Writes bool
 	// Definition is set for a window or a join.
 	Definition *holdfastv1.OperatorDefinition
+	// Combining is set for a window.
+	Combining *Combining
 	// takesLetters is set for a sink of its chain's dead letters.
 	takesLetters bool
 	// Plan opens a copy of the operator's function to learn its states. It is nil if there is no function.

@@ -37,6 +37,8 @@ type Task struct {
 	Revising map[int]bool
 	Revision any
 	Counts   Counts
+	// combined has what each record of the run stands for besides its value. It may be shorter than the run.
+	combined []Combined
 	// OutputAt, if set, overrides the timestamp of emitted values.
 	OutputAt  OutputTime
 	Sinks     []*slot.Output
@@ -182,7 +184,7 @@ func (t *Task) process(n int) (int, error) {
 // Reset implements slot.Task.
 func (t *Task) Reset() {
 	t.Counts.endRun(t.FailedRecords())
-	t.Run, t.Collected = nil, 0
+	t.Run, t.Collected, t.combined = nil, 0, t.combined[:0]
 	for _, s := range t.stages {
 		s.reset()
 	}

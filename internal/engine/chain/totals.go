@@ -17,6 +17,8 @@ const (
 	countSkipped
 	countDeadLettered
 	CountRevised
+	// countCombined is for the values that combined records stand for, besides their own.
+	countCombined
 	countsOfOperator
 )
 
@@ -131,7 +133,7 @@ func (c *Counts) totals(failed map[int]*slot.RecordError) []*holdfastv1.Operator
 		}
 		of[o.node] = all[i]
 	}
-	all[0].RecordsIn = c.read + uint64(c.Ended)
+	all[0].RecordsIn = c.read + uint64(c.Ended) + c.values[countCombined]
 	for _, o := range c.outputs {
 		n := c.values[o.index] + c.endedEarly(o, failed)
 		of[o.from].RecordsOut += n

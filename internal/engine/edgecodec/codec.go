@@ -16,6 +16,20 @@ type Codec[T any] struct {
 	Encode func(dst []byte, v T) ([]byte, error)
 	// Decode keeps nothing of b.
 	Decode func(b []byte) (T, error)
+	// first is nil if a value does not show where it ends.
+	first func(b []byte) (T, []byte, error)
+}
+
+// Delimited reports whether an encoded value shows where it ends, so that other bytes may follow it.
+func (c *Codec[T]) Delimited() bool { return c.first != nil }
+
+// DecodeFirst is like Decode, but if the codec is delimited it allows more bytes after the value, and returns them.
+func (c *Codec[T]) DecodeFirst(b []byte) (v T, rest []byte, err error) {
+	if c.first != nil {
+		return c.first(b)
+	}
+	v, err = c.Decode(b)
+	return v, nil, err
 }
 
 var errDamaged = errors.New("the bytes of a value are damaged, or another version of the program wrote them")
@@ -95,7 +109,16 @@ func derived[T any]() (Codec[T], error) {
 	room, zero := new(T), *new(T)
 	in := reflect.ValueOf(room).Elem()
 	w, r := new(writer), new(reader)
+	first := func(b []byte) (T, []byte, error) {
+		*room = zero // a panic may have left something
+		*r = reader{b: b}
+		c.read(r, in)
+		v := *room
+		*room = zero
+		return v, r.b, r.err
+	}
 	return Codec[T]{
+		first: first,
 		Encode: func(dst []byte, v T) ([]byte, error) {
 			*room = v
 			*w = writer{b: dst}
@@ -104,15 +127,11 @@ func derived[T any]() (Codec[T], error) {
 			return w.b, w.err
 		},
 		Decode: func(b []byte) (T, error) {
-			*room = zero
-			*r = reader{b: b}
-			c.read(r, in)
-			if r.err == nil && len(r.b) > 0 {
-				r.err = errDamaged
+			v, rest, err := first(b)
+			if err == nil && len(rest) > 0 {
+				err = errDamaged
 			}
-			v := *room
-			*room = zero
-			return v, r.err
+			return v, err
 		},
 	}, nil
 }

@@ -215,6 +215,9 @@ func AnswerGet(g *holdfastv1.Get, look func(sec *holdfastv1.KeySection, key stri
 	v := &holdfastv1.Values{FencingToken: g.GetFencingToken(), RequestId: g.GetRequestId(), Last: true, TimeMs: time.Now().UnixMilli()}
 	for i, sec := range g.GetSections() {
 		out := &holdfastv1.ValueSection{StateId: sec.GetStateId(), Section: uint32(i)}
+		if sec.GetDue() != nil {
+			out.Timers = &holdfastv1.Timers{}
+		}
 		for _, key := range Cells(sec.GetKeys(), sec.GetKeyLengths()) {
 			value, ok := look(sec, key)
 			found := byte(0)

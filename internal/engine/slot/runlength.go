@@ -24,6 +24,9 @@ func (rt *Runtime) TakesRuns() { rt.a.runs.most = 1 }
 // TakesLongRuns is like TakesRuns for a task in which each run costs round trips. Runs then grow as long as their pace allows.
 func (rt *Runtime) TakesLongRuns() { rt.a.runs.most, rt.a.runs.costsTrips = 1, true }
 
+// PrefersLongRuns declares that the task has less to do for each record if runs are long.
+func (rt *Runtime) PrefersLongRuns() { rt.a.runs.long = true }
+
 // runLength chooses how many records the next run has.
 type runLength struct {
 	memory *memoryShare
@@ -32,11 +35,13 @@ type runLength struct {
 	// costsTrips is set if each run costs round trips, and tripsTime is how long a run may take for that reason.
 	costsTrips bool
 	tripsTime  time.Duration
+	// long is set by PrefersLongRuns.
+	long bool
 }
 
 func (r *runLength) next() int {
 	size := r.records
-	if r.costsTrips {
+	if r.costsTrips || r.long {
 		size = longRun
 	}
 	if r.most > 0 {

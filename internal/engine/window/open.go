@@ -27,8 +27,11 @@ type openWindows[T, V any] struct {
 	closedThrough int64
 	every         int64 // ms between early results, 0: there are none
 	results       []windowResult[V]
-	// acc is used again.
-	acc []byte
+	// combined is the accumulator that the current record brings along, or nil.
+	combined []byte
+	// acc and pair are used again.
+	acc  []byte
+	pair [2]Part
 }
 
 // windowResult is what a window has made of its values.
@@ -140,7 +143,7 @@ func (o *openWindows[T, V]) keep(closed closedParts) error {
 
 // add takes a value into a part.
 func (o *openWindows[T, V]) add(p *Part, v T, place int64) (err error) {
-	o.acc, err = o.contents.Accumulate(o.acc[:0], p.Acc, v, place)
+	o.acc, err = o.accumulate(o.acc[:0], p.Acc, v, place)
 	p.Acc = o.acc
 	return err
 }

@@ -76,19 +76,25 @@ func (w *operator[K, T, V, OUT]) Close() error { return chain.CloseFunction(w.fu
 
 // take is called with each value.
 func (w *operator[K, T, V, OUT]) take(v T) error {
+	if c := w.op.TakeCombined(); c != nil {
+		return w.takeCombined(v, c)
+	}
+	_, err := w.takeValue(v)
+	return err
+}
+
+func (w *operator[K, T, V, OUT]) takeValue(v T) (inTime bool, err error) {
 	if w.op.Task.IsRevision() {
-		return w.takeLate(v)
+		return false, w.takeLate(v)
 	}
-	inTime, err := w.kind.take(v)
-	switch {
+	switch inTime, err = w.kind.take(v); {
 	case err != nil:
-		return err
 	case !inTime:
-		return w.takeLate(v)
+		err = w.takeLate(v)
 	case len(w.open.results) > 0:
-		return w.putOut(w.selector(v))
+		err = w.putOut(w.selector(v))
 	}
-	return nil
+	return inTime, err
 }
 
 func (w *operator[K, T, V, OUT]) takeLate(v T) error {

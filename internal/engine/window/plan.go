@@ -64,6 +64,7 @@ func Add[K, T, V, OUT any](w *Stream[K, T], uid, aggregate string, missing bool,
 		Kind: holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW, Windows: w.Plan.Assigner.definition(), Aggregates: []*holdfastv1.AggregateDefinition{{Kind: aggregate}},
 		AllowedLatenessMs: milliseconds(w.Plan.Lateness), LateOutput: w.Plan.Late != nil, EarlyResultsMs: milliseconds(w.Plan.Early),
 	}
+	out.Node.Combining = &chain.Combining{}
 	if w.All {
 		out.SetParallelism(1)
 	}

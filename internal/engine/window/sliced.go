@@ -75,7 +75,7 @@ func (s *slicedWindows[T, V]) addInPlace(v T, at, start int64) (found bool, err 
 	}
 	s.scratch = append(s.scratch[:0], held...)
 	acc := s.scratch[place : place+NumberBytes : place+NumberBytes]
-	if _, err = s.contents.Accumulate(acc[:0], acc, v, at); err == nil {
+	if _, err = s.accumulate(acc[:0], acc, v, at); err == nil {
 		e.Put(s.scratch)
 	}
 	return true, err

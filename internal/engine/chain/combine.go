@@ -1,0 +1,150 @@
+package chain
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"hash/maphash"
+)
+
+// Combiner aggregates values on the sending side of an edge, so that the values of one key and one slice of time cross as one record.
+// It belongs to one attempt.
+type Combiner[T any] interface {
+	// Slice returns the slice of time for a timestamp. If ok is false, the value is sent by itself.
+	Slice(timestamp int64) (slice int64, ok bool)
+	// Accumulate appends the accumulator old, with v added, to dst. old is nil for the first value, and may share memory with dst.
+	Accumulate(dst, old []byte, v T) ([]byte, error)
+}
+
+// Combining is set for an operator whose input may be combined.
+type Combining struct {
+	// New returns a Combiner for the type of the operator's input. It is nil if the operator takes combined records that an earlier
+	// version of the program left in flight, but wants no new ones.
+	New func() any
+	// Form identifies the windows and the aggregate. An accumulator of another form cannot be merged.
+	Form uint32
+}
+
+// Combined is what follows the first value in a combined record.
+type Combined struct {
+	Form uint32
+	// Others is how many values the record stands for, besides its first.
+	Others int
+	// Accumulator has all of the values.
+	Accumulator []byte
+}
+
+func (c *Combined) append(dst []byte) []byte {
+	dst = binary.LittleEndian.AppendUint32(dst, c.Form)
+	dst = binary.LittleEndian.AppendUint32(dst, uint32(c.Others))
+	return append(dst, c.Accumulator...)
+}
+
+// combinedBytes is the size of an encoded Combined, whose accumulator is always a number.
+const combinedBytes = 4 + 4 + 8
+
+var errCombined = errors.New("a record has more bytes than its value needs: another version of the program wrote it, perhaps for a window that this version does not have")
+
+// noteCombined keeps what follows the value of the current record, which goes to the head of the chain.
+func (t *Task) noteCombined(head *Node, b []byte) error {
+	if head.Combining == nil || len(b) != combinedBytes {
+		return errCombined
+	}
+	t.combined = append(t.combined, make([]Combined, max(t.Record+1-len(t.combined), 0))...)
+	t.combined[t.Record] = Combined{binary.LittleEndian.Uint32(b), int(binary.LittleEndian.Uint32(b[4:])), b[8:]}
+	return nil
+}
+
+// TakeCombined returns what the current record stands for besides its value, and counts that as the operator's input. It returns nil
+// for an ordinary record.
+func (op *Operator) TakeCombined() *Combined {
+	t := op.Task
+	if t.Record >= len(t.combined) || t.combined[t.Record].Others == 0 || op.counts != 0 { // the counts of the head come first
+		return nil
+	}
+	c := &t.combined[t.Record]
+	t.Counts.values[countCombined] += uint64(c.Others)
+	return c
+}
+
+// combiningStage sends values to other subtasks, combined where it can. It keeps nothing from one call of process to the next, so no
+// barrier or watermark ever overtakes a value.
+type combiningStage[T any] struct {
+	unkeyedStage[T]
+	here     Place
+	key      func(dst []byte, v T) []byte
+	combiner Combiner[T]
+	form     uint32
+	send     func(v T, more *Combined) error
+
+	groups []group[T]
+	// places has the index of a group by the hash of its key and slice.
+	places map[uint64]int
+	seed   maphash.Seed
+	keys   []byte
+}
+
+// group is the values of one key and one slice.
+type group[T any] struct {
+	first          T
+	record, others int
+	keyFrom, keyTo int
+	slice          int64
+	accumulator    [8]byte
+}
+
+func combiningInput[T any](b *Builder, here Place, c consumer[T], send func(T, *Combined) error) func(T) error {
+	s := &combiningStage[T]{
+		here: here, key: c.by.Encode, combiner: c.to.Combining.New().(Combiner[T]), form: c.to.Combining.Form, send: send,
+		places: map[uint64]int{}, seed: maphash.MakeSeed(),
+	}
+	s.task, s.call = b.Task, s.add
+	b.Task.stages = append(b.Task.stages, s)
+	b.Runtime.PrefersLongRuns()
+	return s.collect
+}
+
+func (s *combiningStage[T]) add(v T) error {
+	slice, ok := s.combiner.Slice(s.task.Timestamp())
+	if !ok || s.task.IsRevision() {
+		return s.send(v, nil)
+	}
+	s.here.Enter()
+	from := len(s.keys)
+	s.keys = s.key(s.keys, v)
+	key := s.keys[from:]
+	hash := maphash.Bytes(s.seed, key) + uint64(slice)
+	if i, found := s.places[hash]; found {
+		if g := &s.groups[i]; g.slice == slice && bytes.Equal(s.keys[g.keyFrom:g.keyTo], key) {
+			s.keys = s.keys[:from]
+			g.others++
+			_, err := s.combiner.Accumulate(g.accumulator[:0], g.accumulator[:], v)
+			return err
+		}
+	}
+	s.places[hash] = len(s.groups)
+	s.groups = append(s.groups, group[T]{first: v, record: s.task.Record, keyFrom: from, keyTo: len(s.keys), slice: slice})
+	_, err := s.combiner.Accumulate(s.groups[len(s.groups)-1].accumulator[:0], nil, v)
+	return err
+}
+
+func (s *combiningStage[T]) process(from, to int) (int, error) {
+	next, err := s.unkeyedStage.process(from, to)
+	if err != nil || len(s.groups) == 0 {
+		return next, err
+	}
+	last := s.task.Record
+	more := &Combined{Form: s.form}
+	for i := range s.groups {
+		g := &s.groups[i]
+		s.task.Record = g.record // which gives the timestamp and the origin
+		more.Others, more.Accumulator = g.others, g.accumulator[:]
+		if err := s.send(g.first, more); err != nil {
+			return g.record, err
+		}
+	}
+	clear(s.groups)
+	clear(s.places)
+	s.task.Record, s.groups, s.keys = last, s.groups[:0], s.keys[:0]
+	return next, nil
+}

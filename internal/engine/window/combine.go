@@ -1,0 +1,79 @@
+package window
+
+import (
+	"fmt"
+	"hash/crc32"
+
+	"github.com/holdfast-io/holdfast/internal/engine/aggregate"
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
+)
+
+// Combine lets the senders of a window operator aggregate its values in advance, if that cannot change any result: the windows are
+// tumbling or sliding windows of event time, the order of values does not matter to fn, and no single value is ever emitted or causes
+// a result.
+func Combine[T, ACC, OUT any](n *chain.Node, plan Plan, fn aggregate.Function[T, ACC, OUT]) {
+	a := plan.Assigner
+	codec, err := statecodec.New[ACC]()
+	if err != nil || !aggregate.Commutes(fn) || a.kind == byCount || a.kind == bySession || a.processing {
+		return
+	}
+	d := a.definition()
+	form := fmt.Sprintln(aggregate.Kind(fn, ""), codec.Name, d.GetSizeMs(), d.GetSlideMs(), d.GetOffsetMs(), d.GetTimeZone())
+	n.Combining.Form = crc32.ChecksumIEEE([]byte(form))
+	if plan.Lateness != 0 || plan.Late != nil {
+		return
+	}
+	n.Combining.New = func() any {
+		windows, _ := a.aligned() // Plan.check has reported any error
+		return &combiner[T, ACC, OUT]{windows, Aggregated[T, ACC, OUT]{Fn: fn, codec: codec}}
+	}
+}
+
+type combiner[T, ACC, OUT any] struct {
+	windows  *Aligned
+	contents Aggregated[T, ACC, OUT]
+}
+
+// Slice implements chain.Combiner. Whether a value between two windows is late depends on its own time, so it is not combined.
+func (c *combiner[T, ACC, OUT]) Slice(at int64) (int64, bool) {
+	if c.windows.slide > c.windows.size {
+		if _, inWindow := c.windows.LastOf(at); !inWindow {
+			return 0, false
+		}
+	}
+	return c.windows.Slice(at).Start, true
+}
+
+// Accumulate implements chain.Combiner.
+func (c *combiner[T, ACC, OUT]) Accumulate(dst, old []byte, v T) ([]byte, error) {
+	return c.contents.Accumulate(dst, old, v, 0)
+}
+
+// takeCombined takes a record that stands for several values, of which v is the first.
+func (w *operator[K, T, V, OUT]) takeCombined(v T, c *chain.Combined) error {
+	inTime, err := false, error(nil)
+	if c.Form == w.op.Node.Combining.Form {
+		w.open.combined = c.Accumulator
+		inTime, err = w.takeValue(v)
+		w.open.combined = nil
+	} else { // the windows of the other values were dropped when this version took over
+		_, err = w.takeValue(v)
+	}
+	for i := 0; !inTime && err == nil && i < c.Others; i++ {
+		w.op.CountLate("")
+	}
+	return err
+}
+
+// accumulate appends the accumulator old to dst, with the current record added.
+func (o *openWindows[T, V]) accumulate(dst, old []byte, v T, place int64) ([]byte, error) {
+	switch {
+	case o.combined == nil:
+		return o.contents.Accumulate(dst, old, v, place)
+	case old == nil:
+		return append(dst, o.combined...), nil
+	}
+	o.pair[0].Acc, o.pair[1].Acc = old, o.combined
+	return o.contents.Merge(dst, o.pair[:])
+}
