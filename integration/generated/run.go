@@ -98,17 +98,39 @@ func (x *run) play() error {
 	if err := x.write(x.endTicks()); err != nil {
 		return err
 	}
-	select {
-	case reply := <-x.ended:
-		if x.ended = nil; reply.Error != "" {
-			return fmt.Errorf("the program failed: %s", reply.Error)
-		}
-	case <-time.After(x.Patience):
-		return errors.New("the job does not finish")
+	if err := x.awaitEnd(); err != nil {
+		return err
 	}
 	return x.await("the output is not published", func(d *holdfastv1.JobDescription) bool {
 		return !slices.ContainsFunc(d.GetSinks(), func(s *holdfastv1.SinkDescription) bool { return s.GetUnits() > 0 })
 	})
+}
+
+func (x *run) awaitEnd() error {
+	for begin := time.Now(); time.Since(begin) < x.Patience; x.resumeBystander() {
+		select {
+		case reply := <-x.ended:
+			if x.ended = nil; reply.Error != "" {
+				return fmt.Errorf("the program failed: %s", reply.Error)
+			}
+			return nil
+		case <-time.After(suspicious):
+		}
+	}
+	return errors.New("the job does not finish")
+}
+
+// suspicious is how long a case waits for something before it looks whether its job is suspended.
+const suspicious = 2 * time.Second
+
+// resumeBystander resumes the job if other cases have killed three of its hosts in a row, for which the cluster suspends it.
+func (x *run) resumeBystander() {
+	if d, _ := x.describe(0); strings.Contains(d.GetReason().GetMessage(), "nodes in a row") {
+		_ = x.once(0, func(ctx context.Context, jobs holdfastv1.JobServiceClient) error {
+			_, err := jobs.Resume(ctx, &holdfastv1.ResumeRequest{Job: x.request.Name})
+			return err
+		}) // the caller tries again
+	}
 }
 
 func (x *run) playRound(round job.Round) error {
@@ -266,6 +288,9 @@ func (x *run) poll(otherwise string, ok func() bool) error {
 		}
 		if ok() {
 			return nil
+		}
+		if time.Since(begin) > suspicious {
+			x.resumeBystander()
 		}
 	}
 	return errors.New(otherwise)
