@@ -8,7 +8,9 @@ import (
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/engine/faketest"
+	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 	"github.com/holdfast-io/holdfast/internal/instructions"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -38,6 +40,31 @@ func TestInstructions_Counter(t *testing.T) {
 		}
 		if m.More() {
 			t.Fatalf("the job ended after %d records", records)
+		}
+	})
+}
+
+// What it costs to decode a record from JSON, and to read a struct in state that is in frequent use. The record's text is skipped, because
+// allocations would make the count vary.
+func TestInstructions_JSON(t *testing.T) {
+	type bid struct{ Auction, Price int64 }
+	type auction struct{ Seller, Title string }
+	record := holdfast.Record{Value: []byte(`{"Auction":1000,"Price":123456,"URL":"https://shop.example/abcdefghijklmno"}`)}
+	plain, err := statecodec.New[auction]()
+	require.NoError(t, err)
+	codec := statecodec.Cached(plain, true)
+	stored, err := codec.Encode(nil, auction{"someone", "something"})
+	require.NoError(t, err)
+	instructions.Check(t, fewRecords, func(m *instructions.Meter) {
+		for m.More() {
+			m.Begin()
+			for range fewRecords {
+				_, decodeErr := holdfast.JSON[bid](record)
+				if _, err := codec.Decode(stored); err != nil || decodeErr != nil {
+					t.Fatal(err, decodeErr)
+				}
+			}
+			m.End()
 		}
 	})
 }
