@@ -8,6 +8,16 @@ import internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 // JobRecords returns all jobs in the order of their creation.
 func (m *Machine) JobRecords() []*internalv1.Job { return m.jobs }
 
+// AtRest reports whether all jobs have ended.
+func (m *Machine) AtRest() bool {
+	for _, j := range m.jobs {
+		if !Ended(j.Status) {
+			return false
+		}
+	}
+	return true
+}
+
 // JobRecord returns the job with an id, or nil.
 func (m *Machine) JobRecord(id string) *internalv1.Job { return m.byID[id] }
 

@@ -7,9 +7,6 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// sentryTicks is how often the sentry looks within one heartbeat timeout.
-const sentryTicks = 20
-
 // watchLeader wakes Raft when the leader has been silent for the heartbeat
 // timeout.
 //
@@ -21,8 +18,8 @@ const sentryTicks = 20
 // much, which a slow disk does not reach.
 func (n *Node) watchLeader() {
 	timeout := n.cfg.HeartbeatTimeout
-	ticker := time.NewTicker(max(timeout/sentryTicks, time.Millisecond))
-	defer ticker.Stop()
+	timer := time.NewTimer(timeout)
+	defer timer.Stop()
 	started := time.Now()
 	var woken time.Time // the contact after which Raft was woken
 	patience := sentryPatience(timeout)
@@ -30,13 +27,19 @@ func (n *Node) watchLeader() {
 		select {
 		case <-n.stopped:
 			return
-		case <-ticker.C:
+		case <-timer.C:
 		}
 		last := n.raft.LastContact()
 		if last.IsZero() {
 			last = started
 		}
-		if n.raft.State() != raft.Follower || last.Equal(woken) || time.Since(last) < patience {
+		// A silence that begins after this moment cannot be too long before a timeout has passed.
+		timer.Reset(timeout)
+		if n.raft.State() != raft.Follower || last.Equal(woken) {
+			continue
+		}
+		if left := patience - time.Since(last); left > 0 {
+			timer.Reset(left)
 			continue
 		}
 		woken, patience = last, sentryPatience(timeout)

@@ -15,6 +15,8 @@ import (
 // The library's own cache has no bound but the number of entries.
 type logCache struct {
 	raft.LogStore
+	// onWrite, if set, is called with the last index of each write that has succeeded.
+	onWrite func(last uint64)
 
 	mu sync.RWMutex
 	// ring has the entries from first to the one before next, each at its index modulo
@@ -73,6 +75,9 @@ func (c *logCache) StoreLog(log *raft.Log) error { return c.StoreLogs([]*raft.Lo
 func (c *logCache) StoreLogs(logs []*raft.Log) error {
 	if err := c.LogStore.StoreLogs(logs); err != nil {
 		return err
+	}
+	if c.onWrite != nil && len(logs) > 0 {
+		c.onWrite(logs[len(logs)-1].Index)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

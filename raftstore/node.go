@@ -29,6 +29,7 @@ type Node struct {
 	snaps     raft.SnapshotStore
 	proposals *proposer
 	changes   broadcast
+	lull      lull
 	metrics   *metrics
 
 	barrierTerm atomic.Uint64 // term in which a barrier was applied
@@ -89,7 +90,9 @@ func (n *Node) open(ctx context.Context) (err error) {
 	if err := n.store.checkStamp(n.self); err != nil {
 		return err
 	}
-	n.log = newLogCache(n.store)
+	cache := newLogCache(n.store)
+	cache.onWrite = n.lull.wrote
+	n.log = cache
 	if n.port, err = listenPeers(n.cfg, n.self, n.AppliedIndex, n.exit); err != nil {
 		return err
 	}
@@ -105,7 +108,7 @@ func (n *Node) startRaft() error {
 	if err != nil {
 		return fmt.Errorf("raftstore: open snapshots in %s: %w", n.dir.file(snapshotsDir), err)
 	}
-	n.snaps, n.transport = snaps, newTransport(n.port, n.cfg)
+	n.snaps, n.transport = snaps, newTransport(n.port, n.cfg, &n.lull)
 	rc := n.cfg.raftConfig(n.ID())
 	if err := n.ensureBootstrap(rc, snaps); err != nil {
 		return fmt.Errorf("raftstore: bootstrap: %w", err)
@@ -117,7 +120,10 @@ func (n *Node) startRaft() error {
 		return damaged(explainStart(n.dir.path, n.ClusterID(), n.shell.refused, err))
 	}
 	n.shell.running.Store(true)
-	n.changes.observe(n.raft, n.metrics.sawLeader)
+	n.changes.observe(n.raft, func(leader raft.ServerID) {
+		n.lull.end() // a leader that steps down or shuts down first forgets who leads
+		n.metrics.sawLeader(leader)
+	})
 	go n.watchLeader()
 	go n.followAddresses()
 	n.proposals = newProposer(n.cfg, n.metrics, func(data []byte) raft.ApplyFuture { return n.raft.Apply(data, 0) })

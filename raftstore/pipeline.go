@@ -2,6 +2,7 @@ package raftstore
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -23,6 +24,7 @@ import (
 // It also leaves out what a follower was just told. The library sends an append each
 // CommitTimeout, entries or none, so that followers learn soon how far the log is committed.
 // That is a hundred messages a second and follower of an idle cluster, and most of what it costs.
+// Once the follower has confirmed the whole log and knows that it is committed, the replicator sleeps; see lull.
 type pipeline struct {
 	raft.AppendPipeline
 	// commit and previous are those of the last append, which was sent at sent. The library
@@ -30,13 +32,17 @@ type pipeline struct {
 	commit, previous uint64
 	sent             time.Time
 	repeat           time.Duration
-	answers          chan raft.AppendFuture
-	closed           chan struct{}
-	once             sync.Once
+	lull             *lull
+	// unread counts the appends whose answers the library has not read yet. An answer may end the pipeline, and a
+	// replicator that sleeps would not notice.
+	unread  atomic.Int64
+	answers chan raft.AppendFuture
+	closed  chan struct{}
+	once    sync.Once
 }
 
-func newPipeline(inner raft.AppendPipeline, repeat time.Duration) *pipeline {
-	p := &pipeline{AppendPipeline: inner, repeat: repeat, answers: make(chan raft.AppendFuture), closed: make(chan struct{})}
+func newPipeline(inner raft.AppendPipeline, repeat time.Duration, lull *lull) *pipeline {
+	p := &pipeline{AppendPipeline: inner, repeat: repeat, lull: lull, answers: make(chan raft.AppendFuture), closed: make(chan struct{})}
 	go p.forward()
 	return p
 }
@@ -56,6 +62,7 @@ func (p *pipeline) forward() {
 			kept = append(kept, f)
 		case out <- next:
 			kept = kept[1:]
+			p.unread.Add(-1)
 		case <-p.closed:
 			return
 		}
@@ -63,8 +70,9 @@ func (p *pipeline) forward() {
 }
 
 // repeatAppends is how often a follower is told again what it knows, so that a connection
-// that is dead is found before there are entries for it.
-const repeatAppends = 100 * time.Millisecond
+// that is dead is found before there are entries for it. In a lull heartbeats find a follower
+// that is gone, and repeatInLull is enough.
+const repeatAppends, repeatInLull = 100 * time.Millisecond, time.Second
 
 // AppendEntries implements raft.AppendPipeline. For an append that it leaves out there is no
 // future and no answer: the library looks at answers alone, and takes none for contact with the
@@ -73,11 +81,24 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 	boundEntries(args)
 	boundCommit(args)
 	last, now := args.PrevLogEntry+uint64(len(args.Entries)), time.Now()
-	if len(args.Entries) == 0 && args.LeaderCommitIndex == p.commit && last == p.previous && now.Sub(p.sent) < p.repeat {
-		return nil, nil
+	if len(args.Entries) == 0 && args.LeaderCommitIndex == p.commit && last == p.previous {
+		// After a sleep the request is out of date. The library comes back with a new one.
+		if p.sleep() || now.Sub(p.sent) < p.repeat {
+			return nil, nil
+		}
 	}
 	p.commit, p.previous, p.sent = args.LeaderCommitIndex, last, now
+	p.unread.Add(1)
 	return p.AppendPipeline.AppendEntries(args, resp)
+}
+
+// sleep waits out a lull if the follower needs nothing, and reports whether it did.
+func (p *pipeline) sleep() bool {
+	ended, newest := p.lull.after(repeatAppends)
+	if newest != p.previous || p.commit != p.previous || p.unread.Load() > 0 {
+		return false
+	}
+	return sleepUntil(ended, p.sent.Add(max(p.repeat, repeatInLull)))
 }
 
 // Consumer implements raft.AppendPipeline.

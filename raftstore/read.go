@@ -148,6 +148,7 @@ func (n *Node) Barrier(ctx context.Context) error {
 func (n *Node) confirmLeadership(ctx context.Context, term uint64, asked time.Time) error {
 	for {
 		// VerifyLeader sends heartbeats at once, and finds a newer leader.
+		n.lull.end()
 		if err := n.await(ctx, "confirmation of leadership", n.raft.VerifyLeader); err != nil {
 			return n.readError(err)
 		}

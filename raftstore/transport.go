@@ -67,7 +67,7 @@ func (s dialOnly) Close() error {
 //
 // It lets no message get so large that heartbeats wait for it; see boundEntries.
 //
-// It sends agents few heartbeats; see skipBeat.
+// It sends agents few heartbeats, and voters fewer while the cluster is at rest; see skipBeat and holdBeat.
 //
 // It has a transport of its own for each member that it sends to, because the library
 // never lets go of a connection to one that is gone, nor of its buffers.
@@ -78,10 +78,15 @@ type transport struct {
 	acks *ackClock
 	// quiet is the time between two heartbeats to an agent.
 	quiet time.Duration
+	// resting is the time between two heartbeats to a voter while the cluster is at rest; see restingBeat.
+	resting time.Duration
+	lull    *lull
+	// epoch is the start of the intervals of holdBeat.
+	epoch time.Time
 
 	mu     sync.Mutex
 	out    map[raft.ServerID]*raft.NetworkTransport // nil once closed
-	beaten map[raft.ServerID]time.Time              // when an agent was sent the newest heartbeat
+	beaten map[raft.ServerID]time.Time              // when a member was sent the newest heartbeat
 }
 
 var (
@@ -94,9 +99,9 @@ var (
 // heartbeats, one for replication, one for votes.
 const maxPooledConns = 3
 
-func newTransport(port *peerPort, cfg Config) *transport {
+func newTransport(port *peerPort, cfg Config, lull *lull) *transport {
 	t := &transport{
-		port: port, acks: newAckClock(), quiet: agentBeat * cfg.HeartbeatTimeout,
+		port: port, acks: newAckClock(), quiet: agentBeat * cfg.HeartbeatTimeout, resting: restingBeat(cfg), lull: lull, epoch: time.Now(),
 		out: map[raft.ServerID]*raft.NetworkTransport{}, beaten: map[raft.ServerID]time.Time{},
 		open: func(stream raft.StreamLayer) *raft.NetworkTransport {
 			return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
@@ -158,7 +163,7 @@ func closeTransport(out *raft.NetworkTransport) {
 // sends all followers a heartbeat ten times in a heartbeat timeout, and one more for each linearizable read.
 // Nobody counts on an answer of an agent.
 func (t *transport) skipBeat(id raft.ServerID, args *raft.AppendEntriesRequest) bool {
-	if args.PrevLogEntry != 0 || args.LeaderCommitIndex != 0 || len(args.Entries) > 0 || !t.port.book.isAgent(string(id)) {
+	if !isHeartbeat(args) || !t.port.book.isAgent(string(id)) {
 		return false
 	}
 	t.mu.Lock()
@@ -168,6 +173,25 @@ func (t *transport) skipBeat(id raft.ServerID, args *raft.AppendEntriesRequest) 
 		return false
 	}
 	return true
+}
+
+// holdBeat delays a heartbeat while the cluster is at rest, so that one is sent in each interval of the length t.resting.
+// The intervals are the same for all followers, which saves the leader a wake-up.
+func (t *transport) holdBeat(id raft.ServerID) {
+	t.mu.Lock()
+	previous := t.beaten[id]
+	t.mu.Unlock()
+	if t.resting > 0 && !previous.IsZero() {
+		ended, _ := t.lull.after(restAfter)
+		sleepUntil(ended, previous.Add(t.resting-previous.Sub(t.epoch)%t.resting))
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.beaten[id] = time.Now()
+}
+
+func isHeartbeat(args *raft.AppendEntriesRequest) bool {
+	return args.PrevLogEntry == 0 && args.LeaderCommitIndex == 0 && len(args.Entries) == 0
 }
 
 // joinTarget makes the address that raftStream.Dial takes apart.
@@ -200,7 +224,7 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 	if t.port.book.isAgent(string(id)) {
 		repeat = t.quiet
 	}
-	return newPipeline(p, repeat), nil
+	return newPipeline(p, repeat, t.lull), nil
 }
 
 // boundCommit keeps the commit index of a message at the last entry that the
@@ -232,12 +256,17 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		*resp = raft.AppendEntriesResponse{RPCHeader: raft.RPCHeader{ProtocolVersion: args.ProtocolVersion}, Term: args.Term, Success: true}
 		return nil
 	}
+	if isHeartbeat(args) && !t.port.book.isAgent(string(id)) {
+		t.holdBeat(id)
+	}
 	sent := time.Now()
 	boundEntries(args)
 	boundCommit(args)
 	err := t.to(id).AppendEntries(id, joinTarget(id, target), args, resp)
 	if err == nil && resp.Success && resp.Term == args.Term {
 		t.acks.record(id, args.Term, sent)
+	} else {
+		t.lull.end() // the follower may have restarted, and then its pipeline is dead too
 	}
 	return err
 }

@@ -15,8 +15,9 @@ import (
 )
 
 const (
-	// membershipTick is how often a node looks whether it is a member still.
-	membershipTick = 100 * time.Millisecond
+	// membershipTick is how often a node checks whether it is still a member. A member that knows a leader checks only
+	// every settledTick, and when the leader changes.
+	membershipTick, settledTick = 100 * time.Millisecond, 500 * time.Millisecond
 	// leaderlessDoubt is how long a node without a leader waits before it asks
 	// others whether it was removed: one that was down meanwhile was not told.
 	leaderlessDoubt = time.Second
@@ -47,8 +48,8 @@ func (s *Server) membersOnly(ctx context.Context, req any, info *grpc.UnaryServe
 // watchMembership finds out that this node was removed, and says so once. Its
 // streams see it by themselves.
 func (s *Server) watchMembership(ctx context.Context) {
-	tick := time.NewTicker(membershipTick)
-	defer tick.Stop()
+	changes, stop := s.node.LeaderChanges()
+	defer stop()
 	var asked time.Time
 	for {
 		if s.node.Membership() == raftstore.WasRemoved {
@@ -65,8 +66,13 @@ func (s *Server) watchMembership(ctx context.Context) {
 				continue
 			}
 		}
+		pause := membershipTick
+		if s.node.Admitted() && s.listed() && s.node.LeaderID() != "" {
+			pause = settledTick
+		}
 		select {
-		case <-tick.C:
+		case <-time.After(pause):
+		case <-changes:
 		case <-ctx.Done():
 			return
 		}

@@ -38,6 +38,8 @@ func (s *Server) watchMemory(ctx context.Context) {
 		return
 	}
 	s.memory.inLog = map[string]*budget.Account{}
+	events, stop := s.node.Watch("")
+	defer stop()
 	for {
 		began := time.Now()
 		s.measureLog()
@@ -46,8 +48,16 @@ func (s *Server) watchMemory(ctx context.Context) {
 		for _, e := range s.cfg.Memory.Excesses() {
 			s.suspend(ctx, e)
 		}
+		// Only jobs make memory grow, so a node without any waits for the next one.
+		var submitted <-chan struct{}
+		s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
+			if m.AtRest() && s.memory.warning.Load() == nil {
+				pause, submitted = time.Second, events
+			}
+		})
 		select {
 		case <-time.After(pause):
+		case <-submitted:
 		case <-s.cfg.Memory.Found():
 		case <-ctx.Done():
 			return

@@ -65,6 +65,10 @@ func (s *Services) removeSilent(ctx context.Context) {
 			agents = append(agents, m.ID)
 		}
 	}
+	// A leader that is cut off hears no agent, so it must first prove that it leads.
+	if len(s.cfg.SilentAgents(agents)) == 0 || s.node.Barrier(ctx) != nil {
+		return
+	}
 	for _, id := range s.cfg.SilentAgents(agents) {
 		s.log.Warn("an agent was silent for agent-timeout and is removed; it joins again when it is back", "node", id, "name", (&clusterService{s: s}).nameOf(id))
 		if err := s.RemoveAgent(ctx, id); err != nil && ctx.Err() == nil {

@@ -252,7 +252,7 @@ func (s *Services) ForgetStrangers(ctx context.Context) {
 	tick := time.NewTicker(forgetEvery)
 	defer tick.Stop()
 	for {
-		if s.node.IsLeader() && s.node.Barrier(ctx) == nil {
+		if s.node.IsLeader() {
 			s.forgetOnce(ctx)
 			s.removeSilent(ctx)
 		}
@@ -264,17 +264,23 @@ func (s *Services) ForgetStrangers(ctx context.Context) {
 	}
 }
 
-func (s *Services) forgetOnce(ctx context.Context) {
+// strangers returns the nodes that have a record and are not members.
+func (s *Services) strangers() []string {
 	member := map[string]bool{}
 	for _, m := range s.node.Members() {
 		member[m.ID] = true
 	}
 	var recorded []string
 	s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { recorded = m.Nodes() })
-	for _, id := range recorded {
-		if member[id] {
-			continue
-		}
+	return slices.DeleteFunc(slices.Clone(recorded), func(id string) bool { return member[id] })
+}
+
+func (s *Services) forgetOnce(ctx context.Context) {
+	// A barrier wakes all nodes, so it is only taken when there seems to be work.
+	if len(s.strangers()) == 0 || s.node.Barrier(ctx) != nil {
+		return
+	}
+	for _, id := range s.strangers() {
 		c := &internalv1.Command{Command: &internalv1.Command_ForgetNode{ForgetNode: &internalv1.ForgetNode{NodeId: id}}}
 		if _, _, e := s.node.Do(ctx, c); e != nil && ctx.Err() == nil {
 			s.log.Warn("the record of a removed node could not be deleted", "node", id, "err", e.Message)

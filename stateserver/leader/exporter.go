@@ -26,7 +26,7 @@ import (
 
 const (
 	// exportTick is how often the exporter looks at what is due, and exportTickMax how often where that takes long: it
-	// looks at every job.
+	// looks at every job. Without any task it waits for a change of a job, for at most exportTickMax.
 	exportTick, exportTickMax = 50 * time.Millisecond, 500 * time.Millisecond
 	// maxExportTasks is how much is written or deleted at a time on one server: one that is
 	// silent holds up nothing elsewhere.
@@ -138,14 +138,13 @@ func (x *Exporter) Collectors() []prometheus.Collector { return x.metrics.all() 
 
 // Run works whenever this node leads, until ctx ends.
 func (x *Exporter) Run(ctx context.Context) {
-	tick := time.NewTicker(exportTick)
-	defer tick.Stop()
 	for {
-		if term := x.leads.leadsIn(); term != 0 {
+		// A new term may have begun while the tasks of the previous one were ending.
+		for term := x.leads.leadsIn(); term != 0 && ctx.Err() == nil; term = x.leads.leadsIn() {
 			x.lead(ctx, term)
 		}
 		select {
-		case <-tick.C:
+		case <-x.leads.turned:
 		case <-ctx.Done():
 			return
 		}
@@ -164,10 +163,20 @@ func (x *Exporter) lead(ctx context.Context, term uint64) {
 		}
 	})
 	defer x.stop(cancel)
+	events, unwatch := x.leads.store.Watch("")
+	defer unwatch()
 	for x.leads.leadsIn() == term && ctx.Err() == nil {
 		began := time.Now()
 		x.step(ctx)
 		x.work(ctx, time.After(min(max(stepShare*time.Since(began), exportTick), exportTickMax)))
+		if len(x.tasks) == 0 {
+			select {
+			case <-events:
+			case <-x.leads.turned:
+			case <-time.After(exportTickMax):
+			case <-ctx.Done():
+			}
+		}
 	}
 }
 

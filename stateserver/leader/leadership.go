@@ -20,8 +20,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
-// leadTick bounds how late a timer of the coordinator may fire.
-const leadTick = 10 * time.Millisecond
+// leadTick bounds how late a timer of the coordinator may fire. While all jobs have ended, only timers of seconds and hours are
+// left, and restTick bounds them.
+const leadTick, restTick = 10 * time.Millisecond, 500 * time.Millisecond
 
 // While there is always something that changed, steps take one in stepShare of the time, since each looks at every job.
 // stepPause bounds the pause between two. With hundreds of jobs it also decides how many checkpoints begin together and share
@@ -43,11 +44,13 @@ type Leadership struct {
 	term   uint64         // in which the driver leads
 	groups watermark.Groups
 	wakeup chan struct{}
+	// turned gets a value when the driver starts or stops. Only the exporter reads it.
+	turned chan struct{}
 }
 
 // NewLeadership creates the leadership of a node. now returns the time that goes into commands.
 func NewLeadership(store *raftstore.Store, cfg driver.Config, log *slog.Logger, now func() time.Time) *Leadership {
-	return &Leadership{store: store, cfg: cfg, log: log, now: now, wakeup: make(chan struct{}, 1)}
+	return &Leadership{store: store, cfg: cfg, log: log, now: now, wakeup: make(chan struct{}, 1), turned: make(chan struct{}, 1)}
 }
 
 // Observe accepts a host's report and returns the instructions for its streams. The result is false if this node does not lead.
@@ -63,11 +66,16 @@ func (l *Leadership) Observe(r *internalv1.ReportStreamsRequest) (answer *intern
 			answer.Agents = l.driver.Agents(r.NodeId)
 		}
 	})
+	signal(l.wakeup)
+	return answer, leads
+}
+
+// signal puts a value into a channel unless one is waiting there.
+func signal(ch chan<- struct{}) {
 	select {
-	case l.wakeup <- struct{}{}:
+	case ch <- struct{}{}:
 	default:
 	}
-	return answer, leads
 }
 
 // SilentAgents returns the agents that have been silent for the agent timeout, or none if this node does not lead.
@@ -173,9 +181,13 @@ func (l *Leadership) Run(ctx context.Context) {
 		if l.store.IsLeader() {
 			l.lead(ctx, changes)
 		}
+		var retry <-chan time.Time
+		if l.store.IsLeader() { // a barrier or a proposal has failed
+			retry = time.After(100 * time.Millisecond)
+		}
 		select {
 		case <-changes:
-		case <-time.After(100 * time.Millisecond):
+		case <-retry:
 		case <-ctx.Done():
 		}
 	}
@@ -193,14 +205,12 @@ func (l *Leadership) lead(ctx context.Context, changes <-chan struct{}) {
 	l.log.Info("leading", "term", term)
 	events, stop := l.store.Watch("")
 	defer stop()
-	tick := time.NewTicker(leadTick)
-	defer tick.Stop()
 	var next time.Time     // not before it a step begins
 	var last time.Duration // that the step before took
 	for l.store.IsLeader() {
 		time.Sleep(time.Until(next))
 		began := time.Now()
-		cmds := l.step()
+		cmds, pause := l.step()
 		// One step that had to wait for a processor says nothing of how many jobs there are.
 		took := time.Since(began)
 		next, last = began.Add(min(stepShare*min(took, last), stepPause)), took
@@ -217,7 +227,7 @@ func (l *Leadership) lead(ctx context.Context, changes <-chan struct{}) {
 		case <-events:
 		case <-l.wakeup:
 		case <-changes:
-		case <-tick.C:
+		case <-time.After(pause):
 		case <-ctx.Done():
 			return
 		}
@@ -228,9 +238,12 @@ func (l *Leadership) setDriver(d *driver.Driver, term uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.driver, l.term = d, term
+	signal(l.turned)
 }
 
-func (l *Leadership) step() (cmds []*internalv1.Command) {
+// step returns the commands that are due, and how long the next step may wait if nothing happens.
+func (l *Leadership) step() (cmds []*internalv1.Command, pause time.Duration) {
+	pause = leadTick
 	var voters, agents []string
 	if l.store.ClusterVersion() < coordinator.MaxVersion {
 		for _, m := range l.store.Members() {
@@ -250,8 +263,12 @@ func (l *Leadership) step() (cmds []*internalv1.Command) {
 				"from", m.ClusterVersion(), "to", c.GetSetClusterVersion().GetVersion())
 			cmds = append(cmds, c)
 		}
+		// No event announces that the cluster version can be raised.
+		if len(cmds) == 0 && m.AtRest() && m.ClusterVersion() >= coordinator.MaxVersion {
+			pause = restTick
+		}
 	})
-	return cmds
+	return cmds, pause
 }
 
 // maxTogether bounds how many commands wait for the log at a time, so that the commands of

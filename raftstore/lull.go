@@ -1,0 +1,87 @@
+package raftstore
+
+import (
+	"sync"
+	"time"
+)
+
+// lull lets the goroutines of the Raft library sleep while nothing happens.
+//
+// The library wakes each replicator after every CommitTimeout and sends ten heartbeats in each HeartbeatTimeout, and neither
+// can be turned off. So the transport keeps these goroutines in their calls. They cannot react to anything there, so whatever
+// may give them work ends the lull: a write to the log, a linearizable read, a message that failed, and a change of the leader.
+//
+// The zero value is ready for use, and all methods may be called concurrently.
+type lull struct {
+	mu sync.Mutex
+	// since is when something last happened, and newest is the last index of the newest write to the log.
+	since  time.Time
+	newest uint64
+	ended  chan struct{} // closed by end; nil while nobody sleeps
+}
+
+// end wakes all sleepers.
+func (l *lull) end() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.endLocked()
+}
+
+// wrote ends the lull after a write to the log.
+func (l *lull) wrote(last uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.newest = last
+	l.endLocked()
+}
+
+func (l *lull) endLocked() {
+	l.since = time.Now()
+	if l.ended != nil {
+		close(l.ended)
+		l.ended = nil
+	}
+}
+
+// after returns a channel that is closed when the lull ends, and the last index of the log. The channel is nil unless
+// nothing has happened for the given time.
+func (l *lull) after(quiet time.Duration) (ended <-chan struct{}, newest uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if time.Since(l.since) < quiet {
+		return nil, l.newest
+	}
+	if l.ended == nil {
+		l.ended = make(chan struct{})
+	}
+	return l.ended, l.newest
+}
+
+// sleepUntil waits until a lull ends or a time has come, and reports whether it waited at all. It does not if ended is nil.
+func sleepUntil(ended <-chan struct{}, until time.Time) bool {
+	left := time.Until(until)
+	if ended == nil || left <= 0 {
+		return false
+	}
+	select {
+	case <-ended:
+	case <-time.After(left):
+	}
+	return true
+}
+
+const (
+	// restAfter is how long a lull lasts before heartbeats slow down. A job with a checkpoint every second keeps them fast.
+	restAfter = 1500 * time.Millisecond
+	// leastMargin is the stall that a leader at rest must still survive. Timeouts up to this length never slow heartbeats down.
+	leastMargin = 200 * time.Millisecond
+	// longestRestingBeat does not grow with the timeout, because followers may have a shorter timeout than their leader.
+	longestRestingBeat = 100 * time.Millisecond
+)
+
+// restingBeat returns the time between two heartbeats to a voter in a cluster at rest. It is not positive if heartbeats must
+// keep the library's pace.
+func restingBeat(cfg Config) time.Duration {
+	timeout := min(cfg.HeartbeatTimeout, cfg.LeaderLease)
+	return min(longestRestingBeat, timeout-leastMargin)
+}
