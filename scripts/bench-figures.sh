@@ -29,11 +29,15 @@ declare -A commands=(
   [jobs]='bin/holdfast bench jobs'
 )
 order=(failover flush jobs path path-large cuts publish publish-half recovery recovery-region intake count count-rocksdb count-memory count-intervals clients simple exchange windows timers slow nexmark)
-# The groups of integration/nexmark/README.md that are published.
+# The groups of integration/nexmark/README.md that are published. -rounds changes only the groups that name no rounds.
 nexmark=(
-  'go,flink,loop/five/2000000'
-  'go,flink/sliding:2,join:2/2000000'
-  'nodes,nodes-released/idle'
+  'nodes,nodes-released/idle/2000000/3'
+  'loop,go,flink/heap/2000000/3'
+  'java/five/2000000'
+  'go,flink/last:rocksdb,interval,table,top,sliding:even,join:even/1000000'
+  'go,flink/map:large,join:large/200000'
+  'python,python-released,quix,bytewax/five/100000'
+  'python,python-released/left-interval/20000'
 )
 for name in "${@:-${order[@]}}"; do
   if [ "$name" = nexmark ]; then
