@@ -194,24 +194,26 @@ func (f *forwarder) run(ctx context.Context) {
 		f.serve(ctx, leader, l)
 		l.close()
 		f.unsend()
+		if f.leader() == leader { // the link broke
+			f.pause(ctx)
+		}
 	}
 }
 
 // serve sends what is open on one link until it breaks or another node leads.
 func (f *forwarder) serve(ctx context.Context, leader string, l link) {
-	done := make(chan struct{})
-	defer close(done)
-	go f.cut(leader, l, done)
-	for f.leader() == leader {
-		if err := f.sendOpen(l); err != nil {
-			f.pause(ctx)
-			return
-		}
+	ctx, cancel := context.WithCancel(ctx)
+	var cutter sync.WaitGroup
+	defer cutter.Wait() // so that it takes no change of the leader away from the next link
+	defer cancel()
+	cutter.Go(func() {
+		defer cancel()
+		f.cut(ctx, leader, l)
+	})
+	for f.leader() == leader && f.sendOpen(l) == nil {
 		select {
 		case <-f.wakeup:
-		case <-f.changes:
 		case <-l.broken():
-			f.pause(ctx)
 			return
 		case <-ctx.Done():
 			return
@@ -221,13 +223,11 @@ func (f *forwarder) serve(ctx context.Context, leader string, l link) {
 
 // cut closes a link when another node leads. A leader that is stopped or cut off
 // reads nothing, so a send to it may wait for ever; only this ends it.
-func (f *forwarder) cut(leader string, l link, done <-chan struct{}) {
-	t := time.NewTicker(retryDelay)
-	defer t.Stop()
+func (f *forwarder) cut(ctx context.Context, leader string, l link) {
 	for f.leader() == leader {
 		select {
-		case <-t.C:
-		case <-done:
+		case <-f.changes:
+		case <-ctx.Done():
 			return
 		}
 	}
