@@ -24,7 +24,7 @@ NAMES = {
     "quix": "Quix Streams",
     "bytewax": "Bytewax",
     "quix or bytewax": "the better of Quix Streams and Bytewax",
-    "python-released": "the previous release",
+    "python-released": "Python of the previous release",
 }
 
 
@@ -146,8 +146,6 @@ def nexmark() -> str:
     """The ratios of the benchmark of auction events, and the absolute figures behind them."""
     if not (report := result("nexmark")):
         return ""
-    if report.get("failed"):
-        raise SystemExit("docs/figures/nexmark.json has failed turns: fix their cause and measure again")
     per_core, queries = "per_core_second", [r for r in report["rows"] if r["row"] != "idle"]
     absolute = {
         NAMES[system]: [(r, number(r[per_core]["median"])) for r in queries if r["system"] == system]
@@ -169,6 +167,8 @@ def nexmark() -> str:
     ]
     if len(idle) == 2:
         parts.append(f"Three nodes without a job take {idle['nodes']} cores; those of the previous release take {idle['nodes-released']}.")
+    if failed := [f"`{t['row']}` in `{t['system']}`" for t in report.get("failed", [])]:
+        parts.append(f"These turns failed or ran out of time, and are left out: {', '.join(failed)}.")
     return "\n\n".join(parts)
 
 
@@ -179,7 +179,7 @@ def headline() -> str:
         for system, peer in ("go", "flink"), ("java", "flink"), ("python", "quix or bytewax"), ("go", "loop"):
             if m := mean(report, system, peer):
                 each = [r["per_core_second"]["median"] for r in ratios(report, system, peer) if r["row"] in m["rows"]]
-                text = f"{m['per_core_second']:.2g} times (geometric mean of {len(each)} cases, from {min(each):.2g} to {max(each):.2g})"
+                text = f"{number(m['per_core_second'])} times (geometric mean of {len(each)} cases, from {number(min(each))} to {number(max(each))})"
                 rows.append([f"{NAMES[system]} against {NAMES[peer]}, in events per core-second", text])
 
     def figure(name: str, path: str) -> str:
