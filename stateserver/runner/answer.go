@@ -2,7 +2,6 @@ package runner
 
 import (
 	"bytes"
-	"errors"
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/engine/rounds"
@@ -18,8 +17,6 @@ type answerReader struct {
 	// emitted counts the records of its outputs that a step takes.
 	emitted int
 }
-
-var errAccumulators = errors.New("a fold must emit one non-null accumulator for each record, in the order of the records")
 
 // take takes one message of it.
 func (a *answerReader) take(m *simplev1.Answer) error {
@@ -146,8 +143,8 @@ func (a *answerReader) output(o *simplev1.Output) (err error) {
 		if more != nil {
 			r.More = more(i)
 		}
-		if a.folds && (cause != a.emitted || r.Value == nil) {
-			return a.breaks("S15", errAccumulators)
+		if a.folds && r.Value == nil || (a.folds || a.accumulates) && (cause != a.emitted || !a.emitsOneEach(a.batch)) {
+			return a.notOneEach()
 		}
 		if a.emitted++; a.err == nil {
 			err = a.to.Emit(o.GetOutput(), cause, r, time)

@@ -29,6 +29,9 @@ type program struct {
 	// raw answers calls in place of functions, where it returns anything.
 	raw   func(uid string, c *simplev1.Call) []*simplev1.Answer
 	token string
+	// found has the node's replies to reads, and send sends on the stream that is open.
+	found chan *simplev1.Found
+	send  func(*simplev1.RunRequest)
 	// deaf: it answers no heartbeat.
 	deaf bool
 
@@ -46,7 +49,7 @@ type program struct {
 
 func newProgram(t testing.TB, plan string, functions map[string]func(*record) error) *program {
 	t.Helper()
-	p := &program{t: t, plan: &simplev1.Plan{}, functions: functions, printed: map[string][]string{}}
+	p := &program{t: t, plan: &simplev1.Plan{}, functions: functions, printed: map[string][]string{}, found: make(chan *simplev1.Found, 1)}
 	if err := prototext.Unmarshal([]byte(plan), p.plan); err != nil {
 		t.Fatal(err)
 	}
@@ -164,7 +167,7 @@ func (p *program) once(ctx context.Context, address string) (*simplev1.End, erro
 	p.with(func() { plan.Ticket = p.ticket })
 	send(&simplev1.RunRequest{Message: &simplev1.RunRequest_Plan{Plan: plan}})
 	p.with(func() {
-		p.breakStream, p.streams = cancel, p.streams+1
+		p.breakStream, p.streams, p.send = cancel, p.streams+1, send
 		p.stop = func() { send(&simplev1.RunRequest{Message: &simplev1.RunRequest_Stop{Stop: &simplev1.Stop{}}}) }
 	})
 	for {
@@ -174,6 +177,8 @@ func (p *program) once(ctx context.Context, address string) (*simplev1.End, erro
 			return nil, err
 		case m.GetEnd() != nil:
 			return m.GetEnd(), nil
+		case m.GetFound() != nil:
+			p.found <- m.GetFound()
 		case m.GetLog() != nil:
 			p.with(func() { p.logs = append(p.logs, m.GetLog().Level+" "+m.GetLog().Text) })
 		case m.GetHeartbeat() != nil:

@@ -2,6 +2,7 @@ package runner
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/rounds"
@@ -18,6 +19,8 @@ type function struct {
 	timestamps bool
 	// folds: it makes the accumulators of a window.
 	folds bool
+	// accumulates: it is called for a window with accumulators (rule S21).
+	accumulates bool
 }
 
 // instance is a function in one attempt. It implements rounds.Instance.
@@ -25,6 +28,9 @@ type instance struct {
 	*function
 	number uint32
 	jobID  string
+	// leftOut are the lists and maps that the current call does not have, and reader reads them.
+	leftOut []rounds.StateOfKey
+	reader  rounds.Effects
 	// The columns of its calls are used again.
 	values, keys, headers, topics, rights, revisions rounds.Column
 	packer                                           packer
@@ -34,13 +40,25 @@ type instance struct {
 func (f *function) open(at rounds.Place) (rounds.Instance, error) {
 	in := &instance{function: f, number: f.session.instances.Add(1), jobID: at.JobID}
 	err := in.call(&simplev1.Call{Kind: simplev1.CallKind_CALL_KIND_OPEN, Open: &simplev1.Open{
-		JobName: at.JobName, SubtaskIndex: uint32(at.Subtask), Parallelism: uint32(at.Parallelism), Attempt: at.Attempt,
-		OperatorStates: at.OperatorStates, Restored: at.Restored, CustomParallelism: at.CustomParallelism,
+		JobName: at.JobName, SubtaskIndex: uint32(at.Subtask), Parallelism: uint32(at.Parallelism), Attempt: at.Attempt, Chain: at.Chain,
+		OperatorStates: at.OperatorStates, Restored: at.Restored, CustomParallelism: at.CustomParallelism, LocalOutputs: f.localOutputs(at.Receivers),
 	}}, nil)
 	if err != nil {
 		return nil, errors.Join(err, in.Close())
 	}
 	return in, nil
+}
+
+// localOutputs returns the outputs whose values only go back to the program, within one round of the same attempt (rule S20).
+func (f *function) localOutputs(receivers []string) (local []uint32) {
+	isSent := func(uid string) bool { return slices.Contains(receivers, uid) }
+	for output, u := range f.uses {
+		if len(u.takers) > 0 && !u.kept && !slices.ContainsFunc(u.takers, isSent) {
+			local = append(local, output)
+		}
+	}
+	slices.Sort(local)
+	return local
 }
 
 // Close implements rounds.Instance.
@@ -54,7 +72,7 @@ func (in *instance) Close() error {
 // call makes a call, and gives each message of its answer to take, unless it has failed.
 func (in *instance) call(c *simplev1.Call, take func(*simplev1.Answer) error) error {
 	c.Instance, c.Step = in.number, in.step
-	return in.session.call(in.jobID, c, func(parts []*simplev1.Answer) error {
+	return in.session.call(in.jobID, c, in.read, func(parts []*simplev1.Answer) error {
 		if f := parts[len(parts)-1].GetFailure(); f != nil {
 			if n := c.GetRecords().GetCount(); n > 0 && f.GetRecord() >= n {
 				return in.breaks("S10", errors.New("its failure names a record that the call does not have"))
@@ -68,6 +86,21 @@ func (in *instance) call(c *simplev1.Call, take func(*simplev1.Answer) error) er
 		}
 		return nil
 	})
+}
+
+// read answers a read of the program in the middle of a call.
+func (in *instance) read(r *simplev1.Read) {
+	of := rounds.StateOfKey{State: int(r.GetState()), Key: int(r.GetKeyIndex())}
+	if !slices.Contains(in.leftOut, of) || r.MapKey != nil && in.GetStates()[of.State].GetKind() != simplev1.StateKind_STATE_KIND_MAP {
+		_ = in.breaks("S22", errors.New("it may read only the lists and maps that its call has left out, and entries only of maps"))
+		return
+	}
+	found := &simplev1.Found{Instance: in.number}
+	var err error
+	if found.Value, found.Whole, err = in.reader.Read(of, r.MapKey); err != nil {
+		found.Value, found.Error = nil, text(err.Error())
+	}
+	in.session.send(&simplev1.RunResponse{Message: &simplev1.RunResponse_Found{Found: found}})
 }
 
 // breaks ends the session for an answer that breaks a rule.
@@ -106,22 +139,39 @@ var callKinds = [...]simplev1.CallKind{
 // Process implements rounds.Instance.
 func (in *instance) Process(b *rounds.Batch, to rounds.Effects) error {
 	in.packer.reset()
-	c := &simplev1.Call{Kind: callKinds[b.Kind], Argument: uint32(b.Argument), Records: in.records(b), Watermark: b.Watermark, ProcessingTime: b.ProcessingTime}
+	c := &simplev1.Call{Kind: callKinds[b.Kind], Argument: uint32(b.Argument), Records: in.records(b), Watermark: b.Watermark, ProcessingTime: b.ProcessingTime, Round: b.Round}
 	if b.Keyed {
+		c.KeySpans = b.KeySpans
 		c.Keys = in.packer.column(&b.Keys)
 		in.packer.keyIndexes(c, b.KeyIndexes)
 		for i := range b.States {
 			c.States = append(c.States, in.packer.column(&b.States[i]))
 		}
 	}
+	for _, of := range b.LeftOut {
+		c.LeftOut = append(c.LeftOut, &simplev1.Read{State: uint32(of.State), KeyIndex: uint32(of.Key)})
+	}
+	in.leftOut, in.reader = b.LeftOut, to
+	defer func() { in.leftOut = nil }()
 	if to == nil {
 		return in.call(c, nil)
 	}
 	a := &answerReader{instance: in, batch: b, to: to}
-	if err := in.call(c, a.take); err != nil || !in.folds || a.emitted == len(b.Rows) {
+	if err := in.call(c, a.take); err != nil || !in.emitsOneEach(b) || a.emitted == len(b.Rows) {
 		return err
 	}
-	return in.breaks("S15", errAccumulators)
+	return in.notOneEach()
+}
+
+// emitsOneEach reports whether the answer to a batch must have exactly one record for each of its records, in their order.
+func (in *instance) emitsOneEach(b *rounds.Batch) bool { return in.folds || in.accumulates && !b.Keyed }
+
+// notOneEach ends the session for an answer that should have had one record for each of the call's.
+func (in *instance) notOneEach() error {
+	if in.folds {
+		return in.breaks("S15", errors.New("a fold must emit one non-null accumulator for each record, in the order of the records"))
+	}
+	return in.breaks("S21", errors.New("a window must emit each record of a call without keys once, in their order, and none in a call with keys"))
 }
 
 // records makes columns of what any row of a batch has.
@@ -174,6 +224,9 @@ func (in *instance) addMore(out *simplev1.Records, rows []row, has rounds.Has) {
 	out.Headers = bytes(rounds.HasHeaders, &in.headers, func(m *rounds.More) []byte { return m.Headers })
 	out.Topics = bytes(rounds.HasPosition, &in.topics, func(m *rounds.More) []byte { return m.Topic })
 	out.Rights = bytes(rounds.HasRight, &in.rights, func(m *rounds.More) []byte { return m.Right })
+	if slices.ContainsFunc(rows, func(r row) bool { return r.More != nil && r.More.Accumulator != nil }) {
+		out.Rights = bytes(rounds.HasWindow, &in.rights, func(m *rounds.More) []byte { return m.Accumulator })
+	}
 	out.Revisions = bytes(rounds.HasRevision, &in.revisions, func(m *rounds.More) []byte {
 		if m.Has&rounds.HasRevision == 0 {
 			return nil

@@ -55,6 +55,9 @@ type use struct {
 	// keyTypes are those of keyed inputs.
 	keyTypes      []string
 	kafka, custom bool
+	// takers are the uids of the steps that its values reach. kept is set if the node may look at the values, or keep them beyond a round.
+	takers []string
+	kept   bool
 }
 
 // run builds the job of a plan, and works for it until ctx ends.
@@ -215,7 +218,7 @@ func (b *planner) setPolicy(uid string, e *simplev1.RecordErrors) error {
 }
 
 // noteUses notes what a step takes.
-func (b *planner) noteUses(i int, s *simplev1.Step, _ rounds.Step) error {
+func (b *planner) noteUses(i int, s *simplev1.Step, step rounds.Step) error {
 	for _, in := range s.GetInputs() {
 		if int(in.GetStep()) >= i || in.GetOutput() >= maxOutputs {
 			return fmt.Errorf("it takes output %d of step %d, but an input must be an output below %d of an earlier step", in.GetOutput(), in.GetStep(), maxOutputs)
@@ -226,6 +229,7 @@ func (b *planner) noteUses(i int, s *simplev1.Step, _ rounds.Step) error {
 			u.keyTypes = append(u.keyTypes, keyType(in))
 		}
 		u.kafka, u.custom = u.kafka || s.GetKafkaSink() != nil, u.custom || in.GetPartitioning() == simplev1.Partitioning_PARTITIONING_CUSTOM
+		b.noteTaker(u, in, s, step.UID)
 	}
 	if w := s.GetWindow(); w != nil && w.Fold != nil {
 		if int(w.GetFold()) >= i {
@@ -235,6 +239,22 @@ func (b *planner) noteUses(i int, s *simplev1.Step, _ rounds.Step) error {
 	}
 	b.uses = append(b.uses, map[uint32]*use{})
 	return nil
+}
+
+// noteTaker notes that step s, which has the given uid, takes an output.
+func (b *planner) noteTaker(u *use, in *simplev1.Input, s *simplev1.Step, uid string) {
+	w := s.GetWindow()
+	passesOn := s.GetFunction() != nil && !s.GetFunction().GetSink()
+	u.takers, u.kept = append(u.takers, uid), u.kept || !passesOn && (w == nil || w.Fold == nil && w.GetAccumulatorType() == "")
+	// A window passes its input on as late records, and with accumulators also in its results.
+	from := b.plan.GetSteps()[in.GetStep()]
+	if from.GetWindow() == nil || in.GetOutput() == 0 && from.GetWindow().GetAccumulatorType() == "" {
+		return
+	}
+	for _, before := range from.GetInputs() {
+		v := b.uses[before.GetStep()][before.GetOutput()]
+		v.takers, v.kept = append(v.takers, uid), v.kept || !passesOn || in.GetOutput() != 0
+	}
 }
 
 // step adds one, and returns its outputs.
@@ -256,7 +276,7 @@ func (b *planner) step(i int, s *simplev1.Step, step rounds.Step) ([]*stream, er
 	case *simplev1.Step_Function:
 		return b.function(i, s, step, arguments)
 	case *simplev1.Step_Window:
-		return b.window(step, kind.Window, arguments, b.uses[i][1] != nil)
+		return b.window(i, step, kind.Window, arguments, b.uses[i][1] != nil)
 	case *simplev1.Step_Join:
 		return b.join(step, kind.Join, arguments)
 	case *simplev1.Step_Elsewhere:

@@ -57,6 +57,8 @@ func TestPlans_AreRefusedWithTheCause(t *testing.T) {
 		{source + `steps { ` + byKey + ` window { assigner { size_ms: 1 } fold: 0 } }`, "the fold of a window must be a function without inputs"},
 		{source + `steps { function { timers: true } } steps { ` + byKey + ` window { assigner { size_ms: 1 } fold: 1 } }`, "sets only output_type"},
 		{source + `steps { function {} } steps { ` + byKey + ` window { assigner { count: 2 } fold: 1 } }`, "cannot be a count window"},
+		{source + `steps { ` + byKey + ` window { assigner { gap_ms: 1 } accumulator_type: "json" } }`, "cannot be a session"},
+		{source + `steps { ` + byKey + ` window { assigner { count: 101 count_slide: 1 } accumulator_type: "json" } }`, "1 to 100 times as long as its slide"},
 		{source + `steps { ` + byKey + ` join { kind: JOIN_KIND_TABLE } }`, "a join must have two keyed arguments"},
 		{source + `steps { inputs {} kafka_sink { ` + kafka + ` guarantee: "exactly-once" } }`, "the job has none"},
 		{source + `steps { uid: "step-0" inputs {} function {} }`, "two operators have the uid"},

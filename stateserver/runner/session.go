@@ -65,6 +65,8 @@ type openCall struct {
 	parts []*simplev1.Answer
 	bytes int
 	done  chan struct{}
+	// reads has the question that the program waits for.
+	reads chan *simplev1.Read
 	// job is charged with a large answer. The session's mu guards memory. If the node has no room, parts are dropped and err says so.
 	job    string
 	memory *budget.Account
@@ -122,6 +124,14 @@ func (x *session) answered(a *simplev1.Answer) {
 		x.end(violation("S6", "an answer has the id %d, but no such call is open", a.GetId()))
 		return
 	}
+	if a.GetRead() != nil {
+		select {
+		case c.reads <- a.GetRead():
+		default:
+			x.end(violation("S22", "a call has a second read before the first was answered"))
+		}
+		return
+	}
 	if c.bytes, x.heldBytes = c.bytes+bytes, x.heldBytes+bytes; x.heldBytes > maxAnswerBytes {
 		x.end(violation("S8", "answers have more than %d bytes", maxAnswerBytes))
 		return
@@ -154,9 +164,10 @@ func sizeOf(a *simplev1.Answer) int {
 	return proto.Size(a) + partBytes*(1+len(a.GetOutputs())+len(a.GetChanges())) + 24*len(a.GetOperatorStates())
 }
 
-// call makes a call for a job and gives its answer to take, as the messages in which it came.
-func (x *session) call(job string, call *simplev1.Call, take func([]*simplev1.Answer) error) error {
-	c := &openCall{done: make(chan struct{}), job: job}
+// call makes a call for a job and gives its answer to take, as the messages in which it came. Until then, read answers the
+// program's reads.
+func (x *session) call(job string, call *simplev1.Call, read func(*simplev1.Read), take func([]*simplev1.Answer) error) error {
+	c := &openCall{done: make(chan struct{}), reads: make(chan *simplev1.Read, 1), job: job}
 	x.mu.Lock()
 	x.lastCall++
 	call.Id, x.calls[x.lastCall] = x.lastCall, c
@@ -169,10 +180,15 @@ func (x *session) call(job string, call *simplev1.Call, take func([]*simplev1.An
 		c.bytes, c.err = 0, errGone // what still arrives is not kept
 	}()
 	x.send(&simplev1.RunResponse{Message: &simplev1.RunResponse_Call{Call: call}})
-	select {
-	case <-c.done:
-	case <-x.ctx.Done():
-		return errGone
+	for waits := true; waits; {
+		select {
+		case r := <-c.reads:
+			read(r)
+		case <-c.done:
+			waits = false
+		case <-x.ctx.Done():
+			return errGone
+		}
 	}
 	if c.err != nil {
 		return c.err

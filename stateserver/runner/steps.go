@@ -23,6 +23,8 @@ const (
 	maxMillis = 100 * 366 * 24 * 3600 * 1000
 	// maxOverlap is in how many sliding windows a record may be.
 	maxOverlap = 100_000
+	// maxAccumulators is in how many windows a record may be if each of them has an accumulator.
+	maxAccumulators = 100
 )
 
 // durations reads times of a plan, and keeps what is wrong with the first.
@@ -80,6 +82,7 @@ func (b *planner) declare(i int, f *simplev1.Function, uses map[uint32]*use, tim
 		return nil, errors.New("a sink cannot have keyed state or timers, or assign timestamps")
 	}
 	fn = &rounds.Function{Snapshots: f.GetSnapshots(), Time: f.GetTime(), Timers: f.GetTimers(), AssignsTimestamps: f.GetAssignsTimestamps(), Sink: f.GetSink()}
+	fn.ReadsOnDemand = f.GetReadsOnDemand()
 	if fn.States, err = keyedStates(f.GetStates()); err != nil {
 		return nil, err
 	}
@@ -115,7 +118,7 @@ func keyedArguments(arguments []chain.Input[row], n int) (all []*keyed, ok bool)
 	return all, len(all) == n && len(arguments) == n
 }
 
-func (b *planner) window(step rounds.Step, w *simplev1.Window, arguments []chain.Input[row], late bool) ([]*stream, error) {
+func (b *planner) window(i int, step rounds.Step, w *simplev1.Window, arguments []chain.Input[row], late bool) ([]*stream, error) {
 	in, ok := keyedArguments(arguments, 1)
 	typ, aggregate := cmp.Or(w.GetType(), "bytes"), w.GetAggregate()
 	switch {
@@ -137,8 +140,38 @@ func (b *planner) window(step rounds.Step, w *simplev1.Window, arguments []chain
 		f := &function{session: b.session, step: w.GetFold(), Function: b.plan.GetSteps()[w.GetFold()].GetFunction(), uses: map[uint32]*use{0: {}}, folds: true}
 		how.Fold, how.AccumulatorType = &rounds.Function{Open: f.open}, cmp.Or(f.GetOutputType(), "bytes")
 	}
+	if w.GetAccumulatorType() != "" {
+		var err error
+		if how.Accumulators, err = b.accumulators(i, w, windows); err != nil {
+			return nil, err
+		}
+	}
 	results, tooLate := b.graph.Window(step, in[0], windows, how)
 	return []*stream{results, tooLate}, nil
+}
+
+// accumulators describes the accumulators of the window of step i, whose assigner has been checked.
+func (b *planner) accumulators(i int, w *simplev1.Window, windows window.Assigner) (*rounds.Accumulators, error) {
+	a := w.GetAssigner()
+	size, slide := cmp.Or(uint64(a.GetCount()), a.GetSizeMs()), a.GetSlideMs()
+	if a.GetCount() > 0 {
+		slide = uint64(a.GetCountSlide())
+	}
+	switch slide = cmp.Or(slide, size); {
+	case w.Fold != nil || w.GetAggregate() != simplev1.Aggregate_AGGREGATE_UNSPECIFIED || a.GetGapMs() > 0:
+		return nil, errors.New("a window with an accumulator_type cannot be a session, or have a fold or an aggregate")
+	case slide > size || size > maxAccumulators*slide:
+		return nil, fmt.Errorf("a window with an accumulator_type must be 1 to %d times as long as its slide, got the size %d and the slide %d", maxAccumulators, size, slide)
+	}
+	states := []*simplev1.State{{Kind: simplev1.StateKind_STATE_KIND_VALUE, Type: w.GetAccumulatorType()}}
+	f := &function{session: b.session, step: uint32(i), Function: &simplev1.Function{States: states}, uses: map[uint32]*use{0: {}}, accumulates: true}
+	how := &rounds.Accumulators{Add: &rounds.Function{Open: f.open}, Kind: text(w.GetAccumulatorKind()), Type: text(w.GetAccumulatorType())}
+	if a.GetCount() > 0 {
+		how.Count, how.CountSlide = int64(size), int64(slide)
+	} else {
+		how.Size, how.Slide, how.Offset, how.Zone = time.Duration(size)*time.Millisecond, time.Duration(slide)*time.Millisecond, windows.Offset, windows.Zone
+	}
+	return how, nil
 }
 
 // checkFold looks at a step that a window names as its fold.

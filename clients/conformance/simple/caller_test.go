@@ -19,6 +19,9 @@ type caller struct {
 	// instances are those of the attempt, by step.
 	instances map[int]uint32
 	numbered  uint32
+	// round is that of the next calls. The outputs that the step with the uid localTo takes are local in the next attempt.
+	round   uint64
+	localTo string
 }
 
 // answer is the messages of one, in their order.
@@ -53,6 +56,9 @@ func (r *rig) receive(m *simplev1.RunRequest) {
 		r.fail("S6", "an answer has the id %d, which no call of this stream has", part.GetId())
 	case a.whole:
 		r.fail("S6", "call %d is answered twice", part.GetId())
+	case part.GetRead() != nil:
+		r.reply(part.GetRead())
+		return
 	}
 	a.parts, a.whole = append(a.parts, part), !part.GetMore()
 }
@@ -69,6 +75,7 @@ func (r *rig) note(way string, m proto.Message, size int) {
 func (r *rig) ask(step int, c *simplev1.Call) *answer {
 	r.ids += 3 // no numbers that a client could guess
 	c.Id, c.Step, c.Instance = r.ids, uint32(step), r.instances[step]
+	c.Round = r.round
 	a := &answer{}
 	r.answers[c.Id] = a
 	r.note("down", c, proto.Size(c))
@@ -99,12 +106,17 @@ func (r *rig) open(restored ...byte) {
 	r.attempts += 5
 	r.instances = map[int]uint32{}
 	for i, s := range r.plan.GetSteps() {
-		if s.GetFunction() == nil {
+		if s.GetFunction() == nil && s.GetWindow().GetAccumulatorType() == "" {
 			continue
 		}
 		r.numbered += 7
 		r.instances[i] = r.numbered
-		open := &simplev1.Open{JobName: r.plan.GetJobName(), Parallelism: 1, Attempt: r.attempts, Restored: len(restored) > 0}
+		open := &simplev1.Open{JobName: r.plan.GetJobName(), Parallelism: 1, Attempt: r.attempts, Restored: len(restored) > 0, Chain: r.attempts}
+		if r.localTo != "" {
+			if in := r.plan.GetSteps()[r.step(r.localTo)].GetInputs()[0]; int(in.GetStep()) == i {
+				open.LocalOutputs = []uint32{in.GetOutput()}
+			}
+		}
 		for range s.GetFunction().GetOperatorStates() {
 			open.OperatorStates = append(open.OperatorStates, restored)
 		}

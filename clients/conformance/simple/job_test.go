@@ -36,6 +36,17 @@ type job struct {
 	failing bool
 	failure *simplev1.Failure
 	failed  row
+	onDemand
+}
+
+// onDemand is how the node treats a function that reads on demand.
+type onDemand struct {
+	// leavesOut: calls have no states. sendsWhole: a read of an entry gets the whole map. ignoresReads: a read gets no reply.
+	leavesOut, sendsWhole, ignoresReads bool
+	readError                           string
+	// keyedCall is the newest keyed call, and keys are its keys. reads has each read as KEY, or as KEY/MAP_KEY.
+	keyedCall   *simplev1.Call
+	keys, reads []string
 }
 
 // inlet is an argument of a step.
@@ -106,7 +117,7 @@ func (r *rig) recordsCall(from *simplev1.Step, rows []row) *simplev1.Call {
 	if from.GetWindow() != nil {
 		m.WindowStarts, m.WindowEnds = numbersOf(rows, func(x row) int64 { return x.start }), numbersOf(rows, func(x row) int64 { return x.end })
 	}
-	if from.GetJoin() != nil {
+	if from.GetJoin() != nil || from.GetWindow().GetAccumulatorType() != "" {
 		m.Rights = columnOf(rows, func(x row) []byte { return x.right })
 	}
 	return &simplev1.Call{Kind: simplev1.CallKind_CALL_KIND_RECORDS, Records: m}
@@ -177,8 +188,17 @@ func (r *rig) addKeys(c *simplev1.Call, f *simplev1.Function, rows []row) (keys 
 		c.KeyIndexes = append(c.KeyIndexes, uint32(i))
 	}
 	c.Keys = columnOf(keys, func(k string) []byte { return []byte(k) })
-	for range f.GetStates() {
-		c.States = append(c.States, columnOf(keys, func(k string) []byte { return r.state[k] }))
+	r.keyedCall, r.keys = c, keys
+	for state := range f.GetStates() {
+		if !r.leavesOut {
+			c.States = append(c.States, columnOf(keys, func(k string) []byte { return r.state[k] }))
+			continue
+		}
+		r.want("reads_on_demand", f.GetReadsOnDemand(), true)
+		c.States = append(c.States, columnOf(keys, func(string) []byte { return nil }))
+		for key := range keys {
+			c.LeftOut = append(c.LeftOut, &simplev1.Read{State: uint32(state), KeyIndex: uint32(key)})
+		}
 	}
 	return keys
 }

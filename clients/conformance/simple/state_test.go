@@ -75,6 +75,31 @@ func (r *rig) keyAt(rule string, keys []string, index uint32) string {
 	return keys[index]
 }
 
+// reply answers a read.
+func (r *rig) reply(read *simplev1.Read) {
+	r.t.Helper()
+	if !r.leavesOut {
+		r.fail("S22", "the program reads a state that its call has")
+	}
+	key := r.keyAt("S22", r.keys, read.GetKeyIndex())
+	found := &simplev1.Found{Instance: r.keyedCall.GetInstance(), Value: r.state[key], Whole: true, Error: r.readError}
+	if read.MapKey != nil {
+		key += "/" + string(read.GetMapKey())
+	}
+	if read.MapKey != nil && !r.sendsWhole {
+		entries := r.elements(found.GetValue())
+		found.Value, found.Whole = nil, false
+		for entry := range slices.Chunk(entries, 2) {
+			if slices.Equal(entry[0], read.GetMapKey()) {
+				found.Value = entry[1]
+			}
+		}
+	}
+	if r.reads = append(r.reads, key); !r.ignoresReads {
+		r.stream.send(&simplev1.RunResponse{Message: &simplev1.RunResponse_Found{Found: found}})
+	}
+}
+
 // has compares the whole state of the counter.
 func (r *rig) has(want map[string][]byte) {
 	r.t.Helper()

@@ -1,8 +1,13 @@
 package simple
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
 
-// steps are rules S13 to S19. S18 is for clients of the full protocol: the semantics level has it, in the mode on-nodes.
+	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
+)
+
+// steps are rules S13 to S22. S18 is for clients of the full protocol: the semantics level has it, in the mode on-nodes.
 var steps = []scenario{
 	{"S13", "output has the time of its record, or of its timer", func(r *rig) {
 		r.run("--state", "timers", "--sink", "exactly-once")
@@ -112,6 +117,92 @@ var steps = []scenario{
 		}
 		r.want("the end", r.source().GetStop().GetMode(), "latest-offset")
 	}},
+	{"S20", "a value of a local output may come back several times in its round, and is encoded on request", func(r *rig) {
+		r.run("--state", "sliding")
+		r.feed("a")
+		encoded := r.arrived[inlet{uid: "counter"}][0].value
+		r.close()
+		r.localTo = "counter"
+		r.open()
+		for r.round = 1; r.round <= 2; r.round++ {
+			r.feed("a")
+			a := r.arrived[inlet{uid: "counter"}][r.round]
+			sums := r.accumulate([]row{a, a}, []uint32{0, 0}, []uint32{1, 1}, nil)
+			r.push(r.step("counter"), 0, []row{{key: a.key, value: list(a.value), right: sums[0], start: firstTime}})
+			r.prints("a@1700000000000=3")
+			stored := r.call(r.step("counter"), r.recordsCall(nil, []row{a})).parts[0].GetOutputs()
+			r.want("the number of outputs", len(stored), 1)
+			r.want("the value to store", string(r.outputRows(stored[0], []row{a})[0].value), string(encoded))
+		}
+	}},
+	{"S21", "a window adds each value to the accumulators of its span, and the next step adds the rest", func(r *rig) {
+		r.run("--state", "sliding")
+		w := r.counter().GetWindow()
+		r.want("the kinds, and whether it has a type", []any{w.GetAggregateKind(), w.GetAccumulatorKind(), w.GetAccumulatorType() != ""}, "[values aggregate true]")
+		r.feed("a", "bad")
+		a, bad := r.arrived[inlet{uid: "counter"}][0], r.arrived[inlet{uid: "counter"}][1]
+		first := r.accumulate([]row{a, a, bad}, []uint32{0, 1, 2}, []uint32{2, 2, 1}, nil, nil, nil)
+		r.want("whether the accumulator of a value that fails is null", first[2] == nil, true)
+		second := r.accumulate([]row{a}, []uint32{0}, []uint32{1}, first[1])
+		result := func(accumulator []byte, values ...[]byte) row {
+			return row{key: a.key, value: append([]byte{}, list(values...)...), right: accumulator, start: firstTime}
+		}
+		r.push(r.step("counter"), 0, []row{result(first[0]), result(second[0], a.value), result(nil, a.value, a.value)})
+		r.prints("a@1700000000000=1", "a@1700000000000=4", "a@1700000000000=2")
+	}},
+	{"S22", "a list that was left out is read once, and the function's own elements come after it", func(r *rig) {
+		r.run("--state", "list")
+		r.feed("a", "a")
+		r.leavesOut = true
+		r.feed("a", "b", "a")
+		r.prints("a=1", "a=2", "a=3", "b=1", "a=4")
+		r.want("the reads", r.reads, "[a b]")
+		r.has(map[string][]byte{"a": list(number(1), number(2), number(3), number(4)), "b": list(number(1))})
+	}},
+	{"S22", "of a map that was left out only the entries that are needed are read, and the node may send all of it", func(r *rig) {
+		r.run("--state", "map")
+		r.feed("a")
+		r.leavesOut = true
+		r.feed("a", "b", "a")
+		r.want("the reads", r.reads, "[a/n b/n]")
+		r.sendsWhole = true
+		r.feed("a")
+		r.prints("a=1", "a=2", "b=1", "a=3", "a=4")
+	}},
+	{"S22", "a read that cannot be answered fails its record, and one whose stream breaks does not block the program", func(r *rig) {
+		r.run("--state", "list")
+		r.leavesOut, r.readError, r.failing = true, "the test refuses the read", true
+		r.feed("a")
+		r.want("whether the failure has the node's message", strings.Contains(r.failure.GetMessage(), r.readError), true)
+		r.readError, r.ignoresReads, r.reads = "", true, nil
+		r.meanwhile = func() {
+			r.await("a read", func() bool { return len(r.reads) > 0 })
+			r.breakStream()
+			r.connect(r.node)
+		}
+		r.feed("a")
+		r.ignoresReads = false
+		r.open()
+		r.feed("b")
+		r.prints("b=1")
+	}},
+}
+
+// accumulate adds rows to the accumulators of the counter's windows, and returns the new ones.
+func (r *rig) accumulate(rows []row, firsts, spans []uint32, accumulators ...[]byte) [][]byte {
+	r.t.Helper()
+	c := r.recordsCall(nil, rows)
+	c.KeyIndexes, c.KeySpans = firsts, spans
+	c.Keys = columnOf(accumulators, func([]byte) []byte { return []byte{} })
+	c.States = []*simplev1.Column{columnOf(accumulators, func(a []byte) []byte { return a })}
+	for _, part := range r.call(r.step("counter"), c).parts {
+		for _, changes := range part.GetChanges() {
+			for i, value := range r.cells("values", changes.GetValues(), len(changes.GetKeyIndexes())) {
+				accumulators[changes.GetKeyIndexes()[i]] = value
+			}
+		}
+	}
+	return accumulators
 }
 
 // attaches runs a program that has one function for the job of another one.

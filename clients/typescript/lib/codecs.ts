@@ -1,6 +1,7 @@
 import { inspect } from "node:util"
 import type { Codec } from "./columns.js"
 import { hidesContent, warnOnce } from "./copies.js"
+import { keepsPlainValues } from "./references.js"
 
 export function refuse(value: unknown, expected: string): never {
   throw new TypeError(`${inspect(value, { depth: 0, maxStringLength: 60, breakLength: Infinity })} is not ${expected}`)
@@ -112,7 +113,7 @@ export function json<T>(): Codec<T> {
     checkJson(value)
     return JSON.stringify(value)
   }
-  return { type: "json", encode, decode: (data, start, end) => JSON.parse(data.toString("utf8", start, end)) }
+  return keepsPlainValues({ type: "json", encode, decode: (data, start, end) => JSON.parse(data.toString("utf8", start, end)) })
 }
 
 /** What JSON has no form for is written as `{"$NAME": content}`: how to tell such a value, to write it, and to read it. */
@@ -183,12 +184,12 @@ export function structured<T>(...classes: { name: string; prototype: object }[])
     return text.includes('{"$') ? revive(JSON.parse(text)) : JSON.parse(text)
   }
   const [ofValue, ofKey] = [flattener(true), flattener(false)]
-  return {
+  return keepsPlainValues({
     type: "json",
     encode: (value) => JSON.stringify(ofValue(value)),
     encodeKey: (key) => JSON.stringify(ofKey(key)),
     decode,
-  }
+  })
 }
 
 /** A time in ms since 1970, for the wire. */

@@ -9,13 +9,15 @@ import { setTimeout as sleep } from "node:timers/promises"
 import * as tls from "node:tls"
 import { type MessagePort, parentPort, workerData } from "node:worker_threads"
 import { type Access, isLoopback } from "./environment.js"
-import { type DeepPartial, End, type Log, type Plan, RunRequest, RunResponse } from "./generated/simple.js"
+import { type DeepPartial, End, Found, type Log, type Plan, RunRequest, RunResponse } from "./generated/simple.js"
 
 /** Streams are numbered, so that a late answer to a call of one never reaches the next. */
 export type ToProgram = { call: Uint8Array; stream: number } | { log: Log } | { broken: true } | { end: End }
-export type ToConnection = { answer: Uint8Array; stream: number } | { stop: true }
+export type ToConnection = { answer: Uint8Array; stream: number; reads?: boolean } | { stop: true }
+/** Where the program's thread waits for the reply to a read. `count` counts the replies, and is -1 once this thread has ended. */
+export type Replies = { port: MessagePort; count: Int32Array }
 
-const { plan, access } = workerData as { plan: Plan; access: Access }
+const { plan, access, replies } = workerData as { plan: Plan; access: Access; replies: Replies }
 const { HOLDFAST_READY_FILE: readyFile, HOLDFAST_READY_ADDRESS: readyAddress } = plan.environment
 const program = parentPort as MessagePort
 const tell = (message: ToProgram) => program.postMessage(message)
@@ -32,6 +34,22 @@ const WINDOW_BYTES = 16 * 1024 * 1024
 let [addresses, ready, stopping, streams] = [access.addresses, false, false, 0]
 /** Sends on the stream, once a node has answered on it. */
 let send: ((message: Uint8Array) => void) | undefined
+
+/** The program's thread is blocked until it gets a reply. */
+let programWaits = false
+
+function reply(found = Found.fromPartial({ error: "the stream to the node has ended" })): void {
+  if (!programWaits) return
+  programWaits = false
+  replies.port.postMessage(found)
+  Atomics.add(replies.count, 0, 1)
+  Atomics.notify(replies.count, 0)
+}
+
+process.on("exit", () => {
+  Atomics.store(replies.count, 0, -1)
+  Atomics.notify(replies.count, 0)
+})
 
 function setReady(now: boolean): void {
   ready = now
@@ -122,7 +140,8 @@ async function converse(address: string, stream: number): Promise<never> {
         program.postMessage({ call: message, stream } satisfies ToProgram, [message.buffer as ArrayBuffer])
         continue
       }
-      const { heartbeat, log, end } = RunResponse.decode(message)
+      const { heartbeat, log, end, found } = RunResponse.decode(message)
+      if (found) reply(found)
       if (log) tell({ log })
       if (end) finish(end)
       if (!heartbeat) continue
@@ -147,7 +166,10 @@ async function converse(address: string, stream: number): Promise<never> {
 }
 
 program.on("message", (message: ToConnection) => {
-  if ("answer" in message) return message.stream === streams && send?.(message.answer)
+  if ("answer" in message) {
+    programWaits ||= !!message.reads
+    return message.stream === streams && send ? send(message.answer) : message.reads && reply()
+  }
   stopping = true
   return send ? send(encode({ stop: {} })) : finish(STOPPED)
 })
@@ -163,6 +185,7 @@ for (let next = 0, pause = 50, warned = -Infinity; ; ) {
   const error: NodeJS.ErrnoException = await converse(address, ++streams).catch((thrown) => thrown)
   const worked = !!send
   send = undefined
+  reply()
   if (stopping) finish(STOPPED)
   tell({ broken: true })
   if (worked || performance.now() - warned > 10_000) {

@@ -27,6 +27,8 @@ export class Vertex {
   readonly neighbours: Vertex[] = []
   readonly sides = new Map<SideOutput<unknown>, Tap<unknown>>()
   outputs = 0
+  /** The outputs that pass on the values of the call, to steps that can read references. */
+  readonly passing: number[] = []
   work?: Work
   /** Of a window: the function that makes its accumulators. */
   fold?: Vertex

@@ -2,8 +2,9 @@ import { inspect } from "node:util"
 import { instant, string } from "./codecs.js"
 import { Cells, type Codec, column, pack } from "./columns.js"
 import { copy } from "./copies.js"
-import { Answer, Call, CallKind, Open, Records, TimerOperation } from "./generated/simple.js"
+import { Answer, Call, CallKind, type Found, Open, type Read, Records, TimerOperation } from "./generated/simple.js"
 import { declines, type RecordErrorAction } from "./policies.js"
+import { References } from "./references.js"
 import { checkSize, Reply } from "./reply.js"
 import { type Declarations, isKeyed, specs, Table } from "./state.js"
 
@@ -77,10 +78,17 @@ export class Instance implements Context<unknown> {
   emitted: [SideOutput<unknown>, unknown][] = []
   /** What a sink has taken of this call. */
   taken: unknown[] = []
+  /** A reference to the current record's value as it was read, until an output uses it. */
+  given: string | undefined
+  readonly #readers = new Map<Codec<unknown>, Codec<unknown>>()
 
   constructor(
     private readonly work: Work,
     readonly objectReuse = false,
+    /** All instances of an attempt have the same. */
+    readonly references = new References(),
+    /** Reads a list or map that the call with this id has left out. */
+    private readonly read?: (id: bigint, read: Read) => Found,
   ) {
     for (const spec of specs(work.states ?? {})) {
       const table = new Table(spec, isKeyed(spec) ? () => this.#keyIndex(`the state ${spec.name}`) : () => 0)
@@ -117,6 +125,12 @@ export class Instance implements Context<unknown> {
     this.emitted.push([to, this.objectReuse ? value : copy(value)])
   }
 
+  /** Reads the current value, which an earlier step of the program has emitted, perhaps as a reference. */
+  readOwn<T>(codec: Codec<T>): T {
+    if (!this.#readers.has(codec)) this.#readers.set(codec, this.references.reading(codec, false))
+    return this.cells.values.read(this.#readers.get(codec) as Codec<T>, this.row)
+  }
+
   /** The messages that answer a call; a failure if the program's code throws. */
   async answer(call: Call): Promise<Answer[]> {
     try {
@@ -139,6 +153,7 @@ export class Instance implements Context<unknown> {
     ]
     Object.assign(this, { call, records: call.records ?? Records.create(), cells: cellsOf(call), emitted: [], taken: [] })
     this.reply = new Reply(call.id)
+    this.references.enter(call.round)
     if (call.kind === CallKind.OPEN) {
       this.subtask = call.open ?? this.subtask
       for (const [i, table] of own.entries()) table.load(column([this.subtask.operatorStates[i]]))
@@ -149,7 +164,11 @@ export class Instance implements Context<unknown> {
       checkSize(contents.reduce((size, content) => size + content.length, 0))
       return this.reply.finish(contents)
     } else {
-      for (const [i, table] of keyed.entries()) table.load(call.states[i])
+      for (const [state, table] of keyed.entries()) {
+        table.load(call.states[state])
+        table.leftOut = new Set(call.leftOut.filter((read) => read.state === state).map((read) => read.keyIndex))
+        table.ask = (keyIndex, mapKey) => this.read?.(call.id, { state, keyIndex, mapKey })
+      }
       for (this.row = 0; this.row < this.records.count && !this.#closed; this.row++) {
         const pending = call.kind === CallKind.RECORDS ? this.work.record(this) : this.#fire()
         if (pending) await pending

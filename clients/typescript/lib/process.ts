@@ -1,4 +1,5 @@
 import type { Codec } from "./columns.js"
+import { StateKind } from "./generated/simple.js"
 import { after, type Edge, each, type OperatorOptions, placed, Tap, Vertex } from "./graph.js"
 import type { Context, Instance, Timer } from "./instance.js"
 import { type Declarations, isKeyed, type States, specs } from "./state.js"
@@ -45,6 +46,7 @@ export function processStep<K, D extends Declarations, Out>(
   const spec = {
     states: all.filter(isKeyed),
     operatorStates: all.filter((s) => !isKeyed(s)),
+    readsOnDemand: all.some((s) => s.kind === StateKind.LIST || s.kind === StateKind.MAP),
     timers,
     time,
     snapshots: !!snapshot,
@@ -58,7 +60,7 @@ export function processStep<K, D extends Declarations, Out>(
     after(tap.putResult(f(value as never, at.states as never, at as never), at), () => putSides(at))
   const record = (at: Instance) => {
     const { codec, f } = args[at.call.argument] as Argument
-    return call(f, at.cells.values.read(codec, at.row), at)
+    return call(f, edges.length ? at.readOwn(codec) : at.cells.values.read(codec, at.row), at)
   }
   vertex.work = {
     record,

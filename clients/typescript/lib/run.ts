@@ -1,9 +1,9 @@
 import { on } from "node:events"
 import { readFileSync } from "node:fs"
-import { Worker } from "node:worker_threads"
-import type { ToConnection, ToProgram } from "./connection.js"
+import { MessageChannel, receiveMessageOnPort, Worker } from "node:worker_threads"
+import type { Replies, ToConnection, ToProgram } from "./connection.js"
 import { access, type Environment, forwarded, isOn, release } from "./environment.js"
-import { type Call, CallKind, type End, Plan, RunRequest, RunResponse } from "./generated/simple.js"
+import { Answer, type Call, CallKind, type End, type Found, Plan, RunRequest, RunResponse } from "./generated/simple.js"
 import { Instance, type Work } from "./instance.js"
 import type { Job } from "./job.js"
 import { checkSize } from "./reply.js"
@@ -44,10 +44,25 @@ export interface RunOptions {
 const to = (level: string) => (text: string) => console.error(`${new Date().toISOString()} ${level} ${text}`)
 const stderr = { info: to("INFO"), warn: to("WARN"), error: to("ERROR") }
 
-function connect(job: Job, env: Environment, configFile: string): Worker {
+function connect(job: Job, env: Environment, configFile: string, replies: Replies): Worker {
   const plan = { ...job.plan, environment: forwarded(env), configFile, release: release(), client: CLIENT }
   checkSize(Plan.encode(plan).finish().length)
-  return new Worker(new URL("./connection.js", import.meta.url), { workerData: { plan, access: access(env) }, execArgv: [] })
+  return new Worker(new URL("./connection.js", import.meta.url), {
+    workerData: { plan, access: access(env), replies },
+    transferList: [replies.port],
+    execArgv: [],
+  })
+}
+
+/** Blocks the thread until the connection has the reply to a read, since the methods of states are synchronous. */
+function awaitReply({ port, count }: Replies): Found {
+  for (;;) {
+    const seen = Atomics.load(count, 0)
+    const reply = receiveMessageOnPort(port)
+    if (reply) return reply.message
+    if (seen < 0) throw new Error("the stream to the node has ended")
+    Atomics.wait(count, 0, seen)
+  }
 }
 
 /**
@@ -61,8 +76,16 @@ export async function run(job: Job, { signal, logger = stderr, env = process.env
   let objectReuse = false
   const post = (message: ToConnection) => connection?.postMessage(message)
   const stop = () => post({ stop: true })
+  const [{ port1, port2 }, count] = [new MessageChannel(), new Int32Array(new SharedArrayBuffer(4))]
+  const open = (call: Call, stream: number) => {
+    const sibling = [...instances.values()].find((other) => other.subtask.chain === call.open?.chain)
+    return new Instance(job.works[call.step] as Work, objectReuse, sibling?.references, (id, read) => {
+      post({ answer: RunRequest.encode({ answer: Answer.fromPartial({ id, read }) }).finish(), stream, reads: true })
+      return awaitReply({ port: port1, count })
+    })
+  }
   const answer = async (call: Call, stream: number) => {
-    const instance = instances.get(call.instance) ?? new Instance(job.works[call.step] as Work, objectReuse)
+    const instance = instances.get(call.instance) ?? open(call, stream)
     if (call.kind === CallKind.CLOSE) instances.delete(call.instance)
     else instances.set(call.instance, instance)
     for (const part of await instance.answer(call)) post({ answer: RunRequest.encode({ answer: part }).finish(), stream })
@@ -75,7 +98,7 @@ export async function run(job: Job, { signal, logger = stderr, env = process.env
   try {
     const configFile = env.HOLDFAST_CONFIG ? readFileSync(env.HOLDFAST_CONFIG, "utf8") : ""
     objectReuse = isOn("object-reuse", job.plan.settings, env, configFile)
-    connection = connect(job, env, configFile)
+    connection = connect(job, env, configFile, { port: port2, count })
     signal?.addEventListener("abort", stop)
     for await (const [message] of on(connection, "message") as AsyncIterable<[ToProgram]>) {
       if ("call" in message) void answer(RunResponse.decode(message.call).call as Call, message.stream)
@@ -91,6 +114,7 @@ export async function run(job: Job, { signal, logger = stderr, env = process.env
     throw new HoldfastError({ ...end, message: (cause as Error).message }, { cause })
   } finally {
     signal?.removeEventListener("abort", stop)
+    port1.close()
     await Promise.all([closeAll(), connection?.terminate()])
   }
 }

@@ -1,6 +1,6 @@
 import { duration, refuse } from "./codecs.js"
 import { Cells, type Codec, decode, pairs, toBuffer, unpack } from "./columns.js"
-import { type Column, StateKind as Kind, Operation, State } from "./generated/simple.js"
+import { type Column, type Found, StateKind as Kind, Operation, State } from "./generated/simple.js"
 import { type Change, checkSize, STATE_BYTES } from "./reply.js"
 
 /** One value. `get` gives a copy: a change counts once it is `set`. */
@@ -74,6 +74,9 @@ export class Table {
   changes: Change[][] = []
   /** The content of an operator state, for a checkpoint. */
   snapshot = (): Buffer[] => []
+  /** The keys whose list or map the call does not have, and how to ask the node for it (rule S22). */
+  leftOut = new Set<number>()
+  ask?: (key: number, mapKey?: Buffer) => Found | undefined
   #given = new Cells()
   #contents: unknown[] = []
 
@@ -92,6 +95,17 @@ export class Table {
     const key = this.key()
     if (this.#contents[key] === undefined) this.#contents[key] = parse(this.#given.bytes(key))
     return this.#contents[key] as C
+  }
+
+  isLeftOut(): boolean {
+    return this.leftOut.has(this.key())
+  }
+
+  /** Reads the current key's list or map from the node, or an entry of it, as it was when the call began. */
+  read(mapKey?: Buffer): { value: Buffer | null; whole: boolean } {
+    const found = this.ask?.(this.key(), mapKey)
+    if (!found || found.error) throw new Error(found?.error ?? `the state ${this.spec.name} cannot be read without a node`)
+    return { value: found.value ? toBuffer(found.value) : null, whole: found.whole }
   }
 
   /** Replaces the content by a value, or by an empty list or map. Earlier changes need not be sent. */
@@ -153,13 +167,19 @@ const openValue = <T>(...[table, write, read]: Parameters<Opener<T, unknown>>): 
 })
 
 function openList<T>(...[table, write, read]: Parameters<Opener<T, unknown>>): ListState<T> {
-  const elements = () => table.content(unpack<Buffer>)
+  // Until a list is whole, it has only the elements that were added.
+  const known = () => table.content((given) => ({ all: unpack<Buffer>(given), whole: !table.isLeftOut() }))
+  const elements = () => {
+    const list = known()
+    if (!list.whole) Object.assign(list, { all: unpack<Buffer>(table.read().value).concat(list.all), whole: true })
+    return list.all
+  }
   const add = (data: Buffer) => {
-    elements().push(data)
+    known().all.push(data)
     table.log(Operation.ADD, data)
   }
   const replace = (all: Buffer[]) => {
-    table.replace([], null)
+    table.replace({ all: [], whole: true }, null)
     all.forEach(add)
   }
   table.snapshot = elements
@@ -179,31 +199,56 @@ function openList<T>(...[table, write, read]: Parameters<Opener<T, unknown>>): L
 const parseMap = (given: Buffer | null) => new Map(pairs(unpack(given)).map(([key, data]) => [key.toString("latin1"), data]))
 
 function openMap<K, V>(keys: Codec<K>, ...[table, write, read]: Parameters<Opener<V, unknown>>): MapState<K, V> {
-  const entries = () => table.content(parseMap)
+  // Until a map is whole, it has only the entries that were read or written, and `missing` has those that it is known to lack.
+  const fresh = (all: Map<string, Buffer>, whole: boolean) => ({ all, whole, missing: new Set<string>() })
+  const known = () => table.content((given) => fresh(parseMap(given), !table.isLeftOut()))
+  const complete = (stored: Buffer | null) => {
+    const map = known()
+    for (const [name, data] of parseMap(stored)) if (!map.all.has(name) && !map.missing.has(name)) map.all.set(name, data)
+    map.whole = true
+  }
+  const entries = () => {
+    if (!known().whole) complete(table.read().value)
+    return known().all
+  }
+  const note = (name: string, data: Buffer | null) => {
+    const { all, whole, missing } = known()
+    if (data) all.set(name, data)
+    else all.delete(name)
+    if (!data && !whole) missing.add(name)
+  }
+  const entry = (name: string) => {
+    const { all, whole, missing } = known()
+    if (!whole && !all.has(name) && !missing.has(name)) {
+      const found = table.read(bytesOf(name))
+      if (found.whole) complete(found.value)
+      else note(name, found.value)
+    }
+    return all.get(name)
+  }
   const [nameOf, bytesOf] = [
     (key: K) => toBuffer(keys.encodeKey?.(key) ?? keys.encode(key)).toString("latin1"),
     (name: string) => Buffer.from(name, "latin1"),
   ]
   const sorted = () => [...entries()].sort(([a], [b]) => (a < b ? -1 : 1))
   const put = (name: string, data: Buffer | null) => {
-    if (data) entries().set(name, data)
-    else entries().delete(name)
+    note(name, data)
     table.log(Operation.PUT, data, bytesOf(name))
   }
   const get = (name: string) => {
-    const data = entries().get(name)
+    const data = entry(name)
     if (data && table.spec.ttlRefreshOnRead) put(name, data)
     return data && read(data)
   }
   table.snapshot = () => sorted().flatMap(([name, data]) => [bytesOf(name), data])
   return {
     get: (key) => get(nameOf(key)),
-    has: (key) => entries().has(nameOf(key)),
+    has: (key) => entry(nameOf(key)) !== undefined,
     set: (key, value) => put(nameOf(key), write(value)),
     delete: (key) => put(nameOf(key), null),
     entries: () => sorted().map(([name]) => [decode(keys, bytesOf(name)), get(name) as V]),
     size: () => entries().size,
-    clear: () => table.replace(new Map(), null),
+    clear: () => table.replace(fresh(new Map(), true), null),
   }
 }
 
@@ -225,11 +270,11 @@ function folding<In, A, Out>(
 export const value = <T>(codec: Codec<T>, options: StateOptions<T> = {}): Declaration<ValueState<T>> =>
   declare(Kind.VALUE, codec, options, openValue<T>)
 
-/** A list for each key. Each call brings the whole list from the node. */
+/** A list for each key. A large list is fetched only when it is read. */
 export const list = <T>(codec: Codec<T>, options: StateOptions<T> = {}): Declaration<ListState<T>> =>
   declare(Kind.LIST, codec, options, openList<T>)
 
-/** A map for each key. Each call brings the whole map from the node. */
+/** A map for each key. Of a large map, `get` and `has` fetch single entries. */
 export const map = <K, V>(keys: Codec<K>, values: Codec<V>, options: StateOptions<V> = {}): Declaration<MapState<K, V>> =>
   declare(Kind.MAP, values, options, (...access) => openMap(keys, ...access), keys.type)
 

@@ -1,14 +1,16 @@
 import { inspect } from "node:util"
+import { accumulating, canAccumulate } from "./accumulators.js"
 import { duration, float64, integer, json, string, structured } from "./codecs.js"
 import { type Codec, decode, type Encoded, unpack } from "./columns.js"
 import { Aggregate as Builtin, Partitioning } from "./generated/simple.js"
 import { after, behind, type Edge, each, type OperatorOptions, placed, Tap, Vertex } from "./graph.js"
-import type { Instance, Pending, SideOutput } from "./instance.js"
+import type { Instance, Pending, SideOutput, Work } from "./instance.js"
 import { Sink } from "./job.js"
 import { fill, type KafkaRecord, type KafkaSinkOptions, kafkaSink } from "./kafka.js"
 import { keyEncoder } from "./keys.js"
 import type { RecordErrorAction } from "./policies.js"
 import { type ProcessFunction, type ProcessOptions, processStep, type Result } from "./process.js"
+import { hasReferences } from "./references.js"
 import type { Row } from "./reply.js"
 import { type Aggregate, type Declarations, specs } from "./state.js"
 import { assigner, type JoinOptions, joinKind, revision, type WindowOptions, type WindowResult, type Windows } from "./windows.js"
@@ -27,8 +29,15 @@ type Route<K, T> = { partitioning?: Partitioning; key?: Codec<K>; mark?(row: Row
 type FunctionOptions = Pick<OperatorOptions, "onRecordError">
 
 /** Gives the values of a step of the node to the functions behind it. */
-export const valuesOf = <T>(from: Vertex, codec: Codec<T>, output = 0): Tap<T> =>
-  behind(from, (at, tap) => tap.put(at.cells.values.read(codec, at.row), at), codec, output)
+export function valuesOf<T>(from: Vertex, codec: Codec<T>, output = 0): Tap<T> {
+  const read = (at: Instance, tap: Tap<T>) => {
+    const value = at.cells.values.read(codec, at.row)
+    // A later step gets the value as it was read, whatever the functions of this step do to it.
+    at.given = tap.vertex.passing.some((one) => at.subtask.localOutputs.includes(one)) ? at.references.keep(value) : undefined
+    return tap.put(value, at)
+  }
+  return behind(from, read, codec, output)
+}
 
 /** What streams with and without keys have in common. */
 export class Flow<K, T> {
@@ -44,7 +53,7 @@ export class Flow<K, T> {
     f: ProcessFunction<K, T, D, R>,
     options: ProcessOptions<K, D, Fired> = {},
   ): Stream<Result<R> | Result<Fired>> {
-    return new Stream([processStep(this.edges(), [{ codec: this.codec, key: this.route.key, f }], states, options)])
+    return new Stream([processStep(this.ownEdges(), [{ codec: this.codec, key: this.route.key, f }], states, options)])
   }
 
   /** Gives two streams to two functions that share their states. Both have the same keys, or the second one is broadcast. */
@@ -59,7 +68,7 @@ export class Flow<K, T> {
         { codec: this.codec, key: this.route.key, f: first },
         { codec: other.codec, f: second },
       ]
-      return new Stream([processStep([...this.edges(), ...other.edges(1)], args, states, options)])
+      return new Stream([processStep([...this.ownEdges(), ...other.ownEdges(1)], args, states, options)])
     }
     return { process }
   }
@@ -74,8 +83,26 @@ export class Flow<K, T> {
     return new Stream([valuesOf(vertex, gives)], gives)
   }
 
-  /** Makes an output of each step that has these values. `write` is for steps of the node, which need a certain form. */
-  protected edges(argument = 0, write?: (row: Row, value: T) => unknown, mayChange = false): Edge[] {
+  /** Makes edges to a step that can read references. With `encodes` no value is passed on as the bytes that it was read from. */
+  protected ownEdges(argument = 0, encodes = false): Edge[] {
+    const encode = encodeWith(this.codec)
+    if (!hasReferences(this.codec)) return this.edges(argument, encodes ? encode : undefined)
+    return this.taps.flatMap((tap) => {
+      const [output, passes] = [tap.vertex.outputs, !encodes && tap.given === this.codec]
+      if (passes) tap.vertex.passing.push(output)
+      return new Flow([tap], this.codec, this.route).edges(argument, (row, value, at) => {
+        const local = at.subtask.localOutputs.includes(output)
+        if (!passes) row.value = (local ? at.references.keep(value) : undefined) ?? this.codec.encode(value)
+        else if (local) {
+          row.value = at.given ?? at.cells.values.bytes(at.row)
+          at.given = undefined
+        }
+      })
+    })
+  }
+
+  /** Makes an output of each step that has these values. `write` is for steps that need a certain form. */
+  protected edges(argument = 0, write?: (row: Row, value: T, at: Instance) => unknown, mayChange = false): Edge[] {
     const { partitioning, key, mark } = this.route
     return this.taps.map((tap) => {
       const output = tap.vertex.outputs++
@@ -83,7 +110,7 @@ export class Flow<K, T> {
       tap.add((value, at) => {
         const row: Row = { cause: at.row, value: undefined, key: undefined, timestamp: at.assigned }
         mark?.(row, value)
-        return after(complete?.(row, mayChange ? tap.own(value, at) : value), () => void at.reply.put(output, row))
+        return after(complete?.(row, mayChange ? tap.own(value, at) : value, at), () => void at.reply.put(output, row))
       })
       return { from: tap.vertex, output, partitioning, keyType: key?.type, argument }
     })
@@ -263,8 +290,15 @@ export class KeyedStream<K, T> extends Flow<K, T> {
     ): Stream<WindowResult<K, V>> => {
       const addAll = (held: A, all: T[]) => all.reduce((sum, one) => f.add(sum, one), held)
       const merges = "gap" in windows || (windows.slide ?? 0) > 0
+      const added = (list: Buffer | null, { cells, references, row }: Instance) => {
+        const held = cells.rights.bytes(row)
+        return addAll(held ? decode(codec, held) : f.create(), listOf(references.reading(this.codec, true), list))
+      }
       if ("count" in windows || (merges && !f.merge)) {
-        return this.#window(windows, "values", (data) => f.result(addAll(f.create(), listOf(this.codec, data))))
+        const accumulators = canAccumulate(windows)
+          ? { kind, type: codec.type, work: accumulating(f, this.codec, codec) }
+          : undefined
+        return this.#window(windows, "values", (data, at) => f.result(added(data, at)), this.codec, { accumulators })
       }
       const fold = new Vertex(
         { uid: "fold", onRecordError: windows.onRecordError, function: { outputType: codec.type } },
@@ -272,14 +306,10 @@ export class KeyedStream<K, T> extends Flow<K, T> {
         false,
       )
       fold.work = {
-        record: ({ cells, row, reply }) => {
-          const held = cells.rights.bytes(row)
-          const sum = addAll(held ? decode(codec, held) : f.create(), listOf(this.codec, cells.values.bytes(row)))
-          return void reply.put(0, { cause: row, value: codec.encode(sum) })
-        },
+        record: (at) => void at.reply.put(0, { cause: at.row, value: codec.encode(added(at.cells.values.bytes(at.row), at)) }),
       }
       const merged = (data: Buffer) => f.result(listOf(codec, data).reduce((a, b) => f.merge?.(a, b) as A))
-      return this.#window(windows, kind, merged, this.codec, fold)
+      return this.#window(windows, kind, merged, this.codec, { fold })
     }
     const reduce = <A, V>(
       kind: string,
@@ -334,18 +364,21 @@ export class KeyedStream<K, T> extends Flow<K, T> {
   #window<V>(
     options: Windows & WindowOptions<T>,
     computes: Builtin | string,
-    read: (data: Buffer) => V,
+    read: (data: Buffer, at: Instance) => V,
     codec = this.codec,
-    fold?: Vertex,
+    { fold, accumulators }: { fold?: Vertex; accumulators?: { kind: string; type: string; work: Work } } = {},
   ) {
     const [allowedLatenessMs, earlyResultsMs] = [duration(options.allowedLateness), duration(options.earlyResults)]
     const what = typeof computes === "string" ? { aggregateKind: computes } : { aggregate: computes }
-    const window = { assigner: assigner(options), ...what, type: codec.type, allowedLatenessMs, earlyResultsMs }
-    const vertex = new Vertex({ ...placed(options, "window"), window }, this.edges(0, encodeWith(codec)))
+    const kept = { type: codec.type, accumulatorType: accumulators?.type, accumulatorKind: accumulators?.kind }
+    const window = { assigner: assigner(options), ...what, ...kept, allowedLatenessMs, earlyResultsMs }
+    const edges = fold || accumulators ? this.ownEdges(0, true) : this.edges(0, encodeWith(codec))
+    const vertex = new Vertex({ ...placed(options, "window"), window }, edges)
     vertex.fold = fold
+    vertex.work = accumulators?.work
     const results = behind<WindowResult<K, V>>(vertex, (at, tap) => {
       const [start, end] = [Number(at.records.windowStarts[at.row] ?? 0), Number(at.records.windowEnds[at.row] ?? 0)]
-      const value = read(at.cells.values.bytes(at.row) as Buffer)
+      const value = read(at.cells.values.bytes(at.row) as Buffer, at)
       return tap.put({ key: this.#key(at), start, end, value, ...revision(at.cells.revisions.bytes(at.row)) }, at)
     })
     results.handsOver = typeof computes !== "string" // else the program has made the value, and may keep it

@@ -111,7 +111,9 @@ export function window(how: Window, key: Item["key"], host: Host): Keyed {
       ? items
       : how.fold !== undefined
         ? items.toSorted((a, b) => sliceOf(a) - sliceOf(b))
-        : inOrder(items, host)
+        : how.accumulatorType
+          ? items.toSorted((a, b) => (a.arrival ?? 0) - (b.arrival ?? 0))
+          : inOrder(items, host)
     const value = toBuffer(await fold(ordered.map((item) => item.value as Buffer)))
     const time = by.count ? (items.at(-1)?.time ?? 0) : end - 1
     const revision =

@@ -521,6 +521,58 @@ export const cases: Record<string, Case> = {
       ["a2", "a3", "a4"],
     ],
   },
+  "overlapping windows of a count share no values": {
+    stream: () =>
+      byUser(Array.from({ length: 300 }, (_, i) => ["a", 0, i + 1]))
+        .window({ count: 3, slide: 1 })
+        .reduce((a, b) => {
+          b.n += a.n
+          a.n = -1
+          return b
+        })
+        .map((r) => r.value.n),
+    want: Array.from({ length: 300 }, (_, i) => 3 * i || 1),
+  },
+  "a value that cannot be added fails its sliding windows": {
+    stream: () =>
+      byUser([5, 15, 25, 35].map((at, i) => ["a", at, [2, 5, 0, 4][i]]))
+        .window({ size: 20, slide: 10 })
+        .aggregate({ create: () => 1000n, add: (quotient, event) => quotient / BigInt(event.n), result: Number })
+        .map((r) => r.value),
+    want: [500, 100, 250],
+    options: { onRecordError: "skip" },
+  },
+  "an accumulator that cannot be stored is computed from the values": {
+    stream: () =>
+      byUser(Array.from({ length: 300 }, () => ["a", 0]))
+        .window({ count: 100 })
+        .aggregate({ create: () => new Money(0n), add: (sum) => new Money(sum.cents + 1n), result: (sum) => Number(sum.cents) })
+        .map((r) => r.value),
+    want: [100, 100, 100],
+  },
+  "large lists and maps are read on demand": {
+    stream: () =>
+      byUser([["a", 1]]).process(
+        { list: hf.list(hf.string), map: hf.map(hf.integer, hf.string) },
+        (_, { list, map }, context) => {
+          for (let i = 0; i < 100; i++) {
+            list.add("x".repeat(5000))
+            map.set(i, i ? "x".repeat(5000) : "")
+          }
+          context.setTimer({ time: 10 })
+        },
+        {
+          onTimer: (_, { list, map }) => {
+            list.add("last")
+            map.delete(1)
+            map.set(2, "new")
+            const entries = [map.get(0), map.has(1), map.get(2), map.has(100), map.get(3)?.length]
+            return [...entries, map.size(), map.has(1), map.get(2), list.size(), list.get().at(-1)].join()
+          },
+        },
+      ),
+    want: [",false,new,false,5000,99,false,new,101,last"],
+  },
   "an interval join": { stream: () => paired(orders().join(payments(), { between: [0, 1000] })), want: ["a 1 10", "a 1 20"] },
   "a left interval join": {
     stream: () => paired(orders().leftJoin(payments(), { between: [0, 1000] })),

@@ -139,8 +139,19 @@ function folded(keyed: hf.KeyedStream<string, string>): hf.Stream<string> {
   return counts.map(({ key, start, value }) => `${key}@${start}=${value}`)
 }
 
+function sliding(records: hf.Stream<string>): hf.Stream<string> {
+  const add = (n: number, { text }: { text: string }) => {
+    if (text === "bad") throw new Error("this record is bad")
+    return n + 1
+  }
+  const keyed = records.map((text) => ({ text })).keyBy(({ text }) => text)
+  const counts = keyed.window({ uid, size: 2000, slide: 1000 }).aggregate({ create: () => 0, add, result: (n) => n })
+  return counts.map(({ key, start, value }) => `${key}@${start}=${value}`)
+}
+
 function lines(records: hf.Stream<string>): hf.Stream<string> {
   if (flags.bench) return bench(records, Number(flags.bench))
+  if (flags.state === "sliding") return sliding(records)
   if (flags.state === "join") {
     const side = (name: string) => records.filter((record) => record.startsWith(name)).keyBy(second, keying)
     const pairs = side("left:").join(side("right:"), { uid, between: [0, 1000] })

@@ -21,7 +21,7 @@ type Function struct {
 	States         []*holdfastv1.StateDescriptor
 	OperatorStates []*holdfastv1.OperatorStateDescriptor
 	// These are as in simple.proto.
-	Snapshots, Time, Timers, AssignsTimestamps, Sink bool
+	Snapshots, Time, Timers, AssignsTimestamps, Sink, ReadsOnDemand bool
 	// Open makes the instance of an attempt.
 	Open func(Place) (Instance, error)
 }
@@ -32,9 +32,13 @@ type Place struct {
 	Subtask, Parallelism int
 	Attempt              uint64
 	Restored             bool
-	OperatorStates       [][]byte
+	// Chain tells this attempt of this subtask from all others of the graph.
+	Chain          uint64
+	OperatorStates [][]byte
 	// CustomParallelism is by output.
 	CustomParallelism map[uint32]uint32
+	// Receivers are the uids of the operators that the chain sends records to, in other subtasks.
+	Receivers []string
 }
 
 // Instance is a function in one attempt. Its methods return a *chain.Failure if the program's code has failed. Any other error
@@ -69,6 +73,12 @@ type Batch struct {
 	Keys       Column
 	KeyIndexes []uint32
 	States     []Column
+	// LeftOut are the lists and maps that States does not have, because they are large and the function reads on demand.
+	LeftOut []StateOfKey
+	// KeySpans is set in calls for Accumulators: a row belongs to that many keys, from its index on.
+	KeySpans []uint32
+	// Round numbers the rounds of the attempt from 1. It is 0 for a sink.
+	Round uint64
 	// Watermark and ProcessingTime are set for a function with time.
 	Watermark, ProcessingTime int64
 }
@@ -76,6 +86,9 @@ type Batch struct {
 // Effects receives the changes and the output of a call. The caller has checked that indexes are in range, and that lists and maps
 // are well formed.
 type Effects interface {
+	// Read returns an entry of a map that the batch has left out, or nil. If mapKey is nil or whole is set, it returns the whole list or
+	// map instead. It is called before all other methods.
+	Read(of StateOfKey, mapKey []byte) (value []byte, whole bool, err error)
 	// Set replaces the state of a key; nil clears it.
 	Set(state, key int, value []byte) error
 	// Add adds an element to a list.
@@ -111,9 +124,24 @@ type Window struct {
 	// accumulator so far or nil. It emits one row for each input row.
 	Fold            *Function
 	AccumulatorType string
+	// Accumulators, if not nil, lets a window without an aggregate or a fold keep accumulators instead of its values.
+	Accumulators    *Accumulators
 	Lateness, Early time.Duration
 	// Late is set if the operator has an output for late rows.
 	Late bool
+}
+
+// Accumulators describes windows that keep one accumulator each, which is never merged with another.
+type Accumulators struct {
+	// Add is called as rule S21 of docs/simple-mode.md says.
+	Add *Function
+	// Kind says what the accumulators compute, and Type how they are encoded.
+	Kind, Type string
+	// These describe windows of time. The slide is at most the size.
+	Size, Slide, Offset time.Duration
+	Zone                *time.Location
+	// These describe count windows, and are 0 otherwise.
+	Count, CountSlide int64
 }
 
 // JoinKind selects how a join matches rows.

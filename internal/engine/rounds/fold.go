@@ -16,32 +16,16 @@ import (
 //
 // A part keeps a list of accumulators: one, or several where sessions have merged. Values are added to the last.
 type remoteFold struct {
-	Effects // a fold has no states and no timers
-	fn      *Function
+	remoteContents
+	fn *Function
 	// typ is that of the accumulators.
-	typ      string
-	instance Instance
-	task     *task
-	here     chain.Place
-	stored   window.StoredParts
-	waiting  []waitingValue
+	typ     string
+	waiting []waitingValue
 	// The following buffers are reused.
 	folds  []fold
 	byPart map[partName]int
-	batch  Batch
 	more   []More
 	made   [][]byte
-}
-
-// waitingValue is in no accumulator yet.
-type waitingValue struct {
-	// entries are those of its key.
-	entries     []workingcopy.Entry
-	value       []byte
-	place, time int64
-	cause       int
-	// next is the next one of its part, or 0.
-	next int
 }
 
 // partName is a slice or a session of a key.
@@ -56,21 +40,9 @@ type fold struct {
 	first, last int
 }
 
-// Close closes the instance in the program.
-func (f *remoteFold) Close() error {
-	if f.instance == nil {
-		return nil
-	}
-	return f.instance.Close()
-}
-
-func (f *remoteFold) Open(op *chain.Operator) (_ string, err error) {
-	if f.byPart = map[partName]int{}; op.Runtime != nil {
-		f.task = taskOf(op)
-		f.task.folds[op] = f
-		f.instance, err = f.fn.Open(placeOf(op))
-	}
-	return "list-" + f.typ, err
+func (f *remoteFold) Open(op *chain.Operator) (string, error) {
+	f.byPart = map[partName]int{}
+	return "list-" + f.typ, f.open(op, f.fn, f)
 }
 
 func (f *remoteFold) Accumulate(dst, old []byte, r Row, place int64) ([]byte, error) {
@@ -108,6 +80,8 @@ func (f *remoteFold) forget() {
 	f.waiting, f.folds = f.waiting[:0], f.folds[:0]
 }
 
+func (f *remoteFold) flush() error { return f.Settle() }
+
 // Settle adds the values that wait to their accumulators.
 func (f *remoteFold) Settle() error {
 	if len(f.waiting) == 0 {
@@ -127,7 +101,7 @@ func (f *remoteFold) Settle() error {
 		}
 		for i, acc := range f.made {
 			if err := f.keep(folds[i], acc); err != nil {
-				return f.blame(folds[i].last, err)
+				return f.blame(&f.waiting[folds[i].last], err)
 			}
 		}
 	}
@@ -198,8 +172,7 @@ func (f *remoteFold) call() error {
 	for i := range f.more {
 		f.batch.Rows[i].More = &f.more[i]
 	}
-	defer clear(f.batch.Rows)
-	return f.instance.Process(&f.batch, f)
+	return f.process(f)
 }
 
 // Emit implements Effects.
@@ -232,14 +205,14 @@ func (f *remoteFold) failed(folds []fold, err error) error {
 	}
 	d := folds[thrown.Row]
 	if d.first == d.last {
-		return f.blame(d.first, err)
+		return f.blame(&f.waiting[d.first], err)
 	}
 	_, acc := lastOf(f.partOf(f.waiting[d.first]).Acc)
 	for i, more := d.first, true; more; i, more = f.waiting[i].next, i != d.last {
 		f.begin()
 		f.put(statevalue.AppendElement(nil, f.waiting[i].value), acc)
 		if again := f.call(); errors.As(again, &thrown) {
-			return f.blame(i, again)
+			return f.blame(&f.waiting[i], again)
 		} else if again != nil {
 			return f.task.breaks(again)
 		}
@@ -248,12 +221,4 @@ func (f *remoteFold) failed(folds []fold, err error) error {
 	return f.task.breaks(fmt.Errorf("operator %s: %w", f.stored.Op.UID, err))
 }
 
-// blame notes that the operator has failed with the i-th value that waits.
-func (f *remoteFold) blame(i int, err error) error {
-	f.here.Enter()
-	f.task.enter(f.waiting[i].cause, f.waiting[i].time)
-	return f.task.blame(err)
-}
-
-func (f *remoteFold) Bind(stored window.StoredParts) { f.stored = stored }
 func (f *remoteFold) Accumulators(list []byte) []any { return typedValues(f.typ, list) }

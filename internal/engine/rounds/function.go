@@ -38,6 +38,8 @@ type remoteFunction struct {
 	keys           keyList
 	// stateSize is the bytes of the states of the batch.
 	stateSize int
+	// reads counts how often the program has read each state that the batch has left out.
+	reads map[StateOfKey]int
 	// places finds keys: it has their indexes, one too high.
 	places []uint16
 	seed   maphash.Seed
@@ -68,10 +70,13 @@ func declare(op *chain.Operator, fn *Function) (states []state.Raw, contents [][
 
 // openRemoteFunction makes the operator of a function, and what is after its outputs.
 func openRemoteFunction(b *chain.Builder, n *chain.Node, fn *Function, keyed bool, outputs []*chain.Output[Row]) (*remoteFunction, error) {
-	c := &remoteFunction{fn: fn, op: b.Context(n, keyed), here: b.Place(n.UID), seed: maphash.MakeSeed()}
+	c := &remoteFunction{fn: fn, op: b.Context(n, keyed), here: b.Place(n.UID), seed: maphash.MakeSeed(), reads: map[StateOfKey]int{}}
 	c.task = taskOf(c.op)
 	where := placeOf(c.op)
 	where.CustomParallelism = chain.CustomParallelism(b.Runtime, outputs)
+	for _, e := range b.Runtime.Outputs() {
+		where.Receivers = append(where.Receivers, e.GetOperatorUid())
+	}
 	var err error
 	if c.states, where.OperatorStates, err = declare(c.op, fn); err == nil {
 		c.instance, err = fn.Open(where)
@@ -100,7 +105,10 @@ func openRemoteFunction(b *chain.Builder, n *chain.Node, fn *Function, keyed boo
 
 // placeOf tells a function of the program where it runs.
 func placeOf(op *chain.Operator) Place {
-	return Place{JobID: op.Runtime.JobID(), JobName: op.JobName(), Subtask: op.SubtaskIndex(), Parallelism: op.Parallelism(), Attempt: op.Attempt(), Restored: op.Runtime.Restored()}
+	return Place{
+		JobID: op.Runtime.JobID(), JobName: op.JobName(), Subtask: op.SubtaskIndex(), Parallelism: op.Parallelism(),
+		Attempt: op.Attempt(), Restored: op.Runtime.Restored(), Chain: taskOf(op).number,
+	}
 }
 
 func (c *remoteFunction) keepTime(b *chain.Builder, n *chain.Node) error {
@@ -161,7 +169,7 @@ func (c *remoteFunction) callAll(rows []Row, causes []int, times []int64) error 
 	for len(rows) > 0 {
 		c.here.Enter()
 		b.Rows, c.causes, b.Times, c.stateSize = rows, causes, times, 0
-		if b.Keyed {
+		if b.LeftOut = b.LeftOut[:0]; b.Keyed {
 			if err := c.readStates(); err != nil {
 				return err
 			}
@@ -184,6 +192,7 @@ func (c *remoteFunction) call() error {
 	if c.op.Time != nil {
 		b.Watermark, b.ProcessingTime = c.watermark(), c.op.Runtime.ProcessingTime()
 	}
+	b.Round = c.task.rounds
 	err := c.instance.Process(b, c)
 	if thrown, ok := errors.AsType[*chain.Failure](err); ok && c.task.failed == nil && c.op.Runtime.Err() == nil { // else it is of another function
 		c.enter(thrown.Row)
@@ -222,6 +231,7 @@ func (c *remoteFunction) readStates() error {
 		return err
 	}
 	b.Keys.Lengths = b.Keys.Lengths[:0]
+	clear(c.reads)
 	for j := range b.States {
 		b.States[j].Reset()
 	}
@@ -235,7 +245,7 @@ func (c *remoteFunction) readStates() error {
 		c.keys.use(i)
 		for j := range c.states {
 			before := len(b.States[j].Data)
-			err := readState(&c.states[j], &b.States[j])
+			err := c.addState(StateOfKey{j, i})
 			if c.stateSize += len(b.States[j].Data) - before; c.stateSize > MaxCallBytes {
 				err = cmp.Or(err, errCallTooLarge)
 			}
@@ -406,25 +416,3 @@ func (c *remoteFunction) writeBatch() error {
 }
 
 var errCallTooLarge = fmt.Errorf("a call in the simple mode may have at most %d bytes, including whole lists, maps and the values of a window; keep less in each key or window", MaxCallBytes)
-
-// readState adds the state of the current key to a column.
-func readState(s *state.Raw, c *Column) error {
-	if s.Value != nil {
-		value, found, err := s.Read()
-		if found {
-			c.AddBytes(value)
-		} else {
-			c.Add(nil)
-		}
-		return err
-	}
-	from := len(c.Data)
-	err := s.Each(func(b []byte) error {
-		if c.Data = statevalue.AppendElement(c.Data, b); len(c.Data)-from > MaxCallBytes {
-			return errCallTooLarge
-		}
-		return nil
-	})
-	c.Lengths = append(c.Lengths, cmp.Or(int32(len(c.Data)-from), -1))
-	return err
-}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/clients/go/source"
@@ -18,6 +19,8 @@ type Graph struct {
 	graph *chain.Graph
 	// takes has, for each source, what makes the function that gives the i-th record of a run to the first operator.
 	takes map[*chain.Node]func(b *chain.Builder) (func(i int) error, error)
+	// tasks counts the tasks that have been built.
+	tasks atomic.Uint64
 }
 
 // New makes the chains of g run in rounds, and returns a Graph that adds operators to g.

@@ -64,7 +64,7 @@ func (q *queue) enter(i int) { q.task.enter(q.causes[i], q.times[i]) }
 func rowBytes(r *Row) int {
 	n := len(r.Key) + len(r.Value)
 	if m := r.More; m != nil {
-		n += len(m.Headers) + len(m.Topic) + len(m.Right)
+		n += len(m.Headers) + len(m.Topic) + len(m.Right) + len(m.Accumulator)
 	}
 	return n
 }

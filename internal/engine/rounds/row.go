@@ -37,6 +37,8 @@ type More struct {
 	// With HasRevision, Right lists the sessions that the result of a window replaces, as in simple.proto.
 	Headers, Topic, Right         []byte
 	Offset, Timestamp, Start, End int64
+	// Accumulator belongs to the result of a window with Accumulators, and may be nil.
+	Accumulator []byte
 }
 
 // Has reports whether the row has a field.
@@ -59,6 +61,9 @@ func (Rows) Serialize(dst []byte, r Row) ([]byte, error) {
 	for _, n := range [...]int64{int64(m.Partition), m.Offset, m.Timestamp, m.Start, m.End} {
 		dst = binary.AppendVarint(dst, n)
 	}
+	if m.Accumulator != nil {
+		dst = appendCell(dst, m.Accumulator)
+	}
 	return dst, nil
 }
 
@@ -73,7 +78,9 @@ func (Rows) Deserialize(b []byte) (r Row, err error) {
 		d.b = d.b[1:]
 		m.Headers, m.Topic, m.Right = d.cell(), d.cell(), d.cell()
 		m.Partition, m.Offset, m.Timestamp, m.Start, m.End = int32(d.number()), d.number(), d.number(), d.number(), d.number()
-		r.More = m
+		if r.More = m; len(d.b) > 0 {
+			m.Accumulator = d.cell()
+		}
 	}
 	if d.bad {
 		return r, errRow

@@ -11,7 +11,7 @@ import (
 
 // newTask builds the chain that starts at an operator.
 func (g *Graph) newTask(b *chain.Builder, head *chain.Node) (_ slot.Task, err error) {
-	t := &task{Task: b.Task, span: queueRows, windows: map[*chain.Node]*chain.Timing{}, folds: map[*chain.Operator]*remoteFold{}}
+	t := &task{Task: b.Task, number: g.tasks.Add(1), span: queueRows, windows: map[*chain.Node]*chain.Timing{}, batched: map[*chain.Operator]batchedContents{}}
 	b.Task.Scheduler = t
 	b.Runtime.TakesLongRuns()
 	if len(b.Runtime.Inputs()) == 0 {
@@ -43,14 +43,14 @@ func (t *task) bounded(take func(Row) error) func(Row) error {
 
 // KeyedInput implements chain.Scheduler. It puts a queue before the operator.
 func (t *task) KeyedInput(b *chain.Builder, op *chain.Operator, call any) any {
-	take, keys, here, folds := call.(func(Row) error), newKeyList(op), b.Place(op.UID), t.folds[op]
-	if folds != nil {
-		folds.here = here
+	take, keys, here, contents := call.(func(Row) error), newKeyList(op), b.Place(op.UID), t.batched[op]
+	if contents != nil {
+		contents.at(here)
 	}
 	return newQueue(op, func(q *queue) error {
 		defer func() { op.Current = nil }()
-		if folds != nil {
-			defer folds.forget()
+		if contents != nil {
+			defer contents.forget()
 		}
 		here.Enter()
 		keys.reset()
@@ -72,8 +72,8 @@ func (t *task) KeyedInput(b *chain.Builder, op *chain.Operator, call any) any {
 				return t.blame(err)
 			}
 		}
-		if folds != nil {
-			return folds.Settle()
+		if contents != nil {
+			return contents.flush()
 		}
 		return nil
 	}).add

@@ -14,6 +14,8 @@ import (
 // worked off. Between two rounds all are empty, so a cut there is a cut between two records.
 type task struct {
 	*chain.Task
+	// number is Place.Chain.
+	number uint64
 	// take gives the i-th record of the run to the first operator.
 	take   func(i int) error
 	queues []*queue
@@ -32,8 +34,10 @@ type task struct {
 	hasUnits, isolated bool
 	// windows has the time of each window of the chain.
 	windows map[*chain.Node]*chain.Timing
-	// folds has the contents of each window whose accumulators the program makes.
-	folds map[*chain.Operator]*remoteFold
+	// batched has the contents of each window whose accumulators the program makes.
+	batched map[*chain.Operator]batchedContents
+	// rounds counts the rounds, including those that were taken back.
+	rounds uint64
 	// bytes are about what the round has put out.
 	bytes int
 }
@@ -223,7 +227,7 @@ func (t *task) guardedEnd(n, end int, known map[int]*slot.RecordError) int {
 
 // work begins some records or timers, and works off all queues.
 func (t *task) work(from, to int, begin func(from, to int) (int, error)) (int, error) {
-	t.failed, t.broken, t.bytes = nil, nil, 0
+	t.failed, t.broken, t.bytes, t.rounds = nil, nil, 0, t.rounds+1
 	next, err := begin(from, to)
 	for _, q := range t.queues {
 		if err == nil {

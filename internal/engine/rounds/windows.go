@@ -27,6 +27,11 @@ func (g *Graph) Window(step Step, in *chain.KeyedStream[string, Row], assigner w
 			f := &remoteFold{fn: how.Fold, typ: how.AccumulatorType}
 			return f, windowRow(func(dst, list []byte) []byte { return append(dst, list...) }), f
 		})
+	case how.Accumulators != nil:
+		results = window.Add(w, step.UID, how.Kind, false, func() (window.Contents[Row, windowContent], window.Finisher[string, windowContent, Row], any) {
+			contents := &windowAccumulators{how: how.Accumulators, typ: typ}
+			return contents, emitContent, contents
+		})
 	case kind == List:
 		results = rowWindows(w, step.UID, how.Kind, typ, func() window.Contents[Row, []Row] { return &window.Listed[Row]{} }, appendRows)
 	case kind == Count:
@@ -75,17 +80,32 @@ func rowWindows[V any](w *window.Stream[string, Row], uid, kind, typ string, kep
 // windowRow emits the result of a window as a row.
 func windowRow[V any](encode func([]byte, V) []byte) window.Finisher[string, V, Row] {
 	return func(key string, of window.Window, value V, out *chain.Collector[Row]) error {
-		both := encode(append(make([]byte, 0, len(key)+window.NumberBytes), key...), value)
-		more := &More{Has: HasWindow, Start: of.Start, End: of.End}
-		if r := window.RevisionOf(out); r != nil {
-			more.Has, more.Right = more.Has|HasRevision, []byte{}
-			for _, w := range r.Replaces {
-				more.Right = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(more.Right, uint64(w.Start)), uint64(w.End))
-			}
-		}
-		out.Collect(Row{Key: both[:len(key)], Value: both[len(key):], More: more})
+		out.Collect(resultRow(key, of, encode(keyRoom(key), value), out))
 		return nil
 	}
+}
+
+// emitContent emits the result of a window with Accumulators.
+func emitContent(key string, of window.Window, c windowContent, out *chain.Collector[Row]) error {
+	r := resultRow(key, of, appendRows(keyRoom(key), c.values), out)
+	r.More.Accumulator = c.accumulator
+	out.Collect(r)
+	return nil
+}
+
+// keyRoom returns the bytes of a key, with room for a number after them.
+func keyRoom(key string) []byte { return append(make([]byte, 0, len(key)+window.NumberBytes), key...) }
+
+// resultRow makes the row of a result. both has the key, followed by the value.
+func resultRow(key string, of window.Window, both []byte, out *chain.Collector[Row]) Row {
+	more := &More{Has: HasWindow, Start: of.Start, End: of.End}
+	if r := window.RevisionOf(out); r != nil {
+		more.Has, more.Right = more.Has|HasRevision, []byte{}
+		for _, w := range r.Replaces {
+			more.Right = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(more.Right, uint64(w.Start)), uint64(w.End))
+		}
+	}
+	return Row{Key: both[:len(key)], Value: both[len(key):], More: more}
 }
 
 // typedRows are the contents of windows whose values have a type.

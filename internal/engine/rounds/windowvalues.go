@@ -35,6 +35,12 @@ func (v rowValues) InLetter(name string, kept any) any {
 		if kept != nil {
 			return chain.TypedValue(typ, kept.Value)
 		}
+	case windowContent:
+		values := v.InLetter(name, kept.values)
+		if kept.accumulator == nil {
+			return values
+		}
+		return map[string]any{"accumulator": chain.TypedValue(v.types[accumulatorsState], kept.accumulator), "rest": values}
 	case []Row:
 		values := make([]any, len(kept))
 		for i, r := range kept {

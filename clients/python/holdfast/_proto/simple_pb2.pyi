@@ -125,16 +125,18 @@ class RunRequest(_message.Message):
     def __init__(self, plan: _Optional[_Union[Plan, _Mapping]] = ..., answer: _Optional[_Union[Answer, _Mapping]] = ..., heartbeat: _Optional[_Union[Heartbeat, _Mapping]] = ..., stop: _Optional[_Union[Stop, _Mapping]] = ...) -> None: ...
 
 class RunResponse(_message.Message):
-    __slots__ = ("call", "heartbeat", "log", "end")
+    __slots__ = ("call", "heartbeat", "log", "end", "found")
     CALL_FIELD_NUMBER: _ClassVar[int]
     HEARTBEAT_FIELD_NUMBER: _ClassVar[int]
     LOG_FIELD_NUMBER: _ClassVar[int]
     END_FIELD_NUMBER: _ClassVar[int]
+    FOUND_FIELD_NUMBER: _ClassVar[int]
     call: Call
     heartbeat: Heartbeat
     log: Log
     end: End
-    def __init__(self, call: _Optional[_Union[Call, _Mapping]] = ..., heartbeat: _Optional[_Union[Heartbeat, _Mapping]] = ..., log: _Optional[_Union[Log, _Mapping]] = ..., end: _Optional[_Union[End, _Mapping]] = ...) -> None: ...
+    found: Found
+    def __init__(self, call: _Optional[_Union[Call, _Mapping]] = ..., heartbeat: _Optional[_Union[Heartbeat, _Mapping]] = ..., log: _Optional[_Union[Log, _Mapping]] = ..., end: _Optional[_Union[End, _Mapping]] = ..., found: _Optional[_Union[Found, _Mapping]] = ...) -> None: ...
 
 class Heartbeat(_message.Message):
     __slots__ = ("timeout_ms", "ready", "ticket", "addresses")
@@ -362,7 +364,7 @@ class Watermarks(_message.Message):
     def __init__(self, out_of_orderness_ms: _Optional[int] = ..., idle_ms: _Optional[int] = ..., quiet_ms: _Optional[int] = ..., never_quiet: _Optional[bool] = ..., alignment_group: _Optional[str] = ..., max_drift_ms: _Optional[int] = ...) -> None: ...
 
 class Function(_message.Message):
-    __slots__ = ("states", "operator_states", "snapshots", "time", "timers", "assigns_timestamps", "sink", "input_type", "output_type", "key_type")
+    __slots__ = ("states", "operator_states", "snapshots", "time", "timers", "assigns_timestamps", "sink", "input_type", "output_type", "key_type", "reads_on_demand")
     STATES_FIELD_NUMBER: _ClassVar[int]
     OPERATOR_STATES_FIELD_NUMBER: _ClassVar[int]
     SNAPSHOTS_FIELD_NUMBER: _ClassVar[int]
@@ -373,6 +375,7 @@ class Function(_message.Message):
     INPUT_TYPE_FIELD_NUMBER: _ClassVar[int]
     OUTPUT_TYPE_FIELD_NUMBER: _ClassVar[int]
     KEY_TYPE_FIELD_NUMBER: _ClassVar[int]
+    READS_ON_DEMAND_FIELD_NUMBER: _ClassVar[int]
     states: _containers.RepeatedCompositeFieldContainer[State]
     operator_states: _containers.RepeatedCompositeFieldContainer[State]
     snapshots: bool
@@ -383,7 +386,8 @@ class Function(_message.Message):
     input_type: str
     output_type: str
     key_type: str
-    def __init__(self, states: _Optional[_Iterable[_Union[State, _Mapping]]] = ..., operator_states: _Optional[_Iterable[_Union[State, _Mapping]]] = ..., snapshots: _Optional[bool] = ..., time: _Optional[bool] = ..., timers: _Optional[bool] = ..., assigns_timestamps: _Optional[bool] = ..., sink: _Optional[bool] = ..., input_type: _Optional[str] = ..., output_type: _Optional[str] = ..., key_type: _Optional[str] = ...) -> None: ...
+    reads_on_demand: bool
+    def __init__(self, states: _Optional[_Iterable[_Union[State, _Mapping]]] = ..., operator_states: _Optional[_Iterable[_Union[State, _Mapping]]] = ..., snapshots: _Optional[bool] = ..., time: _Optional[bool] = ..., timers: _Optional[bool] = ..., assigns_timestamps: _Optional[bool] = ..., sink: _Optional[bool] = ..., input_type: _Optional[str] = ..., output_type: _Optional[str] = ..., key_type: _Optional[str] = ..., reads_on_demand: _Optional[bool] = ...) -> None: ...
 
 class State(_message.Message):
     __slots__ = ("name", "kind", "type", "map_key_type", "type_version", "migrates", "ttl_ms", "ttl_refresh_on_read", "ttl_return_expired")
@@ -415,7 +419,7 @@ class State(_message.Message):
     def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StateKind, str]] = ..., type: _Optional[str] = ..., map_key_type: _Optional[str] = ..., type_version: _Optional[int] = ..., migrates: _Optional[_Mapping[int, str]] = ..., ttl_ms: _Optional[int] = ..., ttl_refresh_on_read: _Optional[bool] = ..., ttl_return_expired: _Optional[bool] = ...) -> None: ...
 
 class Window(_message.Message):
-    __slots__ = ("assigner", "aggregate", "type", "allowed_lateness_ms", "early_results_ms", "fold", "aggregate_kind")
+    __slots__ = ("assigner", "aggregate", "type", "allowed_lateness_ms", "early_results_ms", "fold", "aggregate_kind", "accumulator_type", "accumulator_kind")
     ASSIGNER_FIELD_NUMBER: _ClassVar[int]
     AGGREGATE_FIELD_NUMBER: _ClassVar[int]
     TYPE_FIELD_NUMBER: _ClassVar[int]
@@ -423,6 +427,8 @@ class Window(_message.Message):
     EARLY_RESULTS_MS_FIELD_NUMBER: _ClassVar[int]
     FOLD_FIELD_NUMBER: _ClassVar[int]
     AGGREGATE_KIND_FIELD_NUMBER: _ClassVar[int]
+    ACCUMULATOR_TYPE_FIELD_NUMBER: _ClassVar[int]
+    ACCUMULATOR_KIND_FIELD_NUMBER: _ClassVar[int]
     assigner: WindowAssigner
     aggregate: Aggregate
     type: str
@@ -430,7 +436,9 @@ class Window(_message.Message):
     early_results_ms: int
     fold: int
     aggregate_kind: str
-    def __init__(self, assigner: _Optional[_Union[WindowAssigner, _Mapping]] = ..., aggregate: _Optional[_Union[Aggregate, str]] = ..., type: _Optional[str] = ..., allowed_lateness_ms: _Optional[int] = ..., early_results_ms: _Optional[int] = ..., fold: _Optional[int] = ..., aggregate_kind: _Optional[str] = ...) -> None: ...
+    accumulator_type: str
+    accumulator_kind: str
+    def __init__(self, assigner: _Optional[_Union[WindowAssigner, _Mapping]] = ..., aggregate: _Optional[_Union[Aggregate, str]] = ..., type: _Optional[str] = ..., allowed_lateness_ms: _Optional[int] = ..., early_results_ms: _Optional[int] = ..., fold: _Optional[int] = ..., aggregate_kind: _Optional[str] = ..., accumulator_type: _Optional[str] = ..., accumulator_kind: _Optional[str] = ...) -> None: ...
 
 class WindowAssigner(_message.Message):
     __slots__ = ("size_ms", "slide_ms", "offset_ms", "time_zone", "gap_ms", "count", "count_slide", "processing_time")
@@ -536,7 +544,7 @@ class Records(_message.Message):
     def __init__(self, count: _Optional[int] = ..., values: _Optional[_Union[Column, _Mapping]] = ..., keys: _Optional[_Union[Column, _Mapping]] = ..., timestamps: _Optional[_Iterable[int]] = ..., headers: _Optional[_Union[Column, _Mapping]] = ..., topics: _Optional[_Union[Column, _Mapping]] = ..., partitions: _Optional[_Iterable[int]] = ..., offsets: _Optional[_Iterable[int]] = ..., window_starts: _Optional[_Iterable[int]] = ..., window_ends: _Optional[_Iterable[int]] = ..., rights: _Optional[_Union[Column, _Mapping]] = ..., revisions: _Optional[_Union[Column, _Mapping]] = ...) -> None: ...
 
 class Call(_message.Message):
-    __slots__ = ("id", "kind", "instance", "step", "open", "records", "argument", "keys", "key_indexes", "states", "watermark", "processing_time", "checkpoint_id")
+    __slots__ = ("id", "kind", "instance", "step", "open", "records", "argument", "keys", "key_indexes", "states", "watermark", "processing_time", "checkpoint_id", "round", "key_spans", "left_out")
     ID_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
     INSTANCE_FIELD_NUMBER: _ClassVar[int]
@@ -550,6 +558,9 @@ class Call(_message.Message):
     WATERMARK_FIELD_NUMBER: _ClassVar[int]
     PROCESSING_TIME_FIELD_NUMBER: _ClassVar[int]
     CHECKPOINT_ID_FIELD_NUMBER: _ClassVar[int]
+    ROUND_FIELD_NUMBER: _ClassVar[int]
+    KEY_SPANS_FIELD_NUMBER: _ClassVar[int]
+    LEFT_OUT_FIELD_NUMBER: _ClassVar[int]
     id: int
     kind: CallKind
     instance: int
@@ -563,10 +574,35 @@ class Call(_message.Message):
     watermark: int
     processing_time: int
     checkpoint_id: int
-    def __init__(self, id: _Optional[int] = ..., kind: _Optional[_Union[CallKind, str]] = ..., instance: _Optional[int] = ..., step: _Optional[int] = ..., open: _Optional[_Union[Open, _Mapping]] = ..., records: _Optional[_Union[Records, _Mapping]] = ..., argument: _Optional[int] = ..., keys: _Optional[_Union[Column, _Mapping]] = ..., key_indexes: _Optional[_Iterable[int]] = ..., states: _Optional[_Iterable[_Union[Column, _Mapping]]] = ..., watermark: _Optional[int] = ..., processing_time: _Optional[int] = ..., checkpoint_id: _Optional[int] = ...) -> None: ...
+    round: int
+    key_spans: _containers.RepeatedScalarFieldContainer[int]
+    left_out: _containers.RepeatedCompositeFieldContainer[Read]
+    def __init__(self, id: _Optional[int] = ..., kind: _Optional[_Union[CallKind, str]] = ..., instance: _Optional[int] = ..., step: _Optional[int] = ..., open: _Optional[_Union[Open, _Mapping]] = ..., records: _Optional[_Union[Records, _Mapping]] = ..., argument: _Optional[int] = ..., keys: _Optional[_Union[Column, _Mapping]] = ..., key_indexes: _Optional[_Iterable[int]] = ..., states: _Optional[_Iterable[_Union[Column, _Mapping]]] = ..., watermark: _Optional[int] = ..., processing_time: _Optional[int] = ..., checkpoint_id: _Optional[int] = ..., round: _Optional[int] = ..., key_spans: _Optional[_Iterable[int]] = ..., left_out: _Optional[_Iterable[_Union[Read, _Mapping]]] = ...) -> None: ...
+
+class Read(_message.Message):
+    __slots__ = ("state", "key_index", "map_key")
+    STATE_FIELD_NUMBER: _ClassVar[int]
+    KEY_INDEX_FIELD_NUMBER: _ClassVar[int]
+    MAP_KEY_FIELD_NUMBER: _ClassVar[int]
+    state: int
+    key_index: int
+    map_key: bytes
+    def __init__(self, state: _Optional[int] = ..., key_index: _Optional[int] = ..., map_key: _Optional[bytes] = ...) -> None: ...
+
+class Found(_message.Message):
+    __slots__ = ("instance", "value", "whole", "error")
+    INSTANCE_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    WHOLE_FIELD_NUMBER: _ClassVar[int]
+    ERROR_FIELD_NUMBER: _ClassVar[int]
+    instance: int
+    value: bytes
+    whole: bool
+    error: str
+    def __init__(self, instance: _Optional[int] = ..., value: _Optional[bytes] = ..., whole: _Optional[bool] = ..., error: _Optional[str] = ...) -> None: ...
 
 class Open(_message.Message):
-    __slots__ = ("job_name", "subtask_index", "parallelism", "attempt", "operator_states", "restored", "custom_parallelism")
+    __slots__ = ("job_name", "subtask_index", "parallelism", "attempt", "operator_states", "restored", "custom_parallelism", "local_outputs", "chain")
     class CustomParallelismEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -581,6 +617,8 @@ class Open(_message.Message):
     OPERATOR_STATES_FIELD_NUMBER: _ClassVar[int]
     RESTORED_FIELD_NUMBER: _ClassVar[int]
     CUSTOM_PARALLELISM_FIELD_NUMBER: _ClassVar[int]
+    LOCAL_OUTPUTS_FIELD_NUMBER: _ClassVar[int]
+    CHAIN_FIELD_NUMBER: _ClassVar[int]
     job_name: str
     subtask_index: int
     parallelism: int
@@ -588,10 +626,12 @@ class Open(_message.Message):
     operator_states: _containers.RepeatedScalarFieldContainer[bytes]
     restored: bool
     custom_parallelism: _containers.ScalarMap[int, int]
-    def __init__(self, job_name: _Optional[str] = ..., subtask_index: _Optional[int] = ..., parallelism: _Optional[int] = ..., attempt: _Optional[int] = ..., operator_states: _Optional[_Iterable[bytes]] = ..., restored: _Optional[bool] = ..., custom_parallelism: _Optional[_Mapping[int, int]] = ...) -> None: ...
+    local_outputs: _containers.RepeatedScalarFieldContainer[int]
+    chain: int
+    def __init__(self, job_name: _Optional[str] = ..., subtask_index: _Optional[int] = ..., parallelism: _Optional[int] = ..., attempt: _Optional[int] = ..., operator_states: _Optional[_Iterable[bytes]] = ..., restored: _Optional[bool] = ..., custom_parallelism: _Optional[_Mapping[int, int]] = ..., local_outputs: _Optional[_Iterable[int]] = ..., chain: _Optional[int] = ...) -> None: ...
 
 class Answer(_message.Message):
-    __slots__ = ("id", "outputs", "changes", "timers", "operator_states", "failure", "more")
+    __slots__ = ("id", "outputs", "changes", "timers", "operator_states", "failure", "more", "read")
     ID_FIELD_NUMBER: _ClassVar[int]
     OUTPUTS_FIELD_NUMBER: _ClassVar[int]
     CHANGES_FIELD_NUMBER: _ClassVar[int]
@@ -599,6 +639,7 @@ class Answer(_message.Message):
     OPERATOR_STATES_FIELD_NUMBER: _ClassVar[int]
     FAILURE_FIELD_NUMBER: _ClassVar[int]
     MORE_FIELD_NUMBER: _ClassVar[int]
+    READ_FIELD_NUMBER: _ClassVar[int]
     id: int
     outputs: _containers.RepeatedCompositeFieldContainer[Output]
     changes: _containers.RepeatedCompositeFieldContainer[Changes]
@@ -606,7 +647,8 @@ class Answer(_message.Message):
     operator_states: _containers.RepeatedScalarFieldContainer[bytes]
     failure: Failure
     more: bool
-    def __init__(self, id: _Optional[int] = ..., outputs: _Optional[_Iterable[_Union[Output, _Mapping]]] = ..., changes: _Optional[_Iterable[_Union[Changes, _Mapping]]] = ..., timers: _Optional[_Union[Timers, _Mapping]] = ..., operator_states: _Optional[_Iterable[bytes]] = ..., failure: _Optional[_Union[Failure, _Mapping]] = ..., more: _Optional[bool] = ...) -> None: ...
+    read: Read
+    def __init__(self, id: _Optional[int] = ..., outputs: _Optional[_Iterable[_Union[Output, _Mapping]]] = ..., changes: _Optional[_Iterable[_Union[Changes, _Mapping]]] = ..., timers: _Optional[_Union[Timers, _Mapping]] = ..., operator_states: _Optional[_Iterable[bytes]] = ..., failure: _Optional[_Union[Failure, _Mapping]] = ..., more: _Optional[bool] = ..., read: _Optional[_Union[Read, _Mapping]] = ...) -> None: ...
 
 class Output(_message.Message):
     __slots__ = ("output", "records", "causes")

@@ -83,6 +83,7 @@ export interface RunResponse {
   heartbeat?: Heartbeat | undefined;
   log?: Log | undefined;
   end?: End | undefined;
+  found?: Found | undefined;
 }
 
 export interface Heartbeat {
@@ -227,6 +228,7 @@ export interface FunctionMessage {
   inputType: string;
   outputType: string;
   keyType: string;
+  readsOnDemand: boolean;
 }
 
 export interface State {
@@ -254,6 +256,8 @@ export interface Window {
   earlyResultsMs: bigint;
   fold?: number | undefined;
   aggregateKind: string;
+  accumulatorType: string;
+  accumulatorKind: string;
 }
 
 export interface WindowAssigner {
@@ -329,6 +333,22 @@ export interface Call {
   watermark: bigint;
   processingTime: bigint;
   checkpointId: bigint;
+  round: bigint;
+  keySpans: number[];
+  leftOut: Read[];
+}
+
+export interface Read {
+  state: number;
+  keyIndex: number;
+  mapKey?: Buffer | undefined;
+}
+
+export interface Found {
+  instance: number;
+  value?: Buffer | undefined;
+  whole: boolean;
+  error: string;
 }
 
 export interface Open {
@@ -339,6 +359,8 @@ export interface Open {
   operatorStates: Buffer[];
   restored: boolean;
   customParallelism: { [key: number]: number };
+  localOutputs: number[];
+  chain: bigint;
 }
 
 export interface Open_CustomParallelismEntry {
@@ -354,6 +376,7 @@ export interface Answer {
   operatorStates: Buffer[];
   failure: Failure | undefined;
   more: boolean;
+  read: Read | undefined;
 }
 
 export interface Output {
@@ -481,7 +504,7 @@ export const RunRequest: MessageFns<RunRequest> = {
 };
 
 function createBaseRunResponse(): RunResponse {
-  return { call: undefined, heartbeat: undefined, log: undefined, end: undefined };
+  return { call: undefined, heartbeat: undefined, log: undefined, end: undefined, found: undefined };
 }
 
 export const RunResponse: MessageFns<RunResponse> = {
@@ -497,6 +520,9 @@ export const RunResponse: MessageFns<RunResponse> = {
     }
     if (message.end !== undefined) {
       End.encode(message.end, writer.uint32(34).fork()).join();
+    }
+    if (message.found !== undefined) {
+      Found.encode(message.found, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -546,6 +572,14 @@ export const RunResponse: MessageFns<RunResponse> = {
             message.end = End.decode(reader, reader.uint32());
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.found = Found.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -569,6 +603,7 @@ export const RunResponse: MessageFns<RunResponse> = {
       : undefined;
     message.log = (object.log !== undefined && object.log !== null) ? Log.fromPartial(object.log) : undefined;
     message.end = (object.end !== undefined && object.end !== null) ? End.fromPartial(object.end) : undefined;
+    message.found = (object.found !== undefined && object.found !== null) ? Found.fromPartial(object.found) : undefined;
     return message;
   },
 };
@@ -2418,6 +2453,7 @@ function createBaseFunctionMessage(): FunctionMessage {
     inputType: "",
     outputType: "",
     keyType: "",
+    readsOnDemand: false,
   };
 }
 
@@ -2452,6 +2488,9 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
     }
     if (message.keyType !== "") {
       writer.uint32(82).string(message.keyType);
+    }
+    if (message.readsOnDemand !== false) {
+      writer.uint32(88).bool(message.readsOnDemand);
     }
     return writer;
   },
@@ -2549,6 +2588,14 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
             message.keyType = reader.string();
             continue;
           }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.readsOnDemand = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2576,6 +2623,7 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
     message.inputType = object.inputType ?? "";
     message.outputType = object.outputType ?? "";
     message.keyType = object.keyType ?? "";
+    message.readsOnDemand = object.readsOnDemand ?? false;
     return message;
   },
 };
@@ -2831,6 +2879,8 @@ function createBaseWindow(): Window {
     earlyResultsMs: 0n,
     fold: undefined,
     aggregateKind: "",
+    accumulatorType: "",
+    accumulatorKind: "",
   };
 }
 
@@ -2862,6 +2912,12 @@ export const Window: MessageFns<Window> = {
     }
     if (message.aggregateKind !== "") {
       writer.uint32(58).string(message.aggregateKind);
+    }
+    if (message.accumulatorType !== "") {
+      writer.uint32(66).string(message.accumulatorType);
+    }
+    if (message.accumulatorKind !== "") {
+      writer.uint32(74).string(message.accumulatorKind);
     }
     return writer;
   },
@@ -2935,6 +2991,22 @@ export const Window: MessageFns<Window> = {
             message.aggregateKind = reader.string();
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.accumulatorType = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.accumulatorKind = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2965,6 +3037,8 @@ export const Window: MessageFns<Window> = {
       : 0n;
     message.fold = object.fold ?? undefined;
     message.aggregateKind = object.aggregateKind ?? "";
+    message.accumulatorType = object.accumulatorType ?? "";
+    message.accumulatorKind = object.accumulatorKind ?? "";
     return message;
   },
 };
@@ -3900,6 +3974,9 @@ function createBaseCall(): Call {
     watermark: 0n,
     processingTime: 0n,
     checkpointId: 0n,
+    round: 0n,
+    keySpans: [],
+    leftOut: [],
   };
 }
 
@@ -3959,6 +4036,22 @@ export const Call: MessageFns<Call> = {
         throw new globalThis.Error("value provided for field message.checkpointId of type uint64 too large");
       }
       writer.uint32(104).uint64(message.checkpointId);
+    }
+    if (message.round !== 0n) {
+      if (BigInt.asUintN(64, message.round) !== message.round) {
+        throw new globalThis.Error("value provided for field message.round of type uint64 too large");
+      }
+      writer.uint32(112).uint64(message.round);
+    }
+    if (message.keySpans.length !== 0) {
+      writer.uint32(122).fork();
+      for (const v of message.keySpans) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    for (const v of message.leftOut) {
+      Read.encode(v!, writer.uint32(130).fork()).join();
     }
     return writer;
   },
@@ -4090,6 +4183,40 @@ export const Call: MessageFns<Call> = {
             message.checkpointId = reader.uint64() as bigint;
             continue;
           }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.round = reader.uint64() as bigint;
+            continue;
+          }
+          case 15: {
+            if (tag === 120) {
+              message.keySpans.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 122) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.keySpans.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 16: {
+            if (tag !== 130) {
+              break;
+            }
+
+            message.leftOut.push(Read.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4126,6 +4253,179 @@ export const Call: MessageFns<Call> = {
     message.checkpointId = (object.checkpointId !== undefined && object.checkpointId !== null)
       ? BigInt(object.checkpointId)
       : 0n;
+    message.round = (object.round !== undefined && object.round !== null) ? BigInt(object.round) : 0n;
+    message.keySpans = object.keySpans?.map((e) => e) || [];
+    message.leftOut = object.leftOut?.map((e) => Read.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseRead(): Read {
+  return { state: 0, keyIndex: 0, mapKey: undefined };
+}
+
+export const Read: MessageFns<Read> = {
+  encode(message: Read, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.state !== 0) {
+      writer.uint32(8).uint32(message.state);
+    }
+    if (message.keyIndex !== 0) {
+      writer.uint32(16).uint32(message.keyIndex);
+    }
+    if (message.mapKey !== undefined) {
+      writer.uint32(26).bytes(message.mapKey);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Read {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRead();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.state = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.keyIndex = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.mapKey = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<Read>): Read {
+    return Read.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Read>): Read {
+    const message = createBaseRead();
+    message.state = object.state ?? 0;
+    message.keyIndex = object.keyIndex ?? 0;
+    message.mapKey = object.mapKey ?? undefined;
+    return message;
+  },
+};
+
+function createBaseFound(): Found {
+  return { instance: 0, value: undefined, whole: false, error: "" };
+}
+
+export const Found: MessageFns<Found> = {
+  encode(message: Found, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.instance !== 0) {
+      writer.uint32(8).uint32(message.instance);
+    }
+    if (message.value !== undefined) {
+      writer.uint32(18).bytes(message.value);
+    }
+    if (message.whole !== false) {
+      writer.uint32(24).bool(message.whole);
+    }
+    if (message.error !== "") {
+      writer.uint32(34).string(message.error);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Found {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFound();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.instance = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.whole = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.error = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<Found>): Found {
+    return Found.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Found>): Found {
+    const message = createBaseFound();
+    message.instance = object.instance ?? 0;
+    message.value = object.value ?? undefined;
+    message.whole = object.whole ?? false;
+    message.error = object.error ?? "";
     return message;
   },
 };
@@ -4139,6 +4439,8 @@ function createBaseOpen(): Open {
     operatorStates: [],
     restored: false,
     customParallelism: {},
+    localOutputs: [],
+    chain: 0n,
   };
 }
 
@@ -4168,6 +4470,19 @@ export const Open: MessageFns<Open> = {
     globalThis.Object.entries(message.customParallelism).forEach(([key, value]: [string, number]) => {
       Open_CustomParallelismEntry.encode({ key: key as any, value }, writer.uint32(58).fork()).join();
     });
+    if (message.localOutputs.length !== 0) {
+      writer.uint32(66).fork();
+      for (const v of message.localOutputs) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.chain !== 0n) {
+      if (BigInt.asUintN(64, message.chain) !== message.chain) {
+        throw new globalThis.Error("value provided for field message.chain of type uint64 too large");
+      }
+      writer.uint32(72).uint64(message.chain);
+    }
     return writer;
   },
 
@@ -4243,6 +4558,32 @@ export const Open: MessageFns<Open> = {
             }
             continue;
           }
+          case 8: {
+            if (tag === 64) {
+              message.localOutputs.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 66) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.localOutputs.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.chain = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4273,6 +4614,8 @@ export const Open: MessageFns<Open> = {
         }
         return acc;
       }, {});
+    message.localOutputs = object.localOutputs?.map((e) => e) || [];
+    message.chain = (object.chain !== undefined && object.chain !== null) ? BigInt(object.chain) : 0n;
     return message;
   },
 };
@@ -4345,7 +4688,16 @@ export const Open_CustomParallelismEntry: MessageFns<Open_CustomParallelismEntry
 };
 
 function createBaseAnswer(): Answer {
-  return { id: 0n, outputs: [], changes: [], timers: undefined, operatorStates: [], failure: undefined, more: false };
+  return {
+    id: 0n,
+    outputs: [],
+    changes: [],
+    timers: undefined,
+    operatorStates: [],
+    failure: undefined,
+    more: false,
+    read: undefined,
+  };
 }
 
 export const Answer: MessageFns<Answer> = {
@@ -4373,6 +4725,9 @@ export const Answer: MessageFns<Answer> = {
     }
     if (message.more !== false) {
       writer.uint32(56).bool(message.more);
+    }
+    if (message.read !== undefined) {
+      Read.encode(message.read, writer.uint32(66).fork()).join();
     }
     return writer;
   },
@@ -4446,6 +4801,14 @@ export const Answer: MessageFns<Answer> = {
             message.more = reader.bool();
             continue;
           }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.read = Read.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4474,6 +4837,7 @@ export const Answer: MessageFns<Answer> = {
       ? Failure.fromPartial(object.failure)
       : undefined;
     message.more = object.more ?? false;
+    message.read = (object.read !== undefined && object.read !== null) ? Read.fromPartial(object.read) : undefined;
     return message;
   },
 };

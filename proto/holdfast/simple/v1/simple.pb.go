@@ -580,6 +580,7 @@ type RunResponse struct {
 	//	*RunResponse_Heartbeat
 	//	*RunResponse_Log
 	//	*RunResponse_End
+	//	*RunResponse_Found
 	Message       isRunResponse_Message `protobuf_oneof:"message"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -658,6 +659,15 @@ func (x *RunResponse) GetEnd() *End {
 	return nil
 }
 
+func (x *RunResponse) GetFound() *Found {
+	if x != nil {
+		if x, ok := x.Message.(*RunResponse_Found); ok {
+			return x.Found
+		}
+	}
+	return nil
+}
+
 type isRunResponse_Message interface {
 	isRunResponse_Message()
 }
@@ -678,6 +688,10 @@ type RunResponse_End struct {
 	End *End `protobuf:"bytes,4,opt,name=end,proto3,oneof"`
 }
 
+type RunResponse_Found struct {
+	Found *Found `protobuf:"bytes,5,opt,name=found,proto3,oneof"`
+}
+
 func (*RunResponse_Call) isRunResponse_Message() {}
 
 func (*RunResponse_Heartbeat) isRunResponse_Message() {}
@@ -685,6 +699,8 @@ func (*RunResponse_Heartbeat) isRunResponse_Message() {}
 func (*RunResponse_Log) isRunResponse_Message() {}
 
 func (*RunResponse_End) isRunResponse_Message() {}
+
+func (*RunResponse_Found) isRunResponse_Message() {}
 
 // Heartbeat comes first on a stream, then every few seconds, and when one of its fields changes.
 type Heartbeat struct {
@@ -1935,9 +1951,11 @@ type Function struct {
 	Sink bool `protobuf:"varint,7,opt,name=sink,proto3" json:"sink,omitempty"`
 	// With Plan.attach: the types of what it takes and puts out, and of its keys if it knows that. The output_type of a
 	// window's fold is that of its accumulators; empty: bytes.
-	InputType     string `protobuf:"bytes,8,opt,name=input_type,json=inputType,proto3" json:"input_type,omitempty"`
-	OutputType    string `protobuf:"bytes,9,opt,name=output_type,json=outputType,proto3" json:"output_type,omitempty"`
-	KeyType       string `protobuf:"bytes,10,opt,name=key_type,json=keyType,proto3" json:"key_type,omitempty"`
+	InputType  string `protobuf:"bytes,8,opt,name=input_type,json=inputType,proto3" json:"input_type,omitempty"`
+	OutputType string `protobuf:"bytes,9,opt,name=output_type,json=outputType,proto3" json:"output_type,omitempty"`
+	KeyType    string `protobuf:"bytes,10,opt,name=key_type,json=keyType,proto3" json:"key_type,omitempty"`
+	// The node may leave large lists and maps out of its calls, and the program reads what it needs of them (S22).
+	ReadsOnDemand bool `protobuf:"varint,11,opt,name=reads_on_demand,json=readsOnDemand,proto3" json:"reads_on_demand,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2040,6 +2058,13 @@ func (x *Function) GetKeyType() string {
 		return x.KeyType
 	}
 	return ""
+}
+
+func (x *Function) GetReadsOnDemand() bool {
+	if x != nil {
+		return x.ReadsOnDemand
+	}
+	return false
 }
 
 // State declares a state. Types and encodings are those of docs/protocol.md, 5.9.
@@ -2174,8 +2199,12 @@ type Window struct {
 	// What the program computes from the values or accumulators of a window, for AGGREGATE_UNSPECIFIED: sum, min, max, reduce, aggregate or
 	// values. A new version that computes something else cannot take over open windows. Empty: unknown.
 	AggregateKind string `protobuf:"bytes,7,opt,name=aggregate_kind,json=aggregateKind,proto3" json:"aggregate_kind,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// Set: each window keeps one accumulator of this type, and the program gets calls for this step (S21). Not with an aggregate or a fold.
+	AccumulatorType string `protobuf:"bytes,8,opt,name=accumulator_type,json=accumulatorType,proto3" json:"accumulator_type,omitempty"`
+	// What these accumulators compute: sum, min, max, reduce or aggregate. A new version with another kind or type cannot take them over.
+	AccumulatorKind string `protobuf:"bytes,9,opt,name=accumulator_kind,json=accumulatorKind,proto3" json:"accumulator_kind,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Window) Reset() {
@@ -2253,6 +2282,20 @@ func (x *Window) GetFold() uint32 {
 func (x *Window) GetAggregateKind() string {
 	if x != nil {
 		return x.AggregateKind
+	}
+	return ""
+}
+
+func (x *Window) GetAccumulatorType() string {
+	if x != nil {
+		return x.AccumulatorType
+	}
+	return ""
+}
+
+func (x *Window) GetAccumulatorKind() string {
+	if x != nil {
+		return x.AccumulatorKind
 	}
 	return ""
 }
@@ -2665,7 +2708,8 @@ type Records struct {
 	// Of the results of windows: from the start on, before the end.
 	WindowStarts []int64 `protobuf:"varint,9,rep,packed,name=window_starts,json=windowStarts,proto3" json:"window_starts,omitempty"`
 	WindowEnds   []int64 `protobuf:"varint,10,rep,packed,name=window_ends,json=windowEnds,proto3" json:"window_ends,omitempty"`
-	// Of the pairs of joins, whose left sides are the values. For the fold of a window: the accumulators so far.
+	// Of the pairs of joins, whose left sides are the values. For the fold of a window, and of results with accumulators (S21): the
+	// accumulators so far.
 	Rights *Column `protobuf:"bytes,11,opt,name=rights,proto3" json:"rights,omitempty"`
 	// Of the results of windows. Null: a first result. Otherwise it is a revision, and the row lists the sessions that it replaces,
 	// each as its start and its end in 8 bytes little endian.
@@ -2812,7 +2856,13 @@ type Call struct {
 	Watermark      int64 `protobuf:"varint,11,opt,name=watermark,proto3" json:"watermark,omitempty"`
 	ProcessingTime int64 `protobuf:"varint,12,opt,name=processing_time,json=processingTime,proto3" json:"processing_time,omitempty"`
 	// Of SNAPSHOT; 0 at the end of a bounded source.
-	CheckpointId  uint64 `protobuf:"varint,13,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
+	CheckpointId uint64 `protobuf:"varint,13,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
+	// Of records and timers, except in a sink: the number of the attempt's round, from 1. References are valid for one round (S20).
+	Round uint64 `protobuf:"varint,14,opt,name=round,proto3" json:"round,omitempty"`
+	// Of a window with accumulators: for each record, to how many keys it belongs, from its key index on (S21).
+	KeySpans []uint32 `protobuf:"varint,15,rep,packed,name=key_spans,json=keySpans,proto3" json:"key_spans,omitempty"`
+	// With Function.reads_on_demand: the lists and maps that are null in states only because they are large. None has a map_key.
+	LeftOut       []*Read `protobuf:"bytes,16,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2938,13 +2988,170 @@ func (x *Call) GetCheckpointId() uint64 {
 	return 0
 }
 
+func (x *Call) GetRound() uint64 {
+	if x != nil {
+		return x.Round
+	}
+	return 0
+}
+
+func (x *Call) GetKeySpans() []uint32 {
+	if x != nil {
+		return x.KeySpans
+	}
+	return nil
+}
+
+func (x *Call) GetLeftOut() []*Read {
+	if x != nil {
+		return x.LeftOut
+	}
+	return nil
+}
+
+// Read names the list or map of one key of a call, or one entry of the map (S22).
+type Read struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// An index into Function.states.
+	State uint32 `protobuf:"varint,1,opt,name=state,proto3" json:"state,omitempty"`
+	// An index into Call.keys.
+	KeyIndex      uint32 `protobuf:"varint,2,opt,name=key_index,json=keyIndex,proto3" json:"key_index,omitempty"`
+	MapKey        []byte `protobuf:"bytes,3,opt,name=map_key,json=mapKey,proto3,oneof" json:"map_key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Read) Reset() {
+	*x = Read{}
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Read) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Read) ProtoMessage() {}
+
+func (x *Read) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Read.ProtoReflect.Descriptor instead.
+func (*Read) Descriptor() ([]byte, []int) {
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *Read) GetState() uint32 {
+	if x != nil {
+		return x.State
+	}
+	return 0
+}
+
+func (x *Read) GetKeyIndex() uint32 {
+	if x != nil {
+		return x.KeyIndex
+	}
+	return 0
+}
+
+func (x *Read) GetMapKey() []byte {
+	if x != nil {
+		return x.MapKey
+	}
+	return nil
+}
+
+// Found is the node's reply to Answer.read. It has the state as it was when the call began.
+type Found struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Call.instance.
+	Instance uint32 `protobuf:"varint,1,opt,name=instance,proto3" json:"instance,omitempty"`
+	// The value of the entry, or the whole list or map. Not set: there is no such entry, or the list or map is empty.
+	Value []byte `protobuf:"bytes,2,opt,name=value,proto3,oneof" json:"value,omitempty"`
+	// The value is the whole list or map, which the node may send even if the program has asked for an entry.
+	Whole bool `protobuf:"varint,3,opt,name=whole,proto3" json:"whole,omitempty"`
+	// If not empty, the state cannot be read. The program throws an exception with this message.
+	Error         string `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Found) Reset() {
+	*x = Found{}
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Found) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Found) ProtoMessage() {}
+
+func (x *Found) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Found.ProtoReflect.Descriptor instead.
+func (*Found) Descriptor() ([]byte, []int) {
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *Found) GetInstance() uint32 {
+	if x != nil {
+		return x.Instance
+	}
+	return 0
+}
+
+func (x *Found) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *Found) GetWhole() bool {
+	if x != nil {
+		return x.Whole
+	}
+	return false
+}
+
+func (x *Found) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
 // Open tells an instance where it runs.
 type Open struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	JobName      string                 `protobuf:"bytes,1,opt,name=job_name,json=jobName,proto3" json:"job_name,omitempty"`
 	SubtaskIndex uint32                 `protobuf:"varint,2,opt,name=subtask_index,json=subtaskIndex,proto3" json:"subtask_index,omitempty"`
 	Parallelism  uint32                 `protobuf:"varint,3,opt,name=parallelism,proto3" json:"parallelism,omitempty"`
-	// It rises with each new attempt. The instances of one attempt are a chain, and have one call open at a time in all.
+	// It rises with each new attempt. Attempts of different subtasks may have the same number.
 	Attempt uint64 `protobuf:"varint,4,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	// The list or map with which each of Function.operator_states begins.
 	OperatorStates [][]byte `protobuf:"bytes,5,rep,name=operator_states,json=operatorStates,proto3" json:"operator_states,omitempty"`
@@ -2952,13 +3159,18 @@ type Open struct {
 	Restored bool `protobuf:"varint,6,opt,name=restored,proto3" json:"restored,omitempty"`
 	// By output: the parallelism of the step that takes it with PARTITIONING_CUSTOM.
 	CustomParallelism map[uint32]uint32 `protobuf:"bytes,7,rep,name=custom_parallelism,json=customParallelism,proto3" json:"custom_parallelism,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// The outputs whose values only come back to this attempt, so that the program may send references in their place (S20).
+	LocalOutputs []uint32 `protobuf:"varint,8,rep,packed,name=local_outputs,json=localOutputs,proto3" json:"local_outputs,omitempty"`
+	// The same for all instances of one attempt of one subtask, and for no others of the stream. They have one call open at a time in all.
+	// Nodes of earlier releases send 0.
+	Chain         uint64 `protobuf:"varint,9,opt,name=chain,proto3" json:"chain,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[26]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2970,7 +3182,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[26]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2983,7 +3195,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{26}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Open) GetJobName() string {
@@ -3035,6 +3247,20 @@ func (x *Open) GetCustomParallelism() map[uint32]uint32 {
 	return nil
 }
 
+func (x *Open) GetLocalOutputs() []uint32 {
+	if x != nil {
+		return x.LocalOutputs
+	}
+	return nil
+}
+
+func (x *Open) GetChain() uint64 {
+	if x != nil {
+		return x.Chain
+	}
+	return 0
+}
+
 // Answer is what came of a call. One with nothing but its id is right for each kind.
 type Answer struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3048,14 +3274,16 @@ type Answer struct {
 	// Set: nothing else of the answer counts.
 	Failure *Failure `protobuf:"bytes,6,opt,name=failure,proto3" json:"failure,omitempty"`
 	// The answer goes on in another message, whose outputs, changes and timers come behind these.
-	More          bool `protobuf:"varint,7,opt,name=more,proto3" json:"more,omitempty"`
+	More bool `protobuf:"varint,7,opt,name=more,proto3" json:"more,omitempty"`
+	// Set: this message is no part of the answer, and has nothing else but the id. The program waits for Found.
+	Read          *Read `protobuf:"bytes,8,opt,name=read,proto3" json:"read,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[27]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3067,7 +3295,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[27]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3080,7 +3308,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{27}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Answer) GetId() uint64 {
@@ -3132,6 +3360,13 @@ func (x *Answer) GetMore() bool {
 	return false
 }
 
+func (x *Answer) GetRead() *Read {
+	if x != nil {
+		return x.Read
+	}
+	return nil
+}
+
 // Output is records that a function puts out.
 type Output struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3147,7 +3382,7 @@ type Output struct {
 
 func (x *Output) Reset() {
 	*x = Output{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[28]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3159,7 +3394,7 @@ func (x *Output) String() string {
 func (*Output) ProtoMessage() {}
 
 func (x *Output) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[28]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3172,7 +3407,7 @@ func (x *Output) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Output.ProtoReflect.Descriptor instead.
 func (*Output) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{28}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Output) GetOutput() uint32 {
@@ -3214,7 +3449,7 @@ type Changes struct {
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[29]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3226,7 +3461,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[29]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3239,7 +3474,7 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{29}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Changes) GetState() uint32 {
@@ -3293,7 +3528,7 @@ type Timers struct {
 
 func (x *Timers) Reset() {
 	*x = Timers{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[30]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3305,7 +3540,7 @@ func (x *Timers) String() string {
 func (*Timers) ProtoMessage() {}
 
 func (x *Timers) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[30]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3318,7 +3553,7 @@ func (x *Timers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timers.ProtoReflect.Descriptor instead.
 func (*Timers) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Timers) GetKeyIndexes() []uint32 {
@@ -3366,7 +3601,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[31]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3378,7 +3613,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[31]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3391,7 +3626,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{31}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Failure) GetRecord() uint32 {
@@ -3440,12 +3675,13 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x06answer\x18\x02 \x01(\v2\x1a.holdfast.simple.v1.AnswerH\x00R\x06answer\x12=\n" +
 	"\theartbeat\x18\x03 \x01(\v2\x1d.holdfast.simple.v1.HeartbeatH\x00R\theartbeat\x12.\n" +
 	"\x04stop\x18\x04 \x01(\v2\x18.holdfast.simple.v1.StopH\x00R\x04stopB\t\n" +
-	"\amessage\"\xe1\x01\n" +
+	"\amessage\"\x94\x02\n" +
 	"\vRunResponse\x12.\n" +
 	"\x04call\x18\x01 \x01(\v2\x18.holdfast.simple.v1.CallH\x00R\x04call\x12=\n" +
 	"\theartbeat\x18\x02 \x01(\v2\x1d.holdfast.simple.v1.HeartbeatH\x00R\theartbeat\x12+\n" +
 	"\x03log\x18\x03 \x01(\v2\x17.holdfast.simple.v1.LogH\x00R\x03log\x12+\n" +
-	"\x03end\x18\x04 \x01(\v2\x17.holdfast.simple.v1.EndH\x00R\x03endB\t\n" +
+	"\x03end\x18\x04 \x01(\v2\x17.holdfast.simple.v1.EndH\x00R\x03end\x121\n" +
+	"\x05found\x18\x05 \x01(\v2\x19.holdfast.simple.v1.FoundH\x00R\x05foundB\t\n" +
 	"\amessage\"v\n" +
 	"\tHeartbeat\x12\x1d\n" +
 	"\n" +
@@ -3562,7 +3798,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"neverQuiet\x12'\n" +
 	"\x0falignment_group\x18\x05 \x01(\tR\x0ealignmentGroup\x12 \n" +
 	"\fmax_drift_ms\x18\x06 \x01(\x04R\n" +
-	"maxDriftMs\"\xe9\x02\n" +
+	"maxDriftMs\"\x91\x03\n" +
 	"\bFunction\x121\n" +
 	"\x06states\x18\x01 \x03(\v2\x19.holdfast.simple.v1.StateR\x06states\x12B\n" +
 	"\x0foperator_states\x18\x02 \x03(\v2\x19.holdfast.simple.v1.StateR\x0eoperatorStates\x12\x1c\n" +
@@ -3576,7 +3812,8 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\voutput_type\x18\t \x01(\tR\n" +
 	"outputType\x12\x19\n" +
 	"\bkey_type\x18\n" +
-	" \x01(\tR\akeyType\"\x9d\x03\n" +
+	" \x01(\tR\akeyType\x12&\n" +
+	"\x0freads_on_demand\x18\v \x01(\bR\rreadsOnDemand\"\x9d\x03\n" +
 	"\x05State\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x121\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x1d.holdfast.simple.v1.StateKindR\x04kind\x12\x12\n" +
@@ -3590,7 +3827,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x12ttl_return_expired\x18\t \x01(\bR\x10ttlReturnExpired\x1a;\n" +
 	"\rMigratesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbc\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x92\x03\n" +
 	"\x06Window\x12>\n" +
 	"\bassigner\x18\x01 \x01(\v2\".holdfast.simple.v1.WindowAssignerR\bassigner\x12;\n" +
 	"\taggregate\x18\x02 \x01(\x0e2\x1d.holdfast.simple.v1.AggregateR\taggregate\x12\x12\n" +
@@ -3598,7 +3835,9 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x13allowed_lateness_ms\x18\x04 \x01(\x04R\x11allowedLatenessMs\x12(\n" +
 	"\x10early_results_ms\x18\x05 \x01(\x04R\x0eearlyResultsMs\x12\x17\n" +
 	"\x04fold\x18\x06 \x01(\rH\x00R\x04fold\x88\x01\x01\x12%\n" +
-	"\x0eaggregate_kind\x18\a \x01(\tR\raggregateKindB\a\n" +
+	"\x0eaggregate_kind\x18\a \x01(\tR\raggregateKind\x12)\n" +
+	"\x10accumulator_type\x18\b \x01(\tR\x0faccumulatorType\x12)\n" +
+	"\x10accumulator_kind\x18\t \x01(\tR\x0faccumulatorKindB\a\n" +
 	"\x05_fold\"\xf5\x01\n" +
 	"\x0eWindowAssigner\x12\x17\n" +
 	"\asize_ms\x18\x01 \x01(\x04R\x06sizeMs\x12\x19\n" +
@@ -3657,7 +3896,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	" \x03(\x03R\n" +
 	"windowEnds\x122\n" +
 	"\x06rights\x18\v \x01(\v2\x1a.holdfast.simple.v1.ColumnR\x06rights\x128\n" +
-	"\trevisions\x18\f \x01(\v2\x1a.holdfast.simple.v1.ColumnR\trevisions\"\xea\x03\n" +
+	"\trevisions\x18\f \x01(\v2\x1a.holdfast.simple.v1.ColumnR\trevisions\"\xd2\x04\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x120\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x1c.holdfast.simple.v1.CallKindR\x04kind\x12\x1a\n" +
@@ -3673,7 +3912,22 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	" \x03(\v2\x1a.holdfast.simple.v1.ColumnR\x06states\x12\x1c\n" +
 	"\twatermark\x18\v \x01(\x03R\twatermark\x12'\n" +
 	"\x0fprocessing_time\x18\f \x01(\x03R\x0eprocessingTime\x12#\n" +
-	"\rcheckpoint_id\x18\r \x01(\x04R\fcheckpointId\"\xed\x02\n" +
+	"\rcheckpoint_id\x18\r \x01(\x04R\fcheckpointId\x12\x14\n" +
+	"\x05round\x18\x0e \x01(\x04R\x05round\x12\x1b\n" +
+	"\tkey_spans\x18\x0f \x03(\rR\bkeySpans\x123\n" +
+	"\bleft_out\x18\x10 \x03(\v2\x18.holdfast.simple.v1.ReadR\aleftOut\"c\n" +
+	"\x04Read\x12\x14\n" +
+	"\x05state\x18\x01 \x01(\rR\x05state\x12\x1b\n" +
+	"\tkey_index\x18\x02 \x01(\rR\bkeyIndex\x12\x1c\n" +
+	"\amap_key\x18\x03 \x01(\fH\x00R\x06mapKey\x88\x01\x01B\n" +
+	"\n" +
+	"\b_map_key\"t\n" +
+	"\x05Found\x12\x1a\n" +
+	"\binstance\x18\x01 \x01(\rR\binstance\x12\x19\n" +
+	"\x05value\x18\x02 \x01(\fH\x00R\x05value\x88\x01\x01\x12\x14\n" +
+	"\x05whole\x18\x03 \x01(\bR\x05whole\x12\x14\n" +
+	"\x05error\x18\x04 \x01(\tR\x05errorB\b\n" +
+	"\x06_value\"\xa8\x03\n" +
 	"\x04Open\x12\x19\n" +
 	"\bjob_name\x18\x01 \x01(\tR\ajobName\x12#\n" +
 	"\rsubtask_index\x18\x02 \x01(\rR\fsubtaskIndex\x12 \n" +
@@ -3681,10 +3935,12 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\aattempt\x18\x04 \x01(\x04R\aattempt\x12'\n" +
 	"\x0foperator_states\x18\x05 \x03(\fR\x0eoperatorStates\x12\x1a\n" +
 	"\brestored\x18\x06 \x01(\bR\brestored\x12^\n" +
-	"\x12custom_parallelism\x18\a \x03(\v2/.holdfast.simple.v1.Open.CustomParallelismEntryR\x11customParallelism\x1aD\n" +
+	"\x12custom_parallelism\x18\a \x03(\v2/.holdfast.simple.v1.Open.CustomParallelismEntryR\x11customParallelism\x12#\n" +
+	"\rlocal_outputs\x18\b \x03(\rR\flocalOutputs\x12\x14\n" +
+	"\x05chain\x18\t \x01(\x04R\x05chain\x1aD\n" +
 	"\x16CustomParallelismEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"\xad\x02\n" +
+	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"\xdb\x02\n" +
 	"\x06Answer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x124\n" +
 	"\aoutputs\x18\x02 \x03(\v2\x1a.holdfast.simple.v1.OutputR\aoutputs\x125\n" +
@@ -3692,7 +3948,8 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x06timers\x18\x04 \x01(\v2\x1a.holdfast.simple.v1.TimersR\x06timers\x12'\n" +
 	"\x0foperator_states\x18\x05 \x03(\fR\x0eoperatorStates\x125\n" +
 	"\afailure\x18\x06 \x01(\v2\x1b.holdfast.simple.v1.FailureR\afailure\x12\x12\n" +
-	"\x04more\x18\a \x01(\bR\x04more\"o\n" +
+	"\x04more\x18\a \x01(\bR\x04more\x12,\n" +
+	"\x04read\x18\b \x01(\v2\x18.holdfast.simple.v1.ReadR\x04read\"o\n" +
 	"\x06Output\x12\x16\n" +
 	"\x06output\x18\x01 \x01(\rR\x06output\x125\n" +
 	"\arecords\x18\x02 \x01(\v2\x1b.holdfast.simple.v1.RecordsR\arecords\x12\x16\n" +
@@ -3786,7 +4043,7 @@ func file_holdfast_simple_v1_simple_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_simple_v1_simple_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_holdfast_simple_v1_simple_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
+var file_holdfast_simple_v1_simple_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_holdfast_simple_v1_simple_proto_goTypes = []any{
 	(Partitioning)(0),       // 0: holdfast.simple.v1.Partitioning
 	(StateKind)(0),          // 1: holdfast.simple.v1.StateKind
@@ -3821,90 +4078,95 @@ var file_holdfast_simple_v1_simple_proto_goTypes = []any{
 	(*Column)(nil),          // 30: holdfast.simple.v1.Column
 	(*Records)(nil),         // 31: holdfast.simple.v1.Records
 	(*Call)(nil),            // 32: holdfast.simple.v1.Call
-	(*Open)(nil),            // 33: holdfast.simple.v1.Open
-	(*Answer)(nil),          // 34: holdfast.simple.v1.Answer
-	(*Output)(nil),          // 35: holdfast.simple.v1.Output
-	(*Changes)(nil),         // 36: holdfast.simple.v1.Changes
-	(*Timers)(nil),          // 37: holdfast.simple.v1.Timers
-	(*Failure)(nil),         // 38: holdfast.simple.v1.Failure
-	nil,                     // 39: holdfast.simple.v1.Plan.SettingsEntry
-	nil,                     // 40: holdfast.simple.v1.Plan.EnvironmentEntry
-	nil,                     // 41: holdfast.simple.v1.KafkaSource.PropertiesEntry
-	nil,                     // 42: holdfast.simple.v1.State.MigratesEntry
-	nil,                     // 43: holdfast.simple.v1.KafkaSink.PropertiesEntry
-	nil,                     // 44: holdfast.simple.v1.Open.CustomParallelismEntry
+	(*Read)(nil),            // 33: holdfast.simple.v1.Read
+	(*Found)(nil),           // 34: holdfast.simple.v1.Found
+	(*Open)(nil),            // 35: holdfast.simple.v1.Open
+	(*Answer)(nil),          // 36: holdfast.simple.v1.Answer
+	(*Output)(nil),          // 37: holdfast.simple.v1.Output
+	(*Changes)(nil),         // 38: holdfast.simple.v1.Changes
+	(*Timers)(nil),          // 39: holdfast.simple.v1.Timers
+	(*Failure)(nil),         // 40: holdfast.simple.v1.Failure
+	nil,                     // 41: holdfast.simple.v1.Plan.SettingsEntry
+	nil,                     // 42: holdfast.simple.v1.Plan.EnvironmentEntry
+	nil,                     // 43: holdfast.simple.v1.KafkaSource.PropertiesEntry
+	nil,                     // 44: holdfast.simple.v1.State.MigratesEntry
+	nil,                     // 45: holdfast.simple.v1.KafkaSink.PropertiesEntry
+	nil,                     // 46: holdfast.simple.v1.Open.CustomParallelismEntry
 }
 var file_holdfast_simple_v1_simple_proto_depIdxs = []int32{
 	13, // 0: holdfast.simple.v1.RunRequest.plan:type_name -> holdfast.simple.v1.Plan
-	34, // 1: holdfast.simple.v1.RunRequest.answer:type_name -> holdfast.simple.v1.Answer
+	36, // 1: holdfast.simple.v1.RunRequest.answer:type_name -> holdfast.simple.v1.Answer
 	9,  // 2: holdfast.simple.v1.RunRequest.heartbeat:type_name -> holdfast.simple.v1.Heartbeat
 	10, // 3: holdfast.simple.v1.RunRequest.stop:type_name -> holdfast.simple.v1.Stop
 	32, // 4: holdfast.simple.v1.RunResponse.call:type_name -> holdfast.simple.v1.Call
 	9,  // 5: holdfast.simple.v1.RunResponse.heartbeat:type_name -> holdfast.simple.v1.Heartbeat
 	11, // 6: holdfast.simple.v1.RunResponse.log:type_name -> holdfast.simple.v1.Log
 	12, // 7: holdfast.simple.v1.RunResponse.end:type_name -> holdfast.simple.v1.End
-	15, // 8: holdfast.simple.v1.Plan.steps:type_name -> holdfast.simple.v1.Step
-	39, // 9: holdfast.simple.v1.Plan.settings:type_name -> holdfast.simple.v1.Plan.SettingsEntry
-	40, // 10: holdfast.simple.v1.Plan.environment:type_name -> holdfast.simple.v1.Plan.EnvironmentEntry
-	29, // 11: holdfast.simple.v1.Plan.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
-	14, // 12: holdfast.simple.v1.Plan.submitted:type_name -> holdfast.simple.v1.SubmittedJob
-	17, // 13: holdfast.simple.v1.Step.inputs:type_name -> holdfast.simple.v1.Input
-	16, // 14: holdfast.simple.v1.Step.on_error:type_name -> holdfast.simple.v1.RecordErrors
-	18, // 15: holdfast.simple.v1.Step.kafka_source:type_name -> holdfast.simple.v1.KafkaSource
-	21, // 16: holdfast.simple.v1.Step.given_source:type_name -> holdfast.simple.v1.GivenSource
-	23, // 17: holdfast.simple.v1.Step.function:type_name -> holdfast.simple.v1.Function
-	25, // 18: holdfast.simple.v1.Step.window:type_name -> holdfast.simple.v1.Window
-	27, // 19: holdfast.simple.v1.Step.join:type_name -> holdfast.simple.v1.Join
-	28, // 20: holdfast.simple.v1.Step.elsewhere:type_name -> holdfast.simple.v1.Elsewhere
-	29, // 21: holdfast.simple.v1.Step.kafka_sink:type_name -> holdfast.simple.v1.KafkaSink
-	29, // 22: holdfast.simple.v1.RecordErrors.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
-	0,  // 23: holdfast.simple.v1.Input.partitioning:type_name -> holdfast.simple.v1.Partitioning
-	41, // 24: holdfast.simple.v1.KafkaSource.properties:type_name -> holdfast.simple.v1.KafkaSource.PropertiesEntry
-	19, // 25: holdfast.simple.v1.KafkaSource.start:type_name -> holdfast.simple.v1.Offsets
-	19, // 26: holdfast.simple.v1.KafkaSource.stop:type_name -> holdfast.simple.v1.Offsets
-	22, // 27: holdfast.simple.v1.KafkaSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
-	20, // 28: holdfast.simple.v1.Offsets.offsets:type_name -> holdfast.simple.v1.PartitionOffset
-	31, // 29: holdfast.simple.v1.GivenSource.records:type_name -> holdfast.simple.v1.Records
-	22, // 30: holdfast.simple.v1.GivenSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
-	24, // 31: holdfast.simple.v1.Function.states:type_name -> holdfast.simple.v1.State
-	24, // 32: holdfast.simple.v1.Function.operator_states:type_name -> holdfast.simple.v1.State
-	1,  // 33: holdfast.simple.v1.State.kind:type_name -> holdfast.simple.v1.StateKind
-	42, // 34: holdfast.simple.v1.State.migrates:type_name -> holdfast.simple.v1.State.MigratesEntry
-	26, // 35: holdfast.simple.v1.Window.assigner:type_name -> holdfast.simple.v1.WindowAssigner
-	2,  // 36: holdfast.simple.v1.Window.aggregate:type_name -> holdfast.simple.v1.Aggregate
-	3,  // 37: holdfast.simple.v1.Join.kind:type_name -> holdfast.simple.v1.JoinKind
-	26, // 38: holdfast.simple.v1.Join.assigner:type_name -> holdfast.simple.v1.WindowAssigner
-	24, // 39: holdfast.simple.v1.Elsewhere.states:type_name -> holdfast.simple.v1.State
-	43, // 40: holdfast.simple.v1.KafkaSink.properties:type_name -> holdfast.simple.v1.KafkaSink.PropertiesEntry
-	30, // 41: holdfast.simple.v1.Records.values:type_name -> holdfast.simple.v1.Column
-	30, // 42: holdfast.simple.v1.Records.keys:type_name -> holdfast.simple.v1.Column
-	30, // 43: holdfast.simple.v1.Records.headers:type_name -> holdfast.simple.v1.Column
-	30, // 44: holdfast.simple.v1.Records.topics:type_name -> holdfast.simple.v1.Column
-	30, // 45: holdfast.simple.v1.Records.rights:type_name -> holdfast.simple.v1.Column
-	30, // 46: holdfast.simple.v1.Records.revisions:type_name -> holdfast.simple.v1.Column
-	4,  // 47: holdfast.simple.v1.Call.kind:type_name -> holdfast.simple.v1.CallKind
-	33, // 48: holdfast.simple.v1.Call.open:type_name -> holdfast.simple.v1.Open
-	31, // 49: holdfast.simple.v1.Call.records:type_name -> holdfast.simple.v1.Records
-	30, // 50: holdfast.simple.v1.Call.keys:type_name -> holdfast.simple.v1.Column
-	30, // 51: holdfast.simple.v1.Call.states:type_name -> holdfast.simple.v1.Column
-	44, // 52: holdfast.simple.v1.Open.custom_parallelism:type_name -> holdfast.simple.v1.Open.CustomParallelismEntry
-	35, // 53: holdfast.simple.v1.Answer.outputs:type_name -> holdfast.simple.v1.Output
-	36, // 54: holdfast.simple.v1.Answer.changes:type_name -> holdfast.simple.v1.Changes
-	37, // 55: holdfast.simple.v1.Answer.timers:type_name -> holdfast.simple.v1.Timers
-	38, // 56: holdfast.simple.v1.Answer.failure:type_name -> holdfast.simple.v1.Failure
-	31, // 57: holdfast.simple.v1.Output.records:type_name -> holdfast.simple.v1.Records
-	5,  // 58: holdfast.simple.v1.Changes.operations:type_name -> holdfast.simple.v1.Operation
-	30, // 59: holdfast.simple.v1.Changes.values:type_name -> holdfast.simple.v1.Column
-	30, // 60: holdfast.simple.v1.Changes.map_keys:type_name -> holdfast.simple.v1.Column
-	6,  // 61: holdfast.simple.v1.Timers.operations:type_name -> holdfast.simple.v1.TimerOperation
-	30, // 62: holdfast.simple.v1.Timers.names:type_name -> holdfast.simple.v1.Column
-	7,  // 63: holdfast.simple.v1.SimpleService.Run:input_type -> holdfast.simple.v1.RunRequest
-	8,  // 64: holdfast.simple.v1.SimpleService.Run:output_type -> holdfast.simple.v1.RunResponse
-	64, // [64:65] is the sub-list for method output_type
-	63, // [63:64] is the sub-list for method input_type
-	63, // [63:63] is the sub-list for extension type_name
-	63, // [63:63] is the sub-list for extension extendee
-	0,  // [0:63] is the sub-list for field type_name
+	34, // 8: holdfast.simple.v1.RunResponse.found:type_name -> holdfast.simple.v1.Found
+	15, // 9: holdfast.simple.v1.Plan.steps:type_name -> holdfast.simple.v1.Step
+	41, // 10: holdfast.simple.v1.Plan.settings:type_name -> holdfast.simple.v1.Plan.SettingsEntry
+	42, // 11: holdfast.simple.v1.Plan.environment:type_name -> holdfast.simple.v1.Plan.EnvironmentEntry
+	29, // 12: holdfast.simple.v1.Plan.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
+	14, // 13: holdfast.simple.v1.Plan.submitted:type_name -> holdfast.simple.v1.SubmittedJob
+	17, // 14: holdfast.simple.v1.Step.inputs:type_name -> holdfast.simple.v1.Input
+	16, // 15: holdfast.simple.v1.Step.on_error:type_name -> holdfast.simple.v1.RecordErrors
+	18, // 16: holdfast.simple.v1.Step.kafka_source:type_name -> holdfast.simple.v1.KafkaSource
+	21, // 17: holdfast.simple.v1.Step.given_source:type_name -> holdfast.simple.v1.GivenSource
+	23, // 18: holdfast.simple.v1.Step.function:type_name -> holdfast.simple.v1.Function
+	25, // 19: holdfast.simple.v1.Step.window:type_name -> holdfast.simple.v1.Window
+	27, // 20: holdfast.simple.v1.Step.join:type_name -> holdfast.simple.v1.Join
+	28, // 21: holdfast.simple.v1.Step.elsewhere:type_name -> holdfast.simple.v1.Elsewhere
+	29, // 22: holdfast.simple.v1.Step.kafka_sink:type_name -> holdfast.simple.v1.KafkaSink
+	29, // 23: holdfast.simple.v1.RecordErrors.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
+	0,  // 24: holdfast.simple.v1.Input.partitioning:type_name -> holdfast.simple.v1.Partitioning
+	43, // 25: holdfast.simple.v1.KafkaSource.properties:type_name -> holdfast.simple.v1.KafkaSource.PropertiesEntry
+	19, // 26: holdfast.simple.v1.KafkaSource.start:type_name -> holdfast.simple.v1.Offsets
+	19, // 27: holdfast.simple.v1.KafkaSource.stop:type_name -> holdfast.simple.v1.Offsets
+	22, // 28: holdfast.simple.v1.KafkaSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
+	20, // 29: holdfast.simple.v1.Offsets.offsets:type_name -> holdfast.simple.v1.PartitionOffset
+	31, // 30: holdfast.simple.v1.GivenSource.records:type_name -> holdfast.simple.v1.Records
+	22, // 31: holdfast.simple.v1.GivenSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
+	24, // 32: holdfast.simple.v1.Function.states:type_name -> holdfast.simple.v1.State
+	24, // 33: holdfast.simple.v1.Function.operator_states:type_name -> holdfast.simple.v1.State
+	1,  // 34: holdfast.simple.v1.State.kind:type_name -> holdfast.simple.v1.StateKind
+	44, // 35: holdfast.simple.v1.State.migrates:type_name -> holdfast.simple.v1.State.MigratesEntry
+	26, // 36: holdfast.simple.v1.Window.assigner:type_name -> holdfast.simple.v1.WindowAssigner
+	2,  // 37: holdfast.simple.v1.Window.aggregate:type_name -> holdfast.simple.v1.Aggregate
+	3,  // 38: holdfast.simple.v1.Join.kind:type_name -> holdfast.simple.v1.JoinKind
+	26, // 39: holdfast.simple.v1.Join.assigner:type_name -> holdfast.simple.v1.WindowAssigner
+	24, // 40: holdfast.simple.v1.Elsewhere.states:type_name -> holdfast.simple.v1.State
+	45, // 41: holdfast.simple.v1.KafkaSink.properties:type_name -> holdfast.simple.v1.KafkaSink.PropertiesEntry
+	30, // 42: holdfast.simple.v1.Records.values:type_name -> holdfast.simple.v1.Column
+	30, // 43: holdfast.simple.v1.Records.keys:type_name -> holdfast.simple.v1.Column
+	30, // 44: holdfast.simple.v1.Records.headers:type_name -> holdfast.simple.v1.Column
+	30, // 45: holdfast.simple.v1.Records.topics:type_name -> holdfast.simple.v1.Column
+	30, // 46: holdfast.simple.v1.Records.rights:type_name -> holdfast.simple.v1.Column
+	30, // 47: holdfast.simple.v1.Records.revisions:type_name -> holdfast.simple.v1.Column
+	4,  // 48: holdfast.simple.v1.Call.kind:type_name -> holdfast.simple.v1.CallKind
+	35, // 49: holdfast.simple.v1.Call.open:type_name -> holdfast.simple.v1.Open
+	31, // 50: holdfast.simple.v1.Call.records:type_name -> holdfast.simple.v1.Records
+	30, // 51: holdfast.simple.v1.Call.keys:type_name -> holdfast.simple.v1.Column
+	30, // 52: holdfast.simple.v1.Call.states:type_name -> holdfast.simple.v1.Column
+	33, // 53: holdfast.simple.v1.Call.left_out:type_name -> holdfast.simple.v1.Read
+	46, // 54: holdfast.simple.v1.Open.custom_parallelism:type_name -> holdfast.simple.v1.Open.CustomParallelismEntry
+	37, // 55: holdfast.simple.v1.Answer.outputs:type_name -> holdfast.simple.v1.Output
+	38, // 56: holdfast.simple.v1.Answer.changes:type_name -> holdfast.simple.v1.Changes
+	39, // 57: holdfast.simple.v1.Answer.timers:type_name -> holdfast.simple.v1.Timers
+	40, // 58: holdfast.simple.v1.Answer.failure:type_name -> holdfast.simple.v1.Failure
+	33, // 59: holdfast.simple.v1.Answer.read:type_name -> holdfast.simple.v1.Read
+	31, // 60: holdfast.simple.v1.Output.records:type_name -> holdfast.simple.v1.Records
+	5,  // 61: holdfast.simple.v1.Changes.operations:type_name -> holdfast.simple.v1.Operation
+	30, // 62: holdfast.simple.v1.Changes.values:type_name -> holdfast.simple.v1.Column
+	30, // 63: holdfast.simple.v1.Changes.map_keys:type_name -> holdfast.simple.v1.Column
+	6,  // 64: holdfast.simple.v1.Timers.operations:type_name -> holdfast.simple.v1.TimerOperation
+	30, // 65: holdfast.simple.v1.Timers.names:type_name -> holdfast.simple.v1.Column
+	7,  // 66: holdfast.simple.v1.SimpleService.Run:input_type -> holdfast.simple.v1.RunRequest
+	8,  // 67: holdfast.simple.v1.SimpleService.Run:output_type -> holdfast.simple.v1.RunResponse
+	67, // [67:68] is the sub-list for method output_type
+	66, // [66:67] is the sub-list for method input_type
+	66, // [66:66] is the sub-list for extension type_name
+	66, // [66:66] is the sub-list for extension extendee
+	0,  // [0:66] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_simple_v1_simple_proto_init() }
@@ -3923,6 +4185,7 @@ func file_holdfast_simple_v1_simple_proto_init() {
 		(*RunResponse_Heartbeat)(nil),
 		(*RunResponse_Log)(nil),
 		(*RunResponse_End)(nil),
+		(*RunResponse_Found)(nil),
 	}
 	file_holdfast_simple_v1_simple_proto_msgTypes[8].OneofWrappers = []any{
 		(*Step_KafkaSource)(nil),
@@ -3934,13 +4197,15 @@ func file_holdfast_simple_v1_simple_proto_init() {
 		(*Step_KafkaSink)(nil),
 	}
 	file_holdfast_simple_v1_simple_proto_msgTypes[18].OneofWrappers = []any{}
+	file_holdfast_simple_v1_simple_proto_msgTypes[26].OneofWrappers = []any{}
+	file_holdfast_simple_v1_simple_proto_msgTypes[27].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_simple_v1_simple_proto_rawDesc), len(file_holdfast_simple_v1_simple_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   38,
+			NumMessages:   40,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -12,9 +12,14 @@ import java.util.List;
 final class Accumulators {
     record Reduced<T>(ReduceFunction<T> function) implements Fold<T, T, T> {
         @Override
+        public T addOne(T accumulator, T value) throws Exception {
+            return accumulator == null ? value : function.reduce(accumulator, value);
+        }
+
+        @Override
         public T add(T accumulator, List<T> values) throws Exception {
             for (T value : values) {
-                accumulator = accumulator == null ? value : function.reduce(accumulator, value);
+                accumulator = addOne(accumulator, value);
             }
             return accumulator;
         }
@@ -26,6 +31,11 @@ final class Accumulators {
     }
 
     record Aggregated<T, A, V>(AggregateFunction<T, A, V> function) implements Fold<T, A, V> {
+        @Override
+        public A addOne(A accumulator, T value) {
+            return function.add(value, accumulator == null ? function.createAccumulator() : accumulator);
+        }
+
         @Override
         public A add(A accumulator, List<T> values) {
             A sum = accumulator == null ? function.createAccumulator() : accumulator;
@@ -45,6 +55,9 @@ final class Accumulators {
     interface Fold<T, A, V> extends io.holdfast.functions.Function {
         /** The accumulator is null before the first values. */
         A add(A accumulator, List<T> values) throws Exception;
+
+        /** As {@link #add}, for one value. */
+        A addOne(A accumulator, T value) throws Exception;
 
         V result(List<A> accumulators) throws Exception;
     }

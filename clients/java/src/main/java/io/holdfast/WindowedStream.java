@@ -14,8 +14,11 @@ import java.util.*;
 public final class WindowedStream<T, K, W extends Window> implements Reducible<T> {
     /** Makes what a window function takes of what a window has kept. */
     private interface Finish<S, V> extends Function {
-        List<V> finish(S kept) throws Exception;
+        List<V> finish(S kept, Batch batch) throws Exception;
     }
+
+    /** In how many windows a value may be if each of them has an accumulator (rule S21). */
+    private static final int MOST_ACCUMULATORS = 100;
 
     private final KeyedStream<T, K> stream;
     private final java.util.function.Function<Batch, W> windowOf;
@@ -50,7 +53,7 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
 
     /** Calls the function with all values of each window. */
     public <R> SingleOutputStreamOperator<R> process(ProcessWindowFunction<T, R, K, W> function) {
-        return listed(values -> values, function);
+        return listed((values, batch) -> values, function);
     }
 
     /** Calls a function without a context with all values of each window. */
@@ -77,9 +80,7 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
     /** Aggregates each window with the first function, and passes the result to the second. */
     public <A, V, R> SingleOutputStreamOperator<R> aggregate(AggregateFunction<T, A, V> aggregate,
             ProcessWindowFunction<V, R, K, W> function) {
-        // Flink merges no accumulators of sliding windows, so functions for them often have a merge that does not work.
-        boolean slides = window.getAssigner().getSlideMs() != 0 && window.getAssigner().getSlideMs() != window.getAssigner().getSizeMs();
-        TypeInformation<A> type = slides ? null : Accumulators.typeOf(aggregate, window.getAssigner().getGapMs() > 0);
+        TypeInformation<A> type = Accumulators.typeOf(aggregate, window.getAssigner().getGapMs() > 0);
         return folded("aggregate", new Accumulators.Aggregated<>(aggregate), type, function);
     }
 
@@ -88,9 +89,9 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
         if (lateTag != null) {
             throw new IllegalStateException("an Aggregation gets only numbers, so it has no late values: use an AggregateFunction");
         }
-        window.clearAggregateKind();
+        window.clearAggregateKind().clearAccumulatorType().clearAccumulatorKind();
         return results(aggregation.kind, new Node.Argument(stream.edges, aggregation.type, aggregation.number), null, aggregation.type,
-                List::of, new Applied<>(function));
+                (number, batch) -> List.of(number), new Applied<>(function));
     }
 
     WindowedStream<T, K, W> inOneSubtask() {
@@ -99,22 +100,44 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
     }
 
     private <V, R> SingleOutputStreamOperator<R> listed(Finish<List<T>, V> finish, ProcessWindowFunction<V, R, K, W> function) {
-        window.setAggregateKind("values");
+        window.setAggregateKind("values").clearAccumulatorType().clearAccumulatorKind();
         return results(Aggregate.AGGREGATE_UNSPECIFIED, stream.argument(), null, stream.type.asExact().asList(), finish, function);
     }
 
-    /** Windows that keep accumulators of a type; without one, and by count, their values. */
+    /** Windows that keep accumulators of a type; without one, their values. */
     private <A, V, R> SingleOutputStreamOperator<R> folded(String kind, Accumulators.Fold<T, A, V> fold, TypeInformation<A> type,
             ProcessWindowFunction<V, R, K, W> function) {
-        if (type == null || window.getAssigner().getCount() > 0) {
-            return listed(values -> Collections.singletonList(fold.result(List.of(fold.add(null, values)))), function);
+        io.holdfast.simple.v1.WindowAssigner assigner = window.getAssigner();
+        long size = assigner.getCount() > 0 ? assigner.getCount() : assigner.getSizeMs();
+        long given = assigner.getCount() > 0 ? assigner.getCountSlide() : assigner.getSlideMs();
+        long slide = given == 0 ? size : given;
+        // Flink merges no accumulators of sliding windows, so functions for them often have a merge that does not work.
+        boolean unmerged = assigner.getCount() > 0 || slide != size && fold instanceof Accumulators.Aggregated<?, ?, ?>;
+        if (type == null || unmerged && (slide > size || size > MOST_ACCUMULATORS * slide)) {
+            return listed((values, batch) -> Collections.singletonList(fold.result(List.of(fold.add(null, values)))), function);
+        } else if (unmerged) {
+            return accumulated(kind, fold, type, function);
         }
         Node.Logic<Accumulators.Fold<T, A, V>, List<T>, A> logic = (f, values, out) -> out.collect(
                 Objects.requireNonNull(f.add(out.batch().right(type), values), "the accumulator of a window is null"));
         Node step = stream.env.graph.detached(stream.type.asExact().asList(), type, fold, logic);
-        window.setAggregateKind(kind);
+        step.elements = stream.type;
+        window.setAggregateKind(kind).clearAccumulatorType().clearAccumulatorKind();
         return results(Aggregate.AGGREGATE_UNSPECIFIED, stream.argument(), step, type.asExact().asList(),
-                accumulators -> Collections.singletonList(fold.result(accumulators)), function);
+                (accumulators, batch) -> Collections.singletonList(fold.result(accumulators)), function);
+    }
+
+    /** Windows that keep one accumulator each. Their steps and their kind are those of windows that keep values, which they take over. */
+    private <A, V, R> SingleOutputStreamOperator<R> accumulated(String kind, Accumulators.Fold<T, A, V> fold, TypeInformation<A> type,
+            ProcessWindowFunction<V, R, K, W> function) {
+        window.setAggregateKind("values").setAccumulatorType(type.name()).setAccumulatorKind(kind);
+        SingleOutputStreamOperator<R> results = results(Aggregate.AGGREGATE_UNSPECIFIED, stream.argument(), null,
+                stream.type.asExact().asList(),
+                (values, batch) -> Collections.singletonList(fold.result(List.of(fold.add(batch.right(type), values)))), function);
+        Node finish = results.node.input().from();
+        finish.elements = stream.type;
+        finish.input().from().accumulators = new WindowAccumulators.Spec((WindowAccumulators.Adder<T, A>) fold::addOne, type);
+        return results;
     }
 
     private <S, V, R> SingleOutputStreamOperator<R> results(Aggregate kind, Node.Argument in, Node fold, TypeInformation<S> kept,
@@ -126,7 +149,8 @@ public final class WindowedStream<T, K, W extends Window> implements Reducible<T
         Node step = env.graph.add(new Node(List.of(in)));
         step.fold = fold;
         step.step.setParallelism(parallelism).setWindow(window.setAggregate(kind).setType(in.type().name()).build());
-        SingleOutputStreamOperator<List<V>> finished = env.behind(step, kept, finish, (f, value, out) -> out.collect(f.finish(value)));
+        SingleOutputStreamOperator<List<V>> finished = env.behind(step, kept, finish,
+                (f, value, out) -> out.collect(f.finish(value, out.batch())));
         finished.node.handsOver = true;
         // Always one step with that, so the key and the window are those of the record in hand.
         Node node = finished.<ProcessWindowFunction<V, R, K, W>, R>transform(function,

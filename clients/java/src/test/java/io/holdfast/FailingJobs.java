@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.holdfast.functions.*;
+import io.holdfast.time.SlidingEventTimeWindows;
 import io.holdfast.time.TumblingEventTimeWindows;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -61,6 +62,41 @@ abstract class FailingJobs extends Jobs {
                 .onRecordError(RecordErrorAction.skip()));
         run();
         has(results, "50", "25");
+    }
+
+    /** Divides by each number. Like many functions for Flink's sliding windows, it has a merge that does not work. */
+    static class Quotient implements AggregateFunction<Event, Long, Long> {
+        @Override
+        public Long createAccumulator() {
+            return 1000L;
+        }
+
+        @Override
+        public Long add(Event event, Long quotient) {
+            return quotient / event.number();
+        }
+
+        @Override
+        public Long getResult(Long quotient) {
+            return quotient;
+        }
+
+        @Override
+        public Long merge(Long a, Long b) {
+            return a;
+        }
+    }
+
+    @Test
+    void aValueThatCannotBeAddedFailsItsSlidingAndCountWindows() throws Exception {
+        env.skipFailedRecords();
+        List<?> sliding = test.output(events("a 5 2", "a 15 5", "a 25 0", "a 35 4", "b 5 10").keyBy(Event::key)
+                .window(SlidingEventTimeWindows.of(TEN.multipliedBy(2), TEN)).aggregate(new Quotient()));
+        List<?> counted = test.output(events("a 0 2", "a 0 5", "a 0 0", "a 0 1", "a 0 4", "a 0 10").keyBy(Event::key).countWindow(2)
+                .aggregate(new Quotient()));
+        run();
+        has(sliding, "500", "100", "250", "100", "100");
+        has(counted, "100", "25");
     }
 
     @Test

@@ -94,6 +94,48 @@ abstract class Jobs {
     }
 
     @Test
+    void overlappingWindowsShareNoValues() throws Exception {
+        List<Score> scores = IntStream.rangeClosed(1, 300).mapToObj(n -> Score.of("a", n)).toList();
+        List<?> sums = test.output(env.fromData(scores).keyBy(s -> s.player).countWindow(3, 1).reduce((a, b) -> {
+            b.points += a.points;
+            a.points = -1;
+            return b;
+        }).map(s -> (int) s.points));
+        run();
+        has(sums, IntStream.rangeClosed(1, 300).mapToObj(n -> String.valueOf(n == 1 ? 1 : 3 * n - 3)).toArray(String[]::new));
+    }
+
+    @Test
+    void largeListsAndMapsAreReadOnDemand() throws Exception {
+        List<?> lines = test.output(events("a 1 0").keyBy(Event::key).process(new KeyedProcessFunction<String, Event, List<?>>() {
+            private final ListStateDescriptor<String> ofList = new ListStateDescriptor<>("list", String.class);
+            private final MapStateDescriptor<Integer, String> ofMap = new MapStateDescriptor<>("map", Integer.class, String.class);
+
+            @Override
+            public void processElement(Event event, Context context, Collector<List<?>> out) throws Exception {
+                for (int i = 0; i < 100; i++) {
+                    getRuntimeContext().getListState(ofList).add("x".repeat(5000));
+                    getRuntimeContext().getMapState(ofMap).put(i, "x".repeat(i == 0 ? 0 : 5000));
+                }
+                context.timerService().registerEventTimeTimer(10);
+            }
+
+            @Override
+            public void onTimer(long time, OnTimerContext context, Collector<List<?>> out) throws Exception {
+                ListState<String> list = getRuntimeContext().getListState(ofList);
+                MapState<Integer, String> map = getRuntimeContext().getMapState(ofMap);
+                list.add("last");
+                map.remove(1);
+                map.put(2, "new");
+                out.collect(List.of(map.get(0), map.contains(1), map.get(2), map.contains(100), map.get(3).length(), map.entries().size(),
+                        map.contains(1), map.get(2), StreamSupport.stream(list.get().spliterator(), false).skip(100).toList()));
+            }
+        }));
+        run();
+        has(lines, "[, false, new, false, 5000, 99, false, new, [last]]");
+    }
+
+    @Test
     void allKindsOfKeyedState() throws Exception {
         List<?> lines = test.output(events("a 0 1", "b 0 5", "a 0 2", "a 0 3", "a 0 0", "a 0 4").keyBy(Event::key).map(new AllStates()));
         run();

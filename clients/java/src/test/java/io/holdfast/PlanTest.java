@@ -51,8 +51,10 @@ class PlanTest {
         keyed.window(EventTimeSessionWindows.withGap(Jobs.TEN)).aggregate(new Jobs.Mean<>(Jobs.Event::number));
         keyed.window(tumbling).aggregate(new Jobs.GreatestFirst());
         keyed.countWindow(2).maxBy("number");
-        assertEquals(List.of(true, true, false, false, false, false),
-                env.graph.compile().stream().filter(Step::hasWindow).map(step -> step.getWindow().hasFold()).toList());
+        keyed.countWindow(101, 1).maxBy("number");
+        keyed.countWindow(2, 3).maxBy("number");
+        assertEquals(List.of("fold", "fold", "aggregate", "", "", "max", "", ""), env.graph.compile().stream().filter(Step::hasWindow)
+                .map(step -> step.getWindow().hasFold() ? "fold" : step.getWindow().getAccumulatorKind()).toList());
     }
 
     @Test

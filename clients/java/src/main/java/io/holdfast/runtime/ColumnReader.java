@@ -1,11 +1,40 @@
 package io.holdfast.runtime;
 
+import com.google.protobuf.ByteOutput;
+import com.google.protobuf.UnsafeByteOperations;
 import io.holdfast.simple.v1.Column;
 import io.holdfast.types.TypeInformation;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 
 /** The rows of a column. One that is absent has null in every row. */
 final class ColumnReader {
+    /** Finds the array in which a column's data lies, which protobuf shows only to an output. That saves a copy of each call. */
+    private static final class InPlace extends ByteOutput {
+        byte[] array;
+        int offset;
+        int length;
+
+        @Override
+        public void writeLazy(byte[] piece, int from, int bytes) {
+            array = piece;
+            offset = from;
+            length = bytes;
+        }
+
+        @Override
+        public void writeLazy(ByteBuffer piece) {}
+
+        @Override
+        public void write(byte piece) {}
+
+        @Override
+        public void write(byte[] piece, int from, int bytes) {}
+
+        @Override
+        public void write(ByteBuffer piece) {}
+    }
+
     private final Column column;
     /** Null until a row is read: few functions look at their keys, for example. */
     private byte[] data;
@@ -18,8 +47,12 @@ final class ColumnReader {
     <T> T get(int row, TypeInformation<T> type) throws IOException {
         int length = length(row);
         if (length >= 0 && data == null) {
-            data = column.getData().toByteArray();
+            InPlace place = new InPlace();
+            UnsafeByteOperations.unsafeWriteTo(column.getData(), place);
+            boolean inOnePiece = place.length == column.getData().size() && place.array != null;
+            data = inOnePiece ? place.array : column.getData().toByteArray();
             starts = new int[column.getLengthsCount()];
+            starts[0] = inOnePiece ? place.offset : 0;
             for (int i = 1; i < starts.length; i++) {
                 starts[i] = starts[i - 1] + Math.max(column.getLengths(i - 1), 0);
             }

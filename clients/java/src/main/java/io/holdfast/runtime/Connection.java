@@ -1,6 +1,8 @@
 package io.holdfast.runtime;
 
+import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.Parser;
+import com.google.protobuf.UnsafeByteOperations;
 import io.grpc.*;
 import io.holdfast.simple.v1.*;
 import java.io.*;
@@ -24,7 +26,10 @@ final class Connection extends ClientCall.Listener<RunResponse> {
                     return parser.parseFrom(stream);
                 }
                 byte[] message = new byte[stream.available()];
-                return parser.parseFrom(message, 0, stream.readNBytes(message, 0, message.length));
+                CodedInputStream in = UnsafeByteOperations.unsafeWrap(message, 0, stream.readNBytes(message, 0, message.length))
+                        .newCodedInput();
+                in.enableAliasing(true); // columns are parts of the message, which nobody changes
+                return parser.parseFrom(in);
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
@@ -118,6 +123,7 @@ final class Connection extends ClientCall.Listener<RunResponse> {
     public void onMessage(RunResponse message) {
         switch (message.getMessageCase()) {
             case CALL -> dispatch(message.getCall());
+            case FOUND -> found(message.getFound());
             case HEARTBEAT -> {
                 greeted = true;
                 timeoutMs = message.getHeartbeat().getTimeoutMs() > 0 ? message.getHeartbeat().getTimeoutMs() : timeoutMs;
@@ -146,13 +152,22 @@ final class Connection extends ClientCall.Listener<RunResponse> {
             return;
         }
         if (c.getKind() == CallKind.CALL_KIND_OPEN) {
-            ExecutorService thread = instances.values().stream().filter(i -> i.task.open.getAttempt() == c.getOpen().getAttempt())
-                    .map(Instance::thread).findAny().orElseGet(() -> newThread(c.getOpen()));
-            Task task = new Task(session.graph.head(c.getStep()), c.getOpen(), a -> send(RunRequest.newBuilder().setAnswer(a)));
+            Optional<Instance> sibling = instances.values().stream()
+                    .filter(i -> i.task.open.getAttempt() == c.getOpen().getAttempt() && i.task.open.getChain() == c.getOpen().getChain())
+                    .findAny();
+            ExecutorService thread = sibling.map(Instance::thread).orElseGet(() -> newThread(c.getOpen()));
+            References references = sibling.map(i -> i.task.references).orElseGet(References::new);
+            Task task = new Task(session.graph.head(c.getStep()), c.getOpen(), references, a -> send(RunRequest.newBuilder().setAnswer(a)));
             instances.put(c.getInstance(), new Instance(task, thread));
         }
         Instance instance = instances.get(c.getInstance());
         instance.thread.execute(() -> handle(instance.task, c));
+    }
+
+    private synchronized void found(Found found) {
+        if (!end.isDone()) {
+            instances.get(found.getInstance()).task.found.add(found);
+        }
     }
 
     private ExecutorService newThread(Open open) {

@@ -10,6 +10,8 @@ import java.util.*;
 final class KeyedList<T> extends KeyedState implements ListState<T> {
     private final TypeInformation<T> type;
     private final Map<Integer, List<byte[]>> lists = new HashMap<>();
+    /** By key: what was added to a list that has not been read. Many functions add far more often than they read. */
+    private final Map<Integer, List<byte[]>> added = new HashMap<>();
 
     KeyedList(Task task, int index, TypeInformation<T> type) {
         super(task, index);
@@ -19,12 +21,14 @@ final class KeyedList<T> extends KeyedState implements ListState<T> {
     @Override
     void reset(int keys) {
         lists.clear();
+        added.clear();
     }
 
     private List<byte[]> list() throws IOException {
         int key = task.batch.key();
         if (!lists.containsKey(key)) {
-            lists.put(key, Objects.requireNonNullElseGet(brought.get(key, Port.BYTES_LIST), ArrayList::new));
+            lists.put(key, parts(key));
+            lists.get(key).addAll(added.getOrDefault(key, List.of()));
         }
         return lists.get(key);
     }
@@ -43,9 +47,10 @@ final class KeyedList<T> extends KeyedState implements ListState<T> {
 
     @Override
     public void add(T value) throws IOException {
-        byte[] element = type.encode(Objects.requireNonNull(value, "a list state cannot hold null")).clone();
+        byte[] element = type.encode(Objects.requireNonNull(value, "a list state cannot hold null"));
+        element = type.copier() == null ? element.clone() : element; // other encodings may return bytes that the function still has
         change(task.batch.key(), Operation.OPERATION_ADD, null, element);
-        list().add(element);
+        (lists.containsKey(task.batch.key()) ? lists : added).computeIfAbsent(task.batch.key(), any -> new ArrayList<>()).add(element);
     }
 
     @Override

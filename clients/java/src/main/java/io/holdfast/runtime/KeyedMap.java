@@ -1,5 +1,7 @@
 package io.holdfast.runtime;
 
+import com.google.protobuf.ByteString;
+import io.holdfast.simple.v1.Found;
 import io.holdfast.simple.v1.Operation;
 import io.holdfast.state.MapState;
 import io.holdfast.types.TypeInformation;
@@ -11,10 +13,32 @@ import java.util.*;
 
 /** A map state. Keys are equal if their bytes are, and come in the order of their bytes, or in that of Flink's RocksDB. */
 final class KeyedMap<K, V> extends KeyedState implements MapState<K, V> {
+    /** What is known of a key's map. Until it is whole, an entry that is known to be missing has the value null. */
+    private static final class Known {
+        final Map<byte[], byte[]> entries;
+        boolean whole;
+
+        Known(Comparator<byte[]> order, boolean whole) {
+            entries = new TreeMap<>(order);
+            this.whole = whole;
+        }
+
+        /** Adds the map as it was when the call began. */
+        void complete(List<byte[]> parts) {
+            for (int i = 0; i < parts.size(); i += 2) {
+                if (!entries.containsKey(parts.get(i))) {
+                    entries.put(parts.get(i), parts.get(i + 1));
+                }
+            }
+            entries.values().removeIf(Objects::isNull);
+            whole = true;
+        }
+    }
+
     private final TypeInformation<K> keyType;
     private final TypeInformation<V> type;
     private final Comparator<byte[]> order;
-    private final Map<Integer, Map<byte[], byte[]>> maps = new HashMap<>();
+    private final Map<Integer, Known> maps = new HashMap<>();
 
     KeyedMap(Task task, int index, TypeInformation<K> keyType, TypeInformation<V> type) {
         super(task, index);
@@ -42,17 +66,33 @@ final class KeyedMap<K, V> extends KeyedState implements MapState<K, V> {
         maps.clear();
     }
 
+    private Known known() {
+        return maps.computeIfAbsent(task.batch.key(), any -> new Known(order, false));
+    }
+
     private Map<byte[], byte[]> map() throws IOException {
-        int key = task.batch.key();
-        if (!maps.containsKey(key)) {
-            List<byte[]> parts = Objects.requireNonNullElse(brought.get(key, Port.BYTES_LIST), List.of());
-            Map<byte[], byte[]> map = new TreeMap<>(order);
-            for (int i = 0; i < parts.size(); i += 2) {
-                map.put(parts.get(i), parts.get(i + 1));
-            }
-            maps.put(key, map);
+        Known known = known();
+        if (!known.whole) {
+            known.complete(parts(task.batch.key()));
         }
-        return maps.get(key);
+        return known.entries;
+    }
+
+    /** Returns the value of an entry. Of a large map it reads only that entry. */
+    private byte[] entry(byte[] mapKey) throws IOException {
+        Known known = known();
+        int key = task.batch.key();
+        if (known.whole || !isLeftOut(key)) {
+            return map().get(mapKey);
+        } else if (!known.entries.containsKey(mapKey)) {
+            Found found = task.read(readOf(key).setMapKey(ByteString.copyFrom(mapKey)));
+            if (found.getWhole()) {
+                known.complete(parts(found));
+            } else {
+                known.entries.put(mapKey, found.hasValue() ? found.getValue().toByteArray() : null);
+            }
+        }
+        return known.entries.get(mapKey);
     }
 
     private byte[] bytesOf(K key) throws IOException {
@@ -72,7 +112,12 @@ final class KeyedMap<K, V> extends KeyedState implements MapState<K, V> {
             byte[] keyBytes = bytesOf(key);
             byte[] bytes = value == null ? null : type.encode(value).clone();
             change(task.batch.key(), Operation.OPERATION_PUT, keyBytes, bytes);
-            map().compute(keyBytes, (any, old) -> bytes);
+            Known known = known();
+            if (bytes == null && known.whole) {
+                known.entries.remove(keyBytes);
+            } else {
+                known.entries.put(keyBytes, bytes);
+            }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -81,7 +126,7 @@ final class KeyedMap<K, V> extends KeyedState implements MapState<K, V> {
     @Override
     public V get(K key) throws IOException {
         byte[] bytes = bytesOf(key);
-        return read(bytes, map().get(bytes));
+        return read(bytes, entry(bytes));
     }
 
     @Override
@@ -101,7 +146,7 @@ final class KeyedMap<K, V> extends KeyedState implements MapState<K, V> {
 
     @Override
     public void clear() {
-        maps.put(task.batch.key(), new TreeMap<>(order));
+        maps.put(task.batch.key(), new Known(order, true));
         change(task.batch.key(), Operation.OPERATION_SET, null, null);
     }
 

@@ -1,6 +1,8 @@
 package io.holdfast.runtime;
 
 import io.holdfast.simple.v1.*;
+import java.io.IOException;
+import java.util.*;
 
 /** A keyed state during a call: what the call has brought, and the changes for the answer. */
 abstract class KeyedState {
@@ -9,6 +11,8 @@ abstract class KeyedState {
     final boolean refreshes;
     ColumnReader brought;
     private final int index;
+    /** The keys whose list or map the call does not have. */
+    private final Set<Integer> leftOut = new HashSet<>();
     private final Changes.Builder changes = Changes.newBuilder();
     private final ColumnWriter values = new ColumnWriter();
     private final ColumnWriter mapKeys = new ColumnWriter();
@@ -23,11 +27,31 @@ abstract class KeyedState {
     abstract void reset(int keys);
 
     /** The last record of the call is processed. */
-    void end() {}
+    void end() throws IOException {}
 
     final void begin(Call call) {
         brought = new ColumnReader(index < call.getStatesCount() ? call.getStates(index) : Column.getDefaultInstance());
+        leftOut.clear();
+        call.getLeftOutList().stream().filter(read -> read.getState() == index).forEach(read -> leftOut.add(read.getKeyIndex()));
         reset(call.getKeys().getLengthsCount());
+    }
+
+    final boolean isLeftOut(int key) {
+        return leftOut.contains(key);
+    }
+
+    final Read.Builder readOf(int key) {
+        return Read.newBuilder().setState(index).setKeyIndex(key);
+    }
+
+    /** Returns the parts of a key's list or map as they were when the call began. */
+    final List<byte[]> parts(int key) throws IOException {
+        return isLeftOut(key) ? parts(task.read(readOf(key)))
+                : Objects.requireNonNullElseGet(brought.get(key, Port.BYTES_LIST), ArrayList::new);
+    }
+
+    static List<byte[]> parts(Found whole) throws IOException {
+        return Port.BYTES_LIST.decode(whole.getValue().toByteArray());
     }
 
     final void change(int key, Operation operation, byte[] mapKey, byte[] value) {

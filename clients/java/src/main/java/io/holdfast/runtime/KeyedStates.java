@@ -43,8 +43,10 @@ final class KeyedStates implements RuntimeContext {
         states.values().forEach(state -> state.begin(call));
     }
 
-    void end() {
-        states.values().forEach(KeyedState::end);
+    void end() throws IOException {
+        for (KeyedState state : states.values()) {
+            state.end();
+        }
     }
 
     void take(Answer.Builder answer) {

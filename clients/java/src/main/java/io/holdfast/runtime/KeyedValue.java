@@ -6,14 +6,19 @@ import io.holdfast.types.TypeInformation;
 import io.holdfast.types.Types;
 import java.io.IOException;
 
-/** A value state. Only the last value of a key in a call goes into the answer. */
+/** A value state. Only the last value of a key in a call goes into the answer, and only that one is encoded if it can be copied. */
 final class KeyedValue<T> extends KeyedState implements ValueState<T> {
     private static final byte[] CLEARED = new byte[0];
+    /** Stands for a value that was written and is not encoded yet. */
+    private static final byte[] COPIED = new byte[0];
 
     private final TypeInformation<T> type;
     private final T defaultValue;
     /** By key; null where nothing was written. */
     private byte[][] written;
+    /** By key: a copy of the value that no function has; null if the value is not known or cannot be copied. */
+    private Object[] copies;
+    private final Copier.Room room = new Copier.Room();
 
     KeyedValue(Task task, int index, TypeInformation<T> type, T defaultValue) {
         super(task, index);
@@ -24,11 +29,16 @@ final class KeyedValue<T> extends KeyedState implements ValueState<T> {
     @Override
     void reset(int keys) {
         written = new byte[keys][];
+        copies = new Object[keys];
     }
 
     @Override
-    void end() {
+    @SuppressWarnings("unchecked")
+    void end() throws IOException {
         for (int key = 0; key < written.length; key++) {
+            if (written[key] == COPIED) {
+                written[key] = type.encode((T) copies[key]);
+            }
             if (written[key] != null) {
                 change(key, Operation.OPERATION_SET, null, written[key] == CLEARED ? null : written[key]);
             }
@@ -41,20 +51,39 @@ final class KeyedValue<T> extends KeyedState implements ValueState<T> {
         if (refreshes && written[key] == null) {
             written[key] = brought.get(key, Types.BYTES);
         }
-        T value = written[key] == null ? brought.get(key, type) : written[key] == CLEARED ? null : type.decode(written[key]);
+        T value = copyOf(copies[key]);
+        if (value == null) {
+            value = decoded(key);
+            copies[key] = written[key] == COPIED ? copies[key] : copyOf(value);
+        }
         // A copy of the default, which a function may change.
         return value != null ? value : type.decode(type.encode(defaultValue));
     }
 
+    @SuppressWarnings("unchecked")
+    private T decoded(int key) throws IOException {
+        byte[] bytes = written[key] == COPIED ? type.encode((T) copies[key]) : written[key];
+        return bytes == null ? brought.get(key, type) : bytes == CLEARED ? null : type.decode(bytes);
+    }
+
+    @SuppressWarnings("unchecked")
+    private T copyOf(Object value) {
+        return value == null || type.copier() == null ? null : (T) room.copy(type.copier(), value);
+    }
+
     @Override
     public void update(T value) throws IOException {
-        byte[] bytes = value instanceof byte[] ? type.encode(value).clone() : type.encode(value);
+        int key = task.batch.key();
+        T copy = copyOf(value);
+        byte[] bytes = copy != null ? COPIED : value instanceof byte[] ? type.encode(value).clone() : type.encode(value);
         Task.checkSize(Task.size(bytes), Task.STATE_BYTES);
-        written[task.batch.key()] = bytes == null ? CLEARED : bytes;
+        written[key] = bytes == null ? CLEARED : bytes;
+        copies[key] = copy;
     }
 
     @Override
     public void clear() {
         written[task.batch.key()] = CLEARED;
+        copies[task.batch.key()] = null;
     }
 }

@@ -141,7 +141,8 @@ final class LocalWindows implements LocalRunner.LocalStep {
     /** Returns records in the order in which a node gives them. Accumulators get them as they come, one slice of time after the other. */
     private List<LocalRunner.Row> ordered(List<LocalRunner.Row> rows) {
         if (!step.getWindow().hasFold()) {
-            return rows.stream().sorted(Comparator.<LocalRunner.Row>comparingLong(row -> runner.strict ? 0 : row.time())
+            boolean byArrival = runner.strict || !step.getWindow().getAccumulatorType().isEmpty();
+            return rows.stream().sorted(Comparator.<LocalRunner.Row>comparingLong(row -> byArrival ? 0 : row.time())
                     .thenComparing(arrivals::get)).toList();
         }
         long slice = BigInteger.valueOf(assigner.getSizeMs()).gcd(BigInteger.valueOf(assigner.getSlideMs())).longValue();

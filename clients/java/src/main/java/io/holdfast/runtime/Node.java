@@ -46,6 +46,10 @@ public final class Node {
     public Node follows;
     /** Of a window: the function that makes its accumulators, if it has one. */
     public Node fold;
+    /** Of a window that keeps one accumulator and has no fold; else null. */
+    public WindowAccumulators.Spec accumulators;
+    /** Of a function whose input is lists of the values that a window has taken: the type of these values; else null. */
+    public TypeInformation<?> elements;
     /** Null for most functions. */
     public Opener opener;
     /** The function neither changes nor keeps its input, and passes it to no other function. It needs no copy. */

@@ -26,6 +26,8 @@ final class Port {
     private final ColumnWriter keys = new ColumnWriter();
     private final ColumnWriter topics = new ColumnWriter();
     private final ColumnWriter headers = new ColumnWriter();
+    /** Null unless values may stay in the program. */
+    private final Copier copier;
     private final KeyWatch watch = new KeyWatch();
     private int count;
     /** So many rows at the beginning have the values of their causes. If all do, the answer needs none. */
@@ -41,6 +43,7 @@ final class Port {
         selector = Copies.of(link.routing().selector());
         partitioner = Copies.of(link.routing().custom());
         project = Copies.of(link.argument().project());
+        copier = type != null && project == null && task.open.getLocalOutputsList().contains(output) ? type.copier() : null;
     }
 
     void add(Object value) throws Exception {
@@ -58,7 +61,10 @@ final class Port {
     /** All that can fail comes before the first column grows: a function may catch the exception and go on. */
     private int addValue(Object value) throws Exception {
         boolean kept = unchanged == count && value != null && value == task.batch.text && project == null && (Object) type == Types.STRING;
-        byte[] bytes = kept ? null : type.encode(project == null ? value : project.map(value));
+        byte[] bytes = copier == null ? null : task.references.keep(value, copier);
+        if (bytes == null && !kept) {
+            bytes = type.encode(project == null ? value : project.map(value));
+        }
         Object key = selector == null ? null : Objects.requireNonNull(selector.getKey(value), "a key is null");
         byte[] keyBytes = keyType == null ? null : keyType.encode(key);
         if (keyType != null) {

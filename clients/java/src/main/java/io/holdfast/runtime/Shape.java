@@ -1,5 +1,8 @@
 package io.holdfast.runtime;
 
+import java.lang.invoke.MethodHandle;
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.MethodType;
 import java.lang.reflect.*;
 import java.util.*;
 import java.util.stream.Stream;
@@ -29,6 +32,8 @@ public final class Shape {
     /** The canonical constructor of a record, else the one without arguments; null if there is none. */
     private final Constructor<?> constructor;
     private volatile Constructor<?> blank;
+    /** Takes a new instance and an original, and assigns all fields. Null until the first copy. */
+    private volatile MethodHandle assign;
 
     private Shape(Class<?> type) {
         this.type = type;
@@ -74,6 +79,11 @@ public final class Shape {
         return constructor != null;
     }
 
+    /** Returns the constructor that {@link #construct} calls. The class must have one. */
+    public MethodHandle constructor(MethodHandles.Lookup lookup) throws IllegalAccessException {
+        return lookup.unreflectConstructor(constructor);
+    }
+
     /** Makes a record of its components, or without any an instance of another class. */
     public Object construct(Object... components) throws ReflectiveOperationException {
         return constructor != null ? constructor.newInstance(components) : allocate();
@@ -87,6 +97,29 @@ public final class Shape {
                     .invoke(factory.getMethod("getReflectionFactory").invoke(null), type, Object.class.getConstructor());
         }
         return blank.newInstance();
+    }
+
+    /** Makes an instance whose fields have the values of an original, without running a constructor. It is not for records. */
+    Object shallowCopy(Object original) throws ReflectiveOperationException {
+        if (assign == null) {
+            MethodType both = MethodType.methodType(void.class, Object.class, Object.class);
+            MethodHandles.Lookup lookup = MethodHandles.lookup();
+            MethodHandle all = MethodHandles.empty(both);
+            for (Field field : allFields) {
+                MethodHandle one = MethodHandles.filterArguments(lookup.unreflectSetter(field), 1, lookup.unreflectGetter(field));
+                all = MethodHandles.foldArguments(all, one.asType(both));
+            }
+            assign = all;
+        }
+        Object copy = allocate();
+        try {
+            assign.invokeExact(copy, original);
+        } catch (RuntimeException | Error e) {
+            throw e;
+        } catch (Throwable e) {
+            throw new InvocationTargetException(e);
+        }
+        return copy;
     }
 
     /**

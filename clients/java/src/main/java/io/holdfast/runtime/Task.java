@@ -6,8 +6,13 @@ import io.holdfast.functions.CheckpointedFunction;
 import io.holdfast.simple.v1.*;
 import io.holdfast.types.TypeInformation;
 import java.io.Flushable;
+import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 
@@ -28,26 +33,44 @@ final class Task {
     final List<Stage<Object>> stages = new ArrayList<>();
     final KeyedStates keyedStates;
     final OperatorStates operatorStates;
+    final References references;
     Batch batch = new Batch(Call.getDefaultInstance());
     /** The stream is gone, and with it whoever wants the rest of the batch. */
     volatile boolean abandoned;
+    /** The node's reply to a read. */
+    final BlockingQueue<Found> found = new LinkedBlockingQueue<>();
     private final Timers.Builder timers = Timers.newBuilder();
     private final Consumer<Answer> answers;
+    /** By argument: the type of its values, which may also read references. */
+    private final TypeInformation<?>[] types;
+    /** Null unless the step is a window. */
+    private WindowAccumulators accumulators;
     private int size;
 
     /** Without anybody to answer it only finds out which states the function has. */
-    Task(Node node, Open open, Consumer<Answer> answers) {
+    Task(Node node, Open open, References references, Consumer<Answer> answers) {
+        this.references = references;
         this.node = node;
         this.open = open;
         this.answers = answers;
         declared = node.step.getFunction();
         keyedStates = new KeyedStates(this);
         operatorStates = new OperatorStates(this);
+        types = node.arguments.stream().map(this::typeOf).toArray(TypeInformation<?>[]::new);
+    }
+
+    /** Only the program's own output can have references: bytes from elsewhere must not be taken for one. */
+    private TypeInformation<?> typeOf(Node.Argument argument) {
+        if (node.elements != null) {
+            return references.reading(node.elements.asExact(), true).asList();
+        }
+        boolean own = !argument.edges().isEmpty() && argument.edges().stream().allMatch(edge -> edge.from().function != null);
+        return own ? references.reading(argument.type(), false) : argument.type();
     }
 
     /** Opens a copy of the node's function, and writes the states that it asks for into the node's step. */
     static void declareStates(Node node) throws Exception {
-        Task task = new Task(node, Open.newBuilder().setParallelism(1).build(), null);
+        Task task = new Task(node, Open.newBuilder().setParallelism(1).build(), new References(), null);
         try {
             new Stage<>(task, node).open();
         } finally {
@@ -73,10 +96,11 @@ final class Task {
     void handle(Call call) throws Exception {
         take(); // what a call that failed has left
         batch = new Batch(call);
+        references.enter(call.getRound());
         keyedStates.begin(call);
         List<ByteString> snapshot = List.of();
         switch (call.getKind()) {
-            case CALL_KIND_OPEN -> new Stage<>(this, node).open();
+            case CALL_KIND_OPEN -> open();
             case CALL_KIND_RECORDS, CALL_KIND_EVENT_TIMERS, CALL_KIND_PROCESSING_TIMERS -> process(call);
             case CALL_KIND_SNAPSHOT -> snapshot = operatorStates.snapshot(stages.get(0).function, call.getCheckpointId());
             case CALL_KIND_CLOSE -> close();
@@ -85,9 +109,21 @@ final class Task {
         answers.accept(take().addAllOperatorStates(snapshot).build());
     }
 
+    private void open() throws Exception {
+        if (node.accumulators != null) {
+            accumulators = new WindowAccumulators(this, node.accumulators);
+        } else {
+            new Stage<>(this, node).open();
+        }
+    }
+
     private void process(Call call) throws Exception {
+        if (accumulators != null) {
+            accumulators.process(call);
+            return;
+        }
         Stage<Object> first = stages.get(0);
-        TypeInformation<?> type = node.arguments.get(call.getArgument()).type();
+        TypeInformation<?> type = types[call.getArgument()];
         boolean records = call.getKind() == CallKind.CALL_KIND_RECORDS;
         for (int row = 0, count = batch.records.getCount(); row < count && !abandoned; row++) {
             batch.moveTo(row);
@@ -128,6 +164,30 @@ final class Task {
         }
     }
 
+    /** Asks the node for a list or map that the call has left out, or for an entry of it, and waits for the reply (rule S22). */
+    Found read(Read.Builder read) throws IOException {
+        answers.accept(Answer.newBuilder().setId(batch.call.getId()).setRead(read).build());
+        // The reply must be taken even after an interrupt, or the next read would get it.
+        boolean interrupted = false;
+        Found reply = null;
+        while (reply == null && !abandoned) {
+            try {
+                reply = found.poll(100, TimeUnit.MILLISECONDS);
+            } catch (InterruptedException e) {
+                interrupted = true;
+            }
+        }
+        if (interrupted) {
+            Thread.currentThread().interrupt();
+        }
+        if (reply == null) {
+            throw new InterruptedIOException("the stream to the node has ended");
+        } else if (!reply.getError().isEmpty()) {
+            throw new IOException(reply.getError());
+        }
+        return reply;
+    }
+
     /** Counts a row of the answer, and sends a part of an answer that has become large. */
     void grew(int bytes) {
         size += bytes + ROW_OVERHEAD;
@@ -140,6 +200,9 @@ final class Task {
         Answer.Builder answer = Answer.newBuilder().setId(batch.call.getId());
         ports.forEach(port -> port.take(answer));
         keyedStates.take(answer);
+        if (accumulators != null) {
+            accumulators.take(answer);
+        }
         if (timers.getTimesCount() > 0) {
             answer.setTimers(timers.build());
             timers.clear();
@@ -160,7 +223,8 @@ final class Task {
             throw new IllegalStateException("the state " + state.getName() + " is not declared: get it in open or initializeState, "
                     + "keep its descriptor in a field, or name it in broadcast");
         }
-        node.declare(f -> keyed ? f.addStates(state) : f.addOperatorStates(state));
+        boolean grows = state.getKind() == StateKind.STATE_KIND_LIST || state.getKind() == StateKind.STATE_KIND_MAP;
+        node.declare(f -> keyed ? f.addStates(state).setReadsOnDemand(grows || f.getReadsOnDemand()) : f.addOperatorStates(state));
         return states.size();
     }
 

@@ -123,17 +123,17 @@ final class Values {
 
     private static Copier fieldCopier(Class<?> type) {
         Shape shape = Shape.of(type);
-        Field[] fields = shape.allFields.toArray(Field[]::new);
         // Transient fields hold caches and connections, except in collections, which often keep their elements there.
         boolean container = Collection.class.isAssignableFrom(type) || Map.class.isAssignableFrom(type);
-        boolean[] deep = new boolean[fields.length];
-        for (int i = 0; i < fields.length; i++) {
-            deep[i] = (container || shape.fields.contains(fields[i])) && !Shape.isScalar(fields[i].getType());
-        }
+        Field[] deep = shape.allFields.stream()
+                .filter(field -> (container || shape.fields.contains(field)) && !Shape.isScalar(field.getType())).toArray(Field[]::new);
         return (value, run) -> {
-            Object copy = run.begun(value, shape.allocate());
-            for (int i = 0; i < fields.length; i++) {
-                fields[i].set(copy, deep[i] ? run.part(fields[i].get(value)) : fields[i].get(value));
+            Object copy = run.begun(value, shape.shallowCopy(value));
+            for (Field field : deep) {
+                Object content = field.get(value);
+                if (content != null) {
+                    field.set(copy, run.part(content));
+                }
             }
             return copy;
         };

@@ -13,6 +13,7 @@ import com.fasterxml.jackson.databind.type.CollectionType;
 import com.fasterxml.jackson.databind.type.MapType;
 import com.fasterxml.jackson.databind.util.StdConverter;
 import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
+import io.holdfast.runtime.Copier;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.lang.reflect.Type;
@@ -67,6 +68,10 @@ final class Json {
 
     private final ObjectReader reader;
     private final Predicate<Object> plain;
+    /** Null until the first copy: many types never need one. */
+    private volatile Copier copier;
+    /** Null until the first value. */
+    private volatile QuickJson quick;
 
     private Json(JavaType type) {
         reader = MAPPER.readerFor(type);
@@ -76,8 +81,32 @@ final class Json {
     @SuppressWarnings("unchecked")
     static <T> TypeInformation<T> of(Type type) {
         Json json = new Json(MAPPER.constructType(type));
-        return new TypeInformation<>("json", type, MAPPER::writeValueAsBytes, json.reader::readValue, json::encode,
-                (data, at, length) -> (T) json.decode(data, at, length));
+        return new TypeInformation<>("json", type, json::write, (data, at, length) -> (T) json.read(data, at, length), json::encode,
+                (data, at, length) -> (T) json.decode(data, at, length), json::copy);
+    }
+
+    private QuickJson quick() {
+        if (quick == null) {
+            quick = new QuickJson(reader.getValueType());
+        }
+        return quick;
+    }
+
+    private byte[] write(Object value) throws IOException {
+        byte[] json = quick().write(value);
+        return json != null ? json : MAPPER.writeValueAsBytes(value);
+    }
+
+    private Object read(byte[] data, int at, int length) throws IOException {
+        Object value = quick().read(data, at, length);
+        return value != null ? value : reader.readValue(data, at, length);
+    }
+
+    private Object copy(Object value, Copier.Room room) {
+        if (copier == null) {
+            copier = Copiers.of(reader.getValueType());
+        }
+        return copier.copy(value, room);
     }
 
     static Comparator<?> comparatorOf(Object all) {
@@ -88,7 +117,7 @@ final class Json {
     private byte[] encode(Object value, Form form) throws IOException {
         byte[] json;
         try {
-            json = MAPPER.writeValueAsBytes(value);
+            json = write(value);
         } catch (JsonMappingException refused) {
             if (form != Form.EXACT) {
                 throw refused;
@@ -137,7 +166,7 @@ final class Json {
 
     private Object decode(byte[] data, int at, int length) throws IOException {
         boolean marked = length > MARK.length && data[at] == ' ' && Arrays.equals(data, at, at + MARK.length, MARK, 0, MARK.length);
-        return marked ? Exact.decode(data, at + MARK.length, length - MARK.length) : reader.readValue(data, at, length);
+        return marked ? Exact.decode(data, at + MARK.length, length - MARK.length) : read(data, at, length);
     }
 
     /** A generic class with these arguments. Where JSON cannot hold one of them, the values are tagged instead. */

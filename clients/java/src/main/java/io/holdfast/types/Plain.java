@@ -6,8 +6,10 @@ import io.holdfast.runtime.Shape;
 import java.lang.annotation.Annotation;
 import java.lang.reflect.AnnotatedElement;
 import java.lang.reflect.Field;
+import java.lang.reflect.Member;
 import java.time.*;
 import java.util.*;
+import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
@@ -18,9 +20,9 @@ import java.util.stream.Stream;
 final class Plain {
     private static final Predicate<Object> ALWAYS = value -> true;
     private static final Predicate<Object> ONLY_NULL = Objects::isNull;
-    private static final Set<Class<?>> TIMES = Set.of(Instant.class, LocalDate.class, LocalTime.class, LocalDateTime.class,
+    static final Set<Class<?>> TIMES = Set.of(Instant.class, LocalDate.class, LocalTime.class, LocalDateTime.class,
             OffsetDateTime.class, Duration.class, Period.class);
-    private static final Set<Class<?>> MAP_KEYS = Set.of(String.class, Long.class, Integer.class, UUID.class);
+    static final Set<Class<?>> MAP_KEYS = Set.of(String.class, Long.class, Integer.class, UUID.class);
 
     /** The tests of the classes that are being looked at, for those that contain themselves. */
     private final Map<JavaType, Predicate<Object>> begun = new HashMap<>();
@@ -62,15 +64,13 @@ final class Plain {
         Shape shape = Shape.of(type);
         if (begun.containsKey(declared)) {
             return value -> begun.get(declared).test(value);
-        } else if (!shape.open || !shape.hasConstructor() || isAnnotated(type) || begun.size() > 256
-                || shape.fields.stream().map(Field::getName).distinct().count() < shape.fields.size()) {
+        } else if (!hasPlainFields(type) || begun.size() > 256) {
             return ONLY_NULL;
         }
         begun.put(declared, ONLY_NULL);
         List<Predicate<Object>> tests = new ArrayList<>();
         for (Field field : shape.fields) {
-            Predicate<Object> content = of(Json.MAPPER.getTypeFactory().resolveMemberType(field.getGenericType(),
-                    declared.findSuperType(field.getDeclaringClass()).getBindings()));
+            Predicate<Object> content = of(typeOf(field, declared));
             if (content != ALWAYS) {
                 tests.add(value -> content.test(Fields.read(field, value)));
             }
@@ -78,6 +78,19 @@ final class Plain {
         Predicate<Object> fields = tests.stream().reduce(Predicate::and).orElse(ALWAYS);
         begun.put(declared, value -> value == null || value.getClass() == type && fields.test(value));
         return begun.get(declared);
+    }
+
+    /** Reports whether Jackson writes all fields of a class that are not transient, and can make an instance of them. */
+    static boolean hasPlainFields(Class<?> type) {
+        Shape shape = Shape.of(type);
+        return shape.open && shape.hasConstructor() && !isAnnotated(type)
+                && shape.fields.stream().map(Field::getName).distinct().count() == shape.fields.size();
+    }
+
+    /** Returns the type of a field, with the type arguments of its owner. */
+    static JavaType typeOf(Field field, JavaType owner) {
+        return Json.MAPPER.getTypeFactory().resolveMemberType(field.getGenericType(),
+                owner.findSuperType(field.getDeclaringClass()).getBindings());
     }
 
     private static boolean all(Collection<?> elements, Predicate<Object> test) {
@@ -90,14 +103,25 @@ final class Plain {
     }
 
     /** Reports whether a class, a member or a supertype has an annotation that may make Jackson leave something out. */
-    private static boolean isAnnotated(Class<?> type) {
-        if (type == null || type == Tuple.class || Shape.of(type).ofJdk) {
+    static boolean isAnnotated(Class<?> type) {
+        return hasAnnotation(type, (annotation, member) -> member != Tuple.class && !(member instanceof Member part
+                && part.getDeclaringClass() == Tuple.class) && mayLose(annotation, member));
+    }
+
+    /** Reports whether a class, a member or a supertype has any annotation for Jackson. */
+    static boolean hasJacksonAnnotation(Class<?> type) {
+        return hasAnnotation(type, (annotation, member) -> isForJackson(annotation)) || Stream.of(type.getDeclaredConstructors())
+                .flatMap(each -> Stream.of(each.getParameterAnnotations())).flatMap(Stream::of).anyMatch(Plain::isForJackson);
+    }
+
+    private static boolean hasAnnotation(Class<?> type, BiPredicate<Annotation, AnnotatedElement> test) {
+        if (type == null || Shape.of(type).ofJdk) {
             return false;
         }
         return Stream.<AnnotatedElement[]>of(new Class<?>[] {type}, type.getDeclaredFields(), type.getDeclaredMethods(),
                 type.getDeclaredConstructors()).flatMap(Stream::of)
-                .anyMatch(member -> Stream.of(member.getDeclaredAnnotations()).anyMatch(each -> mayLose(each, member)))
-                || isAnnotated(type.getSuperclass()) || Stream.of(type.getInterfaces()).anyMatch(Plain::isAnnotated);
+                .anyMatch(member -> Stream.of(member.getDeclaredAnnotations()).anyMatch(each -> test.test(each, member)))
+                || hasAnnotation(type.getSuperclass(), test) || Stream.of(type.getInterfaces()).anyMatch(each -> hasAnnotation(each, test));
     }
 
     private static boolean mayLose(Annotation annotation, AnnotatedElement member) {
@@ -106,8 +130,11 @@ final class Plain {
         } else if (annotation instanceof JsonIgnoreProperties ignored) {
             return ignored.value().length > 0;
         }
-        return !(annotation instanceof JsonPropertyOrder || annotation instanceof JsonAlias)
-                && (annotation.annotationType().getName().startsWith("com.fasterxml.")
-                || annotation.annotationType().isAnnotationPresent(JacksonAnnotationsInside.class));
+        return !(annotation instanceof JsonPropertyOrder || annotation instanceof JsonAlias) && isForJackson(annotation);
+    }
+
+    private static boolean isForJackson(Annotation annotation) {
+        return annotation.annotationType().getName().startsWith("com.fasterxml.")
+                || annotation.annotationType().isAnnotationPresent(JacksonAnnotationsInside.class);
     }
 }

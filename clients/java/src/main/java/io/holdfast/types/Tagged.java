@@ -2,6 +2,7 @@ package io.holdfast.types;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.holdfast.runtime.Copier;
 import io.holdfast.runtime.Shape;
 import java.io.IOException;
 import java.util.*;
@@ -20,8 +21,45 @@ final class Tagged {
     private static final TypeInformation<List<byte[]>> BYTES_LIST = Types.BYTES.asList();
     private static final Map<String, Class<?>> CLASSES = new ConcurrentHashMap<>();
     private static final Map<Class<?>, TypeInformation.FormEncoder<Object>> ENCODERS = new ConcurrentHashMap<>();
+    private static final ClassValue<Copier> COPIERS = new ClassValue<>() {
+        @Override
+        protected Copier computeValue(Class<?> type) {
+            return copier(type);
+        }
+    };
 
     private Tagged() {}
+
+    static Object copy(Object value, Copier.Room room) {
+        return COPIERS.get(value instanceof Enum<?> constant ? constant.getDeclaringClass() : value.getClass()).copy(value, room);
+    }
+
+    /** Makes the copier for all values of a class, which follows {@link #encoder}. */
+    private static Copier copier(Class<?> type) {
+        if (type.getSuperclass() == Tuple.class) {
+            return (value, room) -> {
+                List<Object> fields = new ArrayList<>(((Tuple) value).fields());
+                fields.replaceAll(field -> room.part(Tagged::copy, field));
+                return tuple(fields);
+            };
+        } else if (List.class.isAssignableFrom(type)) {
+            return Copiers.collection(ArrayList.class, ArrayList::new, Tagged::copy);
+        } else if (Set.class.isAssignableFrom(type) && !SortedSet.class.isAssignableFrom(type)) {
+            return Copiers.collection(LinkedHashSet.class, LinkedHashSet::new, Tagged::copy);
+        } else if (Map.class.isAssignableFrom(type) && !SortedMap.class.isAssignableFrom(type)) {
+            return Copiers.map(LinkedHashMap.class, LinkedHashMap::new, Tagged::copy, Tagged::copy);
+        } else if (type == String.class) {
+            return (value, room) -> room.take(((String) value).length()) && Types.isWellFormed((String) value) ? value : room.refuse();
+        } else if (type == byte[].class) {
+            return Copiers.array(type, Copiers.SAME);
+        }
+        TypeInformation<Object> named = TypeInformation.ofType(type);
+        if (Types.SIMPLE.contains(named)) {
+            return Copiers.SAME;
+        }
+        return named == Types.ANY || named.copier() == null || type.getName().startsWith("org.apache.avro.") ? Copiers.REFUSES
+                : named.copier();
+    }
 
     static byte[] encode(Object value, Form form) throws IOException {
         Class<?> type = value instanceof Enum<?> constant ? constant.getDeclaringClass() : value.getClass();

@@ -1,6 +1,7 @@
 package io.holdfast.types;
 
 import com.google.protobuf.Message;
+import io.holdfast.runtime.Copier;
 import java.io.IOException;
 import java.lang.invoke.MethodType;
 import java.lang.reflect.*;
@@ -37,19 +38,22 @@ public final class TypeInformation<T> {
     private final FormEncoder<T> forms;
     /** Reads all forms. It is not the default, since bytes from outside the job must not choose the classes that are made. */
     private final Decoder<T> exactDecoder;
+    private final Copier copier;
     private TypeInformation<T> exact;
 
     TypeInformation(String name, Type javaType, Encoder<T> encoder, Decoder<T> decoder) {
-        this(name, javaType, encoder, decoder, null, decoder);
+        this(name, javaType, encoder, decoder, null, decoder, null);
     }
 
-    TypeInformation(String name, Type javaType, Encoder<T> encoder, Decoder<T> decoder, FormEncoder<T> forms, Decoder<T> exactDecoder) {
+    TypeInformation(String name, Type javaType, Encoder<T> encoder, Decoder<T> decoder, FormEncoder<T> forms, Decoder<T> exactDecoder,
+            Copier copier) {
         this.name = name;
         this.javaType = javaType;
         this.encoder = encoder;
         this.decoder = decoder;
         this.forms = forms;
         this.exactDecoder = exactDecoder;
+        this.copier = copier;
     }
 
     /** An encoding of your own, which other programs see as {@code bytes}. */
@@ -121,6 +125,11 @@ public final class TypeInformation<T> {
         return javaType;
     }
 
+    /** No part of the API. Returns what copies values in place of encoding and decoding them; null except for JSON and {@code ANY}. */
+    public Copier copier() {
+        return copier;
+    }
+
     /** Equal types read each other's bytes as the same values. */
     @Override
     public boolean equals(Object other) {
@@ -173,8 +182,11 @@ public final class TypeInformation<T> {
     }
 
     private TypeInformation<T> in(Form form) {
-        return forms == null ? this
-                : new TypeInformation<>(name, javaType, value -> forms.encode(value, form), form == Form.EXACT ? exactDecoder : decoder);
+        if (forms == null) {
+            return this;
+        }
+        Decoder<T> reads = form == Form.EXACT ? exactDecoder : decoder;
+        return new TypeInformation<>(name, javaType, value -> forms.encode(value, form), reads, null, reads, copier);
     }
 
     /** Returns the encoding as a key of a stream: JSON is plain and counts as text, a message counts as bytes, and -0 is 0. */

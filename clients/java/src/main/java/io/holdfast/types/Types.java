@@ -30,8 +30,8 @@ public final class Types {
     /** Stored as float64. */
     public static final TypeInformation<Float> FLOAT = fraction(Float.class, bits -> (float) Double.longBitsToDouble(bits));
     /** Any value, with its class. Streams have this type unless {@code returns} names another. Only Java reads it. */
-    public static final TypeInformation<Object> ANY =
-            new TypeInformation<>("bytes", null, value -> Tagged.encode(value, Form.EXACT), Tagged::decode, Tagged::encode, Tagged::decode);
+    public static final TypeInformation<Object> ANY = new TypeInformation<>("bytes", null, value -> Tagged.encode(value, Form.EXACT),
+            Tagged::decode, Tagged::encode, Tagged::decode, Tagged::copy);
 
     /** The index is the tag in {@link #ANY}, which is stored: add at the end only. */
     static final List<TypeInformation<?>> SIMPLE = List.of(STRING, LONG, INT, DOUBLE, BOOLEAN, BYTES, FLOAT,
@@ -98,12 +98,19 @@ public final class Types {
         return (long) INT64.get(data, at);
     }
 
-    private static byte[] utf8(String text) throws IOException {
+    /** Reports whether a text has no half of a surrogate pair. */
+    static boolean isWellFormed(String text) {
         for (int i = 0; i < text.length(); i++) {
-            // getBytes would write "?", and so make one key of two.
             if (Character.isSurrogate(text.charAt(i)) && !Character.isSupplementaryCodePoint(text.codePointAt(i++))) {
-                throw new IOException("a text has half of a surrogate pair, which UTF-8 cannot hold");
+                return false;
             }
+        }
+        return true;
+    }
+
+    private static byte[] utf8(String text) throws IOException {
+        if (!isWellFormed(text)) { // getBytes would write "?", and so make one key of two
+            throw new IOException("a text has half of a surrogate pair, which UTF-8 cannot hold");
         }
         return text.getBytes(UTF_8);
     }

@@ -92,8 +92,33 @@ public final class TestOperator {
                     (key, window, values, out) -> out.collect(key + "@" + window.getStart() + "=" + Counter.size(values))).uid("counter");
             case "fold" -> keyed.window(EventTimeSessionWindows.withGap(Duration.ofMinutes(10)))
                     .aggregate(new Fold(counter()), new OfSession()).uid("counter");
+            case "sliding" -> records.map(Text::new).keyBy(Text::text)
+                    .window(SlidingEventTimeWindows.of(Duration.ofSeconds(2), Duration.ofSeconds(1)))
+                    .aggregate(new CountUnlessBad(), new OfSession()).uid("counter");
             default -> keyed.flatMap(counter()).uid("counter");
         };
+    }
+
+    private record Text(String text) {}
+
+    private static final class CountUnlessBad implements AggregateFunction<Text, Long, Long> {
+        @Override
+        public Long createAccumulator() {
+            return 0L;
+        }
+
+        @Override
+        public Long add(Text value, Long count) {
+            if (value.text.equals("bad")) {
+                throw new IllegalArgumentException("this record is bad");
+            }
+            return count + 1;
+        }
+
+        @Override
+        public Long getResult(Long count) {
+            return count;
+        }
     }
 
     private static KeyedStream<String, String> side(DataStream<String> records, String prefix) {

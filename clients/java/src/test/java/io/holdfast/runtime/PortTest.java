@@ -72,7 +72,8 @@ class PortTest {
         Graph graph = new Graph(() -> new Modes(false, false, false), null);
         graph.detached(Types.STRING, Types.STRING, FUNCTION, logic);
         graph.compile();
-        Task task = new Task(graph.head(0), Open.getDefaultInstance(), answer -> outputs.addAll(answer.getOutputsList()));
+        Task task = new Task(graph.head(0), Open.getDefaultInstance(), new References(),
+                answer -> outputs.addAll(answer.getOutputsList()));
         task.handle(Call.newBuilder().setKind(CallKind.CALL_KIND_OPEN).build());
         ColumnWriter column = new ColumnWriter();
         values.forEach(column::add);

@@ -260,6 +260,37 @@ public  final class Answer extends
   private void clearMore() {
     more_ = false;
   }
+  public static final int READ_FIELD_NUMBER = 8;
+  private io.holdfast.simple.v1.Read read_;
+  @java.lang.Override
+  public boolean hasRead() {
+    return ((bitField0_ & 0x00000004) != 0);
+  }
+  @java.lang.Override
+  public io.holdfast.simple.v1.Read getRead() {
+    return read_ == null ? io.holdfast.simple.v1.Read.getDefaultInstance() : read_;
+  }
+  private void setRead(io.holdfast.simple.v1.Read value) {
+    java.util.Objects.requireNonNull(value);
+    read_ = value;
+    bitField0_ |= 0x00000004;
+  }
+  @java.lang.SuppressWarnings("ReferenceEquality")
+  private void mergeRead(io.holdfast.simple.v1.Read value) {
+    java.util.Objects.requireNonNull(value);
+    if (read_ != null &&
+        read_ != io.holdfast.simple.v1.Read.getDefaultInstance()) {
+      read_ =
+        io.holdfast.simple.v1.Read.newBuilder(read_).mergeFrom(value).buildPartial();
+    } else {
+      read_ = value;
+    }
+    bitField0_ |= 0x00000004;
+  }
+  private void clearRead() {
+    read_ = null;
+    bitField0_ = (bitField0_ & ~0x00000004);
+  }
   public static io.holdfast.simple.v1.Answer parseFrom(
       java.nio.ByteBuffer data)
       throws com.google.protobuf.InvalidProtocolBufferException {
@@ -603,6 +634,34 @@ public  final class Answer extends
       instance.clearMore();
       return this;
     }
+    @java.lang.Override
+    public boolean hasRead() {
+      return instance.hasRead();
+    }
+    @java.lang.Override
+    public io.holdfast.simple.v1.Read getRead() {
+      return instance.getRead();
+    }
+    public Builder setRead(io.holdfast.simple.v1.Read value) {
+      copyOnWrite();
+      instance.setRead(value);
+      return this;
+      }
+    public Builder setRead(
+        io.holdfast.simple.v1.Read.Builder builderForValue) {
+      copyOnWrite();
+      instance.setRead(builderForValue.build());
+      return this;
+    }
+    public Builder mergeRead(io.holdfast.simple.v1.Read value) {
+      copyOnWrite();
+      instance.mergeRead(value);
+      return this;
+    }
+    public Builder clearRead() {  copyOnWrite();
+      instance.clearRead();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -628,10 +687,11 @@ public  final class Answer extends
             "operatorStates_",
             "failure_",
             "more_",
+            "read_",
           };
           java.lang.String info =
-              "\u0000\u0007\u0000\u0001\u0001\u0007\u0007\u0000\u0003\u0000\u0001\u0003\u0002\u001b" +
-              "\u0003\u001b\u0004\u1009\u0000\u0005\u001c\u0006\u1009\u0001\u0007\u0007";
+              "\u0000\b\u0000\u0001\u0001\b\b\u0000\u0003\u0000\u0001\u0003\u0002\u001b\u0003\u001b" +
+              "\u0004\u1009\u0000\u0005\u001c\u0006\u1009\u0001\u0007\u0007\b\u1009\u0002";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

@@ -23,4 +23,6 @@ public interface AnswerOrBuilder extends
   boolean hasFailure();
   io.holdfast.simple.v1.Failure getFailure();
   boolean getMore();
+  boolean hasRead();
+  io.holdfast.simple.v1.Read getRead();
 }

@@ -11,6 +11,8 @@ public  final class Call extends
   private Call() {
     keyIndexes_ = emptyIntList();
     states_ = emptyProtobufList();
+    keySpans_ = emptyIntList();
+    leftOut_ = emptyProtobufList();
   }
   private int bitField0_;
   public static final int ID_FIELD_NUMBER = 1;
@@ -309,6 +311,118 @@ public  final class Call extends
   }
   private void clearCheckpointId() {
     checkpointId_ = 0L;
+  }
+  public static final int ROUND_FIELD_NUMBER = 14;
+  private long round_;
+  @java.lang.Override
+  public long getRound() {
+    return round_;
+  }
+  private void setRound(long value) {
+    round_ = value;
+  }
+  private void clearRound() {
+    round_ = 0L;
+  }
+  public static final int KEY_SPANS_FIELD_NUMBER = 15;
+  private com.google.protobuf.Internal.IntList keySpans_;
+  @java.lang.Override
+  public java.util.List<java.lang.Integer>
+      getKeySpansList() {
+    return keySpans_;
+  }
+  @java.lang.Override
+  public int getKeySpansCount() {
+    return keySpans_.size();
+  }
+  @java.lang.Override
+  public int getKeySpans(int index) {
+    return keySpans_.getInt(index);
+  }
+  private int keySpansMemoizedSerializedSize = -1;
+  private void ensureKeySpansIsMutable() {
+    com.google.protobuf.Internal.IntList tmp = keySpans_;
+    if (!tmp.isModifiable()) {
+      keySpans_ =
+          com.google.protobuf.GeneratedMessageLite.mutableCopy(tmp);
+     }
+  }
+  private void setKeySpans(
+      int index, int value) {
+    ensureKeySpansIsMutable();
+    keySpans_.setInt(index, value);
+  }
+  private void addKeySpans(int value) {
+    ensureKeySpansIsMutable();
+    keySpans_.addInt(value);
+  }
+  private void addAllKeySpans(
+      java.lang.Iterable<? extends java.lang.Integer> values) {
+    ensureKeySpansIsMutable();
+    com.google.protobuf.AbstractMessageLite.addAll(
+        values, keySpans_);
+  }
+  private void clearKeySpans() {
+    keySpans_ = emptyIntList();
+  }
+  public static final int LEFT_OUT_FIELD_NUMBER = 16;
+  private com.google.protobuf.Internal.ProtobufList<io.holdfast.simple.v1.Read> leftOut_;
+  @java.lang.Override
+  public java.util.List<io.holdfast.simple.v1.Read> getLeftOutList() {
+    return leftOut_;
+  }
+  public java.util.List<? extends io.holdfast.simple.v1.ReadOrBuilder>
+      getLeftOutOrBuilderList() {
+    return leftOut_;
+  }
+  @java.lang.Override
+  public int getLeftOutCount() {
+    return leftOut_.size();
+  }
+  @java.lang.Override
+  public io.holdfast.simple.v1.Read getLeftOut(int index) {
+    return leftOut_.get(index);
+  }
+  public io.holdfast.simple.v1.ReadOrBuilder getLeftOutOrBuilder(
+      int index) {
+    return leftOut_.get(index);
+  }
+  private void ensureLeftOutIsMutable() {
+    com.google.protobuf.Internal.ProtobufList<io.holdfast.simple.v1.Read> tmp = leftOut_;
+    if (!tmp.isModifiable()) {
+      leftOut_ =
+          com.google.protobuf.GeneratedMessageLite.mutableCopy(tmp);
+     }
+  }
+  private void setLeftOut(
+      int index, io.holdfast.simple.v1.Read value) {
+    java.util.Objects.requireNonNull(value);
+    ensureLeftOutIsMutable();
+    leftOut_.set(index, value);
+  }
+  private void addLeftOut(io.holdfast.simple.v1.Read value) {
+    java.util.Objects.requireNonNull(value);
+    ensureLeftOutIsMutable();
+    leftOut_.add(value);
+  }
+  private void addLeftOut(
+      int index, io.holdfast.simple.v1.Read value) {
+    java.util.Objects.requireNonNull(value);
+    ensureLeftOutIsMutable();
+    leftOut_.add(index, value);
+  }
+  private void addAllLeftOut(
+      java.lang.Iterable<? extends io.holdfast.simple.v1.Read> values) {
+    ensureLeftOutIsMutable();
+    com.google.protobuf.AbstractMessageLite.addAll(
+        values, leftOut_);
+  }
+  private void clearLeftOut() {
+    leftOut_ = emptyProtobufList();
+  }
+  private void removeLeftOut(int index) {
+    ensureLeftOutIsMutable();
+    leftOut_.remove(index);
   }
   public static io.holdfast.simple.v1.Call parseFrom(
       java.nio.ByteBuffer data)
@@ -710,6 +824,128 @@ public  final class Call extends
       instance.clearCheckpointId();
       return this;
     }
+    @java.lang.Override
+    public long getRound() {
+      return instance.getRound();
+    }
+    public Builder setRound(long value) {
+      copyOnWrite();
+      instance.setRound(value);
+      return this;
+    }
+    public Builder clearRound() {
+      copyOnWrite();
+      instance.clearRound();
+      return this;
+    }
+    @java.lang.Override
+    public java.util.List<java.lang.Integer>
+        getKeySpansList() {
+      return java.util.Collections.unmodifiableList(
+          instance.getKeySpansList());
+    }
+    @java.lang.Override
+    public int getKeySpansCount() {
+      return instance.getKeySpansCount();
+    }
+    @java.lang.Override
+    public int getKeySpans(int index) {
+      return instance.getKeySpans(index);
+    }
+    public Builder setKeySpans(
+        int index, int value) {
+      copyOnWrite();
+      instance.setKeySpans(index, value);
+      return this;
+    }
+    public Builder addKeySpans(int value) {
+      copyOnWrite();
+      instance.addKeySpans(value);
+      return this;
+    }
+    public Builder addAllKeySpans(
+        java.lang.Iterable<? extends java.lang.Integer> values) {
+      copyOnWrite();
+      instance.addAllKeySpans(values);
+      return this;
+    }
+    public Builder clearKeySpans() {
+      copyOnWrite();
+      instance.clearKeySpans();
+      return this;
+    }
+    @java.lang.Override
+    public java.util.List<io.holdfast.simple.v1.Read> getLeftOutList() {
+      return java.util.Collections.unmodifiableList(
+          instance.getLeftOutList());
+    }
+    @java.lang.Override
+    public int getLeftOutCount() {
+      return instance.getLeftOutCount();
+    }/**
+     * <pre>
+     * With Function.reads_on_demand: the lists and maps that are null in states only because they are large. None has a map_key.
+     * </pre>
+     *
+     * <code>repeated .holdfast.simple.v1.Read left_out = 16;</code>
+     */
+    @java.lang.Override
+    public io.holdfast.simple.v1.Read getLeftOut(int index) {
+      return instance.getLeftOut(index);
+    }
+    public Builder setLeftOut(
+        int index, io.holdfast.simple.v1.Read value) {
+      copyOnWrite();
+      instance.setLeftOut(index, value);
+      return this;
+    }
+    public Builder setLeftOut(
+        int index, io.holdfast.simple.v1.Read.Builder builderForValue) {
+      copyOnWrite();
+      instance.setLeftOut(index,
+          builderForValue.build());
+      return this;
+    }
+    public Builder addLeftOut(io.holdfast.simple.v1.Read value) {
+      copyOnWrite();
+      instance.addLeftOut(value);
+      return this;
+    }
+    public Builder addLeftOut(
+        int index, io.holdfast.simple.v1.Read value) {
+      copyOnWrite();
+      instance.addLeftOut(index, value);
+      return this;
+    }
+    public Builder addLeftOut(
+        io.holdfast.simple.v1.Read.Builder builderForValue) {
+      copyOnWrite();
+      instance.addLeftOut(builderForValue.build());
+      return this;
+    }
+    public Builder addLeftOut(
+        int index, io.holdfast.simple.v1.Read.Builder builderForValue) {
+      copyOnWrite();
+      instance.addLeftOut(index,
+          builderForValue.build());
+      return this;
+    }
+    public Builder addAllLeftOut(
+        java.lang.Iterable<? extends io.holdfast.simple.v1.Read> values) {
+      copyOnWrite();
+      instance.addAllLeftOut(values);
+      return this;
+    }
+    public Builder clearLeftOut() {
+      copyOnWrite();
+      instance.clearLeftOut();
+      return this;
+    }
+    public Builder removeLeftOut(int index) {
+      copyOnWrite();
+      instance.removeLeftOut(index);
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -740,11 +976,15 @@ public  final class Call extends
             "watermark_",
             "processingTime_",
             "checkpointId_",
+            "round_",
+            "keySpans_",
+            "leftOut_",
+            io.holdfast.simple.v1.Read.class,
           };
           java.lang.String info =
-              "\u0000\r\u0000\u0001\u0001\r\r\u0000\u0002\u0000\u0001\u0003\u0002\f\u0003\u000b" +
-              "\u0004\u000b\u0005\u1009\u0000\u0006\u1009\u0001\u0007\u000b\b\u1009\u0002\t+\n\u001b" +
-              "\u000b\u0002\f\u0002\r\u0003";
+              "\u0000\u0010\u0000\u0001\u0001\u0010\u0010\u0000\u0004\u0000\u0001\u0003\u0002\f" +
+              "\u0003\u000b\u0004\u000b\u0005\u1009\u0000\u0006\u1009\u0001\u0007\u000b\b\u1009" +
+              "\u0002\t+\n\u001b\u000b\u0002\f\u0002\r\u0003\u000e\u0003\u000f+\u0010\u001b";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

@@ -28,4 +28,12 @@ public interface CallOrBuilder extends
   long getWatermark();
   long getProcessingTime();
   long getCheckpointId();
+  long getRound();
+  java.util.List<java.lang.Integer> getKeySpansList();
+  int getKeySpansCount();
+  int getKeySpans(int index);
+  java.util.List<io.holdfast.simple.v1.Read>
+      getLeftOutList();
+  io.holdfast.simple.v1.Read getLeftOut(int index);
+  int getLeftOutCount();
 }

@@ -265,6 +265,18 @@ public  final class Function extends
     checkByteStringIsUtf8(value);
     keyType_ = value.toStringUtf8();
   }
+  public static final int READS_ON_DEMAND_FIELD_NUMBER = 11;
+  private boolean readsOnDemand_;
+  @java.lang.Override
+  public boolean getReadsOnDemand() {
+    return readsOnDemand_;
+  }
+  private void setReadsOnDemand(boolean value) {
+    readsOnDemand_ = value;
+  }
+  private void clearReadsOnDemand() {
+    readsOnDemand_ = false;
+  }
   public static io.holdfast.simple.v1.Function parseFrom(
       java.nio.ByteBuffer data)
       throws com.google.protobuf.InvalidProtocolBufferException {
@@ -644,6 +656,20 @@ public  final class Function extends
       instance.setKeyTypeBytes(value);
       return this;
     }
+    @java.lang.Override
+    public boolean getReadsOnDemand() {
+      return instance.getReadsOnDemand();
+    }
+    public Builder setReadsOnDemand(boolean value) {
+      copyOnWrite();
+      instance.setReadsOnDemand(value);
+      return this;
+    }
+    public Builder clearReadsOnDemand() {
+      copyOnWrite();
+      instance.clearReadsOnDemand();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -671,10 +697,12 @@ public  final class Function extends
             "inputType_",
             "outputType_",
             "keyType_",
+            "readsOnDemand_",
           };
           java.lang.String info =
-              "\u0000\n\u0000\u0000\u0001\n\n\u0000\u0002\u0000\u0001\u001b\u0002\u001b\u0003\u0007" +
-              "\u0004\u0007\u0005\u0007\u0006\u0007\u0007\u0007\b\u0208\t\u0208\n\u0208";
+              "\u0000\u000b\u0000\u0000\u0001\u000b\u000b\u0000\u0002\u0000\u0001\u001b\u0002\u001b" +
+              "\u0003\u0007\u0004\u0007\u0005\u0007\u0006\u0007\u0007\u0007\b\u0208\t\u0208\n\u0208" +
+              "\u000b\u0007";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

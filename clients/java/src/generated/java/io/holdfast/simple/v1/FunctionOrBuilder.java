@@ -28,4 +28,5 @@ public interface FunctionOrBuilder extends
   java.lang.String getKeyType();
   com.google.protobuf.ByteString
       getKeyTypeBytes();
+  boolean getReadsOnDemand();
 }

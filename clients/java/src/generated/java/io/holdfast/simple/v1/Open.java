@@ -11,6 +11,7 @@ public  final class Open extends
   private Open() {
     jobName_ = "";
     operatorStates_ = emptyProtobufList();
+    localOutputs_ = emptyIntList();
   }
   public static final int JOB_NAME_FIELD_NUMBER = 1;
   private java.lang.String jobName_;
@@ -193,6 +194,59 @@ public  final class Open extends
   private java.util.Map<java.lang.Integer, java.lang.Integer>
   getMutableCustomParallelismMap() {
     return internalGetMutableCustomParallelism();
+  }
+  public static final int LOCAL_OUTPUTS_FIELD_NUMBER = 8;
+  private com.google.protobuf.Internal.IntList localOutputs_;
+  @java.lang.Override
+  public java.util.List<java.lang.Integer>
+      getLocalOutputsList() {
+    return localOutputs_;
+  }
+  @java.lang.Override
+  public int getLocalOutputsCount() {
+    return localOutputs_.size();
+  }
+  @java.lang.Override
+  public int getLocalOutputs(int index) {
+    return localOutputs_.getInt(index);
+  }
+  private int localOutputsMemoizedSerializedSize = -1;
+  private void ensureLocalOutputsIsMutable() {
+    com.google.protobuf.Internal.IntList tmp = localOutputs_;
+    if (!tmp.isModifiable()) {
+      localOutputs_ =
+          com.google.protobuf.GeneratedMessageLite.mutableCopy(tmp);
+     }
+  }
+  private void setLocalOutputs(
+      int index, int value) {
+    ensureLocalOutputsIsMutable();
+    localOutputs_.setInt(index, value);
+  }
+  private void addLocalOutputs(int value) {
+    ensureLocalOutputsIsMutable();
+    localOutputs_.addInt(value);
+  }
+  private void addAllLocalOutputs(
+      java.lang.Iterable<? extends java.lang.Integer> values) {
+    ensureLocalOutputsIsMutable();
+    com.google.protobuf.AbstractMessageLite.addAll(
+        values, localOutputs_);
+  }
+  private void clearLocalOutputs() {
+    localOutputs_ = emptyIntList();
+  }
+  public static final int CHAIN_FIELD_NUMBER = 9;
+  private long chain_;
+  @java.lang.Override
+  public long getChain() {
+    return chain_;
+  }
+  private void setChain(long value) {
+    chain_ = value;
+  }
+  private void clearChain() {
+    chain_ = 0L;
   }
   public static io.holdfast.simple.v1.Open parseFrom(
       java.nio.ByteBuffer data)
@@ -460,6 +514,56 @@ public  final class Open extends
       instance.getMutableCustomParallelismMap().putAll(values);
       return this;
     }
+    @java.lang.Override
+    public java.util.List<java.lang.Integer>
+        getLocalOutputsList() {
+      return java.util.Collections.unmodifiableList(
+          instance.getLocalOutputsList());
+    }
+    @java.lang.Override
+    public int getLocalOutputsCount() {
+      return instance.getLocalOutputsCount();
+    }
+    @java.lang.Override
+    public int getLocalOutputs(int index) {
+      return instance.getLocalOutputs(index);
+    }
+    public Builder setLocalOutputs(
+        int index, int value) {
+      copyOnWrite();
+      instance.setLocalOutputs(index, value);
+      return this;
+    }
+    public Builder addLocalOutputs(int value) {
+      copyOnWrite();
+      instance.addLocalOutputs(value);
+      return this;
+    }
+    public Builder addAllLocalOutputs(
+        java.lang.Iterable<? extends java.lang.Integer> values) {
+      copyOnWrite();
+      instance.addAllLocalOutputs(values);
+      return this;
+    }
+    public Builder clearLocalOutputs() {
+      copyOnWrite();
+      instance.clearLocalOutputs();
+      return this;
+    }
+    @java.lang.Override
+    public long getChain() {
+      return instance.getChain();
+    }
+    public Builder setChain(long value) {
+      copyOnWrite();
+      instance.setChain(value);
+      return this;
+    }
+    public Builder clearChain() {
+      copyOnWrite();
+      instance.clearChain();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -483,10 +587,12 @@ public  final class Open extends
             "restored_",
             "customParallelism_",
             CustomParallelismDefaultEntryHolder.defaultEntry,
+            "localOutputs_",
+            "chain_",
           };
           java.lang.String info =
-              "\u0000\u0007\u0000\u0000\u0001\u0007\u0007\u0001\u0001\u0000\u0001\u0208\u0002\u000b" +
-              "\u0003\u000b\u0004\u0003\u0005\u001c\u0006\u0007\u00072";
+              "\u0000\t\u0000\u0000\u0001\t\t\u0001\u0002\u0000\u0001\u0208\u0002\u000b\u0003\u000b" +
+              "\u0004\u0003\u0005\u001c\u0006\u0007\u00072\b+\t\u0003";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

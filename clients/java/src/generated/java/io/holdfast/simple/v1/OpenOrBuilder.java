@@ -29,4 +29,8 @@ public interface OpenOrBuilder extends
       int defaultValue);
   int getCustomParallelismOrThrow(
       int key);
+  java.util.List<java.lang.Integer> getLocalOutputsList();
+  int getLocalOutputsCount();
+  int getLocalOutputs(int index);
+  long getChain();
 }

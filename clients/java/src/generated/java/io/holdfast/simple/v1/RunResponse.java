@@ -18,6 +18,7 @@ public  final class RunResponse extends
     HEARTBEAT(2),
     LOG(3),
     END(4),
+    FOUND(5),
     MESSAGE_NOT_SET(0);
     private final int value;
     private MessageCase(int value) {
@@ -33,6 +34,7 @@ public  final class RunResponse extends
         case 2: return HEARTBEAT;
         case 3: return LOG;
         case 4: return END;
+        case 5: return FOUND;
         case 0: return MESSAGE_NOT_SET;
         default: return null;
       }
@@ -183,6 +185,40 @@ public  final class RunResponse extends
   }
   private void clearEnd() {
     if (messageCase_ == 4) {
+      messageCase_ = 0;
+      message_ = null;
+    }
+  }
+  public static final int FOUND_FIELD_NUMBER = 5;
+  @java.lang.Override
+  public boolean hasFound() {
+    return messageCase_ == 5;
+  }
+  @java.lang.Override
+  public io.holdfast.simple.v1.Found getFound() {
+    if (messageCase_ == 5) {
+       return (io.holdfast.simple.v1.Found) message_;
+    }
+    return io.holdfast.simple.v1.Found.getDefaultInstance();
+  }
+  private void setFound(io.holdfast.simple.v1.Found value) {
+    java.util.Objects.requireNonNull(value);
+    message_ = value;
+    messageCase_ = 5;
+  }
+  private void mergeFound(io.holdfast.simple.v1.Found value) {
+    java.util.Objects.requireNonNull(value);
+    if (messageCase_ == 5 &&
+        message_ != io.holdfast.simple.v1.Found.getDefaultInstance()) {
+      message_ = io.holdfast.simple.v1.Found.newBuilder((io.holdfast.simple.v1.Found) message_)
+          .mergeFrom(value).buildPartial();
+    } else {
+      message_ = value;
+    }
+    messageCase_ = 5;
+  }
+  private void clearFound() {
+    if (messageCase_ == 5) {
       messageCase_ = 0;
       message_ = null;
     }
@@ -400,6 +436,35 @@ public  final class RunResponse extends
       instance.clearEnd();
       return this;
     }
+    @java.lang.Override
+    public boolean hasFound() {
+      return instance.hasFound();
+    }
+    @java.lang.Override
+    public io.holdfast.simple.v1.Found getFound() {
+      return instance.getFound();
+    }
+    public Builder setFound(io.holdfast.simple.v1.Found value) {
+      copyOnWrite();
+      instance.setFound(value);
+      return this;
+    }
+    public Builder setFound(
+        io.holdfast.simple.v1.Found.Builder builderForValue) {
+      copyOnWrite();
+      instance.setFound(builderForValue.build());
+      return this;
+    }
+    public Builder mergeFound(io.holdfast.simple.v1.Found value) {
+      copyOnWrite();
+      instance.mergeFound(value);
+      return this;
+    }
+    public Builder clearFound() {
+      copyOnWrite();
+      instance.clearFound();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -421,10 +486,11 @@ public  final class RunResponse extends
             io.holdfast.simple.v1.Heartbeat.class,
             io.holdfast.simple.v1.Log.class,
             io.holdfast.simple.v1.End.class,
+            io.holdfast.simple.v1.Found.class,
           };
           java.lang.String info =
-              "\u0000\u0004\u0001\u0000\u0001\u0004\u0004\u0000\u0000\u0000\u0001<\u0000\u0002<" +
-              "\u0000\u0003<\u0000\u0004<\u0000";
+              "\u0000\u0005\u0001\u0000\u0001\u0005\u0005\u0000\u0000\u0000\u0001<\u0000\u0002<" +
+              "\u0000\u0003<\u0000\u0004<\u0000\u0005<\u0000";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

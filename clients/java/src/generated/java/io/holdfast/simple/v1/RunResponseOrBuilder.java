@@ -14,5 +14,7 @@ public interface RunResponseOrBuilder extends
   io.holdfast.simple.v1.Log getLog();
   boolean hasEnd();
   io.holdfast.simple.v1.End getEnd();
+  boolean hasFound();
+  io.holdfast.simple.v1.Found getFound();
   public io.holdfast.simple.v1.RunResponse.MessageCase getMessageCase();
 }

@@ -11,6 +11,8 @@ public  final class Window extends
   private Window() {
     type_ = "";
     aggregateKind_ = "";
+    accumulatorType_ = "";
+    accumulatorKind_ = "";
   }
   private int bitField0_;
   public static final int ASSIGNER_FIELD_NUMBER = 1;
@@ -153,6 +155,54 @@ public  final class Window extends
       com.google.protobuf.ByteString value) {
     checkByteStringIsUtf8(value);
     aggregateKind_ = value.toStringUtf8();
+  }
+  public static final int ACCUMULATOR_TYPE_FIELD_NUMBER = 8;
+  private java.lang.String accumulatorType_;
+  @java.lang.Override
+  public java.lang.String getAccumulatorType() {
+    return accumulatorType_;
+  }
+  @java.lang.Override
+  public com.google.protobuf.ByteString
+      getAccumulatorTypeBytes() {
+    return com.google.protobuf.ByteString.copyFromUtf8(accumulatorType_);
+  }
+  private void setAccumulatorType(
+      java.lang.String value) {
+    java.util.Objects.requireNonNull(value);
+    accumulatorType_ = value;
+  }
+  private void clearAccumulatorType() {
+    accumulatorType_ = getDefaultInstance().getAccumulatorType();
+  }
+  private void setAccumulatorTypeBytes(
+      com.google.protobuf.ByteString value) {
+    checkByteStringIsUtf8(value);
+    accumulatorType_ = value.toStringUtf8();
+  }
+  public static final int ACCUMULATOR_KIND_FIELD_NUMBER = 9;
+  private java.lang.String accumulatorKind_;
+  @java.lang.Override
+  public java.lang.String getAccumulatorKind() {
+    return accumulatorKind_;
+  }
+  @java.lang.Override
+  public com.google.protobuf.ByteString
+      getAccumulatorKindBytes() {
+    return com.google.protobuf.ByteString.copyFromUtf8(accumulatorKind_);
+  }
+  private void setAccumulatorKind(
+      java.lang.String value) {
+    java.util.Objects.requireNonNull(value);
+    accumulatorKind_ = value;
+  }
+  private void clearAccumulatorKind() {
+    accumulatorKind_ = getDefaultInstance().getAccumulatorKind();
+  }
+  private void setAccumulatorKindBytes(
+      com.google.protobuf.ByteString value) {
+    checkByteStringIsUtf8(value);
+    accumulatorKind_ = value.toStringUtf8();
   }
   public static io.holdfast.simple.v1.Window parseFrom(
       java.nio.ByteBuffer data)
@@ -390,6 +440,58 @@ public  final class Window extends
       instance.setAggregateKindBytes(value);
       return this;
     }
+    @java.lang.Override
+    public java.lang.String getAccumulatorType() {
+      return instance.getAccumulatorType();
+    }
+    @java.lang.Override
+    public com.google.protobuf.ByteString
+        getAccumulatorTypeBytes() {
+      return instance.getAccumulatorTypeBytes();
+    }
+    public Builder setAccumulatorType(
+        java.lang.String value) {
+      copyOnWrite();
+      instance.setAccumulatorType(value);
+      return this;
+    }
+    public Builder clearAccumulatorType() {
+      copyOnWrite();
+      instance.clearAccumulatorType();
+      return this;
+    }
+    public Builder setAccumulatorTypeBytes(
+        com.google.protobuf.ByteString value) {
+      copyOnWrite();
+      instance.setAccumulatorTypeBytes(value);
+      return this;
+    }
+    @java.lang.Override
+    public java.lang.String getAccumulatorKind() {
+      return instance.getAccumulatorKind();
+    }
+    @java.lang.Override
+    public com.google.protobuf.ByteString
+        getAccumulatorKindBytes() {
+      return instance.getAccumulatorKindBytes();
+    }
+    public Builder setAccumulatorKind(
+        java.lang.String value) {
+      copyOnWrite();
+      instance.setAccumulatorKind(value);
+      return this;
+    }
+    public Builder clearAccumulatorKind() {
+      copyOnWrite();
+      instance.clearAccumulatorKind();
+      return this;
+    }
+    public Builder setAccumulatorKindBytes(
+        com.google.protobuf.ByteString value) {
+      copyOnWrite();
+      instance.setAccumulatorKindBytes(value);
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -413,10 +515,12 @@ public  final class Window extends
             "earlyResultsMs_",
             "fold_",
             "aggregateKind_",
+            "accumulatorType_",
+            "accumulatorKind_",
           };
           java.lang.String info =
-              "\u0000\u0007\u0000\u0001\u0001\u0007\u0007\u0000\u0000\u0000\u0001\u1009\u0000\u0002" +
-              "\f\u0003\u0208\u0004\u0003\u0005\u0003\u0006\u100b\u0001\u0007\u0208";
+              "\u0000\t\u0000\u0001\u0001\t\t\u0000\u0000\u0000\u0001\u1009\u0000\u0002\f\u0003" +
+              "\u0208\u0004\u0003\u0005\u0003\u0006\u100b\u0001\u0007\u0208\b\u0208\t\u0208";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

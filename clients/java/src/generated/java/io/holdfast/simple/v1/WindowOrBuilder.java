@@ -20,4 +20,10 @@ public interface WindowOrBuilder extends
   java.lang.String getAggregateKind();
   com.google.protobuf.ByteString
       getAggregateKindBytes();
+  java.lang.String getAccumulatorType();
+  com.google.protobuf.ByteString
+      getAccumulatorTypeBytes();
+  java.lang.String getAccumulatorKind();
+  com.google.protobuf.ByteString
+      getAccumulatorKindBytes();
 }

@@ -1,0 +1,59 @@
+package io.holdfast.runtime;
+
+/**
+ * Copies values of one type, with the same result as encoding and decoding them, but much faster. It copies only small values whose
+ * encoding cannot fail, so a copy can wait to be encoded later or never.
+ */
+public interface Copier {
+    /** How much more a copy may take. A copier that cannot copy a value refuses it here. */
+    final class Room {
+        /** Even with six bytes for each character, an encoded value of this size is within all limits. */
+        private static final int BYTES = 256 << 10;
+        private static final int DEPTH = 32;
+        private static final int OBJECT_BYTES = 16;
+
+        private int left;
+        private int depth;
+
+        /** Returns a copy of a value that is not null, or null if the value must be encoded instead. */
+        public Object copy(Copier copier, Object value) {
+            left = BYTES;
+            depth = 0;
+            Object copy = copier.copy(value, this);
+            return left < 0 ? null : copy;
+        }
+
+        /** Returns roughly how many bytes the last copy has. */
+        int used() {
+            return BYTES - left;
+        }
+
+        /** Takes some bytes, and reports whether there were enough. */
+        public boolean take(long bytes) {
+            left = bytes > left ? -1 : left - (int) bytes;
+            return left >= 0;
+        }
+
+        /** Gives up the copy, and returns null. */
+        public Object refuse() {
+            left = -1;
+            return null;
+        }
+
+        /** Copies a part of a value. */
+        public Object part(Copier copier, Object value) {
+            if (!take(OBJECT_BYTES) || value == null) {
+                return null;
+            } else if (depth == DEPTH) {
+                return refuse();
+            }
+            depth++;
+            Object copy = copier.copy(value, this);
+            depth--;
+            return copy;
+        }
+    }
+
+    /** Copies a value that is not null. The result does not count if the room is used up afterwards. */
+    Object copy(Object value, Room room);
+}

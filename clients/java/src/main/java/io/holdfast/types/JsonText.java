@@ -1,0 +1,294 @@
+package io.holdfast.types;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
+import java.nio.ByteOrder;
+import java.util.Arrays;
+
+/** The bytes of JSON that {@link QuickJson} reads or writes. It knows only the usual forms, and throws {@link #UNUSUAL} for all others. */
+final class JsonText {
+    /** Says that Jackson must handle this value. It may be valid or not. */
+    static final class Unusual extends RuntimeException {
+        private Unusual() {
+            super(null, null, false, false);
+        }
+    }
+
+    static final Unusual UNUSUAL = new Unusual();
+    private static final VarHandle WORD = MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
+    private static final long EACH = 0x0101010101010101L;
+    /** These three limits are far below Jackson's. */
+    private static final int DEPTH = 32;
+    private static final int NAME_BYTES = 256;
+    private static final int TEXT_BYTES = 1 << 20;
+    /** A long holds any number with this many digits, and a double any with {@code EXACT_DIGITS}. */
+    private static final int LONG_DIGITS = 18;
+    private static final int EXACT_DIGITS = 15;
+    private static final double[] POWERS = {1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15};
+    private static final byte[] NULL = "null".getBytes(UTF_8);
+    private static final byte[] TRUE = "true".getBytes(UTF_8);
+    private static final byte[] FALSE = "false".getBytes(UTF_8);
+    private static final char REPLACEMENT = 0xFFFD;
+
+    private byte[] data;
+    private int at;
+    private final int end;
+    private int depth;
+    /** The digits that were read since it was set to 0, as a number. */
+    private long digits;
+
+    /** Makes a text to read. */
+    JsonText(byte[] data, int at, int length) {
+        this.data = data;
+        this.at = at;
+        end = at + length;
+    }
+
+    /** Makes a text to write. */
+    JsonText(int capacity) {
+        this(new byte[capacity], 0, 0);
+    }
+
+    static void require(boolean usual) {
+        if (!usual) {
+            throw UNUSUAL;
+        }
+    }
+
+    /** Skips white space, and returns the next byte without taking it; 0 at the end. */
+    private byte peek() {
+        for (; at < end; at++) {
+            byte b = data[at];
+            if (b > ' ' || b != ' ' && b != '\n' && b != '\r' && b != '\t') {
+                return b;
+            }
+        }
+        return 0;
+    }
+
+    boolean isAtEnd() {
+        peek();
+        return at == end;
+    }
+
+    /** Takes the next character if it is this one. */
+    boolean take(char c) {
+        if (peek() != c) {
+            return false;
+        }
+        at++;
+        return true;
+    }
+
+    /** Takes these bytes if they come next. */
+    boolean take(byte[] expected) {
+        if (peek() != expected[0] || expected.length > end - at) {
+            return false;
+        }
+        for (int i = 1; i < expected.length; i++) {
+            if (data[at + i] != expected[i]) {
+                return false;
+            }
+        }
+        at += expected.length;
+        return true;
+    }
+
+    boolean takeNull() {
+        return take(NULL);
+    }
+
+    /** Takes the beginning of an object or an array, and reports whether it has a member. */
+    boolean begin(char open, char close) {
+        require(take(open) && ++depth <= DEPTH);
+        return !ends(close);
+    }
+
+    /** Takes what follows a member, and reports whether there is another. */
+    boolean more(char close) {
+        if (take(',')) {
+            return true;
+        }
+        require(ends(close));
+        return false;
+    }
+
+    private boolean ends(char close) {
+        boolean ends = take(close);
+        depth -= ends ? 1 : 0;
+        return ends;
+    }
+
+    boolean readBoolean() {
+        if (take(TRUE)) {
+            return true;
+        }
+        require(take(FALSE));
+        return false;
+    }
+
+    /** Whoever reads on refuses a fraction or an exponent after it. */
+    long readLong() {
+        boolean negative = take('-');
+        digits = 0;
+        int count = readDigits();
+        require(count == 1 || data[at - count] != '0');
+        return negative ? -digits : digits;
+    }
+
+    private int readDigits() {
+        int from = at;
+        for (; at < end && data[at] >= '0' && data[at] <= '9'; at++) {
+            digits = 10 * digits + data[at] - '0';
+        }
+        require(at > from && at - from <= LONG_DIGITS);
+        return at - from;
+    }
+
+    double readDouble() {
+        boolean negative = peek() == '-';
+        int from = at;
+        readLong();
+        int decimals = 0;
+        if (at < end && data[at] == '.') {
+            at++;
+            decimals = readDigits();
+        }
+        require(digits != 0 || !negative); // Jackson reads -0 and -0.0 differently
+        if (at < end && (data[at] == 'e' || data[at] == 'E')) {
+            at += at + 1 < end && (data[at + 1] == '-' || data[at + 1] == '+') ? 2 : 1;
+            readDigits();
+        } else if (at - from <= EXACT_DIGITS) { // both numbers are exact, so their quotient is rounded correctly
+            return (negative ? -digits : digits) / POWERS[decimals];
+        }
+        return Double.parseDouble(new String(data, from, at - from, ISO_8859_1));
+    }
+
+    String readString() {
+        require(take('"'));
+        int from = at;
+        skipAscii();
+        boolean ascii = data[at] == '"';
+        for (; data[at] != '"'; skipAscii()) {
+            require(data[at++] < 0);
+        }
+        require(at - from < TEXT_BYTES);
+        String text = new String(data, from, at++ - from, ascii ? ISO_8859_1 : UTF_8);
+        require(ascii || text.indexOf(REPLACEMENT) < 0);
+        return text;
+    }
+
+    /** Moves to the next quote, backslash, control character or byte that is not ASCII, eight bytes at a time. */
+    private void skipAscii() {
+        for (; at <= end - Long.BYTES; at += Long.BYTES) {
+            long word = (long) WORD.get(data, at);
+            long special = (word | word - ' ' * EACH | (word ^ '"' * EACH) - EACH | (word ^ '\\' * EACH) - EACH) & 0x80 * EACH;
+            if (special != 0) {
+                at += Long.numberOfTrailingZeros(special) / Byte.SIZE;
+                return;
+            }
+        }
+        while (at < end && data[at] >= ' ' && data[at] != '"' && data[at] != '\\') {
+            at++;
+        }
+        require(at < end);
+    }
+
+    /** Checks and skips the name and the value of a member. */
+    void skipMember() {
+        require(readString().length() < NAME_BYTES && take(':'));
+        skipValue();
+    }
+
+    private void skipValue() {
+        switch (peek()) {
+            case '"' -> readString();
+            case 't', 'f' -> readBoolean();
+            case 'n' -> require(takeNull());
+            case '{' -> {
+                for (boolean more = begin('{', '}'); more; more = more('}')) {
+                    skipMember();
+                }
+            }
+            case '[' -> {
+                for (boolean more = begin('[', ']'); more; more = more(']')) {
+                    skipValue();
+                }
+            }
+            default -> readDouble();
+        }
+    }
+
+    byte[] written() {
+        return Arrays.copyOf(data, at);
+    }
+
+    private void reserve(int bytes) {
+        if (bytes > data.length - at) {
+            require(at < 16 * TEXT_BYTES);
+            data = Arrays.copyOf(data, 2 * (at + bytes));
+        }
+    }
+
+    void write(char c) {
+        reserve(1);
+        data[at++] = (byte) c;
+    }
+
+    void write(byte[] bytes) {
+        reserve(bytes.length);
+        System.arraycopy(bytes, 0, data, at, bytes.length);
+        at += bytes.length;
+    }
+
+    void writeBegin(char open) {
+        require(++depth <= DEPTH);
+        write(open);
+    }
+
+    void writeEnd(char close) {
+        depth--;
+        write(close);
+    }
+
+    void writeNull() {
+        write(NULL);
+    }
+
+    void writeBoolean(boolean value) {
+        write(value ? TRUE : FALSE);
+    }
+
+    void writeLong(long number) {
+        reserve(LONG_DIGITS + 3);
+        at = com.fasterxml.jackson.core.io.NumberOutput.outputLong(number, data, at);
+    }
+
+    void writeDouble(double number) {
+        require(Double.isFinite(number));
+        write(Double.toString(number).getBytes(ISO_8859_1));
+    }
+
+    void writeString(String text) {
+        require(text.length() < TEXT_BYTES);
+        write('"');
+        int from = at;
+        write(text.getBytes(UTF_8));
+        write('"');
+        boolean questionable = false;
+        for (int i = from; i < at - 1; i++) {
+            byte b = data[i];
+            if (b <= '"' || b == '\\' || b == '?') {
+                require(b < 0 || b == ' ' || b == '!' || b == '?');
+                questionable |= b < 0 || b == '?';
+            }
+        }
+        // Jackson escapes surrogates, and getBytes writes "?" for half of a pair.
+        for (int i = 0; questionable && i < text.length(); i++) {
+            require(!Character.isSurrogate(text.charAt(i)));
+        }
+    }
+}

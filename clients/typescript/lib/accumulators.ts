@@ -1,0 +1,61 @@
+// The calls for a window that keeps one accumulator (rule S21).
+import { Cells, type Codec, decode, toBuffer } from "./columns.js"
+import { Operation } from "./generated/simple.js"
+import type { Instance, Work } from "./instance.js"
+import { hasReferences } from "./references.js"
+import type { Aggregate } from "./state.js"
+import type { Windows } from "./windows.js"
+
+/** In how many windows a value may be if each of them has an accumulator. */
+const MOST_ACCUMULATORS = 100
+/** The node rewrites the accumulators of a key with each batch. Beyond this size it is cheaper to store values. */
+const ACCUMULATOR_BYTES = 256 << 10
+const FAILED = Symbol("a value could not be added")
+
+/** Reports whether each of these windows can keep an accumulator that is never merged with another. */
+export function canAccumulate(windows: Windows): boolean {
+  if ("gap" in windows) return false
+  const size = "count" in windows ? windows.count : windows.size
+  const slide = windows.slide || size
+  return slide <= size && size <= MOST_ACCUMULATORS * slide
+}
+
+/** Makes the work of a window that adds values of one codec to accumulators of another. */
+export function accumulating<T, A>(f: Aggregate<T, A, unknown>, values: Codec<T>, codec: Codec<A>): Work {
+  function add(at: Instance): void {
+    const [stored, valueCodec] = [new Cells(at.call.states[0]), at.references.reading(values, true)]
+    const sums = new Map<number, A | typeof FAILED>()
+    for (const [row, first] of at.call.keyIndexes.entries()) {
+      for (let key = first; key < first + (at.call.keySpans[row] ?? 0); key++) {
+        const sum = sums.get(key)
+        if (sum === FAILED) continue
+        try {
+          const before = sums.has(key) ? (sum as A) : stored.bytes(key) ? stored.read(codec, key) : f.create()
+          sums.set(key, f.add(before, at.cells.values.read(valueCodec, row)))
+        } catch {
+          sums.set(key, FAILED) // the node stores the values instead, and the error comes again with the window's result
+        }
+      }
+    }
+    for (const [key, sum] of sums) at.reply.change(0, { key, operation: Operation.SET, value: encoded(sum) })
+  }
+
+  function encoded(sum: A | typeof FAILED): Buffer | null {
+    try {
+      const bytes = sum === FAILED ? null : toBuffer(codec.encode(sum))
+      return bytes && bytes.length <= ACCUMULATOR_BYTES ? bytes : null
+    } catch {
+      return null
+    }
+  }
+
+  /** A call without keys asks for values in the encoding in which they are stored. */
+  function record({ call, cells, references, reply, row }: Instance): undefined {
+    if (call.keys) return
+    const bytes = cells.values.bytes(row)
+    const isReference = hasReferences(values) && bytes?.[0] === 0
+    reply.put(0, { cause: row, value: isReference ? values.encode(decode(references.reading(values, true), bytes)) : bytes })
+  }
+
+  return { record, batch: (at) => at.call.keys && add(at) }
+}

@@ -1,0 +1,426 @@
+package rounds
+
+import (
+	"encoding/binary"
+	"errors"
+	"math"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/window"
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// keyAccumulatorBytes is the most that the accumulators of a key may take. They are rewritten with each batch, so beyond this size it is
+// cheaper to store values.
+const keyAccumulatorBytes = 1 << 20
+
+// windowAccumulators is the contents of sliding and count windows that have one accumulator each (docs/simple-mode.md, S21). Unlike a
+// remoteFold it never merges accumulators. Values wait while the operator's queue is worked off, and then one call adds each to all of
+// its windows.
+//
+// It extends the states of windows that store their values, and so takes over such windows. A key whose windows were opened without
+// accumulators, or whose values the program cannot add, stores its values until all its windows have closed.
+type windowAccumulators struct {
+	remoteContents
+	how    *Accumulators
+	typ    string
+	listed window.Listed[Row]
+	// aligned is nil for count windows.
+	aligned *window.Aligned
+	// index is that of the state with the accumulators.
+	index   int
+	waiting []newValue
+	keys    []openKey
+	byEntry map[workingcopy.Entry]int
+	// called are the waiting values of the current call, and made is what the program has answered.
+	called  []int
+	made    [][]byte
+	scratch []byte
+	// current has the accumulators of a key without waiting values. copied has those of the others, as they were read.
+	current storedAccumulators
+	copied  []byte
+}
+
+// newValue is a value that is neither stored nor in an accumulator yet.
+type newValue struct {
+	waitingValue
+	key int
+	// number is its position among the values of its slice.
+	number uint64
+	// The first and the last of its windows begin at from and to.
+	from, to int64
+	// dropped is set once all its windows have given their results.
+	dropped bool
+}
+
+// openKey is a key with waiting values.
+type openKey struct {
+	entries []workingcopy.Entry
+	storedAccumulators
+	// first and last are its first and last waiting value that is not dropped. first is -1 if there is none.
+	first, last int
+	// dropped is the position before which its windows have been dropped.
+	dropped int64
+	// offset is the index of its first accumulator in the current call.
+	offset int
+}
+
+// windowContent is what a result is computed from: an accumulator or nil, and the values that are still to be added to it.
+type windowContent struct {
+	accumulator []byte
+	values      []Row
+}
+
+func (w *windowAccumulators) Open(op *chain.Operator) (typ string, err error) {
+	op.Values = rowValues{op, map[string]string{window.ElementsState: w.typ, accumulatorsState: w.how.Type}}
+	if typ, err = w.listed.Open(op); err != nil {
+		return "", err
+	}
+	if w.how.Count == 0 {
+		if w.aligned, err = window.NewAligned(w.how.Size, w.how.Slide, w.how.Offset, w.how.Zone); err != nil {
+			return "", err
+		}
+	}
+	w.byEntry = map[workingcopy.Entry]int{}
+	if w.index, err = op.Declare(&holdfastv1.StateDescriptor{Name: w.how.stateName(), Kind: holdfastv1.StateKind_STATE_KIND_VALUE, Type: "bytes"}, nil); err != nil {
+		return "", err
+	}
+	return typ, w.open(op, w.how.Add, w)
+}
+
+// Accumulate counts a value in its slice, and lets it wait.
+func (w *windowAccumulators) Accumulate(dst, old []byte, r Row, place int64) ([]byte, error) {
+	if err := checkNumber(w.typ, r); err != nil {
+		return dst, err
+	}
+	key, err := w.currentKey()
+	if err != nil {
+		return dst, err
+	}
+	v := newValue{waitingValue: waitingValue{value: r.Value, place: place, time: w.task.Timestamp(), cause: w.task.Record}, key: key}
+	if old != nil {
+		v.number = binary.LittleEndian.Uint64(old)
+	}
+	if k := &w.keys[key]; k.first < 0 {
+		k.first, k.last = len(w.waiting), len(w.waiting)
+	} else {
+		w.waiting[k.last].next, k.last = len(w.waiting), len(w.waiting)
+	}
+	if previous := len(w.waiting) - 1; w.aligned != nil && previous >= 0 && w.inOneSlice(w.waiting[previous].place, place) {
+		v.from, v.to = w.waiting[previous].from, w.waiting[previous].to
+	} else {
+		v.from, v.to = w.windowsOf(place)
+	}
+	w.waiting = append(w.waiting, v)
+	return binary.LittleEndian.AppendUint64(dst, v.number+1), nil
+}
+
+func (w *windowAccumulators) inOneSlice(a, b int64) bool {
+	slice := w.aligned.Slice(a)
+	return slice.Start <= b && b < slice.End
+}
+
+// currentKey returns the index of the current key in keys, to which it adds a new key.
+func (w *windowAccumulators) currentKey() (int, error) {
+	entries := w.stored.Op.Current
+	if i, found := w.byEntry[entries[w.index]]; found {
+		return i, nil
+	}
+	w.keys = slices.Grow(w.keys, 1)[:len(w.keys)+1]
+	k := &w.keys[len(w.keys)-1]
+	*k = openKey{entries: entries, storedAccumulators: storedAccumulators{windows: k.windows[:0]}, first: -1, dropped: math.MinInt64}
+	if err := w.read(&k.storedAccumulators, true); err != nil {
+		return 0, err
+	}
+	w.byEntry[entries[w.index]] = len(w.keys) - 1
+	return len(w.keys) - 1, nil
+}
+
+// read reads the accumulators of the current key. If it has open windows but no accumulators, it stores its values. Unless
+// they are copied, they are valid only until the working copy changes.
+func (w *windowAccumulators) read(into *storedAccumulators, copied bool) error {
+	op := w.stored.Op
+	e, err := op.Entry(w.index)
+	if err != nil {
+		return err
+	}
+	held, _ := e.Value()
+	if len(held) == 0 {
+		parts, _ := op.Current[w.stored.Index].Value()
+		into.storesValues, into.windows = len(parts) > 0, into.windows[:0]
+		return nil
+	}
+	if copied {
+		w.copied = append(w.copied, held...)
+		held = w.copied[len(w.copied)-len(held):]
+	}
+	if err := into.decode(held); err != nil {
+		return op.StateError(w.index, "read", err)
+	}
+	return nil
+}
+
+// write stores the accumulators of the current key.
+func (w *windowAccumulators) write(s *storedAccumulators) {
+	e := w.stored.Op.Current[w.index]
+	if len(s.windows) == 0 && !s.storesValues {
+		e.Delete()
+		return
+	}
+	w.scratch = s.encode(w.scratch[:0])
+	e.Put(w.scratch)
+}
+
+// state returns the accumulators of the current key, and the key if it has waiting values.
+func (w *windowAccumulators) state() (*storedAccumulators, *openKey, error) {
+	if i, found := w.byEntry[w.stored.Op.Current[w.index]]; found {
+		return &w.keys[i].storedAccumulators, &w.keys[i], nil
+	}
+	return &w.current, nil, w.read(&w.current, false)
+}
+
+// windowsOf returns the starts of the first and the last window that contain a position.
+func (w *windowAccumulators) windowsOf(place int64) (from, to int64) {
+	if w.aligned != nil {
+		last, _ := w.aligned.LastOf(place)
+		return w.aligned.FirstAfter(place).Start, last.Start
+	}
+	size, slide := w.how.Count, w.how.CountSlide
+	return (place/slide+1)*slide - size, (place+size)/slide*slide - size
+}
+
+// following returns the start of the window after the one that begins at start.
+func (w *windowAccumulators) following(start int64) int64 {
+	switch {
+	case w.aligned == nil:
+		return start + w.how.CountSlide
+	case w.how.Zone == nil:
+		return start + w.how.Slide.Milliseconds()
+	}
+	return w.aligned.Slice(start).End
+}
+
+func (w *windowAccumulators) Merge(dst []byte, parts []window.Part) ([]byte, error) {
+	return w.listed.Merge(dst, parts)
+}
+
+// Result returns the accumulator of a window with its stored and its waiting values, so that a result needs no call of its own.
+func (w *windowAccumulators) Result(parts []window.Part, from, to int64) (c windowContent, err error) {
+	s, k, err := w.state()
+	if err != nil {
+		return c, err
+	}
+	if i, found := s.find(from); found {
+		c.accumulator = slices.Clone(s.windows[i].value)
+	}
+	if s.storesValues {
+		c.values, err = w.listed.Result(parts, from, to)
+	}
+	if k != nil {
+		w.eachWaiting(k, func(v *newValue) {
+			if from <= v.place && v.place < to {
+				c.values = append(c.values, Row{Value: v.value})
+			}
+		})
+	}
+	return c, err
+}
+
+func (w *windowAccumulators) eachWaiting(k *openKey, visit func(*newValue)) {
+	for i := k.first; i >= 0; i = w.waiting[i].next {
+		if visit(&w.waiting[i]); i == k.last {
+			break
+		}
+	}
+}
+
+// Drop also deletes the accumulators of the windows that begin before to: none of them can give another result.
+func (w *windowAccumulators) Drop(from, to int64) error {
+	s, k, err := w.state()
+	if err != nil {
+		return err
+	}
+	n, _ := s.find(to)
+	stores := s.storesValues
+	if s.windows = slices.Delete(s.windows, 0, n); k == nil {
+		s.storesValues = stores && len(s.windows) > 0 // without the state, it follows from the open windows
+		w.write(s)
+	} else {
+		w.dropWaiting(k, to)
+	}
+	if stores {
+		return w.listed.Drop(from, to)
+	}
+	return nil
+}
+
+// dropWaiting drops the waiting values of a key before a position. Only count windows close while values wait.
+func (w *windowAccumulators) dropWaiting(k *openKey, to int64) {
+	for k.dropped = to; k.first >= 0 && w.waiting[k.first].place < to; {
+		v := &w.waiting[k.first]
+		if v.dropped, k.first = true, v.next; v.next == 0 { // the key has no open window left, and numbers its values from 0 again
+			k.first, k.dropped, k.storesValues = -1, math.MinInt64, false
+		}
+	}
+}
+
+// Settle is called before each result. Only a dead letter needs the waiting values in their real encoding.
+func (w *windowAccumulators) Settle() error {
+	if !w.task.isolated {
+		return nil
+	}
+	return w.flush()
+}
+
+// Accumulators is never called: the dead letter of a result is made by rowValues.
+func (w *windowAccumulators) Accumulators([]byte) []any { return nil }
+
+func (w *windowAccumulators) forget() {
+	clear(w.waiting)
+	for i := range w.keys {
+		clear(w.keys[i].windows)
+	}
+	clear(w.byEntry)
+	if cap(w.copied) > keptBytes {
+		w.copied = nil
+	}
+	w.waiting, w.keys, w.copied = w.waiting[:0], w.keys[:0], w.copied[:0]
+}
+
+// flush adds the waiting values to their accumulators, or stores them.
+func (w *windowAccumulators) flush() error {
+	op := w.stored.Op
+	defer func(current []workingcopy.Entry) { op.Current = current }(op.Current)
+	defer w.forget()
+	for first := 0; first < len(w.keys); {
+		end := w.beginCall(first)
+		w.made = w.made[:0]
+		for _, k := range w.keys[first:end] {
+			for i := 0; i < len(k.windows) && !k.storesValues; i++ {
+				w.made = append(w.made, k.windows[i].value)
+			}
+		}
+		if err := w.call(); err != nil {
+			return err
+		}
+		for ; first < end; first++ {
+			k := &w.keys[first]
+			if !k.storesValues {
+				k.accept(w.made[k.offset:][:len(k.windows)])
+			}
+			op.Current = k.entries
+			w.write(&k.storedAccumulators)
+		}
+	}
+	return w.storeValues()
+}
+
+// beginCall makes a call for some keys from first on, and returns the key after them.
+func (w *windowAccumulators) beginCall(first int) (end int) {
+	b := w.begin(true)
+	for end = first; end < len(w.keys) && len(b.States[0].Data)+len(b.Keys.Lengths)*window.NumberBytes < stateBytes; end++ {
+		k := &w.keys[end]
+		if k.storesValues {
+			continue
+		}
+		w.openWindows(k)
+		k.offset = len(b.Keys.Lengths)
+		for _, a := range k.windows {
+			b.Keys.AddBytes(nil)
+			b.States[0].Add(a.value)
+		}
+	}
+	for i := range w.waiting {
+		v := &w.waiting[i]
+		if k := &w.keys[v.key]; v.key >= first && v.key < end && !k.storesValues && !v.dropped {
+			from, _ := k.find(v.from)
+			to, _ := k.find(v.to + 1)
+			b.KeyIndexes, b.KeySpans = append(b.KeyIndexes, uint32(k.offset+from)), append(b.KeySpans, uint32(to-from))
+			w.addRow(i)
+		}
+	}
+	return end
+}
+
+// openWindows gives a key an accumulator, at first nil, for each window of its waiting values.
+func (w *windowAccumulators) openWindows(k *openKey) {
+	var previous *newValue
+	w.eachWaiting(k, func(v *newValue) {
+		if previous != nil && previous.from == v.from && previous.to == v.to {
+			return
+		}
+		previous = v
+		for start := v.from; start <= v.to; start = w.following(start) {
+			if i, found := k.find(start); !found && start >= k.dropped {
+				k.windows = slices.Insert(k.windows, i, windowAccumulator{start: start})
+			}
+		}
+	})
+}
+
+// storeValues stores the waiting values of the keys that do not use accumulators. The program gives them their real encoding first.
+func (w *windowAccumulators) storeValues() error {
+	w.begin(false)
+	for i := range w.waiting {
+		if v := &w.waiting[i]; w.keys[v.key].storesValues && !v.dropped {
+			w.addRow(i)
+		}
+	}
+	w.made = slices.Grow(w.made[:0], len(w.called))[:len(w.called)]
+	if err := w.call(); err != nil {
+		return err
+	}
+	var number [window.NumberBytes]byte
+	for row, i := range w.called {
+		v := &w.waiting[i]
+		w.stored.Op.Current = w.keys[v.key].entries
+		binary.LittleEndian.PutUint64(number[:], v.number)
+		if _, err := w.listed.Accumulate(w.scratch[:0], number[:], Row{Value: w.made[row]}, v.place); err != nil {
+			return w.blame(&v.waitingValue, err)
+		}
+	}
+	return nil
+}
+
+func (w *windowAccumulators) begin(keyed bool) *Batch {
+	b := &w.batch
+	if b.States == nil {
+		b.States = make([]Column, 1)
+	}
+	b.Keys.Reset()
+	b.States[0].Reset()
+	b.Keyed, b.Rows, b.Times, b.KeyIndexes, b.KeySpans, w.called = keyed, b.Rows[:0], b.Times[:0], b.KeyIndexes[:0], b.KeySpans[:0], w.called[:0]
+	return b
+}
+
+func (w *windowAccumulators) addRow(i int) {
+	w.batch.Rows, w.batch.Times, w.called = append(w.batch.Rows, Row{Value: w.waiting[i].value}), append(w.batch.Times, 0), append(w.called, i)
+}
+
+// call makes the call, if it has rows.
+func (w *windowAccumulators) call() error {
+	if len(w.called) == 0 {
+		return nil
+	}
+	err := w.process(w)
+	if thrown, ok := errors.AsType[*chain.Failure](err); ok {
+		return w.blame(&w.waiting[w.called[thrown.Row]].waitingValue, err)
+	} else if err != nil {
+		return w.task.breaks(err)
+	}
+	return nil
+}
+
+// Set implements Effects.
+func (w *windowAccumulators) Set(_, key int, value []byte) error {
+	w.made[key] = value
+	return nil
+}
+
+// Emit implements Effects.
+func (w *windowAccumulators) Emit(_ uint32, cause int, r Row, _ int64) error {
+	w.made[cause] = r.Value
+	return nil
+}

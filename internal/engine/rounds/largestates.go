@@ -1,0 +1,111 @@
+package rounds
+
+import (
+	"cmp"
+	"errors"
+
+	"github.com/holdfast-io/holdfast/internal/engine/state"
+	"github.com/holdfast-io/holdfast/internal/statevalue"
+)
+
+const (
+	// sentBytes is the most of a list or map that a call has for a function that reads on demand.
+	sentBytes = 32 << 10
+	// tripBytes take about as long to send as a round trip for one entry.
+	tripBytes = 128 << 10
+)
+
+// StateOfKey names a state of one of the keys of a batch, by their indexes.
+type StateOfKey struct{ State, Key int }
+
+// errLarger ends the reading of a list or map that has more bytes than were allowed.
+var errLarger = errors.New("the list or map is larger than allowed")
+
+// addState adds a state of the current key to the batch, or notes that it is left out.
+func (c *remoteFunction) addState(of StateOfKey) error {
+	s, column := &c.states[of.State], &c.batch.States[of.State]
+	if s.Value != nil {
+		value, found, err := s.Read()
+		if found {
+			column.AddBytes(value)
+		} else {
+			column.Add(nil)
+		}
+		return err
+	}
+	from, most, err := len(column.Data), MaxCallBytes, errLarger
+	if c.fn.ReadsOnDemand {
+		most = sentBytes
+	}
+	if !c.fn.ReadsOnDemand || !c.op.Current[of.State].Divided() {
+		column.Data, err = c.appendWhole(column.Data, of.State, most)
+	}
+	if errors.Is(err, errLarger) {
+		if !c.fn.ReadsOnDemand {
+			return errCallTooLarge
+		}
+		column.Data, c.batch.LeftOut, err = column.Data[:from], append(c.batch.LeftOut, of), nil
+	}
+	column.Lengths = append(column.Lengths, cmp.Or(int32(len(column.Data)-from), -1))
+	return err
+}
+
+// appendWhole appends the current key's list or map, unless it has more than most bytes.
+func (c *remoteFunction) appendWhole(dst []byte, index, most int) ([]byte, error) {
+	s, e := &c.states[index], c.op.Current[index]
+	if s.List != nil && !e.Divided() && c.fn.States[index].GetTtl() == nil { // the working copy has it in the form of a call
+		switch list, found := e.Value(); {
+		case !found:
+			return dst, nil
+		case len(list) > most:
+			return dst, errLarger
+		default:
+			return append(dst, list...), nil
+		}
+	}
+	limit := len(dst) + most
+	err := s.Each(func(b []byte) error {
+		if len(dst)+len(b) > limit {
+			return errLarger
+		}
+		dst = statevalue.AppendElement(dst, b)
+		return nil
+	})
+	return dst, err
+}
+
+// Read implements Effects. It sends a whole map in place of an entry once the round trips of a call have cost about as much, so a
+// function that reads many entries is not much slower than one that gets the map with its call.
+func (c *remoteFunction) Read(of StateOfKey, mapKey []byte) (value []byte, whole bool, err error) {
+	s := &c.states[of.State]
+	c.keys.use(of.Key)
+	c.reads[of]++
+	if n := c.reads[of]; mapKey != nil && (n == 1 || n&(n-1) != 0 || !fits(s, min(n*tripBytes, MaxCallBytes/2))) {
+		value, found, err := s.Map.Get(mapKey)
+		if found && value == nil {
+			value = []byte{}
+		}
+		return value, false, err
+	}
+	if value, err = c.appendWhole(nil, of.State, MaxCallBytes); errors.Is(err, errLarger) {
+		return nil, true, errCallTooLarge
+	}
+	return value, true, err
+}
+
+// fits reports whether the current key's map has at most so many bytes. It reads no more of the map than that.
+func fits(s *state.Raw, most int) bool {
+	entries, err := s.Map.Entries()
+	if err != nil {
+		return false
+	}
+	for key, value := range entries {
+		if most -= len(key) + len(value) + 2*lengthBytes; most < 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// lengthBytes precede each element of a list.
+const lengthBytes = 4

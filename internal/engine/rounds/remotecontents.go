@@ -1,0 +1,74 @@
+package rounds
+
+import (
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/window"
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
+)
+
+// batchedContents are the contents of windows whose values wait while the operator's queue is worked off.
+type batchedContents interface {
+	// at tells them the operator's place in its task.
+	at(here chain.Place)
+	// flush gives the waiting values to the program, and forget drops them.
+	flush() error
+	forget()
+}
+
+// remoteContents is what the contents of windows have in common if a function of the program makes their accumulators.
+type remoteContents struct {
+	Effects  // such a function has no lists, maps or timers
+	instance Instance
+	task     *task
+	here     chain.Place
+	stored   window.StoredParts
+	batch    Batch
+}
+
+// waitingValue is in no accumulator yet.
+type waitingValue struct {
+	// entries are those of its key.
+	entries     []workingcopy.Entry
+	value       []byte
+	place, time int64
+	cause       int
+	// next is the next one of its group, or 0.
+	next int
+}
+
+// open opens the function in the program, unless the job is only being planned.
+func (c *remoteContents) open(op *chain.Operator, fn *Function, contents batchedContents) (err error) {
+	if op.Runtime != nil {
+		c.task = taskOf(op)
+		c.task.batched[op] = contents
+		c.instance, err = fn.Open(placeOf(op))
+	}
+	return err
+}
+
+// Close closes the instance in the program.
+func (c *remoteContents) Close() error {
+	if c.instance == nil {
+		return nil
+	}
+	return c.instance.Close()
+}
+
+// Bind implements window.DeferredContents.
+func (c *remoteContents) Bind(stored window.StoredParts) { c.stored = stored }
+
+func (c *remoteContents) at(here chain.Place) { c.here = here }
+
+// process calls the function with the batch.
+func (c *remoteContents) process(to Effects) error {
+	defer clear(c.batch.Rows)
+	c.batch.Round = c.task.rounds
+	return c.instance.Process(&c.batch, to)
+}
+
+// blame notes that the operator has failed with a waiting value.
+func (c *remoteContents) blame(v *waitingValue, err error) error {
+	c.here.Enter()
+	c.task.enter(v.cause, v.time)
+	return c.task.blame(err)
+}

@@ -1,0 +1,85 @@
+package rounds
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/engine/window"
+	"github.com/holdfast-io/holdfast/internal/statevalue"
+)
+
+// accumulatorsState begins the name of the state that has the accumulators of a key's windows.
+const accumulatorsState = "window-accumulators"
+
+// stateName names the state by what it holds. Accumulators of another kind or type are another state, which nodes do not drop unasked.
+func (a *Accumulators) stateName() string {
+	return accumulatorsState + "-" + a.Kind + "-" + strings.ReplaceAll(a.Type, ":", "-")
+}
+
+// storedAccumulators are the accumulators of a key's open windows. They are stored in little endian as:
+//
+//	storesValues, 1 byte | for each window: start, 8 bytes | length, 4 bytes | accumulator
+type storedAccumulators struct {
+	// storesValues is set if the key's newer values are stored one by one, and are in no accumulator.
+	storesValues bool
+	// windows are sorted by their starts.
+	windows []windowAccumulator
+}
+
+// windowAccumulator belongs to the window that begins at start, which is a time or the number of a value.
+type windowAccumulator struct {
+	start int64
+	value []byte
+}
+
+var errAccumulators = errors.New("the stored accumulators of windows are damaged")
+
+// decode reads b, which must not be empty. The accumulators point into it.
+func (s *storedAccumulators) decode(b []byte) error {
+	s.storesValues, s.windows = b[0] != 0, s.windows[:0]
+	for b = b[1:]; len(b) > 0; {
+		if len(b) < window.NumberBytes {
+			return errAccumulators
+		}
+		e, rest, err := statevalue.NextElement(b[window.NumberBytes:], false)
+		if err != nil {
+			return errAccumulators
+		}
+		s.windows, b = append(s.windows, windowAccumulator{int64(binary.LittleEndian.Uint64(b)), e.Value}), rest
+	}
+	return nil
+}
+
+func (s *storedAccumulators) encode(dst []byte) []byte {
+	if dst = append(dst, 0); s.storesValues {
+		dst[len(dst)-1] = 1
+	}
+	for _, a := range s.windows {
+		dst = statevalue.AppendElement(binary.LittleEndian.AppendUint64(dst, uint64(a.start)), a.value)
+	}
+	return dst
+}
+
+// find returns the index of the first window that begins at start or later, and reports whether it begins at start.
+func (s *storedAccumulators) find(start int64) (int, bool) {
+	return slices.BinarySearchFunc(s.windows, start, func(a windowAccumulator, start int64) int { return cmp.Compare(a.start, start) })
+}
+
+// accept takes the program's accumulator for each window. If one of them is nil, or they are too large, it takes none, and the key
+// stores its values from now on.
+func (s *storedAccumulators) accept(made [][]byte) {
+	size := 0
+	for _, value := range made {
+		s.storesValues, size = s.storesValues || value == nil, size+len(value)
+	}
+	if s.storesValues = s.storesValues || size > keyAccumulatorBytes; s.storesValues {
+		s.windows = slices.DeleteFunc(s.windows, func(a windowAccumulator) bool { return a.value == nil })
+		return
+	}
+	for i, value := range made {
+		s.windows[i].value = value
+	}
+}
