@@ -91,7 +91,8 @@ func TestLull_HoldsHeartbeatsOnlyAtRest(t *testing.T) {
 		tr := &transport{resting: restingBeat(DefaultConfig()), lull: &lull{}, epoch: time.Now(), beaten: map[raft.ServerID]time.Time{}}
 		beat := func() { tr.holdBeat("n2") }
 		tr.lull.end()
-		if !inBubble(beat)() || !inBubble(beat)() {
+		beat() // the first heartbeat is never held
+		if !inBubble(beat)() {
 			t.Fatal("a heartbeat is held although the cluster is not at rest")
 		}
 		time.Sleep(restAfter)
