@@ -8,6 +8,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// These tests run in synctest bubbles, where time.Sleep only advances a fake clock and takes no real time.
+
 // inBubble calls f in a goroutine of a synctest bubble. The result reports whether f has returned.
 func inBubble(f func()) (returned func() bool) {
 	done := make(chan struct{})

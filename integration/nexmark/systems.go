@@ -16,7 +16,7 @@ type system struct {
 	folder string
 	// nodes is set if the system needs a Holdfast cluster.
 	nodes bool
-	// released is set if the nodes and the client are those of an earlier commit.
+	// released is set if the nodes and the client are built from the commit that the flag -release names.
 	released bool
 }
 

@@ -19,8 +19,9 @@ type caller struct {
 	// instances are those of the attempt, by step.
 	instances map[int]uint32
 	numbered  uint32
-	// round is that of the next calls. The outputs that the step with the uid localTo takes are local in the next attempt.
-	round   uint64
+	// round is the round number that the next calls carry.
+	round uint64
+	// localTo is the uid of a step. In the next attempt, the outputs that feed this step are local.
 	localTo string
 }
 

@@ -1,7 +1,7 @@
 // Package jsoncodec reads and writes JSON with the results of encoding/json, several times faster.
 //
 // The work is done by github.com/goccy/go-json. encoding/json takes over in the few cases in which that library is known to differ,
-// and whenever it reports an error. So the errors are those of encoding/json too, with the types that programs look for.
+// and whenever it reports an error. Every error therefore comes from encoding/json, and has the type that programs expect.
 package jsoncodec
 
 import (

@@ -29,7 +29,7 @@ type windowAccumulators struct {
 	listed window.Listed[Row]
 	// aligned is nil for count windows.
 	aligned *window.Aligned
-	// index is that of the state with the accumulators.
+	// index says which of the operator's states holds the accumulators.
 	index   int
 	waiting []newValue
 	keys    []openKey

@@ -57,7 +57,7 @@ func consume(run *program.Run) error {
 	return nil
 }
 
-// outOfOrderness is how far the watermark stays behind the slowest partition, in milliseconds.
+// outOfOrderness is subtracted from the time of the slowest partition to get the watermark, in milliseconds.
 const outOfOrderness = 4000
 
 // loop passes events and watermarks to a query.

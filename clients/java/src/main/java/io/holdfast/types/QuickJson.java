@@ -39,7 +39,7 @@ final class QuickJson {
         }
     }
 
-    /** A field, with its name in quotes. In a record it has no setter, and {@code index} is that of its component. */
+    /** A field, with its name in quotes. A field of a record has no setter; {@code index} is its position in the record. */
     private record Member(byte[] name, Codec codec, boolean primitive, MethodHandle getter, MethodHandle setter, int index) {}
 
     private static final Codec LONG = new Codec(JsonText::readLong, (out, value) -> out.writeLong((Long) value));
