@@ -2,8 +2,11 @@ package scenario
 
 import (
 	"bytes"
+	"context"
 	"testing"
 	"time"
+
+	"google.golang.org/grpc"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/internal/require"
@@ -76,9 +79,13 @@ func (l LargeState) check(t *testing.T, c *harness.Cluster, feed *harness.Feed, 
 	if st := c.MustDescribe(job).Subtasks[0]; st.RestoredCheckpoint < restored {
 		t.Errorf("the attempt began from checkpoint %d, and %d was completed", st.RestoredCheckpoint, restored)
 	}
-	v := l.verifier(feed)
+	var v *verifier
 	ref := harness.StateRef{Job: job, Operator: harness.OperatorUID, State: harness.OperatorState}
-	require.NoError(t, c.ScanEach(0, ref, 100, v.entry))
+	// A long scan may meet an election or a subtask that moves, and then starts again. A wrong value fails at once.
+	require.NoError(t, c.Anywhere("a complete scan of the live state", func(context.Context, *grpc.ClientConn) error {
+		v = l.verifier(feed)
+		return c.ScanEach(0, ref, 100, v.entry)
+	}))
 	return v.end(t, "the live state")
 }
 

@@ -22,7 +22,8 @@ const nodeMemory = 300 << 20
 // nor miscount. HOLDFAST_TEST_HOG_TIME repeats the test on the same nodes for that long.
 func beside(t *testing.T, test func(t *testing.T, c *harness.Cluster)) {
 	harness.RequireEnv(t, harness.EnvBin)
-	c := harness.Processes(t, harness.Options{DataLimit: nodeMemory})
+	// Nodes at their limit collect garbage most of the time, and three of them can keep two cores busy for longer than the default timeout.
+	c := harness.Processes(t, harness.Options{DataLimit: nodeMemory, Flags: []string{"--raft-heartbeat-timeout", "3s", "--raft-leader-lease", "3s"}})
 	r := chaos.NewRun(t, c, kafka.Shared(t), harness.Seed(), 1, 100, job.ExactlyOnce)
 	r.Job.Interval, r.Job.Timeout = 2*time.Second, 2*time.Minute
 	r.Feed.Produce(10)
