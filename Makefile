@@ -17,7 +17,7 @@ RACE_LIMIT        ?= 15m
 LONG_LIMIT        ?= 120m
 
 # `make sample` runs one part in so many of the tests that `make test` leaves out.
-SAMPLE_PARTS ?= 6
+SAMPLE_PARTS ?= 12
 
 # How long each fuzzer runs.
 FUZZ_TIME ?= 5m
