@@ -4,8 +4,10 @@ import (
 	"context"
 	"log/slog"
 	"testing"
+	"time"
 
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
+	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/engine/faketest"
 	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
@@ -65,6 +67,38 @@ func TestInstructions_JSON(t *testing.T) {
 				}
 			}
 			m.End()
+		}
+	})
+}
+
+// What a record costs on its way from the source's columns into the batch of an exactly-once sink.
+func TestInstructions_ExactlyOnceSink(t *testing.T) {
+	instructions.Check(t, fewRecords, func(m *instructions.Meter) {
+		c := faketest.NewCluster(t, 1, 1)
+		c.Interval, c.Sinks = time.Hour, faketest.Sinks{MessageBytes: 1 << 20, InFlight: 32}
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		c.Splits = []*holdfastv1.Split{{Topic: "ready", StartOffset: new(int64(0))}}
+		env := holdfast.GetExecutionEnvironment(holdfast.WithAddresses(c.Addresses...), holdfast.WithLogger(slog.New(slog.DiscardHandler)))
+		env.EnableCheckpointing(c.Interval)
+		read, written := 0, 0
+		values := holdfast.FromSource(env, "source", &few{newReady(1<<16, 8*fewRecords)}, func(r holdfast.Record) ([]byte, error) {
+			if read++; read%fewRecords == 1 {
+				m.Begin()
+			}
+			return r.Value, nil
+		})
+		holdfast.SinkTo(values, "sink", publishedSink{[]string{"out"}}, func(v []byte, r *sink.Record) error {
+			r.Value = v
+			if written++; written%fewRecords == 0 {
+				if m.End(); !m.More() {
+					stop() // the job would wait an hour for its last checkpoint
+				}
+			}
+			return nil
+		})
+		if err := env.Execute(ctx, "instructions"); m.More() {
+			t.Fatalf("the job ended after %d records: %v", written, err)
 		}
 	})
 }

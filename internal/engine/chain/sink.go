@@ -66,7 +66,7 @@ func (k *KafkaTimes) Allows(at int64) bool {
 
 // Put implements RecordOutput.
 func (k *KafkaTimes) Put(r *sink.Record) error {
-	if !k.Allows(r.Timestamp.UnixMilli()) {
+	if !r.Timestamp.IsZero() && !k.Allows(r.Timestamp.UnixMilli()) {
 		r.Timestamp = time.Time{}
 	}
 	return k.out.Put(r)

@@ -28,6 +28,8 @@ type outputBatch struct {
 	// room has the values of headers.
 	room    []byte
 	origins originColumns
+	// unstamped are the records that still need a timestamp.
+	unstamped []int
 }
 
 func (b *outputBatch) records() int { return len(b.columns.KeyLengths) }
@@ -43,16 +45,31 @@ func sizeOfRecord(r *sink.Record) int {
 
 // add copies a record to the end. topic is its index, size what sizeOfRecord says.
 func (b *outputBatch) add(r *sink.Record, topic uint32, size int) {
-	at := r.Timestamp
-	if at.IsZero() {
-		at = time.Now()
+	var at int64
+	if r.Timestamp.IsZero() {
+		b.unstamped = append(b.unstamped, b.records())
+	} else {
+		at = r.Timestamp.UnixMilli()
 	}
 	partition := int32(byKey)
 	if r.Partition != nil {
 		partition = *r.Partition
 	}
-	b.addRow(r.Key, r.Value, at.UnixMilli(), topic, partition, size)
+	b.addRow(r.Key, r.Value, at, topic, partition, size)
 	b.addHeaders(b.records()-1, r.Headers)
+}
+
+// stamp gives the present time to the records that have no timestamp. The clock is read once for a batch, because reading it costs a
+// quarter as much as the rest of a record's way.
+func (b *outputBatch) stamp() {
+	if len(b.unstamped) == 0 {
+		return
+	}
+	now := time.Now().UnixMilli()
+	for _, i := range b.unstamped {
+		b.columns.TimestampsMs[i] = now
+	}
+	b.unstamped = b.unstamped[:0]
 }
 
 // addRow is add for a record without headers.
@@ -128,6 +145,6 @@ func (b *outputBatch) reset() {
 	c := &b.columns
 	c.KeyLengths, c.Keys, c.ValueLengths, c.Values = c.KeyLengths[:0], c.Keys[:0], c.ValueLengths[:0], c.Values[:0]
 	c.TimestampsMs, c.Topics, c.Partitions, c.Headers = c.TimestampsMs[:0], c.Topics[:0], c.Partitions[:0], c.Headers[:0]
-	b.bytes, b.room = 0, b.room[:0]
+	b.bytes, b.room, b.unstamped = 0, b.room[:0], b.unstamped[:0]
 	b.resetOrigins()
 }

@@ -116,6 +116,7 @@ func (o *SinkOutput) added() error {
 		return nil
 	}
 	if o.batch.bytes > o.a.slot.limits.message {
+		o.batch.stamp()
 		if err := o.checkSize(proto.Size(o.message)); err != nil {
 			o.batch.reset()
 			return err
@@ -172,6 +173,7 @@ func (o *SinkOutput) send(full bool) {
 	if o.batch.records() == 0 {
 		return
 	}
+	o.batch.stamp()
 	o.a.published.sent++
 	o.output.FencingToken, o.output.OutputSeq = o.a.link.token, o.a.published.sent
 	o.a.published.pace.sent(o.a.published.sent, full)

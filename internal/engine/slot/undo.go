@@ -75,6 +75,7 @@ func (o *SinkOutput) hold(r *sink.Record, topic uint32) error {
 	if size := sizeOfRecord(r); size+batchOverhead > o.a.slot.limits.message {
 		var alone outputBatch
 		alone.add(r, topic, size)
+		alone.stamp()
 		if err := o.checkSize(proto.Size(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_SinkOutput{SinkOutput: &holdfastv1.SinkOutput{
 			FencingToken: math.MaxUint64, OutputSeq: math.MaxUint64, SinkId: o.output.GetSinkId(), EdgeId: o.output.GetEdgeId(), Batch: &alone.columns,
 		}}})); err != nil {
