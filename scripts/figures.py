@@ -154,6 +154,8 @@ def nexmark() -> str:
     idle = {r["system"]: number(r["cores"]["median"]) for r in report["rows"] if r["row"] == "idle"}
     parts = [
         f"{machines({'nexmark': report})} The previous release is commit {report['release']}. [Raw result](figures/nexmark.json).",
+        f"The host gave {100 * report['stolen']['median']:.0f} % of this machine's processor time to other machines in the median turn, "
+        f"and {100 * report['stolen']['max']:.0f} % at most.",
         *comparison(
             report,
             "**Go.** Ratios are of events per core-second unless the column names another figure. The geometric mean covers `map`, `sliding`,\n"

@@ -187,7 +187,7 @@ func (b *bench) takeTurn(ctx context.Context, s system, r row, events, round int
 	if !s.runs(r) || slices.ContainsFunc(b.turns, failed) {
 		return nil
 	}
-	began := time.Now()
+	began, ticks := time.Now(), machine.ReadTicks()
 	switch err := b.measure(ctx, s, r, &t); {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
@@ -197,6 +197,7 @@ func (b *bench) takeTurn(ctx context.Context, s system, r row, events, round int
 	case err != nil:
 		t.Error = err.Error()
 	}
+	t.Stolen = machine.ReadTicks().StolenSince(ticks)
 	fmt.Fprintf(os.Stderr, "%s  (%.0f s)\n", t, time.Since(began).Seconds())
 	b.turns = append(b.turns, t)
 	file, err := os.OpenFile(filepath.Join(b.dir, "turns.jsonl"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)

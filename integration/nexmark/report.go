@@ -16,6 +16,7 @@ type report struct {
 	Machine machine.Description `json:"machine"`
 	Commit  string              `json:"commit"`
 	Release string              `json:"release"`
+	Stolen  spread              `json:"stolen"`
 	Rows    []figures           `json:"rows"`
 	Ratios  []ratio             `json:"ratios"`
 	Means   []mean              `json:"means"`
@@ -83,6 +84,7 @@ var comparisons = []struct{ system, peers string }{
 
 // summarize fills in the figures of the report.
 func (r *report) summarize(turns []turn) {
+	r.Stolen = spreadOf(turns, func(t turn) float64 { return t.Stolen })
 	var order []subject
 	of := map[subject][]turn{}
 	for _, t := range turns {

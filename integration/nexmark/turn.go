@@ -26,6 +26,8 @@ type turn struct {
 	Events int64     `json:"events"`
 	System string    `json:"system"`
 	Load   float64   `json:"load"`
+	// Stolen is the share of the machine's processor time that its host gave to other machines during the turn.
+	Stolen float64 `json:"stolen"`
 
 	Seconds        float64 `json:"seconds,omitempty"`
 	ProgramSeconds float64 `json:"program_core_seconds,omitempty"`
@@ -51,8 +53,8 @@ func (t turn) String() string {
 	case t.Row == idle:
 		return head + fmt.Sprintf("%9.4f cores", t.cores())
 	}
-	return head + fmt.Sprintf("%9.0f events per core-second, %9.0f per second, nodes %2.0f %%, %5d MiB",
-		t.perCoreSecond(), t.perSecond(), 100*t.nodesPart(), t.PeakBytes>>20)
+	return head + fmt.Sprintf("%9.0f events per core-second, %9.0f per second, nodes %2.0f %%, %5d MiB, %2.0f %% stolen",
+		t.perCoreSecond(), t.perSecond(), 100*t.nodesPart(), t.PeakBytes>>20, 100*t.Stolen)
 }
 
 // exitUnsupported is the exit code of a program that cannot run its row.
