@@ -29,15 +29,17 @@ declare -A commands=(
   [jobs]='bin/holdfast bench jobs'
 )
 order=(failover flush jobs path path-large cuts publish publish-half recovery recovery-region intake count count-rocksdb count-memory count-intervals clients simple exchange windows timers slow nexmark)
-# The groups of integration/nexmark/README.md that are published. -rounds changes only the groups that name no rounds.
+# The groups of integration/nexmark/README.md that are published. Quix Streams gets fewer events, because it takes minutes for more.
 nexmark=(
   'nodes,nodes-released/idle/2000000/3'
   'loop,go,flink/heap/2000000/3'
-  'java/five/2000000'
-  'go,flink/last:rocksdb,interval,table,top,sliding:even,join:even/1000000'
-  'go,flink/map:large,join:large/200000'
-  'python,python-released,quix,bytewax/five/100000'
-  'python,python-released/left-interval/20000'
+  'java/five/2000000/3'
+  'go,flink/last:rocksdb/1000000/3'
+  'python,python-released,bytewax/five/400000/3'
+  'go,flink/sliding:even,join:even,interval,table,top/1000000/1'
+  'go,flink/map:large,join:large/200000/1'
+  'python,quix/five/100000/1'
+  'python,python-released/left-interval/20000/1'
 )
 for name in "${@:-${order[@]}}"; do
   if [ "$name" = nexmark ]; then

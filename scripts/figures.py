@@ -178,7 +178,7 @@ def headline() -> str:
     """The few figures of the README."""
     rows = []
     if report := result("nexmark"):
-        for system, peer in ("go", "flink"), ("java", "flink"), ("python", "quix or bytewax"), ("go", "loop"):
+        for system, peer in ("go", "flink"), ("java", "flink"), ("python", "bytewax"), ("python", "quix"), ("go", "loop"):
             if m := mean(report, system, peer):
                 each = [r["per_core_second"]["median"] for r in ratios(report, system, peer) if r["row"] in m["rows"]]
                 text = f"{number(m['per_core_second'])} times (geometric mean of {len(each)} cases, from {number(min(each))} to {number(max(each))})"
