@@ -39,6 +39,10 @@ class Builtin(Function):
         """Returns what takes many values at once, as `stages.Combine` describes it, or None if each has to come alone."""
         return None
 
+    def sweeper(self) -> Callable[..., Any] | None:
+        """Returns what takes many timers at once, as `timekeeper.Sweep` describes it, or None if each has to come alone."""
+        return None
+
     def open(self, runtime_context: RuntimeContext) -> None:
         operator: Any = runtime_context._operator
         self._operator, self._task, self._time = operator, operator.task, operator.time

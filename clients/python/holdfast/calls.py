@@ -51,7 +51,7 @@ def each(
         call = task.waiting(call, single=kind in ("Map", "Filter", "CoMap"))  # type: ignore[union-attr]
     if isinstance(function, Builtin):
         function.connect(out, sides, own)
-        operator.time.call = function.on_timer
+        operator.time.call, operator.time.sweep = function.on_timer, function.sweeper()
         task.time.add(operator)
         return function.quick(call)
     context, counts, emitted = ProcessContext(operator), task.totals.counts, task.totals.of(uid).output()

@@ -7,7 +7,7 @@ import io
 import logging
 import operator
 import struct
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, AnyStr
 
 from google.protobuf.message import Message
@@ -35,6 +35,7 @@ class Codec:
     give: Callable[[Any], Any] = same
     type: Any = None  # the class of values that are held as they are
     column: str = ""  # the format of struct where every value has 8 bytes, s for texts
+    untyped: bool = False  # it is JSON without a declared type
 
     def fits(self, values: list[Any]) -> bool:
         """Whether values of the type can all be stored."""
@@ -134,7 +135,7 @@ def codec_of(type_: Any, state: str, renamed: Mapping[str, str] | None = None) -
         except (ValueError, TypeError, ArithmeticError, LookupError) as error:
             raise StateError(f"{state}: {error}") from error
 
-    return Codec("json", same, same, hold, give)
+    return Codec("json", same, same, hold, give, untyped=type(json) is ExactJson)
 
 
 def _holding(codec: Codec, state: str) -> Callable[[Any], Any]:
@@ -179,6 +180,12 @@ def _message(type_: Any, state: str) -> Codec:
 def chunk(value: bytes) -> bytes:
     """A length and as many bytes: a part of a list or a map."""
     return _LENGTH.pack(len(value)) + value
+
+
+def chunked(values: Iterable[bytes]) -> bytes:
+    """Many such parts, one after the other."""
+    pack = _LENGTH.pack
+    return b"".join([pack(len(value)) + value for value in values])
 
 
 def chunks(data: bytes, timed: bool, parts: int) -> list[tuple[Any, ...]]:

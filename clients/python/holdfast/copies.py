@@ -33,6 +33,7 @@ Code that runs for each value looks here before it calls `copied`."""
 
 log = logging.getLogger("holdfast")
 _unchanging = UNCHANGING.issuperset
+_PLAIN = frozenset(UNCHANGING)  # none of them owns a resource
 
 
 def copied(value: Any) -> Any:
@@ -70,7 +71,8 @@ def shallow_copier(value: Any) -> Callable[[], Any] | None:
 
 def _fixed(values: Iterable[Any]) -> bool:
     """Reports whether none of the values can be changed. UNCHANGING also has the classes that own a resource."""
-    return all(kind in UNCHANGING and not hasattr(kind, "__del__") for kind in set(map(type, values)))
+    kinds = set(map(type, values)) - _PLAIN
+    return not kinds or all(kind in UNCHANGING and not hasattr(kind, "__del__") for kind in kinds)
 
 
 def repeats(values: list[Any]) -> bool:

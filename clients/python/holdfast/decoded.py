@@ -4,9 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
+from math import isfinite
 from typing import Any
 
+import msgspec
+
 from .copies import shallow_copier
+from .exactjson import EXACT, MARK, decode, encode
 
 MOST_VALUES = 2048  # of one state; then all are forgotten
 MOST_BYTES = 2048  # of a value that is kept
@@ -19,11 +23,45 @@ class Decoded:
     decoded each time, which is the quickest way to copy it. Values are found by their bytes, so nothing here has to be told of
     an update, of an undo, or of a key that leaves the working copy."""
 
-    __slots__ = ("_give", "_makers")
+    __slots__ = ("_give", "_untyped", "_makers")
 
-    def __init__(self, give: Callable[[bytes], Any]) -> None:
-        self._give = give
+    def __init__(self, give: Callable[[bytes], Any], untyped: bool = False) -> None:
+        self._give, self._untyped = give, untyped
         self._makers: dict[bytes, Callable[[], Any] | None] = {}  # None: it was read once
+
+    def holder(self, hold: Callable[[Any], bytes], most: int, keeps: bool) -> Callable[[Any], bytes]:
+        """Returns what does the work of `hold` for a state without a type. A dict of numbers and texts with at most `most` bytes,
+        which is what most records are, goes straight to the encoder. With `keeps` it also stays decoded for its next reader."""
+        makers, most = self._makers, min(most, MOST_BYTES) if keeps else most
+
+        def hold_flat(value: Any) -> bytes:
+            if type(value) is not dict:
+                return hold(value)
+            for key, part in value.items():
+                if type(key) is not str or type(part) not in EXACT and not (type(part) is float and isfinite(part)):
+                    return hold(value)
+            try:
+                held = encode(value)
+            except (ValueError, ArithmeticError):  # such as half a surrogate pair
+                return hold(value)
+            if len(held) > most:
+                return hold(value)
+            if keeps:
+                if len(makers) >= MOST_VALUES:
+                    makers.clear()
+                makers[held] = value.copy().copy
+            return held
+
+        return hold_flat
+
+    def give_all(self, cells: list[bytes]) -> list[Any]:
+        """Gives the elements of a list. Many lists are read only once, so the first reading notes only its first element."""
+        if not self._untyped or cells[0] in self._makers:
+            return list(map(self.give, cells))
+        try:
+            return [self.give(cells[0])] + [self._give(held) if held[:1] == MARK else decode(held) for held in cells[1:]]
+        except (ValueError, msgspec.DecodeError):  # `give` takes more, and words the error
+            return list(map(self.give, cells))
 
     def give(self, held: bytes) -> Any:
         makers = self._makers

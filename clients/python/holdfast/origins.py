@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import chain, groupby
+from itertools import chain
 from typing import Any, NamedTuple
 
 from ._proto import operator_pb2 as pb
+from .positions import runs
 
 NOWHERE = 0
 """The number of the split of what comes from no single record."""
@@ -97,10 +98,10 @@ class Origins:
 
     def by_split(self, start: int, stop: int) -> dict[int, Sequence[int]]:
         """Returns the indexes of some records by the numbers of their splits. Those of a split mostly follow each other."""
-        runs: dict[int, list[range]] = {}
-        for number, run in groupby(self._part(self._all_splits(), range(start, stop))):
-            runs.setdefault(number, []).append(range(start, start := start + len(list(run))))
-        return {number: some[0] if len(some) == 1 else list(chain.from_iterable(some)) for number, some in sorted(runs.items())}
+        rows: dict[int, list[range]] = {}
+        for number, length in runs(self._part(self._all_splits(), range(start, stop))):
+            rows.setdefault(number, []).append(range(start, start := start + length))
+        return {number: some[0] if len(some) == 1 else list(chain.from_iterable(some)) for number, some in sorted(rows.items())}
 
     def times_for_windows(self, records: Sequence[int]) -> Sequence[int]:
         """The same, where a revision has the lowest time."""
@@ -163,8 +164,8 @@ class Origins:
         if len(self._topics) > 1:
             return [self._number((self._source, *name)) for name in zip(self._of_records("topic"), partitions)]
         splits: list[int] = []
-        for partition, run in groupby(partitions):
-            splits += [self._number((self._source, self._records[0].topic(), partition))] * len(list(run))
+        for partition, length in runs(list(partitions)):
+            splits += [self._number((self._source, self._records[0].topic(), partition))] * length
         return splits
 
     def _splits_of_edge(self, batch: pb.OutputBatch) -> list[int]:

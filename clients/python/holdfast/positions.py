@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
+from itertools import groupby
 from typing import Any
 
 from ._proto import job_pb2 as job
@@ -11,13 +12,23 @@ from ._proto import operator_pb2 as pb
 Split = tuple[str, int]  # topic, partition
 
 
+def runs(column: list[int]) -> list[tuple[int, int]]:
+    """Returns the values of a column, each with how often it stands there in a row. Most batches come from one partition."""
+    if column and column[0] == column[-1] and column.count(column[0]) == len(column):
+        return [(column[0], len(column))]
+    return [(value, len(list(run))) for value, run in groupby(column)]
+
+
 def last_records(records: list[Any], splits: Collection[Split]) -> dict[Split, Any]:
     """Returns the last of some records for each split that has one."""
     if len(splits) == 1:
         return dict.fromkeys(splits, records[-1])
     if len(topics := {topic for topic, _ in splits}) > 1:
         return {(record.topic(), record.partition()): record for record in records}
-    last = dict(zip(map(type(records[0]).partition, records), records))
+    last, end = {}, 0
+    for partition, length in runs(list(map(type(records[0]).partition, records))):
+        end += length
+        last[partition] = records[end - 1]
     return {(topic, partition): record for topic in topics for partition, record in last.items()}
 
 

@@ -138,7 +138,7 @@ class Stage:
         """Adds the entries that were missing, once the copy has them."""
         for i, (table, entries) in enumerate(zip(self.tables, self.entries)):
             if not all(entries):
-                self.entries[i] = [entry or table.entries[key] for key, entry in zip(self.keys, entries)]
+                self.entries[i] = list(map(table.entries.__getitem__, self.keys))
 
     def run(self, start: int, stop: int, inbox: Any) -> int:
         """Processes records from start to stop, and ends after the current one if the inbox has something. Returns

@@ -25,7 +25,8 @@ class State:
     """The base of all keyed states. State belongs to the key of the current record, and may be used only while that record is
     processed."""
 
-    __slots__ = ("_table", "_copy", "_ttl_ms", "_ttl", "_keep", "_hold", "_give", "_default", "_type", "_short")
+    __slots__ = ("_table", "_copy", "_ttl_ms", "_ttl", "_keep", "_hold", "_give", "_give_all", "_default", "_type", "_short")
+    _read_soon = False  # what was written is likely to be read by the next record of its key
 
     def __init__(self, table: Table, copy: WorkingCopy, ttl: StateTtlConfig | None, default: Any = None) -> None:
         self._table, self._copy, self._default = table, copy, default
@@ -35,8 +36,12 @@ class State:
         self._short = table.most() // 4 - PART_BYTES  # characters or bytes with which a value cannot be too large
         if codec.type not in (int, float, bool):
             self._hold = self._hold_bounded
+        self._give_all: Callable[[list[Any]], list[Any]] = lambda cells: list(map(codec.give, cells))
         if codec.name == "json":
-            self._give = Decoded(codec.give).give
+            decoded = Decoded(codec.give, codec.untyped)
+            self._give, self._give_all = decoded.give, decoded.give_all
+            if codec.untyped:
+                self._hold = decoded.holder(self._hold, self._short, self._read_soon)
 
     def _hold_bounded(self, value: Any) -> Any:
         """Refuses a value above the limit at once, so that the record that makes it is the one that fails."""
@@ -153,6 +158,7 @@ class HeldValueState(ValueState[T]):
     """A value that has a TTL, or that a program could change. Its default comes from a function, each time another one."""
 
     __slots__ = ()
+    _read_soon = True
 
     def __init__(
         self, table: Table, copy: WorkingCopy, ttl: StateTtlConfig | None, default: Callable[[], Any] = lambda: None
@@ -251,7 +257,11 @@ class AggregatingState(Generic[T, V]):
 class ListState(State, Generic[T]):
     """A list. Adding an element sends only that element to the node."""
 
-    __slots__ = ()
+    __slots__ = ("_plain",)
+
+    def __init__(self, table: Table, copy: WorkingCopy, ttl: StateTtlConfig | None, default: Any = None) -> None:
+        super().__init__(table, copy, ttl, default)
+        self._plain = copy.divides and not self._ttl_ms  # an element needs no time, and the list as a whole has no limit
 
     def get(self) -> list[T]:
         """A copy of the list."""
@@ -267,9 +277,8 @@ class ListState(State, Generic[T]):
             elif self._refreshes() and len(live) == len(cells):
                 self._replace([held for _, held in live])
             cells = [cell for cell in cells if self._visible(self._over(cell[0], now))]
-        give = self._give
         try:
-            return [give(held) for _, held in cells]
+            return self._give_all([held for _, held in cells]) if cells else []
         except StateError as error:
             raise self._at_key(error) from error.__cause__
 
@@ -277,7 +286,13 @@ class ListState(State, Generic[T]):
         return iter(self.get())
 
     def add(self, value: T) -> None:
-        self._append([self._hold(value)])
+        held, table = self._hold(value), self._table
+        entry = table.current
+        if entry.generation == table.generation and entry.value and table.undo is None and self._plain:
+            entry.value.append((0, held))
+            entry.change[1].append(held)
+        else:
+            self._append([held])
 
     def add_all(self, values: Iterable[T]) -> None:
         if added := [self._hold(value) for value in values]:

@@ -5,19 +5,21 @@ Nodes have the timers. Here are only those that changed and are not known to be 
 from __future__ import annotations
 
 import heapq
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
+from itertools import islice
 from typing import Any, NamedTuple
 
 from .codec import BYTES
 from .errors import USER_CODE, Failure, StateError
 from .failures import Unit
 from .keys import Keys
-from .timerkeys import behind, read_timer, timer_key, type_name, type_of
+from .timerkeys import behind, read_timer, timer_key, timer_keys, type_name, type_of
 from .timers import BEGIN_OF_TIME, DATA_TIME, END_OF_TIME, EVENT_TIME, PENDING, TimeDomain
 from .units import fatal
 from .workingcopy import DELETE, NO_ENTRY, PUT, Columns, Entry, Table, Values, WorkingCopy
 
 PAGE = 4096  # timers that are asked for at a time, with the state of their keys
+SWEPT = 256  # timers that are taken out together; an event interrupts them, and the rest is put back
 TRIM_FROM = 10_000  # changes that are remembered before it is looked which of them are stored
 LONGEST_NAME = 200  # characters
 MOST_AT_END = 1000  # event timers that the timers of one key may set once time has ended
@@ -37,6 +39,9 @@ class Due(NamedTuple):
 
 Ask = Callable[[Table, "int | None", bytes], Due]
 """Asks for the timers of a state up to a time, None for the clock of the node, behind one of them."""
+Sweep = Callable[[int, list[Entry]], "tuple[int, dict[int, list[Any]]]"]
+"""Takes the event timers of one moment, by the entries of their keys, in their order. It stops after one if the attempt has an
+event. Returns how many it has taken, which may be none, and the keys that need another timer, by its time."""
 
 
 class TimerValues(Values):
@@ -56,25 +61,81 @@ class Timers:
         copy.tables.append(self.table)
         self.next = BEGIN_OF_TIME  # nothing that only the node knows is due before
         self._until = BEGIN_OF_TIME - 1  # all up to here were asked for
-        self._ahead: list[Item] = []  # a heap of later ones, some of which are on their way to the node
+        self._ahead: dict[int, list[Item]] = {}  # later ones by their times, some of which are on their way to the node
+        self._times: list[int] = []  # a heap of those times
         self._trim_at = TRIM_FROM
         self._due: set[Item] = set()
         self._order: list[Item] = []  # a heap; what is not in the set any more does not count
+        self._limit: Item | None = None  # the last one that may fire before the node is asked for more
+        self._unwritten: set[Item] = set()  # due ones that are not in the table: the node never hears of those that fire in time
 
     def set(self, item: Item, timestamp: int) -> bool:
         """Sets a timer; true if it is due already."""
         if not self._put(item, b""):
             return False  # it is set
         if timestamp > self._until:
-            heapq.heappush(self._ahead, item)
-            if timestamp < self.next:
-                self.next = timestamp
+            self._ahead_at(timestamp).append(item)
             return False
         self._add(item)
         return True
 
+    def set_all(self, items: list[bytes], timestamp: int) -> None:
+        """Sets timers of one time, outside of all units. Whoever sets some that are due already calls `write` before a cut."""
+        if timestamp > self._until:
+            self._ahead_at(timestamp).extend(self._put_all(items))
+            return
+        new = [item for item in items if item not in self._due]
+        self._unwritten.update(new)
+        self.take_back(new)
+
+    def is_due(self, timestamp: int) -> bool:
+        """Reports whether a timer for this time would be due at once."""
+        return timestamp <= self._until
+
+    def write(self) -> None:
+        """Notes for the node what `set_all` has kept from it."""
+        if self._unwritten:
+            self._put_all(sorted(self._unwritten))
+            self._unwritten.clear()
+
+    def _put_all(self, items: list[bytes]) -> list[bytes]:
+        """Notes for the node that timers are set. Returns those that were not known to be."""
+        entries = [entry for entry in self._entries(items) if entry.value is None]
+        self.table.put_all(entries, b"")
+        return [entry.key for entry in entries]
+
+    def _entries(self, items: list[bytes]) -> list[Entry]:
+        known = self.table.entries
+        return [known.get(item) or known.setdefault(item, Entry(item, None)) for item in items]
+
+    def _ahead_at(self, timestamp: int) -> list[Item]:
+        if timestamp not in self._ahead:
+            self._ahead[timestamp] = []
+            heapq.heappush(self._times, timestamp)
+        if timestamp < self.next:
+            self.next = timestamp
+        return self._ahead[timestamp]
+
+    def take_others(self, timestamp: int) -> list[bytes]:
+        """Takes out the further timers of the time that `due` has come to, at most SWEPT of them."""
+        last = behind(timestamp)
+        return list(islice(self._take(last if self._limit is None else min(last, self._limit)), SWEPT))
+
+    def take_back(self, items: list[Item]) -> None:
+        """Lets timers be due that were taken out, and have not fired."""
+        self._due.update(items)
+        for item in items:
+            heapq.heappush(self._order, item)
+
+    def delete_all(self, items: list[bytes]) -> None:
+        """Deletes timers that were taken out and have fired, outside of all units."""
+        written = [item for item in items if item not in self._unwritten or item in self.table.entries]
+        self.table.put_all(self._entries(written), None)
+        self._unwritten.difference_update(items)
+
     def delete(self, item: Item) -> None:
         self._put(item, None)
+        self._unwritten.discard(item)
         if item in self._due:
             self._due.remove(item)
             if self.table.undo is not None:
@@ -122,6 +183,7 @@ class Timers:
             self._begin(until)
         self._until = max(self._until, until)
         while more:
+            self.write()
             stored = self.table.acknowledged
             page = ask(self.table, None if by_clock else until, after)
             items = list(zip(page.timers, page.groups)) if page.groups else page.timers
@@ -131,29 +193,34 @@ class Timers:
             more = page.next is not None and page.next <= until and bool(items)
             if more:
                 after = page.timers[-1]
-                yield from self._take((after, 1 << 31) if page.groups else after)
+                self._limit = (after, 1 << 31) if page.groups else after
+                yield from self._take(self._limit)
             elif page.next is not None:
                 self.next = min(self.next, page.next)
+        self._limit = None
         yield from self._take(None)
 
     def _begin(self, until: int) -> None:
         """Timers up to this time are due that are on their way to the node, and may not be there when it is asked."""
-        ahead, stored, last, passed = self._ahead, self.table.acknowledged, behind(until), []
-        while ahead and _key(ahead[0]) < last:
-            passed.append(heapq.heappop(ahead))
+        times, stored, passed = self._times, self.table.acknowledged, []
+        while times and times[0] <= until:
+            passed += self._ahead.pop(heapq.heappop(times))
         leaving = [item for item in passed if (entry := self._leaving(item, stored)) and entry.value is not None]
         self._all_back([item for item in leaving if item not in self._due])
         if len(self.table.entries) > self._trim_at:
             self._trim()
-        self.next = read_timer(_key(ahead[0]))[0] if ahead else NEVER
+        self.next = self._times[0] if self._times else NEVER
 
     def _trim(self) -> None:
         """Forgets what the node has."""
         table = self.table
         for key in [key for key, entry in table.entries.items() if entry.generation <= table.acknowledged]:
             del table.entries[key]
-        self._ahead = [item for item in self._ahead if (item if type(item) is bytes else item[::-1]) in table.entries]
-        heapq.heapify(self._ahead)
+        self._ahead = {
+            time: kept for time, items in self._ahead.items()
+            if (kept := [item for item in items if (item if type(item) is bytes else item[::-1]) in table.entries])
+        }
+        self._times = sorted(self._ahead)
         self._trim_at = max(TRIM_FROM, 2 * len(table.entries))
 
     def _leaving(self, item: Item, stored: int) -> Entry | None:
@@ -179,6 +246,7 @@ class OperatorTime:
         self.reached = self.data_time = BEGIN_OF_TIME  # of an operator with timers: the times whose timers fire or have fired
         self.loading = False  # it waits for its table, and none of its timers fires
         self.call: Callable[[int, Any, str], None] | None = None  # fires a timer of the key in hand
+        self.sweep: Sweep | None = None  # fires many event timers at once
         self._builtin = False
         self._key_type: str | None = None  # as the timers name it, once one was set
         self._set_at_end: dict[Any, int] = {}  # by the keys
@@ -205,6 +273,27 @@ class OperatorTime:
         due = (self.timers.get(domain) or self._timers(domain)).set(self._item(timestamp, name), timestamp)
         if due and domain is not DATA_TIME and not (event and self._task.strict):
             self._task.time.overdue()
+
+    def set_timers(self, timestamp: int, keys: list[Any]) -> None:
+        """Sets an event timer of a window for each of some keys, which are as the working copy has them."""
+        timers, operator = self.timers[EVENT_TIME], self._operator
+        if self._task.undo is None and not self._task.copy.co_partitioned and not timers.is_due(timestamp):
+            return timers.set_all(self.items(timestamp, keys), timestamp)
+        for key in keys:
+            operator.key, operator.tables[0].current = key, operator.tables[0].entries[key]
+            self.set_timer(EVENT_TIME, timestamp, "")
+
+    def items(self, timestamp: int, keys: Iterable[Any]) -> list[bytes]:
+        """Returns the timers without a name that some keys have at a time."""
+        return timer_keys(timestamp, map(self._operator.keys.codec.encode, keys), self._type())
+
+    def _type(self) -> str:
+        """Returns the type of the keys as the timers name it."""
+        if self._key_type is None:
+            keys = self._operator.keys
+            plain = self._builtin and keys.is_known_at_restore(self._task.checkpoints)  # as other clients have it
+            self._key_type = "" if plain else type_name(keys.known_type)
+        return self._key_type
 
     def _may_set_at_end(self) -> bool:
         """Counts a timer that is set after the end of time, when each fires at once and so may set the next one for ever."""
@@ -239,11 +328,7 @@ class OperatorTime:
         if name and ("\0" in name or len(name) > LONGEST_NAME):
             raise StateError(f"the name of a timer may have at most {LONGEST_NAME} characters, and no NUL: {name!r:.100}")
         held, keys = operator.held_key(), operator.keys
-        if (type_ := self._key_type) is None:
-            plain = self._builtin and keys.is_known_at_restore(self._task.checkpoints)  # as other clients have it
-            type_ = self._key_type = "" if plain else type_name(keys.known_type)
-        if former:
-            type_ = type_name(keys.known_type)
+        type_ = type_name(keys.known_type) if former else self._type()
         if not self._task.copy.co_partitioned:
             return timer_key(timestamp, keys.codec.encode(held), name, type_)
         return timer_key(timestamp, keys.codec.encode(held[1]), name, type_), held[0]
@@ -341,6 +426,8 @@ class Timekeeper:
         task, call = self._task, operator.time.call
         known: dict[Item, tuple[int, str, Any]] = {}  # of the newest page
         last: tuple[Any, Item] = None, b""
+        sweeps = operator.time.sweep and timers.domain is EVENT_TIME and task.undo is None and not task.copy.co_partitioned
+        unswept = None  # a time whose timers have to fire one by one
 
         def turn(items: list[Item]) -> None:
             self.pause(True)
@@ -354,9 +441,15 @@ class Timekeeper:
                 timers.delete(item)
                 continue
             if self.events:
+                timers.write()
                 self.pause(False)
-            timers.delete(item)
             self.fired, task.hand, task.several, task.at, last = True, ((), (), 0), False, timestamp, (timer, item)
+            if sweeps and timestamp != unswept:
+                if swept := self._sweep(operator, timers, item, timestamp, known):
+                    task.at, last = None, swept
+                    continue
+                unswept = timestamp
+            timers.delete(item)
             if task.undo is not None:
                 task.undo.steps.clear()
             operator.hand(held, task)
@@ -372,9 +465,28 @@ class Timekeeper:
         for table in operator.tables:
             table.current = NO_ENTRY
 
+    def _sweep(
+        self, operator: Any, timers: Timers, first: bytes, timestamp: int, known: dict[Item, tuple[int, str, Any]]
+    ) -> tuple[Any, Item] | None:
+        """Fires a timer together with the others of its time. Returns the last one that has fired, or None if none has."""
+        items, done = [first, *timers.take_others(timestamp)], 0
+        read = [known.pop(item) if item in known else self._read(operator, item) for item in items]
+        keys = [key for _, name, key in read if not name]
+        if len(distinct := set(keys)) == len(items):
+            self._fetch(operator, distinct)
+            done, wakes = operator.time.sweep(timestamp, list(map(operator.tables[0].entries.__getitem__, keys)))
+            timers.delete_all(items[:done])
+            for time, waking in wakes.items():
+                timers.set_all(later := operator.time.items(time, waking), time)
+                if timers.is_due(time):
+                    known.update({item: (time, "", key) for item, key in zip(later, waking)})
+        timers.take_back(items[done or 1 :])
+        known.update(zip(items[done or 1 :], read[done or 1 :]))
+        return (read[done - 1], items[done - 1]) if done else None
+
     def _fetch(self, operator: Any, keys: set[Any]) -> None:
         """Gets the state of many keys at a time."""
-        missing = [(table, {key for key in keys if key not in table.entries}) for table in operator.tables]
+        missing = [(table, keys.difference(table.entries)) for table in operator.tables]
         if any(wanted for _, wanted in missing):
             self._task.fetch([(table, wanted) for table, wanted in missing if wanted])
 
@@ -385,7 +497,3 @@ class Timekeeper:
             keys.begin(type_of(type_ or SCALAR.get(keys.stored, "")))
         held = keys.codec.decode(key)
         return timestamp, name, held if type(item) is bytes else (item[1], held)
-
-
-def _key(item: Item) -> bytes:
-    return item if type(item) is bytes else item[0]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import importlib
 import struct
+from collections.abc import Iterable
 from functools import reduce
 from typing import NamedTuple
 
@@ -51,6 +52,12 @@ def timer_key(timestamp: int, key: bytes, name: str, type_: str) -> bytes:
     """The key of a timer."""
     data = _HEAD.pack(MAGIC, timestamp + SIGN, len(key)) + key
     return data + f"{name}\0{type_}".encode() if type_ else data + name.encode() if name else data
+
+
+def timer_keys(timestamp: int, keys: Iterable[bytes], type_: str) -> list[bytes]:
+    """The keys of timers that have the same time and no name."""
+    pack, time, tail = _HEAD.pack, timestamp + SIGN, f"\0{type_}".encode() if type_ else b""
+    return [pack(MAGIC, time, len(key)) + key + tail for key in keys]
 
 
 def type_name(type_: type | None) -> str:

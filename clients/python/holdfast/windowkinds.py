@@ -5,14 +5,14 @@ from __future__ import annotations
 import dataclasses
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Sequence
-from functools import lru_cache, reduce
+from functools import cache, lru_cache, reduce
 from math import gcd
 from typing import Any
 
 from ._proto import job_pb2 as job
 from .functions import RuntimeContext
 from .timewindows import SessionWindows, TimeWindow, TimeWindows
-from .windowoperators import SMALL, Plan, WindowOperator
+from .windowoperators import FARTHEST, SMALL, Plan, WindowOperator
 from .windowstate import BLOCK, SESSION, SLICE, Parts
 from .workingcopy import Entry
 
@@ -89,13 +89,46 @@ class SlicedWindows(WindowOperator):
     def _apply(self, changes: list[Any], values: list[Any], times: Sequence[int]) -> None:
         table, reached = self._table, self._time.reached
         first_ends = {start: self._next_of(start, reached) for start in {start for _, start, _ in changes}}
+        waking = defaultdict(list)
         for entry, start, part in changes:
             held = entry.value or Parts()
             if start not in held:
-                table.current = entry
-                self._wake(first_ends[start], reached)
+                waking[first_ends[start]].append(entry.key)
             held[start] = part
             table.put(entry, held)
+        for at, keys in waking.items():
+            self._time.set_timers(at, list(dict.fromkeys(keys)))
+
+    def sweeper(self) -> Callable[..., Any] | None:
+        return self._sweep if self._event and len(self._operator.tables) == 1 else None
+
+    def _sweep(self, at: int, entries: list[Entry]) -> tuple[int, dict[int, list[Any]]]:
+        """Does what `_over` does, for many keys, if no window that ends now has to be kept for late values."""
+        window, waking = self._ending_at(at), defaultdict[int, list[Any]](list)
+        if window is None or at >= FARTHEST - self._windows.span or not self._given_up(at, at):
+            return 0, waking
+        (start, end), table, events, done = window, self._table, self._task.time.events, 0
+        next_end = cache(lambda part: self._windows.next_end(part, end))
+        for done, entry in enumerate(entries, 1):  # noqa: B007 - it is returned
+            if (held := entry.value) is None:
+                continue
+            table.current, slices, parts = entry, sorted(held), []
+            for part in slices:
+                if start <= part < end:
+                    parts.append(held[part])
+            if parts:
+                self._result(window, parts, start, end)
+            for part in slices:
+                if (later := next_end(part)) is not None:
+                    waking[later - 1].append(entry.key)
+                    break
+                del held[part]
+                if held.changed:
+                    held.changed -= {part}
+                table.put(entry, held or None)
+            if events:
+                break
+        return done, waking
 
     def _take(self, value: Any, time: int) -> None:
         windows, reached = self._windows, self._reached()

@@ -52,6 +52,10 @@ class PartFormat:
 
     def encode(self, parts: Parts) -> bytes:
         pack, changed = self._head.pack, parts.changed
+        if self._number and not changed and not parts.notes:
+            if self._fields == SLICE:
+                return b"".join([pack(2 * start, parts[start]) for start in sorted(parts)])
+            return b"".join([pack(2 * start, *parts[start]) for start in sorted(parts)])
         rows: list[tuple[Any, ...]]
         if self._fields == SLICE:
             rows = [(2 * start + (start in changed), parts[start]) for start in sorted(parts)]

@@ -12,7 +12,7 @@ from typing import Any
 
 from ._proto import cluster_pb2 as cluster
 from ._proto import operator_pb2 as pb
-from .codec import Codec, chunk, chunks, same, split
+from .codec import Codec, chunk, chunked, chunks, same, split
 from .divided import DividedList, DividedMap, Pages
 from .errors import StateError, TooLargeError
 from .keys import Keys
@@ -69,8 +69,9 @@ class Values:
             held = [cell and cell[1] for cell in held]
         if type(None) not in set(map(type, held)):
             return entries, (bytes([PUT]) * len(held), *self.codec.pack(held))
-        cells = [b"" if value is None else self.codec.encode(value) for value in held]
-        ops = bytes(DELETE if value is None else PUT for value in held)
+        encode = self.codec.encode
+        cells = [b"" if value is None else encode(value) for value in held]
+        ops = bytes([DELETE if value is None else PUT for value in held])
         return entries, (ops, list(map(len, cells)), b"".join(cells))
 
     def load(self, found: bytes, lengths: Sequence[int], data: bytes) -> list[Any]:
@@ -108,6 +109,8 @@ class Parts:
         return [entry for entry, _, _ in operations], (ops, list(map(len, cells)), b"".join(cells))
 
     def load(self, found: bytes, lengths: Sequence[int], data: bytes) -> list[Any]:
+        if not any(found):
+            return [None] * len(lengths)
         cells = zip(found, split(lengths, data))
         return [self.parts(cell) if there == 1 else DIVIDED if there else None for there, cell in cells]
 
@@ -130,8 +133,12 @@ class Elements(Parts):
         return self._size([value for _, value in held or ()])
 
     def operations(self, replaced: bool, parts: list[Any]) -> Iterator[tuple[int, bytes]]:
+        cells = parts if self.codec.encode is same else list(map(self.codec.encode, parts))
         op, operand = PUT if replaced else APPEND, bytearray()
-        for element in map(chunk, parts if self.codec.encode is same else map(self.codec.encode, parts)):
+        if cells and len(whole := chunked(cells)) <= self.most:
+            yield op, whole
+            return
+        for element in map(chunk, cells):
             if operand and len(operand) + len(element) > self.most:
                 yield op, bytes(operand)
                 op, operand = APPEND, bytearray()
@@ -203,6 +210,15 @@ class Table:
             entry.generation = self.generation
             self.dirty.append(entry)
 
+    def put_all(self, entries: Iterable[Entry], value: Any) -> None:
+        """Gives many entries the same plain value."""
+        generation, dirty = self.generation, self.dirty
+        for entry in entries:
+            entry.value = value
+            if entry.generation != generation:
+                entry.generation = generation
+                dirty.append(entry)
+
     def change(self, entry: Entry, replaced: Any = None) -> Any:
         """What changed of a list or a map in this generation, to be added to; or its replacement by other parts."""
         begun = entry.generation == self.generation
@@ -218,7 +234,8 @@ class Table:
     def find(self, keys: Sequence[Any]) -> Sequence[Any]:
         """The entries of keys, None for those that are missing. This waits for memory. A text keeps its hash, and with all
         hashes made before, the loop is so short that a processor looks for several keys at a time."""
-        deque(map(hash, keys), 0)
+        if self.keys.known_type is not int:
+            deque(map(hash, keys), 0)
         return list(map(self.entries.get, keys))
 
     def hand(self, batch: dict[Any, Entry]) -> None:
