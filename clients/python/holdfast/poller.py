@@ -10,6 +10,7 @@ from typing import Any
 
 from ._proto import job_pb2 as job
 from ._proto import operator_pb2 as pb
+from .backlog import Backlog
 from .positions import Positions, Split
 from .session import Inbox
 
@@ -30,7 +31,7 @@ class Batch:
 
 
 class Poller(threading.Thread):
-    """One batch ahead of the processing thread, whose methods are below the line."""
+    """Reads ahead of the processing thread, whose methods are below the line."""
 
     def __init__(self, source: Any, assign: pb.Assign, inbox: Inbox) -> None:
         super().__init__(name="holdfast-poller", daemon=True)
@@ -43,6 +44,7 @@ class Poller(threading.Thread):
         self._added: deque[pb.Split] = deque()
         self._reader: Any = None
         self._opened = False
+        self._backlog = Backlog()
 
     def run(self) -> None:
         reader = None
@@ -68,10 +70,35 @@ class Poller(threading.Thread):
                 reader.add(self._added.popleft())
             batch = reader.poll(BATCH_RECORDS)
             last = batch.last
+            if batch.splits:
+                self._empty_backlog()  # its records were read from the former starts
+            elif self._backlog or self._is_behind(batch):
+                self._reorder(batch)
             if batch.records or batch.splits or batch.ends or last:
                 self._hand_over(batch)
-            else:
+            elif not self._backlog:
                 self._notice_slow()
+
+    def _is_behind(self, batch: Batch) -> bool:
+        """Reports whether more records are waiting, and their order among the partitions could matter to some state."""
+        keeps_state = bool(self._assign.state_ids or self._assign.outputs)
+        more = len(batch.records) == BATCH_RECORDS and not (batch.ends or batch.last)
+        return keeps_state and more and len(self.positions.splits) > 1
+
+    def _reorder(self, batch: Batch) -> None:
+        """Moves the records of a batch to the backlog, which holds records back only as long as more are waiting."""
+        behind = self._is_behind(batch)
+        if batch.records:
+            self._backlog.add(batch.records, one_topic=len({topic for topic, _ in list(self.positions.splits)}) == 1)
+            batch.records = []
+        if not behind:
+            self._empty_backlog()
+        while self._backlog.full() and self._hand_over(Batch(self._backlog.take(BATCH_RECORDS))):
+            pass
+
+    def _empty_backlog(self) -> None:
+        while self._backlog and self._hand_over(Batch(self._backlog.take(BATCH_RECORDS))):
+            pass
 
     def _hand_over(self, batch: Batch) -> bool:
         while not self._room.acquire(timeout=SLOW):
