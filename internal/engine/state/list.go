@@ -46,6 +46,9 @@ func (s *List[T]) Get() ([]T, error) {
 	}
 	var out []T
 	add := func(b []byte) error {
+		if out == nil {
+			out = make([]T, 0, e.CountElements())
+		}
 		v, err := s.codec.Decode(b)
 		out = append(out, v)
 		return err

@@ -36,6 +36,9 @@ func (c *change) add(s statevalue.State, op statevalue.Op, operand []byte) {
 	case s.Kind == statevalue.List && op == statevalue.OpPut && len(operand) == 0:
 		c.op, c.operand = statevalue.OpDelete, nil
 	case c.op == 0 || op == statevalue.OpPut || op == statevalue.OpDelete:
+		if s.Kind == statevalue.List {
+			c.operand = nil // it may be part of the list itself
+		}
 		c.op, c.operand = op, append(c.operand[:0], operand...)
 	case op == statevalue.OpAppend && (c.op == op || c.op == statevalue.OpPut):
 		c.operand = append(c.operand, operand...)

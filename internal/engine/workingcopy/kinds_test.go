@@ -47,6 +47,8 @@ type kindModel struct {
 	cuts   map[int]map[string]string
 	// inRecord: nothing is flushed meanwhile.
 	inRecord bool
+	// tables is how many of kindRules are used, from the first on.
+	tables int
 }
 
 // at returns the stored values of the host behind frame n.
@@ -104,7 +106,7 @@ func texts(t *rapid.T, state map[string][]byte) map[string]string {
 }
 
 func (m *kindModel) entry(t *rapid.T) Entry {
-	state := rapid.Uint32Range(1, uint32(len(kindRules))).Draw(t, "state")
+	state := rapid.Uint32Range(1, uint32(m.tables)).Draw(t, "state")
 	e := m.store.Table(state).Entry(0, []byte(rapid.SampledFrom([]string{"", "a", "b"}).Draw(t, "key")))
 	if !m.store.byID[state].blind {
 		m.fetch(t)
@@ -293,11 +295,16 @@ func (m *kindModel) changeMap(t *rapid.T, e Entry, text string) {
 	}
 }
 
-func TestKinds_EveryReachableAnswerIsTheTruth(t *testing.T) {
+func TestKinds_EveryReachableAnswerIsTheTruth(t *testing.T) { checkKinds(t, len(kindRules)) }
+
+// A list without a TTL shares its memory with its changes, so it gets longer histories.
+func TestKinds_ListsAlone(t *testing.T) { checkKinds(t, 1) }
+
+func checkKinds(t *testing.T, tables int) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := &kindModel{
 			store: New(Options{MaxBytes: rapid.IntRange(0, 3000).Draw(t, "max")}),
-			truth: map[string]string{}, cuts: map[int]map[string]string{},
+			truth: map[string]string{}, cuts: map[int]map[string]string{}, tables: tables,
 		}
 		for id, r := range kindRules {
 			m.store.Table(id).SetRules(r)

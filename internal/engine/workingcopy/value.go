@@ -44,6 +44,12 @@ func (e Entry) Apply(op statevalue.Op, operand []byte) error {
 	if d.divided && (op == statevalue.OpPut || op == statevalue.OpDelete) {
 		// Nothing of the parts is left.
 		d.divided, d.known, d.value, e.found = false, true, nil, false
+		*c = change{op: statevalue.OpDelete}
+	}
+	if d.known && r.State.Kind == statevalue.List && r.State.TTLMs == 0 {
+		e.applyToList(c, op, operand)
+		e.settle()
+		return nil
 	}
 	if d.known {
 		if e.over() {
@@ -84,7 +90,7 @@ func (e Entry) combine(op statevalue.Op, operand []byte) (err error) {
 	}
 	d.value = append(d.value[:0], s.scratch...)
 	if !e.found {
-		d.value = d.value[:0]
+		d.value = nil
 	}
 	return nil
 }
