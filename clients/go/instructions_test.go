@@ -9,6 +9,7 @@ import (
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/engine/edgecodec"
 	"github.com/holdfast-io/holdfast/internal/engine/faketest"
 	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 	"github.com/holdfast-io/holdfast/internal/instructions"
@@ -66,6 +67,37 @@ func TestInstructions_JSON(t *testing.T) {
 					t.Fatal(err, decodeErr)
 				}
 			}
+			m.End()
+		}
+	})
+}
+
+// What it costs to write a struct into state, and to send it to another subtask. Neither allocates.
+func TestInstructions_EncodeStruct(t *testing.T) {
+	type bid struct {
+		Auction, Price int64
+		URL            string
+		Tags           []string
+	}
+	plain, err := statecodec.New[bid]()
+	require.NoError(t, err)
+	state := statecodec.Watch(statecodec.Cached(plain, true), func(lost string) { t.Error(lost) })
+	edge, err := edgecodec.New[bid]()
+	require.NoError(t, err)
+	value, room := bid{Auction: 1000, Price: 123456, URL: "https://shop.example/abcdefghijklmno"}, make([]byte, 0, 256)
+	encode := func(times int) {
+		for range times {
+			_, stateErr := state.Encode(room, value)
+			if _, err := edge.Encode(room, value); err != nil || stateErr != nil {
+				t.Fatal(err, stateErr)
+			}
+		}
+	}
+	encode(1000) // the first values are decoded again as a check
+	instructions.Check(t, fewRecords, func(m *instructions.Meter) {
+		for m.More() {
+			m.Begin()
+			encode(fewRecords)
 			m.End()
 		}
 	})

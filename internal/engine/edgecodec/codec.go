@@ -107,12 +107,14 @@ func derived[T any]() (Codec[T], error) {
 	}
 	// Values are read and made here, so that none is made for reflect alone.
 	room, zero := new(T), *new(T)
-	in := reflect.ValueOf(room).Elem()
+	leaves := c.leaves(reflect.ValueOf(room).Elem())
 	w, r := new(writer), new(reader)
 	first := func(b []byte) (T, []byte, error) {
 		*room = zero // a panic may have left something
 		*r = reader{b: b}
-		c.read(r, in)
+		for i := range leaves {
+			leaves[i].read(r, leaves[i].value)
+		}
 		v := *room
 		*room = zero
 		return v, r.b, r.err
@@ -122,7 +124,9 @@ func derived[T any]() (Codec[T], error) {
 		Encode: func(dst []byte, v T) ([]byte, error) {
 			*room = v
 			*w = writer{b: dst}
-			c.write(w, in)
+			for i := range leaves {
+				leaves[i].write(w, leaves[i].value)
+			}
 			*room = zero
 			return w.b, w.err
 		},
@@ -163,6 +167,8 @@ func (w *writer) enter() bool {
 type reader struct {
 	b   []byte
 	err error
+	// tail is a copy of the last bytes of b.
+	tail string
 }
 
 func (r *reader) fail(err error) {
@@ -202,6 +208,23 @@ func (r *reader) bytes() []byte {
 	v := r.b[:n:n]
 	r.b = r.b[n:]
 	return v
+}
+
+// sharedBytes is how many bytes at the end of a value are copied at once for all strings among them. It bounds the memory that a short
+// string keeps alive.
+const sharedBytes = 256
+
+func (r *reader) string() string {
+	before := r.b
+	b := r.bytes()
+	left := len(b) + len(r.b)
+	if len(b) == 0 || left > sharedBytes {
+		return string(b)
+	}
+	if r.tail == "" {
+		r.tail = string(before[len(before)-left:])
+	}
+	return r.tail[len(r.tail)-left:][:len(b)]
 }
 
 func (r *reader) uint64() uint64 {

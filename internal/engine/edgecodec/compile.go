@@ -16,8 +16,31 @@ type coder struct {
 	read  func(r *reader, v reflect.Value)
 	// takes: each value has at least one byte.
 	takes bool
-	// fields: it is a struct that goes field by field.
-	fields bool
+	// fields is not nil for a struct that is written field by field.
+	fields []field
+}
+
+// field is a field of a struct, by its index.
+type field struct {
+	at int
+	of *coder
+}
+
+// leaf is a part of a variable, with its coder.
+type leaf struct {
+	*coder
+	value reflect.Value
+}
+
+// leaves splits a variable into its fields, and those into theirs, so that they need not be looked up for each value.
+func (c *coder) leaves(v reflect.Value) (all []leaf) {
+	if c.fields == nil {
+		return []leaf{{c, v}}
+	}
+	for _, f := range c.fields {
+		all = append(all, f.of.leaves(v.Field(f.at))...)
+	}
+	return all
 }
 
 // compiler remembers types, since they may have themselves in them.
@@ -92,7 +115,7 @@ func (c *compiler) make(t reflect.Type, path string) (coder, error) {
 			s := v.String()
 			w.uvarint(uint64(len(s)))
 			w.b = append(w.b, s...)
-		}, read: func(r *reader, v reflect.Value) { v.SetString(string(r.bytes())) }}, nil
+		}, read: func(r *reader, v reflect.Value) { v.SetString(r.string()) }}, nil
 	case reflect.Slice:
 		return c.slice(t, path)
 	case reflect.Array:
@@ -232,12 +255,8 @@ func (c *compiler) pointer(t reflect.Type, path string) (coder, error) {
 
 // structure takes the exported fields. What is in others only the type itself can write.
 func (c *compiler) structure(t reflect.Type, path string) (coder, error) {
-	type field struct {
-		at int
-		of *coder
-	}
-	var fields []field
-	out := coder{fields: true}
+	fields := []field{}
+	var out coder
 	for i := range t.NumField() {
 		f := t.Field(i)
 		if f.Name == "_" || f.Type.Size() == 0 && !f.IsExported() {
@@ -251,12 +270,13 @@ func (c *compiler) structure(t reflect.Type, path string) (coder, error) {
 		if err != nil {
 			return coder{}, err
 		}
-		if !f.IsExported() && !of.fields {
+		if !f.IsExported() && of.fields == nil {
 			return c.marshaled(t, path+"."+f.Name)
 		}
 		fields = append(fields, field{i, of})
 		out.takes = out.takes || of.takes
 	}
+	out.fields = fields
 	out.write = func(w *writer, v reflect.Value) {
 		for _, f := range fields {
 			f.of.write(w, v.Field(f.at))

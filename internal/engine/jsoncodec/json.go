@@ -39,11 +39,36 @@ func Append[T any](dst []byte, v T) ([]byte, error) {
 			return out, nil
 		}
 	default:
-		if b, err := fast.MarshalOf(v); err == nil {
-			return append(dst, b...), nil
+		e, _ := t.encoders.Get().(*encoder[T])
+		if e == nil {
+			e = new(encoder[T])
+			e.stream = fast.NewEncoder(&e.out)
+		}
+		e.value, e.out = v, dst
+		err := e.stream.Encode(&e.value)
+		out := e.out
+		*e = encoder[T]{stream: e.stream}
+		if t.encoders.Put(e); err == nil {
+			return out, nil
 		}
 	}
 	return appendOnHeap(dst, v, json.Marshal)
+}
+
+// encoder writes a value without an allocation, which only the library's interface for streams can do.
+type encoder[T any] struct {
+	stream *fast.Encoder
+	value  T
+	out    appender
+}
+
+// appender collects the JSON of a value, without the line break that a stream has after it.
+type appender []byte
+
+// Write implements io.Writer.
+func (a *appender) Write(b []byte) (int, error) {
+	*a = append(*a, bytes.TrimSuffix(b, []byte("\n"))...)
+	return len(b), nil
 }
 
 func appendOnHeap[T any](dst []byte, v T, marshal func(any) ([]byte, error)) ([]byte, error) {

@@ -19,6 +19,8 @@ type traits struct {
 	bytes bool
 	// float32: a float32, or an interface that may hold one. Between two equally short decimals the library picks the other one.
 	float32 bool
+	// encoders holds idle values of *encoder[T].
+	encoders sync.Pool
 }
 
 var knownTraits sync.Map // reflect.Type to *traits

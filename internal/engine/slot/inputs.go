@@ -116,7 +116,6 @@ func (p *poller) feed(ctx context.Context, from *inputs, index map[uint32]int) {
 
 // columnRoom is used again for each batch of columns.
 type columnRoom struct {
-	data []byte
 	rows []source.Row
 }
 
@@ -132,19 +131,19 @@ func (c *columnRoom) fill(to *source.Batch, from *holdfastv1.OutputBatch, split 
 	if err != nil {
 		return origins{}, err
 	}
-	c.data = append(append(c.data[:0], from.GetKeys()...), from.GetValues()...)
 	c.rows = c.rows[:0]
 	key, value := 0, len(from.GetKeys())
 	for i := range keys {
 		r := source.Row{Offset: began.offset(from, i), TimestampMillis: times[i], Split: int32(split), LeaderEpoch: -1}
 		r.KeyFrom, r.KeyTo, key = place(key, keys[i])
 		r.ValueFrom, r.ValueTo, value = place(value, values[i])
-		if key > len(from.GetKeys()) || value > len(c.data) {
+		if key > len(from.GetKeys()) || value > len(from.GetKeys())+len(from.GetValues()) {
 			return origins{}, errColumns
 		}
 		c.rows = append(c.rows, r)
 	}
-	to.AppendRows(c.data, c.rows)
+	to.AppendRows(from.GetKeys(), c.rows)
+	to.AppendRows(from.GetValues(), nil) // the rows expect the values directly after the keys
 	return began, nil
 }
 

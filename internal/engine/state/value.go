@@ -15,7 +15,7 @@ type Value[T any] struct {
 	op    *chain.Operator
 	index int
 	codec statecodec.Codec[T]
-	// zero is the default value where T is immutable, zeroBytes where it is not.
+	// zero is the default value. If callers could change that value, each of them gets a copy that is decoded from zeroBytes.
 	zero      T
 	zeroBytes []byte
 	scratch   []byte
@@ -32,6 +32,10 @@ func NewValue[T any](op *chain.Operator, d Spec[T], def T) (*Value[T], error) {
 	if c.Mutable && !IsNil(def) {
 		if s.zeroBytes, err = c.Encode([]byte{}, def); err != nil {
 			return nil, fmt.Errorf("state %q: encode the default: %w", d.Name, err)
+		}
+		// A default that is decoded as the zero value has no memory that callers could share.
+		if decoded, err := c.Decode(s.zeroBytes); err == nil && reflect.ValueOf(&decoded).Elem().IsZero() {
+			s.zero, s.zeroBytes = decoded, nil
 		}
 	}
 	s.ttl = d.TTL.Set

@@ -18,14 +18,16 @@ type cache[T any] struct {
 	seed  maphash.Seed
 	slots []cached[T]
 	bytes int
-	// unshare is nil if a copy of a T shares nothing that can be changed. room is where it works.
-	unshare func(reflect.Value)
-	room    *T
+	// room is where values are copied, and shared has the parts of room that refer to other memory.
+	room   *T
+	shared []sharedPart
 }
 
 type cached[T any] struct {
 	encoded []byte
 	value   T
+	// shares is set if a plain copy of the value would share memory with it that can be changed.
+	shares bool
 	// missed is the hash of the last value that was looked for here and not found.
 	missed uint64
 }
@@ -37,16 +39,21 @@ func Cached[T any](c Codec[T], rereads bool) Codec[T] {
 	if c.Name != "json" || len(c.Migrates) > 0 || !copyable(t, nil) {
 		return c
 	}
-	recent := &cache[T]{seed: maphash.MakeSeed(), unshare: unsharer(t), room: new(T)}
+	recent := &cache[T]{seed: maphash.MakeSeed(), room: new(T)}
+	recent.shared = sharedParts(reflect.ValueOf(recent.room).Elem())
 	encode, decode := c.Encode, c.Decode
 	c.Decode = func(b []byte) (T, error) {
 		slot, hash := recent.slot(b)
 		if len(b) > 0 && bytes.Equal(slot.encoded, b) {
-			return recent.copy(slot.value), nil
+			if !slot.shares {
+				return slot.value, nil
+			}
+			recent.copy(&slot.value)
+			return *recent.room, nil
 		}
 		v, err := decode(b)
 		if err == nil && slot.missed == hash { // values that are read only once would push out the others
-			recent.put(slot, b, v)
+			recent.put(slot, b, &v)
 		}
 		slot.missed = hash
 		return v, err
@@ -56,7 +63,7 @@ func Cached[T any](c Codec[T], rereads bool) Codec[T] {
 			out, err := encode(dst, v)
 			if b := out[len(dst):]; err == nil && !mayHaveReplacements(b) {
 				slot, _ := recent.slot(b)
-				recent.put(slot, b, v)
+				recent.put(slot, b, &v)
 			}
 			return out, err
 		}
@@ -77,7 +84,7 @@ func (c *cache[T]) slot(encoded []byte) (*cached[T], uint64) {
 	return &c.slots[hash%cacheSlots], hash
 }
 
-func (c *cache[T]) put(slot *cached[T], encoded []byte, v T) {
+func (c *cache[T]) put(slot *cached[T], encoded []byte, v *T) {
 	if len(encoded) > cacheBytes/2 {
 		return
 	}
@@ -86,16 +93,19 @@ func (c *cache[T]) put(slot *cached[T], encoded []byte, v T) {
 		c.bytes = 0
 	}
 	c.bytes -= cap(slot.encoded)
-	slot.encoded, slot.value = append(slot.encoded[:0], encoded...), c.copy(v)
+	slot.encoded, slot.shares = append(slot.encoded[:0], encoded...), c.copy(v)
+	slot.value = *c.room
 	c.bytes += cap(slot.encoded)
 }
 
-// copy returns a value that is equal to v, and shares nothing with it that can be changed.
-func (c *cache[T]) copy(v T) T {
-	if c.unshare == nil {
-		return v
+// copy puts a deep copy of v into c.room, and reports whether that took more than an assignment.
+func (c *cache[T]) copy(v *T) (shares bool) {
+	*c.room = *v
+	for _, p := range c.shared {
+		if !p.value.IsZero() {
+			p.unshare(p.value)
+			shares = true
+		}
 	}
-	*c.room = v
-	c.unshare(reflect.ValueOf(c.room).Elem())
-	return *c.room
+	return shares
 }

@@ -139,11 +139,11 @@ func TestCached_SparesParsing(t *testing.T) {
 }
 
 func TestCache_IsBounded(t *testing.T) {
-	c := &cache[int]{seed: maphash.MakeSeed()}
+	c := &cache[int]{room: new(int), seed: maphash.MakeSeed()}
 	for i := range 3000 {
 		b := fmt.Append(nil, i, strings.Repeat("x", i*i%20_000))
 		slot, _ := c.slot(b)
-		c.put(slot, b, i)
+		c.put(slot, b, &i)
 	}
 	held := 0
 	for _, slot := range c.slots {

@@ -27,7 +27,8 @@ func Watch[T any](c Codec[T], tell func(lost string)) Codec[T] {
 		if err != nil {
 			return out, err
 		}
-		if what := lost(reflect.ValueOf(&v).Elem(), reflect.ValueOf(&back).Elem()); what != "" {
+		// With &v instead of a copy, every later value would be moved to the heap too.
+		if what := lost(reflect.ValueOf(new(v)).Elem(), reflect.ValueOf(&back).Elem()); what != "" {
 			left = 0
 			tell(what)
 		}

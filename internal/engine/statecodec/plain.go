@@ -44,6 +44,28 @@ func decoded(f reflect.StructField) bool {
 	return f.IsExported() || f.Anonymous && f.Type.Kind() == reflect.Struct
 }
 
+// sharedPart is a pointer, slice, array or map within a variable, with its unsharer.
+type sharedPart struct {
+	value   reflect.Value
+	unshare func(reflect.Value)
+}
+
+// sharedParts returns the parts of a variable that an assignment does not copy completely.
+func sharedParts(v reflect.Value) (parts []sharedPart) {
+	if v.Kind() != reflect.Struct {
+		if unshare := unsharer(v.Type()); unshare != nil {
+			parts = append(parts, sharedPart{v, unshare})
+		}
+		return parts
+	}
+	for f, field := range v.Fields() {
+		if decoded(f) {
+			parts = append(parts, sharedParts(field)...)
+		}
+	}
+	return parts
+}
+
 // unsharer returns a function that replaces the pointers, slices and maps in a value of a copyable type by copies. It returns nil if
 // there are none.
 func unsharer(t reflect.Type) func(reflect.Value) {

@@ -27,6 +27,10 @@ func (f *Pairing[L, R, OUT]) emit(op *chain.Operator, left L, right *R, at int64
 	before := op.Task.OutputAt
 	defer op.Time.PutOutAt(before)
 	op.Time.PutOutAt(chain.OutputTime{Ms: at, Set: true})
+	if !op.HasUnits() {
+		out.Begin()
+		return out.Take(f.put(left, right, out))
+	}
 	_, err := op.RunUnit(func() error {
 		out.Begin()
 		return out.Take(f.put(left, right, out))

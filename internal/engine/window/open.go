@@ -155,6 +155,13 @@ func (o *openWindows[T, V]) give(w Window, parts []Part, from, to int64, revisio
 			return err
 		}
 	}
+	if !o.Op.HasUnits() {
+		v, err := o.contents.Result(parts, from, to)
+		if err == nil {
+			o.results = append(o.results, windowResult[V]{w, v, revision})
+		}
+		return err
+	}
 	var v V
 	done, err := o.Op.RunUnit(func() (err error) {
 		v, err = o.contents.Result(parts, from, to)
