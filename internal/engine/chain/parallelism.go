@@ -76,10 +76,22 @@ func (g *Graph) SetNumber(n *Node, what string, value int, set func(*Node)) {
 	set(n)
 }
 
+// isParallel reports whether an operator may have several subtasks.
+func (g *Graph) isParallel(n *Node) bool { return g.ParallelismOf(n) > 1 || g.isAuto(n) }
+
+// HasExchange reports whether records are expected to move between the subtasks of this program.
+func (g *Graph) HasExchange() bool {
+	if slices.ContainsFunc(g.Nodes, func(n *Node) bool { return n.Attached }) {
+		return false // the other ends of its edges are in the job's program
+	}
+	heads := g.heads(g.isParallel)
+	return slices.ContainsFunc(g.Nodes, func(n *Node) bool { return len(n.Inputs) > 0 && heads[n] == n })
+}
+
 // checkCrossing refuses values that cannot go to other subtasks where they may have to. Which chains there are the nodes decide
 // (docs/exchange.md); here it is only reckoned to say early what would fail.
 func (g *Graph) checkCrossing() error {
-	heads, errs := g.heads(func(n *Node) bool { return (g.ParallelismOf(n) > 1 || g.isAuto(n)) }), []error(nil)
+	heads, errs := g.heads(g.isParallel), []error(nil)
 	for _, n := range g.Nodes {
 		for i := range n.Inputs {
 			in := &n.Inputs[i]

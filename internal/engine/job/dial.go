@@ -29,10 +29,14 @@ func (e *Environment) dial(address string) (*grpc.ClientConn, error) {
 	)...)
 }
 
+// socketBytes is the most that one system call sends or receives. With gRPC's 32 KiB, a batch of records wakes the node many times.
+const socketBytes = 256 << 10
+
 // DialOptions returns the options that every connection from the engine to a node needs.
 func DialOptions() []grpc.DialOption {
 	return []grpc.DialOption{
 		grpc.WithDisableRetry(), grpc.WithInitialWindowSize(1 << 20), grpc.WithInitialConnWindowSize(4 << 20),
+		grpc.WithWriteBufferSize(socketBytes), grpc.WithReadBufferSize(socketBytes),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessage), grpc.ForceCodecV2(grpccodec.Codec{})),
 	}
 }

@@ -17,7 +17,7 @@ import (
 // runSlots runs every slot until the job ends. The job needs so many streams for these operators, or 0: the node does not say.
 func (e *Environment) runSlots(ctx context.Context, spec *holdfastv1.JobSpec, nodes []*chain.Node, r *reporter, streams int) error {
 	cfg := slot.Config{
-		Dial: e.dial, Addresses: r.addresses, JobID: r.jobID, ProcessID: e.ProcessID,
+		Dial: e.dial, Addresses: r.addresses, JobID: r.jobID, ProcessID: e.ProcessID, Convoy: new(slot.Convoy),
 		ClientName: "holdfast-go", Version: version.Version, Logger: e.Log, WorkingCopyBytes: e.CopyBytes, FlushDelay: e.FlushDelay,
 		Sources: map[string]source.Source{}, Busy: r.busy, LooksAtSizes: r.looksAtSizes, TaskSlots: uint32(e.Slots), Began: e.health.began, Failed: e.health.failed,
 	}
@@ -40,6 +40,9 @@ func (e *Environment) runSlots(ctx context.Context, spec *holdfastv1.JobSpec, no
 		}
 	}
 	cfg.Program = e.NewProgram(spec, local)
+	if e.HasExchange() {
+		cfg.Addresses.GroupSlots()
+	}
 	slots := cmp.Or(e.Slots, streams, e.Parallelism)
 	if h := e.onNode; h != nil {
 		cfg.Memory, cfg.Embedder = h.Memory, h.Embedder

@@ -20,11 +20,21 @@ type Addresses struct {
 	list []string
 	// given are those that the program was given, which come first; slots have had their turn.
 	given, slots int
+	// neighbours is how many slots in a row start at the same address.
+	neighbours int
 }
 
 // NewAddresses returns a list that starts with the addresses that the program was given.
 func NewAddresses(list []string) *Addresses {
-	return &Addresses{list: slices.Clone(list), given: len(list)}
+	return &Addresses{list: slices.Clone(list), given: len(list), neighbours: 1}
+}
+
+// GroupSlots lets four slots at a time start at the same node. That suits subtasks which exchange records: between these four, a record
+// passes through one node instead of two. Larger groups would put too much of a job's state on one node.
+func (a *Addresses) GroupSlots() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.neighbours = 4
 }
 
 // Turn returns the index of the address at which a process's next slot opens its first stream, and the direction in which it then tries the
@@ -36,7 +46,7 @@ func (a *Addresses) Turn(process string) (first, step int) {
 	if a.given == 0 || strings.HasPrefix(a.list[0], "unix:") {
 		return 0, 1
 	}
-	turn := int(crc32.ChecksumIEEE([]byte(process))%uint32(2*a.given)) + a.slots
+	turn := int(crc32.ChecksumIEEE([]byte(process))%uint32(2*a.given)) + a.slots/a.neighbours
 	a.slots++
 	first, step = turn%a.given, 1
 	if turn/a.given%2 == 1 {

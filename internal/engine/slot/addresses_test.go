@@ -34,6 +34,25 @@ func TestAddresses_SlotsAreSpread(t *testing.T) {
 	}
 }
 
+// Slots of a group also go to the same node when theirs is lost.
+func TestAddresses_GroupsStayTogetherAndAreSpread(t *testing.T) {
+	a := NewAddresses([]string{"a:1", "b:1", "c:1"})
+	a.GroupSlots()
+	used := map[int]bool{}
+	for group := range 3 {
+		first, direction := a.Turn("process")
+		used[first] = true
+		for range 3 {
+			if at, step := a.Turn("process"); at != first || step != direction {
+				t.Errorf("a slot of group %d starts at %d with step %d, want %d and %d", group, at, step, first, direction)
+			}
+		}
+	}
+	if len(used) != 3 {
+		t.Errorf("three groups use the addresses %v, want all three", used)
+	}
+}
+
 // Many processes with one slot each begin anywhere.
 func TestAddresses_ProcessesAreSpread(t *testing.T) {
 	begun := map[string]int{}

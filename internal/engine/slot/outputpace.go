@@ -37,7 +37,7 @@ func (p *pace) answered(through, sent uint64) {
 	switch took -= p.way; {
 	case took > late && p.room > leastBatch:
 		p.room /= 2
-	case took < soon && p.room < outputBytes && p.full >= p.since:
+	case took < soon && p.room < edgeBytes && p.full >= p.since:
 		p.room *= 2
 	default:
 		return

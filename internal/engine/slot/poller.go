@@ -27,6 +27,8 @@ type poller struct {
 	given atomic.Int32
 	// usable is set by the processing goroutine once it knows of the reader.
 	usable bool
+	// member is nil if the reader need not keep pace with others.
+	member *convoyMember
 }
 
 // polled is one step of a reader: that it opened, a batch, or an error.
@@ -54,6 +56,9 @@ func startPoller(ctx context.Context, a *attempt, src source.Source) *poller {
 		Splits: slices.Clone(a.read.splits), CheckpointsEnabled: a.checkpoints(), AcceptGap: a.assign.GetAcceptGap(), Logger: a.log,
 	}
 	max := a.slot.cfg.BatchRecords
+	if c := a.slot.cfg.Convoy; c != nil && a.assign.GetEventTime() && len(a.assign.GetOutputs()) > 0 {
+		p.member = c.join(a.assign.GetOperatorUid())
+	}
 	a.slot.readers.Go(func() { p.run(ctx, src, options, max) })
 	return p
 }
@@ -72,6 +77,9 @@ func (p *poller) run(ctx context.Context, src source.Source, options source.Open
 			p.deliver(ctx, &polled{err: fmt.Errorf("the source panicked: %v", r)})
 		}
 	}()
+	if p.member != nil {
+		defer p.member.leave()
+	}
 	reader, err := src.Open(ctx, options)
 	if err != nil {
 		p.deliver(ctx, &polled{err: err})
@@ -106,10 +114,26 @@ func (p *poller) poll(ctx context.Context, reader source.Reader, max int, ends [
 			}
 		}
 		ends = append(ends[:0], b.ends...)
+		p.keepPace(ctx, &b.batch, max)
 		if !p.deliver(ctx, b) || b.err != nil {
 			return
 		}
 	}
+}
+
+// backlogBytes is the size from which a batch shows that its reader has a backlog, even if it has few records.
+const backlogBytes = 1 << 20
+
+// keepPace delays a batch of a backlog that is ahead of the source's other readers.
+func (p *poller) keepPace(ctx context.Context, b *source.Batch, most int) {
+	if p.member == nil {
+		return
+	}
+	var first, last int64
+	if b.Len() >= most || b.Bytes() >= backlogBytes {
+		first, last = b.TimestampMillis(0), b.TimestampMillis(b.Len()-1)
+	}
+	p.member.wait(ctx, b.Len(), min(first, last), max(first, last))
 }
 
 // add gives the reader more splits before its next poll.

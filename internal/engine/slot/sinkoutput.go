@@ -12,8 +12,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// outputBytes is where a batch of output goes to the host at once.
-const outputBytes = 256 << 10
+// A batch of output goes to the host as soon as it has outputBytes. A batch for other subtasks may have edgeBytes, because the node divides
+// it, and each part can cost its target a round trip for state.
+const outputBytes, edgeBytes = 256 << 10, 512 << 10
 
 // SinkOutput sends the records of a sink whose output the host publishes (section 12 of
 // the protocol), or those for other subtasks (section 14). It belongs to an attempt, and to the
@@ -147,7 +148,12 @@ func (o *SinkOutput) check(r *sink.Record) (uint32, error) {
 }
 
 // mostRoom is that of any batch, and nextRoom that of the next one.
-func (o *SinkOutput) mostRoom() int { return min(outputBytes, o.a.slot.limits.message) }
+func (o *SinkOutput) mostRoom() int {
+	if o.output.GetEdgeId() != 0 {
+		return min(edgeBytes, o.a.slot.limits.message)
+	}
+	return min(outputBytes, o.a.slot.limits.message)
+}
 
 func (o *SinkOutput) nextRoom() int {
 	if o.output.GetEdgeId() == 0 {

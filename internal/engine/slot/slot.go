@@ -61,6 +61,8 @@ type Config struct {
 	FlushDelay time.Duration
 	// BatchRecords is the most that one poll takes.
 	BatchRecords int
+	// Convoy is shared by the slots of a process. It may be nil.
+	Convoy *Convoy
 }
 
 // WithDefaults returns the configuration with defaults in place of zero fields.

@@ -1,0 +1,108 @@
+package slot
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+)
+
+// convoyPatience is how long a reader waits for a slower one, which is then ignored until it delivers a batch again.
+const convoyPatience = 50 * time.Millisecond
+
+// A Convoy keeps the subtasks of a source in one process close together in time while they read a backlog. Otherwise they drift further and
+// further apart, and the windows and joins downstream keep everything in between in their state.
+//
+// A reader that is ahead is never stopped: it reads three records for every four of the reader that is furthest back. The zero value is
+// ready to use, and safe for concurrent use.
+type Convoy struct {
+	mu      sync.Mutex
+	members []*convoyMember
+}
+
+// convoyMember is the reader of one subtask. Its fields are guarded by the convoy's lock.
+type convoyMember struct {
+	convoy *Convoy
+	source string
+	// time is the timestamp of its newest record, or 0 if it has no backlog.
+	time    int64
+	records int
+	// While it is ahead, it continues when follows has read due records.
+	follows *convoyMember
+	due     int
+	wake    chan struct{}
+}
+
+func (c *Convoy) join(source string) *convoyMember {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	m := &convoyMember{convoy: c, source: source, wake: make(chan struct{}, 1)}
+	c.members = append(c.members, m)
+	return m
+}
+
+func (m *convoyMember) leave() {
+	c := m.convoy
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.members = slices.DeleteFunc(c.members, func(o *convoyMember) bool { return o == m })
+	m.moveTo(0)
+}
+
+// moveTo sets the member's time, and wakes its followers. The caller holds the lock.
+func (m *convoyMember) moveTo(ms int64) {
+	m.time = ms
+	for _, o := range m.convoy.members {
+		if o.follows != m {
+			continue
+		}
+		select {
+		case o.wake <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// wait returns when a batch may be processed. first and last are the timestamps at its ends, or 0 if the reader has no backlog.
+func (m *convoyMember) wait(ctx context.Context, records int, first, last int64) {
+	c := m.convoy
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	m.records += records
+	m.moveTo(last)
+	slowest := m.slowestBefore(first)
+	if slowest == nil {
+		m.follows = nil
+		return
+	}
+	if slowest != m.follows {
+		m.follows, m.due = slowest, slowest.records
+	}
+	m.due = max(m.due, slowest.records-2*records) + records*4/3
+	ctx, cancel := context.WithTimeout(ctx, convoyPatience)
+	defer cancel()
+	for slowest.time != 0 && slowest.time < first && slowest.records < m.due {
+		if ctx.Err() != nil {
+			m.follows = nil
+			slowest.moveTo(0)
+			return
+		}
+		c.mu.Unlock()
+		select {
+		case <-m.wake:
+		case <-ctx.Done():
+		}
+		c.mu.Lock()
+	}
+	m.due = min(m.due, slowest.records)
+}
+
+// slowestBefore returns the other reader of the source that is furthest back, if it has not reached a time yet. The caller holds the lock.
+func (m *convoyMember) slowestBefore(ms int64) (slowest *convoyMember) {
+	for _, o := range m.convoy.members {
+		if o != m && o.source == m.source && o.time > 0 && o.time < ms {
+			slowest, ms = o, o.time
+		}
+	}
+	return slowest
+}
