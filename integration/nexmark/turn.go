@@ -101,7 +101,7 @@ func (b *bench) measure(ctx context.Context, s system, r row, t *turn) (err erro
 		return err
 	}
 	m := &meter{peaks: peaks{}}
-	env := []string{"HOLDFAST_TASK_SLOTS=" + strconv.Itoa(4*r.parallelism)}
+	var env []string
 	if s.nodes {
 		c, startErr := startCluster(ctx, b.bin(s), dir)
 		if startErr != nil {
