@@ -316,9 +316,9 @@ class Attempt:
         while done < count:
             self._between()
             end = self.task.run(done, count, self.events)
-            self.poller.advance(records[done:end])
             if self.time is not None:
                 self.time.note(done, end)
+            self.poller.advance(records[done:end] if self.assign.inputs else self.task.origins.last_records(done, end))
             self._processed += end - done
             done = end
 

@@ -35,6 +35,10 @@ class Builtin(Function):
         """Returns what handles each value; `take` handles any."""
         return take
 
+    def reads_values(self) -> bool:
+        """Reports whether the operator needs the values themselves, and not only their keys and times."""
+        return True
+
     def combiner(self) -> Callable[..., bool] | None:
         """Returns what takes many values at once, as `stages.Combine` describes it, or None if each has to come alone."""
         return None

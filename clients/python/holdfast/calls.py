@@ -149,7 +149,8 @@ def columns(kind: str, operator: Operator, function: Any, out: Columns, sides: d
 
     def filter_(values: list[Any], records: Sequence[int]) -> None:
         wanted, values, records = call(values, records)
-        out(list(compress(values, wanted)), list(compress(records, wanted)))
+        kept = list(compress(values, wanted))
+        out(kept, records[: len(kept)] if len(kept) in (0, len(values)) else list(compress(records, wanted)))
 
     def flat_map(values: list[Any], records: Sequence[int]) -> None:
         results, _, records = call(values, records)

@@ -478,7 +478,8 @@ def operate(env: Graph, kind: str, function: Any, uid: str, inputs: list[Input])
         if behind is None:
             task.stages.append(stage)
             stage.times, stage.routed = getattr(opened, "take_times", None), node.uid == task.uid
-            stage.combine = opened.combiner() if isinstance(opened, Builtin) else None
+            if isinstance(opened, Builtin):
+                stage.combine, stage.reads_values = opened.combiner(), opened.reads_values()
         stage.call = each(kind, operator, opened, node.connect(task, stage), node.sides(task, stage), given.argument, shares)
         stage.whole = kind == "KeyedBatchProcess"
         return stage.collect if behind is None else stage.each

@@ -17,6 +17,7 @@ from .session import Inbox
 from .sinks import BATCH_BYTES, RECORD_BYTES, Output, Published
 from .stages import Each, Stage
 from .task import Task
+from .workingcopy import Missing
 
 WIDEST = 4  # bytes that a character takes, at most
 
@@ -112,20 +113,30 @@ class EdgeStage(Stage):
             keys = [] if self.selector is None else self._all_keys(kept)
             targets = [] if self._partitioner is None else self._all_targets(kept)
         self.values, self.keys, self.targets, self.records = held, keys, targets, records
-        self._measure()
+
+    def clear(self) -> None:
+        super().clear()
+        self.targets = ()
+
+    def _columns(self) -> list[Sequence[Any]]:
+        return [self.values, self.keys, self.targets, self.records]
+
+    def take_gathered(self, columns: list[list[Any]]) -> None:
+        self.values, self.keys, self.targets, self.records = columns
 
     def leave_out(self, failed: Any) -> None:
         kept = [i for i, record in enumerate(self.records) if record not in failed]
         self.values, self.records = [self.values[i] for i in kept], [self.records[i] for i in kept]
         self.keys = [self.keys[i] for i in kept] if self.keys else []
         self.targets = [self.targets[i] for i in kept] if self.targets else []
-        self._measure()
 
-    def _measure(self) -> None:
+    def look_up(self) -> Missing:
+        """Measures the values, which are final now. An edge has no state to look up."""
         sizes = _sizes(self.values)
         if self.keys:
             sizes = list(map(int.__add__, sizes, _sizes(self.keys)))
         self._ends = [0, *accumulate(map(RECORD_BYTES.__add__, sizes))]
+        return []
 
     def reach(self, start: int, stop: int) -> int:
         """The records that make one batch, and at least one."""

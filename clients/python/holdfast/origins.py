@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import chain
 from typing import Any, NamedTuple
 
 from ._proto import operator_pb2 as pb
@@ -53,6 +52,10 @@ class Origins:
         self._records: list[Any] = []
         self._batch: pb.OutputBatch | None = None
         self._times: list[int] | None = None
+        self._kafka_times: list[int] | None = None  # of a source
+        self._assigned: list[int] | None = None  # the times that the program has given instead
+        self._piece = range(0)  # the records of a source that are being collected
+        self._runs: list[tuple[int, int]] | None = None  # of a source: numbers of splits, and how many records in a row have each
         self._splits: list[int] | None = None
         self._offsets: list[int] | None = None
         self.has_revisions = False  # the batch in hand has
@@ -64,9 +67,16 @@ class Origins:
 
     def read(self, records: list[Any]) -> None:
         """Begins a batch of a source."""
-        self._records, self._batch, self.first = records, None, 0
-        self._times = self._splits = self._offsets = None
+        self._records, self._batch, self.first, self._piece = records, None, 0, range(len(records))
+        self._times = self._kafka_times = self._assigned = self._runs = self._splits = self._offsets = None
         self.has_revisions = False
+
+    def pieces(self, size: int) -> Iterator[range]:
+        """Yields the indexes of a source's batch in pieces. Each piece has Kafka's times until `set_times` gives it others."""
+        for start in range(0, len(self._records), size):
+            self._piece, self._times = range(start, min(start + size, len(self._records))), self._kafka_times
+            yield self._piece
+        self._times = self._assigned or self._kafka_times
 
     def enter(self, batch: pb.OutputBatch) -> None:
         """Begins a batch of another subtask."""
@@ -96,12 +106,17 @@ class Origins:
     def offset(self, record: int) -> int:
         return self._records[record].offset() if self._batch is None else self._all_offsets()[self.first + record]
 
-    def by_split(self, start: int, stop: int) -> dict[int, Sequence[int]]:
-        """Returns the indexes of some records by the numbers of their splits. Those of a split mostly follow each other."""
-        rows: dict[int, list[range]] = {}
-        for number, length in runs(self._part(self._all_splits(), range(start, stop))):
-            rows.setdefault(number, []).append(range(start, start := start + length))
-        return {number: some[0] if len(some) == 1 else list(chain.from_iterable(some)) for number, some in sorted(rows.items())}
+    def runs(self, start: int, stop: int) -> list[tuple[int, range]]:
+        """Divides some records of a source into runs from one split. Returns the number of the split and the indexes of each."""
+        whole = stop - start == len(self._records) and not self.has_revisions
+        found = self._runs_of_source() if whole else runs(self._all_splits()[start:stop])
+        return [(number, range(start, start := start + length)) for number, length in found]
+
+    def last_records(self, start: int, stop: int) -> list[Any]:
+        """Returns some records of a source. It may leave out those that are followed by another record of their split."""
+        if self._runs is None or self.has_revisions:
+            return self._records if stop - start == len(self._records) else self._records[start:stop]
+        return [self._records[run[-1]] for _, run in self.runs(start, stop)]
 
     def times_for_windows(self, records: Sequence[int]) -> Sequence[int]:
         """The same, where a revision has the lowest time."""
@@ -120,10 +135,12 @@ class Origins:
 
     def set_times(self, records: Sequence[int], times: list[int]) -> None:
         """Takes the times that the program gives to records of a source. The others have none."""
-        if len(records) == len(self._records):
-            self._times = times
+        piece = self._piece
+        self._times = self._assigned = column = self._assigned or [UNTIMED] * len(self._records)
+        if len(records) == len(piece):
+            column[piece.start : piece.stop] = times
             return
-        self._times = column = [UNTIMED] * len(self._records)
+        column[piece.start : piece.stop] = [UNTIMED] * len(piece)
         for record, time in zip(records, times):
             column[record] = time
 
@@ -144,7 +161,7 @@ class Origins:
 
     def _all_times(self) -> list[int]:
         if self._times is None and self._batch is None:
-            self._times = [time if has_time else 0 for has_time, time in self._of_records("timestamp")]
+            self._times = self._kafka_times = [time if has_time else 0 for has_time, time in self._of_records("timestamp")]
         elif self._times is None:
             self._times = list(self._batch.timestamps_ms)  # type: ignore[union-attr]
         return self._times
@@ -159,13 +176,20 @@ class Origins:
             self._offsets = list(self._of_records("offset")) if self._batch is None else _offsets_of_edge(self._batch)
         return self._offsets
 
+    def _runs_of_source(self) -> list[tuple[int, int]]:
+        if self._runs is None:
+            partitions = self._of_records("partition")
+            if len(self._topics) > 1:
+                self._runs = runs([self._number((self._source, *name)) for name in zip(self._of_records("topic"), partitions)])
+            else:
+                found = runs(list(partitions))
+                self._runs = [(self._number((self._source, self._records[0].topic(), n)), length) for n, length in found]
+        return self._runs
+
     def _splits_of_source(self) -> list[int]:
-        partitions = self._of_records("partition")
-        if len(self._topics) > 1:
-            return [self._number((self._source, *name)) for name in zip(self._of_records("topic"), partitions)]
         splits: list[int] = []
-        for partition, length in runs(list(partitions)):
-            splits += [self._number((self._source, self._records[0].topic(), partition))] * length
+        for number, length in self._runs_of_source():
+            splits += [number] * length
         return splits
 
     def _splits_of_edge(self, batch: pb.OutputBatch) -> list[int]:

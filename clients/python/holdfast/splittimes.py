@@ -36,7 +36,7 @@ class SplitTimes:
         """Takes records of the current batch that were processed."""
         origins = self._task.origins
         now = self._task.copy.host_ms() if self._with_clock else -UNTIMED
-        for number, records in origins.by_split(start, stop).items():
+        for number, records in origins.runs(start, stop):
             self._take(origins.splits[number], origins.times(records), records, now)
 
     def _offset(self, record: int) -> int:

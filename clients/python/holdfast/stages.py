@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import logging
 from bisect import bisect_left
-from collections.abc import Callable, Container, Sequence
-from itertools import compress, islice, repeat
+from collections.abc import Callable, Container, Iterable, Iterator, Sequence
+from itertools import chain, compress, islice, repeat
 from operator import length_hint, lt, not_
 from types import SimpleNamespace
 from typing import Any
@@ -25,6 +25,7 @@ Columns = Callable[[list[Any], Sequence[int]], None]
 Combine = Callable[[Sequence[Entry], list[Any], Sequence[int]], bool]
 """Takes values with the entries of their keys and their times, and emits nothing. If it returns False it has changed nothing."""
 
+PIECE = 256  # records whose decoded values fit into a processor's own cache
 FEWEST_COMBINED = 4  # values
 UNCOMBINED = 16  # batches that are taken value by value after one that could not be combined
 
@@ -33,6 +34,14 @@ log = logging.getLogger("holdfast")
 
 def nothing(*_: Any) -> None:
     pass
+
+
+def _released(values: list[Any], first: int, end: int) -> Iterator[list[Any]]:
+    """Yields a part of a list in pieces, and replaces each piece by Nones when the next one is asked for."""
+    for start in range(first, end, PIECE):
+        stop = min(start + PIECE, end)
+        yield values[start:stop]
+        values[start:stop] = [None] * (stop - start)
 
 
 class Stage:
@@ -54,6 +63,9 @@ class Stage:
         self.times: Callable[[Sequence[int]], None] | None = None  # takes those of the next records
         self.combine: Combine | None = None  # takes many values at once, where no function of the program sees them
         self._without_combining = 0  # batches to go, after one that could not be combined
+        self.reads_values = True  # False: the operator needs only keys and times
+        self._owns_values = False  # nobody else has the list of values
+        self._missed = False  # the working copy lacked keys of the previous batch
         self.puts_out = False  # records that the host takes, here or behind it
         self.values: list[Any] = []
         self.keys: Sequence[Any] = []
@@ -72,7 +84,29 @@ class Stage:
 
     def clear(self) -> None:
         """Forgets the batch before: the next one may not come here."""
-        self.values, self.keys, self.records = [], [], ()
+        self.values, self.keys, self.records, self._owns_values = [], [], (), False
+
+    def gather(self, columns: list[list[Any]]) -> None:
+        """Moves what was collected of one piece of a batch to the end of `columns`, which are empty before the first piece."""
+        parts = self._columns()
+        if not columns:
+            columns += [[] for _ in parts]
+        for column, part in zip(columns, parts):
+            column += part
+        self.clear()
+
+    def _columns(self) -> list[Sequence[Any]]:
+        return [self.values if self.reads_values else [None] * len(self.values), self.keys, self.records]
+
+    def take_gathered(self, columns: list[list[Any]]) -> None:
+        """Takes the columns of all pieces, as if the batch had been collected at once."""
+        (self.values, self.keys, self.records), self._owns_values = columns, True
+
+    def _handed(self, first: int, end: int) -> Iterable[Any]:
+        """Returns values to process. Gathered values are freed soon after their turn, while they are still in the cache."""
+        if not self._owns_values or end - first <= PIECE:
+            return self.values[first:end]
+        return chain.from_iterable(_released(self.values, first, end))
 
     def collect(self, values: list[Any], records: Sequence[int]) -> None:
         """Notes the values of a batch; records are the indexes of those that they came from."""
@@ -119,11 +153,17 @@ class Stage:
         """Finds the entries of all keys, and returns those that the copy does not have."""
         missing: Missing = []
         self.entries = []
+        distinct = set(self.keys) if self._missed and self.task.placement is None else None
         for table in self.tables:
+            if distinct and (absent := distinct.difference(table.entries)):  # `complete` will look for every entry anyway
+                self.entries.append([None] * len(self.keys))  # type: ignore[list-item]
+                missing.append((table, absent))
+                continue
             entries = table.find(self.keys)
             self.entries.append(entries)
             if not all(entries):
                 missing.append((table, set(compress(self.keys, map(not_, entries)))))
+        self._missed = bool(missing)
         if missing and self.task.placement is not None:
             table, batch = self.tables[0], self.task.batch
             new = zip(self.records, self.keys, self.entries[0])
@@ -143,7 +183,7 @@ class Stage:
     def run(self, start: int, stop: int, inbox: Any) -> int:
         """Processes records from start to stop, and ends after the current one if the inbox has something. Returns
         the record that is next."""
-        records, values, call = self.records, self.values, self.call
+        records, call = self.records, self.call
         first, end = bisect_left(records, start), bisect_left(records, stop)
         self.task.several, self.operator.keyless = False, self.keyless
         if self.whole:
@@ -158,7 +198,7 @@ class Stage:
             if self.times is not None:
                 self.times(self.task.origins.times_for_windows(records[first:end]))
             try:
-                for table.current, value in zip(left, values[first:end]):
+                for table.current, value in zip(left, self._handed(first, end)):
                     call(value)
                     if inbox:
                         i = end - length_hint(left)
@@ -181,7 +221,7 @@ class Stage:
         if self.times is not None:
             self.times(self.task.origins.times_for_windows(records[first:end]))
         try:
-            for operator.key, one.current, two.current, value in zip(left, of_one, of_two, self.values[first:end]):
+            for operator.key, one.current, two.current, value in zip(left, of_one, of_two, self._handed(first, end)):
                 if more:
                     for table, entries in more:
                         table.current = next(entries)
@@ -212,7 +252,7 @@ class Stage:
     def run_undoable(self, start: int, stop: int, inbox: Any) -> int:
         """The same, where a record with which a function fails is undone and the others go on. For one table, and one value a
         record, which is what most programs have: what a record may change is noted in local variables."""
-        undo, records, values, call = self.task.undo, self.records, self.values, self.call
+        undo, records, call = self.task.undo, self.records, self.call
         first, end = bisect_left(records, start), bisect_left(records, stop)
         if self._combined(first, end):
             return stop
@@ -220,7 +260,7 @@ class Stage:
         self.task.hand, self.task.several, self.operator.keyless = (records, left, end), False, False
         if self.times is not None:
             self.times(self.task.origins.times_for_windows(records[first:end]))
-        for entry, value in zip(left, values[first:end]):
+        for entry, value in zip(left, self._handed(first, end)):
             if steps:
                 steps.clear()
             table.current, held, change, generation, mark = entry, entry.value, entry.change, entry.generation, rows()

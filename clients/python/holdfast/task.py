@@ -22,7 +22,7 @@ from .origins import NOWHERE, REVISED, Came, Origins, Place
 from .placement import placement
 from .schemas import NO_VALUE, WithGaps
 from .sinks import Output, Published
-from .stages import Columns, Each, Stage, nothing
+from .stages import PIECE, Columns, Each, Stage, nothing
 from .timekeeper import Ask, Timekeeper
 from .totals import Totals
 from .undo import Undo
@@ -151,23 +151,38 @@ class Task:
         if self.tolerance is not None:
             self.tolerance.begin(done)
         self.failing, self.together, self.batch, self.failed, self._settled = None, 1, records, {}, 0
-        self._gaps = False
         self.totals.begin()
         for stage in self.stages:
             stage.clear()
-        indexes: Sequence[int] = range(len(records))
         if self.ended:
-            indexes = self._without_ended(records)
-            records = [records[index] for index in indexes]
+            kept = self._without_ended(records)
+            self._collect([records[index] for index in kept], kept)
+        elif len(records) > PIECE and self.makes_new_values and self._origin is None and self.least in (None, 1):
+            self._collect_pieces(records)
+        else:
+            self._collect(records, range(len(records)))
+        if self.failed:
+            for stage in self.stages:
+                stage.leave_out(self.failed)
+        return list(chain.from_iterable(stage.look_up() for stage in self.stages))
+
+    def _collect(self, records: list[Any], indexes: Sequence[int]) -> None:
+        self._gaps = False
         values, _, indexes = self.for_all(self._deserialize_all, self._deserialize_one, records, indexes, self.uid)
         if self._gaps:
             kept = [value is not NO_VALUE for value in values]
             values, indexes = list(compress(values, kept)), list(compress(indexes, kept))
         self.head(values, indexes)
-        if self.failed:
-            for stage in self.stages:
-                stage.leave_out(self.failed)
-        return list(chain.from_iterable(stage.look_up() for stage in self.stages))
+
+    def _collect_pieces(self, records: list[Any]) -> None:
+        """Takes a few records at a time through all functions, so that their values stay in the processor's cache."""
+        gathered: list[list[list[Any]]] = [[] for _ in self.stages]
+        for piece in self.origins.pieces(PIECE):
+            self._collect(records[piece.start : piece.stop], piece)
+            for stage, columns in zip(self.stages, gathered):
+                stage.gather(columns)
+        for stage, columns in zip(self.stages, gathered):
+            stage.take_gathered(columns)
 
     def _deserialize_all(self, records: list[Any]) -> list[Any]:
         """Deserializers make new values, so those are not copied. One that returns an object twice is called for each record."""

@@ -148,6 +148,9 @@ class WindowOperator(Builtin):
         """Returns what handles values where one that is in time changes nothing but an accumulator."""
         return take
 
+    def reads_values(self) -> bool:
+        return not self._accumulators.only_counts or self.late_tag is not None
+
     def combiner(self) -> Callable[..., bool] | None:
         plain = self._event and not self._plan.early and self._former is None and self._accumulators.combines
         return self._combine if plain else None
