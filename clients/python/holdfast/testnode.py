@@ -73,6 +73,7 @@ class TestNode:
 
     def flush(self, copy: WorkingCopy) -> None:
         """Takes what has changed, or refuses it."""
+        copy.write_held_back()
         for table in copy.tables:
             for entry in table.dirty if table.state_id in self.timers else ():
                 (self.timers[table.state_id].discard if entry.value is None else self.timers[table.state_id].add)(entry.key)

@@ -5,8 +5,8 @@ Nodes have the timers. Here are only those that changed and are not known to be 
 from __future__ import annotations
 
 import heapq
-from collections.abc import Callable, Iterable, Iterator
-from itertools import islice
+from collections.abc import Callable, Iterator
+from itertools import filterfalse, islice
 from typing import Any, NamedTuple
 
 from .codec import BYTES
@@ -67,7 +67,9 @@ class Timers:
         self._due: set[Item] = set()
         self._order: list[Item] = []  # a heap; what is not in the set any more does not count
         self._limit: Item | None = None  # the last one that may fire before the node is asked for more
-        self._unwritten: set[Item] = set()  # due ones that are not in the table: the node never hears of those that fire in time
+        self.unwritten: dict[Item, Any] = {}
+        """Timers that are set and not in the table, with their keys. The node never hears of those that fire before a flush."""
+        copy.before_take.append(self._write)
 
     def set(self, item: Item, timestamp: int) -> bool:
         """Sets a timer; true if it is due already."""
@@ -79,30 +81,25 @@ class Timers:
         self._add(item)
         return True
 
-    def set_all(self, items: list[bytes], timestamp: int) -> None:
-        """Sets timers of one time, outside of all units. Whoever sets some that are due already calls `write` before a cut."""
+    def set_all(self, timers: dict[bytes, Any], timestamp: int) -> None:
+        """Sets timers of one time, outside of all units. Each comes with its key, as the working copy has it."""
+        for item in timers.keys() & self.table.entries.keys() | self._due.intersection(timers):
+            del timers[item]
+            self.set(item, timestamp)
+        self.unwritten.update(timers)
         if timestamp > self._until:
-            self._ahead_at(timestamp).extend(self._put_all(items))
-            return
-        new = [item for item in items if item not in self._due]
-        self._unwritten.update(new)
-        self.take_back(new)
+            self._ahead_at(timestamp).extend(timers)
+        else:
+            self.take_back(list(timers))
 
     def is_due(self, timestamp: int) -> bool:
         """Reports whether a timer for this time would be due at once."""
         return timestamp <= self._until
 
-    def write(self) -> None:
+    def _write(self) -> None:
         """Notes for the node what `set_all` has kept from it."""
-        if self._unwritten:
-            self._put_all(sorted(self._unwritten))
-            self._unwritten.clear()
-
-    def _put_all(self, items: list[bytes]) -> list[bytes]:
-        """Notes for the node that timers are set. Returns those that were not known to be."""
-        entries = [entry for entry in self._entries(items) if entry.value is None]
-        self.table.put_all(entries, b"")
-        return [entry.key for entry in entries]
+        self.table.put_all(self._entries(sorted(self.unwritten)), b"")
+        self.unwritten.clear()
 
     def _entries(self, items: list[bytes]) -> list[Entry]:
         known = self.table.entries
@@ -129,13 +126,11 @@ class Timers:
 
     def delete_all(self, items: list[bytes]) -> None:
         """Deletes timers that were taken out and have fired, outside of all units."""
-        written = [item for item in items if item not in self._unwritten or item in self.table.entries]
-        self.table.put_all(self._entries(written), None)
-        self._unwritten.difference_update(items)
+        pop = self.unwritten.pop
+        self.table.put_all(self._entries([item for item in items if pop(item, None) is None]), None)
 
     def delete(self, item: Item) -> None:
         self._put(item, None)
-        self._unwritten.discard(item)
         if item in self._due:
             self._due.remove(item)
             if self.table.undo is not None:
@@ -150,6 +145,7 @@ class Timers:
         table, key = self.table, item if type(item) is bytes else item[::-1]
         if (entry := table.entries.get(key)) is None:
             entry = table.entries[key] = Entry(key, None)
+            self.unwritten.pop(item, None)
         elif value is not None and entry.value is not None:
             return False
         if table.undo is not None:
@@ -183,10 +179,11 @@ class Timers:
             self._begin(until)
         self._until = max(self._until, until)
         while more:
-            self.write()
             stored = self.table.acknowledged
             page = ask(self.table, None if by_clock else until, after)
             items = list(zip(page.timers, page.groups)) if page.groups else page.timers
+            for item in self.unwritten.keys() & items:  # it was set twice, and the node has to hear that it fires
+                del self.unwritten[item]
             new = [item for item in items if item not in self._due and not self._leaving(item, stored)]
             self._all_back(new)
             turn(new)
@@ -205,8 +202,10 @@ class Timers:
         times, stored, passed = self._times, self.table.acknowledged, []
         while times and times[0] <= until:
             passed += self._ahead.pop(heapq.heappop(times))
-        leaving = [item for item in passed if (entry := self._leaving(item, stored)) and entry.value is not None]
-        self._all_back([item for item in leaving if item not in self._due])
+        written = filterfalse(self.unwritten.__contains__, passed)
+        leaving = [item for item in written if (entry := self._leaving(item, stored)) and entry.value is not None]
+        leaving += filter(self.unwritten.__contains__, passed)
+        self._all_back(list(filterfalse(self._due.__contains__, leaving)))
         if len(self.table.entries) > self._trim_at:
             self._trim()
         self.next = self._times[0] if self._times else NEVER
@@ -216,10 +215,11 @@ class Timers:
         table = self.table
         for key in [key for key, entry in table.entries.items() if entry.generation <= table.acknowledged]:
             del table.entries[key]
-        self._ahead = {
-            time: kept for time, items in self._ahead.items()
-            if (kept := [item for item in items if (item if type(item) is bytes else item[::-1]) in table.entries])
-        }
+
+        def known(item: Item) -> bool:
+            return item in self.unwritten or (item if type(item) is bytes else item[::-1]) in table.entries
+
+        self._ahead = {time: kept for time, items in self._ahead.items() if (kept := list(filter(known, items)))}
         self._times = sorted(self._ahead)
         self._trim_at = max(TRIM_FROM, 2 * len(table.entries))
 
@@ -283,9 +283,9 @@ class OperatorTime:
             operator.key, operator.tables[0].current = key, operator.tables[0].entries[key]
             self.set_timer(EVENT_TIME, timestamp, "")
 
-    def items(self, timestamp: int, keys: Iterable[Any]) -> list[bytes]:
-        """Returns the timers without a name that some keys have at a time."""
-        return timer_keys(timestamp, map(self._operator.keys.codec.encode, keys), self._type())
+    def items(self, timestamp: int, keys: list[Any]) -> dict[bytes, Any]:
+        """Returns the timers without a name that some keys have at a time, each with its key."""
+        return dict(zip(timer_keys(timestamp, map(self._operator.keys.codec.encode, keys), self._type()), keys))
 
     def _type(self) -> str:
         """Returns the type of the keys as the timers name it."""
@@ -441,7 +441,6 @@ class Timekeeper:
                 timers.delete(item)
                 continue
             if self.events:
-                timers.write()
                 self.pause(False)
             self.fired, task.hand, task.several, task.at, last = True, ((), (), 0), False, timestamp, (timer, item)
             if sweeps and timestamp != unswept:
@@ -470,19 +469,18 @@ class Timekeeper:
     ) -> tuple[Any, Item] | None:
         """Fires a timer together with the others of its time. Returns the last one that has fired, or None if none has."""
         items, done = [first, *timers.take_others(timestamp)], 0
-        read = [known.pop(item) if item in known else self._read(operator, item) for item in items]
-        keys = [key for _, name, key in read if not name]
-        if len(distinct := set(keys)) == len(items):
+        keys, named = list(map(timers.unwritten.get, items)), False
+        for i in [i for i, key in enumerate(keys) if key is None]:
+            _, name, keys[i] = known.get(items[i]) or self._read(operator, items[i])
+            named = named or name != ""
+        if not named and len(distinct := set(keys)) == len(items):
             self._fetch(operator, distinct)
             done, wakes = operator.time.sweep(timestamp, list(map(operator.tables[0].entries.__getitem__, keys)))
             timers.delete_all(items[:done])
             for time, waking in wakes.items():
-                timers.set_all(later := operator.time.items(time, waking), time)
-                if timers.is_due(time):
-                    known.update({item: (time, "", key) for item, key in zip(later, waking)})
+                timers.set_all(operator.time.items(time, waking), time)
         timers.take_back(items[done or 1 :])
-        known.update(zip(items[done or 1 :], read[done or 1 :]))
-        return (read[done - 1], items[done - 1]) if done else None
+        return ((timestamp, "", keys[done - 1]), items[done - 1]) if done else None
 
     def _fetch(self, operator: Any, keys: set[Any]) -> None:
         """Gets the state of many keys at a time."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import itertools
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from functools import cache, lru_cache, reduce
@@ -12,7 +13,7 @@ from typing import Any
 from ._proto import job_pb2 as job
 from .functions import RuntimeContext
 from .timewindows import SessionWindows, TimeWindow, TimeWindows
-from .windowoperators import FARTHEST, SMALL, Plan, WindowOperator
+from .windowoperators import FARTHEST, SMALL, Plan, Span, WindowOperator
 from .windowstate import BLOCK, SESSION, SLICE, Parts
 from .workingcopy import Entry
 
@@ -20,12 +21,17 @@ NO_PARTS = Parts()  # is only read
 REMEMBERED = 256  # answers about the bounds of windows
 
 
+def _grouped(column: Iterable[Any], items: Iterable[int]) -> dict[Any, list[int]]:
+    """Returns, for each value of a column, the items of the rows that have it."""
+    groups = defaultdict(list)
+    for value, item in zip(column, items):
+        groups[value].append(item)
+    return groups
+
+
 def _rows_by(column: Iterable[Any]) -> dict[Any, list[int]]:
     """Returns the indexes at which each value of a column stands."""
-    rows = defaultdict(list)
-    for row, value in enumerate(column):
-        rows[value].append(row)
-    return rows
+    return _grouped(column, itertools.count())
 
 
 class SlicedWindows(WindowOperator):
@@ -75,16 +81,22 @@ class SlicedWindows(WindowOperator):
 
         return handle
 
-    def _changes(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int]) -> list[Any] | None:
+    def _changes(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int], span: Span) -> list[Any] | None:
         """Returns the new accumulator of each key and slice."""
-        starts = self._windows.slices_of(times)
-        if self._windows.size < self._windows.slide or not self._has_room(set(entries), len(set(starts))):
+        windows, only_counts = self._windows, self._accumulators.only_counts
+        if windows.size < windows.slide:
             return None
-        if self._accumulators.only_counts:
-            counts = Counter(zip(entries, starts)).items()
-            return [(entry, start, count + (entry.value or NO_PARTS).get(start, 0)) for (entry, start), count in counts]
-        add, groups = self._accumulators.adder(values), _rows_by(zip(entries, starts)).items()
-        return [(entry, start, add(rows, (entry.value or NO_PARTS).get(start))) for (entry, start), rows in groups]
+        group: Callable[[Iterable[Any]], dict[Any, Any]] = Counter if only_counts else _rows_by
+        if (first := windows.slice_of(span[0])) == windows.slice_of(span[1]):
+            groups = [(entry, first, rows) for entry, rows in group(entries).items()]
+        else:
+            groups = [(entry, start, rows) for (entry, start), rows in group(zip(entries, windows.slices_of(times))).items()]
+        if not self._has_room([entry for entry, _, _ in groups], len({start for _, start, _ in groups})):
+            return None
+        if only_counts:
+            return [(entry, start, count + (entry.value or NO_PARTS).get(start, 0)) for entry, start, count in groups]
+        add = self._accumulators.adder(values)
+        return [(entry, start, add(rows, (entry.value or NO_PARTS).get(start))) for entry, start, rows in groups]
 
     def _apply(self, changes: list[Any], values: list[Any], times: Sequence[int]) -> None:
         table, reached = self._table, self._time.reached
@@ -97,7 +109,7 @@ class SlicedWindows(WindowOperator):
             held[start] = part
             table.put(entry, held)
         for at, keys in waking.items():
-            self._time.set_timers(at, list(dict.fromkeys(keys)))
+            self._time.set_timers(at, keys)
 
     def sweeper(self) -> Callable[..., Any] | None:
         return self._sweep if self._event and len(self._operator.tables) == 1 else None
@@ -108,7 +120,7 @@ class SlicedWindows(WindowOperator):
         if window is None or at >= FARTHEST - self._windows.span or not self._given_up(at, at):
             return 0, waking
         (start, end), table, events, done = window, self._table, self._task.time.events, 0
-        next_end = cache(lambda part: self._windows.next_end(part, end))
+        next_end, emit = cache(lambda part: self._windows.next_end(part, end)), self._emitter(window)
         for done, entry in enumerate(entries, 1):  # noqa: B007 - it is returned
             if (held := entry.value) is None:
                 continue
@@ -117,7 +129,7 @@ class SlicedWindows(WindowOperator):
                 if start <= part < end:
                     parts.append(held[part])
             if parts:
-                self._result(window, parts, start, end)
+                emit(parts)
             for part in slices:
                 if (later := next_end(part)) is not None:
                     waking[later - 1].append(entry.key)
@@ -244,11 +256,39 @@ class Sessions(WindowOperator):
 
         return handle
 
-    def _changes(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int]) -> list[Any] | None:
+    def _add_all(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int], span: Span) -> bool:
+        """Counting cannot fail, so counts change in one pass. Times within one gap begin at most one session of a key."""
+        table, gap, reached = self._table, self._windows.gap, self._time.reached
+        if not self._accumulators.only_counts or span[1] - span[0] > gap:
+            return super()._add_all(entries, values, times, span)
+        if not self._has_room(groups := _grouped(entries, times), 1):
+            return False
+        for entry, own in groups.items():
+            table.current, held, ordered = entry, entry.value, own if len(own) == 1 else sorted(own)
+            first, last = ordered[0], ordered[-1]
+            if not held:
+                table.put(entry, Parts({first: (last + gap, len(own))}))
+                self._wake(last + gap - 1, reached)
+                continue
+            if len(held) == 1:
+                (start,) = held
+                end, count = held[start]
+                if start - gap <= first and last <= end and end - 1 > reached:
+                    if first < start:
+                        del held[start]
+                        start = first
+                    held[start] = end if end > last + gap else last + gap, count + len(own)
+                    table.put(entry, held)
+                    continue
+            for time in own:
+                self._take(None, time)
+        return True
+
+    def _changes(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int], span: Span) -> list[Any] | None:
         """Returns, for each key, its rows and the one session that they all fall into: its former start, its start, its end and
         its accumulator. Where they may make or merge several sessions, there is None in its place."""
         gap, reached, groups = self._windows.gap, self._time.reached, _rows_by(entries)
-        if not self._has_room(groups, min((max(times) - min(times)) // gap + 1, max(map(len, groups.values())))):
+        if not self._has_room(groups, min((span[1] - span[0]) // gap + 1, max(map(len, groups.values())))):
             return None
         add, changes = self._accumulators.adder(values), []
         for entry, rows in groups.items():

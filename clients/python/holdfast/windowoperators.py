@@ -28,6 +28,12 @@ MOST_KEPT = 256  # parts that a key holds only for revisions, before data time i
 FARTHEST = 1 << 62  # ms from 1970 at which a part cannot be stored any more
 SMALL = (int, float)  # accumulators that never grow
 NUMBER_BYTES = 24  # of a number in JSON, at most
+Span = tuple[int, int]
+"""The earliest and the latest time of some values."""
+
+
+def _raise(error: BaseException) -> None:
+    raise error
 
 
 @dataclasses.dataclass(frozen=True)
@@ -161,15 +167,19 @@ class WindowOperator(Builtin):
         earliest, latest = min(times), max(times)
         if earliest <= max(self._time.reached, self._closed_through, -FARTHEST) or latest >= FARTHEST - self._windows.span:
             return False
+        return self._add_all(entries, values, times, (earliest, latest))
+
+    def _add_all(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int], span: Span) -> bool:
+        """Adds values that are all in time, or changes nothing and returns False."""
         try:
-            changes = self._changes(entries, values, times)
+            changes = self._changes(entries, values, times, span)
         except USER_CODE:
             return False  # the error comes again with the record that it is about
         if changes is not None:
             self._apply(changes, values, times)
         return changes is not None
 
-    def _changes(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int]) -> list[Any] | None:
+    def _changes(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int], span: Span) -> list[Any] | None:
         """Computes what values change, for `_apply`, and changes nothing yet. None: they have to come one by one."""
         return None
 
@@ -245,6 +255,24 @@ class WindowOperator(Builtin):
 
     def _result(self, window: TimeWindow, parts: list[Any], start: int, end: int) -> None:
         self._run(self._operator, self._describe, self._compute, window, parts, start, end)
+
+    def _emitter(self, window: TimeWindow) -> Callable[[list[Any]], None]:
+        """Returns what does the work of `_result` for a window whose timers fire, in a program that undoes no unit."""
+        if self._function is not None or not self._accumulators.combines or self._plan.names:
+            return lambda parts: self._result(window, parts, *window)
+        whole: Any = sum if self._accumulators.only_counts else self._accumulators.whole
+        counts, emitted, out = self._counts, self._emitted, self._out
+
+        def emit(parts: list[Any]) -> None:
+            try:
+                if type(value := whole(parts)) not in SMALL:
+                    return self._put_out((value,), window.end - 1)
+                counts[emitted] += 1
+                out(value)
+            except USER_CODE as error:
+                self._run(self._operator, lambda _: self._describe(window, parts, *window), _raise, error)
+
+        return emit
 
     def _revision(self, window: TimeWindow, parts: list[Any], replaces: Sequence[tuple[int, int]] = ()) -> None:
         """Emits a result that takes the place of earlier ones. Windows and joins behind this one must not add it again."""

@@ -439,6 +439,7 @@ class WorkingCopy:
         self.pieced: list[tuple[Table, Entry]] = []  # whose values are still to be read in pieces
         self.read_part: Callable[[Table, Entry, bytes, bool], bytes | None] = lambda *_: None
         self.tables: list[Table] = []
+        self.before_take: list[Callable[[], None]] = []  # each puts changes that it has held back into its table
         self._evict_at = max_bytes
         self._clock = int(time.time() * 1000) - _monotonic_ms()
         self._last_ms = 0
@@ -464,8 +465,14 @@ class WorkingCopy:
     def dirty_bytes(self) -> int:
         return sum(table.bytes(len(table.dirty)) for table in self.tables)
 
+    def write_held_back(self) -> None:
+        """Makes the tables list every change."""
+        for write in self.before_take:
+            write()
+
     def take(self) -> list[Changes]:
         """Takes everything that changed, to be packed before anything changes again."""
+        self.write_held_back()
         taken = []
         for table in self.tables:
             if table.dirty:
