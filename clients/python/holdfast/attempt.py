@@ -26,6 +26,7 @@ from .pace import Pace
 from .poller import Batch, Poller
 from .session import Inbox, Link, Stream
 from .sinks import Output, Published
+from .stages import PIECE
 from .task import Task
 from .tasktimes import BACKPRESSURED, BUSY, IDLE, TaskTimes
 from .timekeeper import PAGE, Due
@@ -103,6 +104,7 @@ class Attempt:
         self.window = Window(slot.limits, self.link)
         self.copy = WorkingCopy(slot.program.copy_bytes, assign.co_partitioned, slot.divides)
         self.copy.read_part, self.copy.pieced_bytes = self._read_part, assign.pieced_value_bytes
+        self.copy.from_empty = assign.checkpoints_enabled and not assign.restored_checkpoint_id
         self.copy.value_bytes = slot.limits.value_bytes
         self.state, self._taken_by = State.RUNNING, ""
         self._dirty_since: float | None = None
@@ -274,6 +276,8 @@ class Attempt:
         records, self.poller.processing, first, reported = batch.records, True, 0, False
         while first < len(records):
             size = self._pace.records(self.task.least) or len(records)
+            if size > PIECE and self.task.runs_pieces():
+                size = PIECE
             if size < VOTERS and self.task.chooses_key_type():
                 size = VOTERS
             if self._reporting():

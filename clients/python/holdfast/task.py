@@ -85,6 +85,7 @@ class Task:
         self.deserialize: Callable[[list[Any]], list[Any]] = list
         self.makes_new_values = False  # the deserializer is known to return no object twice
         self._gaps = False  # it may have left out records of the batch
+        self._indexes: list[int] = []  # 0, 1, 2 and so on; a range would make an object for each number of each batch
         self.head: Columns = nothing
         self.uid = assign.operator_uid  # of the first operator
         self.reuses_objects = False  # values go from function to function without being copied
@@ -157,7 +158,7 @@ class Task:
         if self.ended:
             kept = self._without_ended(records)
             self._collect([records[index] for index in kept], kept)
-        elif len(records) > PIECE and self.makes_new_values and self._origin is None and self.least in (None, 1):
+        elif len(records) > PIECE and self._takes_pieces():
             self._collect_pieces(records)
         else:
             self._collect(records, range(len(records)))
@@ -165,6 +166,15 @@ class Task:
             for stage in self.stages:
                 stage.leave_out(self.failed)
         return list(chain.from_iterable(stage.look_up() for stage in self.stages))
+
+    def _takes_pieces(self) -> bool:
+        """Reports whether the client's JSON deserializer reads a source, and no coroutine function wants many values at once."""
+        return self.makes_new_values and self._origin is None and self.least in (None, 1)
+
+    def runs_pieces(self) -> bool:
+        """Reports whether both steps should take one piece at a time: no request and no stage would gain from a whole batch."""
+        gains = any(stage.whole or stage.certain or stage.combine for stage in self.stages)
+        return self.copy.has_all_keys() and self._takes_pieces() and not gains
 
     def _collect(self, records: list[Any], indexes: Sequence[int]) -> None:
         self._gaps = False
@@ -177,8 +187,9 @@ class Task:
     def _collect_pieces(self, records: list[Any]) -> None:
         """Takes a few records at a time through all functions, so that their values stay in the processor's cache."""
         gathered: list[list[list[Any]]] = [[] for _ in self.stages]
+        self._indexes += range(len(self._indexes), len(records))
         for piece in self.origins.pieces(PIECE):
-            self._collect(records[piece.start : piece.stop], piece)
+            self._collect(records[piece.start : piece.stop], self._indexes[piece.start : piece.stop])
             for stage, columns in zip(self.stages, gathered):
                 stage.gather(columns)
         for stage, columns in zip(self.stages, gathered):

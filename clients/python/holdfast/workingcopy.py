@@ -25,6 +25,7 @@ ENTRY_BYTES = 150  # what a key and a value take in a dict beside their bytes, a
 PACKED = 1024  # entries that become columns at a time, so that they are fetched from memory once
 REMOVED_BYTES = 32 << 10  # bound of the operand of one MAP_DELETE
 OPERAND_BYTES = 64 << 10  # of other operands on a list or map that may be large
+PROBED_KEYS = 4096  # that the node is asked for although the state is said to have begun empty
 DIVIDED: Any = object()  # in place of a large list or map, which is read by entry
 
 Columns = tuple[bytes, list[int], bytes]
@@ -400,6 +401,7 @@ class Request:
             if len(held) != len(section.value_lengths) or i + len(held) > len(keys):
                 raise ValueError(f"the answer of state {table.name!r} does not fit its question")
             self.filled[section.section] += len(held)
+            table.copy.from_empty &= not any(section.found)
             divided = 2 in section.found
             table.load(keys[i : i + len(held)], held, len(section.values), divided)
             if divided and isinstance(table.kind, Values):
@@ -440,6 +442,8 @@ class WorkingCopy:
         self.read_part: Callable[[Table, Entry, bytes, bool], bytes | None] = lambda *_: None
         self.tables: list[Table] = []
         self.before_take: list[Callable[[], None]] = []  # each puts changes that it has held back into its table
+        self.from_empty = False  # the state began empty, nothing was evicted, and no answer of the node has had a value
+        self._asked = 0  # keys
         self._evict_at = max_bytes
         self._clock = int(time.time() * 1000) - _monotonic_ms()
         self._last_ms = 0
@@ -492,13 +496,22 @@ class WorkingCopy:
             groups.setdefault(key_of(item)[0], []).append(item)
         return list(groups.items())
 
+    def has_all_keys(self) -> bool:
+        """Reports whether the node is known to have no key that is missing here."""
+        return self.from_empty and self._asked >= PROBED_KEYS
+
     def requests(self, missing: Missing, limits: cluster.Limits) -> Iterator[Request]:
-        """Gets for keys, none of them above the limits (5.2)."""
+        """Gets for keys, none of them above the limits (5.2). Keys that the node cannot have are filled in at once."""
+        absent = self.has_all_keys()
         request, room, count = Request(), limits.message_bytes // 2, limits.get_keys
         for table, wanted in missing:
             for group, keys in self._by_group(list(wanted), same):
                 lengths, data = table.keys.pack(keys if group is None else [key for _, key in keys])
                 check_size("a key", lengths, limits.key_bytes, table)
+                if absent:
+                    table.load(keys, [None] * len(keys), 0)
+                    continue
+                self._asked += len(keys)
                 ends, i = [0, *accumulate(length + 4 for length in lengths)], 0
                 at = 0
                 while i < len(keys):
@@ -518,6 +531,7 @@ class WorkingCopy:
         """Forgets older entries above the bound, but none that changed and is not acknowledged (5.5)."""
         if self._bytes() <= self._evict_at:
             return
+        self.from_empty = False
         for table in self.tables:
             table.sizes.clear()
         for share in (2, 1):  # of each table the older half, and the rest only where that is not enough
