@@ -23,16 +23,16 @@ class Decoded:
     decoded each time, which is the quickest way to copy it. Values are found by their bytes, so nothing here has to be told of
     an update, of an undo, or of a key that leaves the working copy."""
 
-    __slots__ = ("_give", "_untyped", "_makers")
+    __slots__ = ("_give", "_untyped", "makers")
 
     def __init__(self, give: Callable[[bytes], Any], untyped: bool = False) -> None:
         self._give, self._untyped = give, untyped
-        self._makers: dict[bytes, Callable[[], Any] | None] = {}  # None: it was read once
+        self.makers: dict[bytes, Callable[[], Any] | None] = {}  # None: it was read once
 
     def holder(self, hold: Callable[[Any], bytes], most: int, keeps: bool) -> Callable[[Any], bytes]:
         """Returns what does the work of `hold` for a state without a type. A dict of numbers and texts with at most `most` bytes,
         which is what most records are, goes straight to the encoder. With `keeps` it also stays decoded for its next reader."""
-        makers, most = self._makers, min(most, MOST_BYTES) if keeps else most
+        makers, most = self.makers, min(most, MOST_BYTES) if keeps else most
 
         def hold_flat(value: Any) -> bytes:
             if type(value) is not dict:
@@ -56,7 +56,7 @@ class Decoded:
 
     def give_all(self, cells: list[bytes]) -> list[Any]:
         """Gives the elements of a list. Many lists are read only once, so the first reading notes only its first element."""
-        if not self._untyped or cells[0] in self._makers:
+        if not self._untyped or cells[0] in self.makers:
             return list(map(self.give, cells))
         try:
             return [self.give(cells[0])] + [self._give(held) if held[:1] == MARK else decode(held) for held in cells[1:]]
@@ -64,7 +64,7 @@ class Decoded:
             return list(map(self.give, cells))
 
     def give(self, held: bytes) -> Any:
-        makers = self._makers
+        makers = self.makers
         if (make := makers.get(held)) is not None:
             return make()
         if held in makers:

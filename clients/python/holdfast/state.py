@@ -25,7 +25,9 @@ class State:
     """The base of all keyed states. State belongs to the key of the current record, and may be used only while that record is
     processed."""
 
-    __slots__ = ("_table", "_copy", "_ttl_ms", "_ttl", "_keep", "_hold", "_give", "_give_all", "_default", "_type", "_short")
+    __slots__ = (
+        "_table", "_copy", "_ttl_ms", "_ttl", "_keep", "_hold", "_give", "_give_all", "_default", "_type", "_short", "_makers",
+    )
     _read_soon = False  # what was written is likely to be read by the next record of its key
 
     def __init__(self, table: Table, copy: WorkingCopy, ttl: StateTtlConfig | None, default: Any = None) -> None:
@@ -37,9 +39,10 @@ class State:
         if codec.type not in (int, float, bool):
             self._hold = self._hold_bounded
         self._give_all: Callable[[list[Any]], list[Any]] = lambda cells: list(map(codec.give, cells))
+        self._makers: dict[bytes, Callable[[], Any] | None] = {}  # of values that are kept decoded, by their bytes
         if codec.name == "json":
             decoded = Decoded(codec.give, codec.untyped)
-            self._give, self._give_all = decoded.give, decoded.give_all
+            self._give, self._give_all, self._makers = decoded.give, decoded.give_all, decoded.makers
             if codec.untyped:
                 self._hold = decoded.holder(self._hold, self._short, self._read_soon)
 
@@ -178,6 +181,8 @@ class HeldValueState(ValueState[T]):
                     return self._default()
             elif self._refreshes() and at != now:
                 self._put(held)
+        if self._makers and (make := self._makers.get(held)) is not None:  # Decoded.give, without a call
+            return make()
         try:
             return self._give(held)
         except StateError as error:
@@ -189,6 +194,8 @@ class HeldValueState(ValueState[T]):
             return self._put(held)
         table = self._table
         entry = table.current
+        if self._makers and entry.value != held:
+            self._makers.pop(entry.value, None)  # freed now, the old value is still in the processor's cache
         entry.value = held
         if entry.generation != table.generation:  # Table.put, without a call
             entry.generation = table.generation
