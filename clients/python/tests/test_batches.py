@@ -20,7 +20,7 @@ TIMES = hf.WatermarkStrategy.for_bounded_out_of_orderness(timedelta(days=1)).wit
 WINDOWS = {
     "tumbling": hf.TumblingEventTimeWindows.of(50, 7), "sliding": hf.SlidingEventTimeWindows.of(60, 40),
     "apart": hf.SlidingEventTimeWindows.of(20, 50), "zoned": hf.TumblingEventTimeWindows.of(50, time_zone="Europe/Berlin"),
-    "sessions": hf.EventTimeSessionWindows.with_gap(25),
+    "sessions": hf.EventTimeSessionWindows.with_gap(25), "long sessions": hf.EventTimeSessionWindows.with_gap(80),
 }
 
 
@@ -134,7 +134,7 @@ def test_a_value_that_is_read_often_is_decoded_twice_and_few_are_kept():
     assert asked == [b"a", b"a"]
     for n in range(3 * decoded.MOST_VALUES):
         values.give(b"%d" % n)
-    assert len(values._makers) <= decoded.MOST_VALUES
+    assert len(values.makers) <= decoded.MOST_VALUES
 
 
 @pytest.mark.parametrize("make", [dataclasses.make_dataclass, partial(dataclasses.make_dataclass, slots=True), msgspec.defstruct])

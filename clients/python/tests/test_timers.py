@@ -54,7 +54,10 @@ def test_every_timer_fires_once_and_in_order(seed, monkeypatch):
     def change():
         time, key = now + r.randrange(-3, 12), r.choice((b"a", b"b", b"cc"))
         item = TimerKey(time, key, "", "").encode()
-        if r.random() < 0.7:
+        if seed % 2 and r.random() < 0.7:
+            timers.set_all({item: key}, time)
+            plain.add(item)
+        elif r.random() < 0.7:
             timers.set(item, time)
             plain.add(item)
         else:
@@ -71,10 +74,20 @@ def test_every_timer_fires_once_and_in_order(seed, monkeypatch):
             now += r.randrange(0, 6)
             for item in timers.due(now, node.ask, lambda _: None):
                 assert item == min(plain), f"seed {seed}"
-                timers.delete(item)
-                plain.discard(item)
+                if seed % 2:
+                    fired = [item, *timers.take_others(TimerKey.decode(item).timestamp)]
+                    assert fired == sorted(plain)[: len(fired)], f"seed {seed}"
+                    timers.delete_all(fired)
+                    plain.difference_update(fired)
+                else:
+                    timers.delete(item)
+                    plain.discard(item)
                 if r.random() < 0.3:
                     change()
                 if r.random() < 0.3:
                     node.flush()
             assert not any(TimerKey.decode(item).timestamp <= now for item in plain), f"seed {seed}"
+    node.flush()
+    while node.frames:
+        node.apply()
+    assert node.stored == plain
