@@ -25,7 +25,7 @@ Columns = Callable[[list[Any], Sequence[int]], None]
 Combine = Callable[[Sequence[Entry], list[Any], Sequence[int]], bool]
 """Takes values with the entries of their keys and their times, and emits nothing. If it returns False it has changed nothing."""
 
-PIECE = 384  # records whose decoded values fit into a processor's own cache
+PIECE = 512  # records whose decoded values fit into a processor's own cache
 FEWEST_COMBINED = 4  # values
 UNCOMBINED = 16  # batches that are taken value by value after one that could not be combined
 

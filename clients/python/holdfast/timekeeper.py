@@ -5,6 +5,7 @@ Nodes have the timers. Here are only those that changed and are not known to be 
 from __future__ import annotations
 
 import heapq
+from bisect import bisect_left
 from collections.abc import Callable, Iterator
 from itertools import filterfalse, islice
 from typing import Any, NamedTuple
@@ -20,6 +21,7 @@ from .workingcopy import DELETE, NO_ENTRY, PUT, Columns, Entry, Table, Values, W
 
 PAGE = 4096  # timers that are asked for at a time, with the state of their keys
 SWEPT = 256  # timers that are taken out together; an event interrupts them, and the rest is put back
+MERGED = 16  # sorted timers for each one in the heap, up to which sorting both together is cheaper than using the heap
 TRIM_FROM = 10_000  # changes that are remembered before it is looked which of them are stored
 LONGEST_NAME = 200  # characters
 MOST_AT_END = 1000  # event timers that the timers of one key may set once time has ended
@@ -66,6 +68,7 @@ class Timers:
         self._trim_at = TRIM_FROM
         self._due: set[Item] = set()
         self._order: list[Item] = []  # a heap; what is not in the set any more does not count
+        self._sorted: list[Item] = []  # the same for timers that became due together, the earliest one last
         self._limit: Item | None = None  # the last one that may fire before the node is asked for more
         self.unwritten: dict[Item, Any] = {}
         """Timers that are set and not in the table, with their keys. The node never hears of those that fire before a flush."""
@@ -115,8 +118,19 @@ class Timers:
 
     def take_others(self, timestamp: int) -> list[bytes]:
         """Takes out the further timers of the time that `due` has come to, at most SWEPT of them."""
-        last = behind(timestamp)
-        return list(islice(self._take(last if self._limit is None else min(last, self._limit)), SWEPT))
+        last, order, together = behind(timestamp), self._order, self._sorted
+        last = last if self._limit is None else min(last, self._limit)
+        if order and order[0] <= last:
+            if len(order) * MERGED < len(together):
+                return list(islice(self._take(last), SWEPT))
+            together += order
+            together.sort(reverse=True)
+            order.clear()
+        first = bisect_left(together, True, max(len(together) - SWEPT, 0), key=last.__ge__)
+        items = list(filter(self._due.__contains__, dict.fromkeys(reversed(together[first:]))))
+        del together[first:]
+        self._due.difference_update(items)
+        return items
 
     def take_back(self, items: list[Item]) -> None:
         """Lets timers be due that were taken out, and have not fired."""
@@ -169,8 +183,8 @@ class Timers:
 
     def _all_back(self, items: list[Item]) -> None:
         self._due.update(items)
-        self._order += items
-        self._order.sort()  # a sorted list is a heap, and these are sorted already
+        self._sorted += items
+        self._sorted.sort(reverse=True)
 
     def due(self, until: int, ask: Ask, turn: Callable[[list[Item]], None]) -> Iterator[Item]:
         """Takes out those up to a time in their order, also those that are set meanwhile. `turn` is called with each page."""
@@ -229,9 +243,12 @@ class Timers:
         return entry if entry is not None and entry.generation > stored else None
 
     def _take(self, last: Item | None) -> Iterator[Item]:
-        order = self._order
-        while order and (last is None or order[0] <= last):
-            item = heapq.heappop(order)
+        order, together = self._order, self._sorted
+        while order or together:
+            in_heap = not together or order and order[0] < together[-1]
+            if last is not None and (order[0] if in_heap else together[-1]) > last:
+                return
+            item = heapq.heappop(order) if in_heap else together.pop()
             if item in self._due:
                 self._due.remove(item)
                 yield item
