@@ -4,6 +4,7 @@ import random
 from datetime import timedelta
 
 import pytest
+from chains import edge, keys_of, put_out
 from test_batches import in_batches
 from test_task import Run, counter, interrupted
 
@@ -18,6 +19,7 @@ DISORDER = hf.WatermarkStrategy.for_bounded_out_of_orderness(timedelta(days=1))
 @pytest.fixture(autouse=True)
 def small(monkeypatch):
     monkeypatch.setattr("holdfast.task.PIECE", 3)
+    monkeypatch.setattr("holdfast.attempt.PIECE", 3)
     monkeypatch.setattr("holdfast.stages.PIECE", 3)
     monkeypatch.setattr("holdfast.workingcopy.PROBED_KEYS", 2)
 
@@ -85,3 +87,30 @@ def test_keys_are_requested_unless_the_node_cannot_have_them(case):
     assert ("c" in table.entries) == (case == "empty")
     with pytest.raises(hf.StateError, match="a key has"):
         list(copy.requests([(table, ["d" * (LIMITS.key_bytes + 1)])], LIMITS))
+
+
+def counted_words(env, source, results):
+    words = env.from_source(source, hf.JsonDeserializationSchema()).filter(bool)
+    words.key_by(str).flat_map(counter).map(results.put).print()
+
+
+def test_an_edge_gets_the_keys_values_and_offsets_of_all_pieces(run):
+    running = run(counted_words, *[f'"{n}"' if n % 4 else '""' for n in range(40)])
+    moved, kept = put_out(running.assign("source", outputs=[edge(3, "counter", "source")]), 30), [n for n in range(40) if n % 4]
+    assert keys_of(moved) == [b"%d" % n for n in kept] and moved.values == moved.keys
+    assert [moved.origins[i].offset + offset for i, offset in zip(moved.record_origins, moved.record_offsets)] == kept
+
+
+@pytest.mark.parametrize(("checkpoints", "restored", "asks"), [(True, 0, False), (True, 5, True), (False, 0, True)])
+def test_only_an_attempt_that_begins_empty_stops_asking(run, monkeypatch, checkpoints, restored, asks):
+    monkeypatch.setattr("holdfast.workingcopy.PROBED_KEYS", 0)
+    running = run(counted_words, *['"a"'] * 20)
+    stream = running.assign("source", checkpoints=checkpoints, restored_checkpoint_id=restored)
+    if asks:
+        stream.answer_absent(stream.expect("get"))
+    running.put_out(*[f"a={n}" for n in range(1, 21)])
+    if checkpoints:
+        stream.send(barrier=dict(checkpoint_id=6))
+        stream.expect("barrier_passed")
+        stream.expect("flush")
+        assert stream.expect("checkpoint_ready").positions[0].next_offset == 20
