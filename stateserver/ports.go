@@ -65,6 +65,7 @@ func (s *Server) makePorts() (err error) {
 	}
 	s.internal = grpc.NewServer(grpc.MaxSendMsgSize(link.MaxMessageBytes), grpc.MaxRecvMsgSize(link.MaxMessageBytes),
 		grpc.StaticStreamWindowSize(link.WindowBytes), grpc.StaticConnWindowSize(link.WindowBytes), grpc.WriteBufferSize(link.WriteBytes),
+		grpc.ReadBufferSize(link.WriteBytes),
 		grpc.ForceServerCodecV2(grpccodec.Codec{}), grpc.ChainUnaryInterceptor(s.node.ToLeader(false), s.access.Forwarded))
 	s.admin.Register((&intake.Port{Gate: s.gate}).Registrar(s.internal)) // for the calls of clients that other nodes pass on
 	holdfastv1.RegisterOperatorServiceServer(s.internal, s.operators)    // for what other nodes run in the simple mode

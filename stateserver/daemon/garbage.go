@@ -1,0 +1,50 @@
+package daemon
+
+import (
+	"os"
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+	"time"
+)
+
+const (
+	// busyGarbage is how much a busy node may allocate between two garbage collections, however small its heap is. By default Go collects
+	// whenever the heap has doubled, which a node that only passes records on does dozens of times a second.
+	busyGarbage = 48 << 20
+	// busyRate is how many bytes a second a node must allocate to count as busy.
+	busyRate = 64 << 20
+	// usualPercent is Go's default for GOGC.
+	usualPercent = 100
+)
+
+// paceCollections adjusts GOGC to the load for the life of the process, unless the user has set it. A memory limit takes precedence.
+func paceCollections() {
+	if os.Getenv("GOGC") != "" {
+		return
+	}
+	since, before := time.Now(), uint64(0)
+	var adjust func(percent int)
+	adjust = func(percent int) {
+		if took := time.Since(since); took >= time.Second {
+			heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
+			metrics.Read(heap)
+			live, allocated := heap[0].Value.Uint64(), heap[1].Value.Uint64()
+			if next := gcPercent(live, float64(allocated-before)/took.Seconds()); next != percent {
+				percent = next
+				debug.SetGCPercent(percent)
+			}
+			since, before = time.Now(), allocated
+		}
+		runtime.AddCleanup(new(*byte), adjust, percent) // runs after the next collection
+	}
+	adjust(usualPercent)
+}
+
+// gcPercent returns the value of GOGC for a heap with so many live bytes, in a process that allocates rate bytes a second.
+func gcPercent(live uint64, rate float64) int {
+	if rate < busyRate {
+		return usualPercent
+	}
+	return int(min(max(100*busyGarbage/max(live, 1), usualPercent), 4*usualPercent))
+}
