@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // newTask builds the chain that starts at an operator.
@@ -82,6 +83,7 @@ func (t *task) KeyedInput(b *chain.Builder, op *chain.Operator, call any) any {
 // AddTimers implements chain.Scheduler.
 func (t *task) AddTimers(of *chain.Timing) {
 	of.FireSome = func(timers []workingcopy.Timer, domain slot.Domain) error { return t.fireBuiltIn(of, timers, domain) }
+	of.Independent = of.Op.Node.Definition.GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF
 	if t.hasUnits = true; of.Op.Node.Definition.GetWindows() != nil {
 		t.windows[of.Op.Node] = of
 	}

@@ -36,6 +36,8 @@ type Timed struct {
 	Fire   func(timer workingcopy.Timer, domain Domain) error
 	// FireSome takes the place of both where it is set. It runs several timers at once, each of another key.
 	FireSome func(timers []workingcopy.Timer, domain Domain) error
+	// Independent is set if a timer never deletes another one or sets one that is due. FireSome may then get several timers of a key.
+	Independent bool
 	// Watermark and DataTime are the newest that have reached the operator. Its timers fire after they are set.
 	Watermark, DataTime int64
 	// WaitsForTable is set by a table join, and cleared when the table is read. Until then none of its timers fires.

@@ -121,7 +121,9 @@ func (t *timing) fireSome(ctx context.Context, o *Timed, domain Domain, inRun bo
 		if !ok {
 			break
 		}
-		t.upcoming, keys[timer.Key()] = append(t.upcoming, timer), struct{}{}
+		if t.upcoming = append(t.upcoming, timer); !o.Independent {
+			keys[timer.Key()] = struct{}{}
+		}
 	}
 	began := time.Now()
 	t.a.userCode = true
