@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # bench-figures.sh [NAME...] - measures the raw results in docs/figures again (all, or those named), one after the other.
-# An hour on two quiet cores; `make figures` then writes the pages. nexmark needs FLINK_LIB, and passes on the flags in NEXMARK_ARGS.
+# Two hours on two quiet cores; `make figures` then writes the pages. nexmark needs FLINK_LIB, and passes on the flags in NEXMARK_ARGS.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -32,14 +32,14 @@ order=(failover flush jobs path path-large cuts publish publish-half recovery re
 # The groups of integration/nexmark/README.md that are published. Quix Streams gets fewer events, because it takes minutes for more.
 nexmark=(
   'nodes,nodes-released/idle/2000000/3'
-  'loop,go,flink/heap/2000000/3'
-  'java/five/2000000/3'
-  'go,flink/last:rocksdb/1000000/3'
-  'python,python-released,bytewax/five/400000/3'
-  'go,flink/sliding:even,join:even,interval,table,top/1000000/1'
-  'go,flink/map:large,join:large/200000/1'
+  'loop,go,flink,java/heap/4000000/3'
+  'go,flink,java/last:rocksdb/2000000/3'
+  'python-released,python,bytewax/five/400000/3'
+  'go,flink/sliding:even,join:even,interval,table,top/2000000/1'
+  'go,flink/map:large,join:large/400000/1'
+  'typescript/five/400000/1'
   'python,quix/five/100000/1'
-  'python,python-released/left-interval/20000/1'
+  'python/interval,left-interval,table/100000/1'
 )
 for name in "${@:-${order[@]}}"; do
   if [ "$name" = nexmark ]; then
