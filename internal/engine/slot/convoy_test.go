@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// convoyReader reads batches of 1,000 records that cover 10 ms each. The clock is that of synctest.
+// convoyReader reads batches of 1,000 records that cover 10 ms each. It waits on the fake clock of synctest.
 type convoyReader struct {
 	source   string
 	from     int64 // 0: it has no backlog
