@@ -56,6 +56,7 @@ var methods = map[string]method{
 	holdfastv1.JobService_ResolveSink_FullMethodName:        {role: Operate, audited: true},
 	holdfastv1.JobService_RedirectSink_FullMethodName:       {role: Operate, more: redirection, audited: true},
 	holdfastv1.JobService_DiscardOutput_FullMethodName:      {role: Operate, audited: true},
+	holdfastv1.JobService_ReadOutput_FullMethodName:         {role: ReadState},
 	holdfastv1.JobService_Rollback_FullMethodName:           {role: Operate, audited: true},
 	holdfastv1.JobService_Lock_FullMethodName:               {role: Operate, audited: true},
 	holdfastv1.JobService_Seek_FullMethodName:               {role: Operate, audited: true},
@@ -63,7 +64,8 @@ var methods = map[string]method{
 
 	holdfastv1.OperatorService_Run_FullMethodName: {role: RunJobs},
 	// What the node does for the stream is judged call by call (Local.DialFor).
-	simplev1.SimpleService_Run_FullMethodName: {role: RunJobs},
+	simplev1.SimpleService_Run_FullMethodName:       {role: RunJobs},
+	simplev1.DeliveryService_Deliver_FullMethodName: {role: RunJobs},
 
 	holdfastv1.StateService_Get_FullMethodName:              {role: ReadState},
 	holdfastv1.StateService_Scan_FullMethodName:             {role: ReadState},
@@ -89,7 +91,8 @@ var methods = map[string]method{
 
 // isWorker reports whether a call is the stream of a process that works for a job.
 func isWorker(name string) bool {
-	return name == holdfastv1.OperatorService_Run_FullMethodName || name == simplev1.SimpleService_Run_FullMethodName
+	return name == holdfastv1.OperatorService_Run_FullMethodName || name == simplev1.SimpleService_Run_FullMethodName ||
+		name == simplev1.DeliveryService_Deliver_FullMethodName
 }
 
 // jobOf returns the id or name of the job that a request is about.

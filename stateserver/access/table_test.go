@@ -59,6 +59,7 @@ func requests(r *rig, id string) map[string]func() []proto.Message {
 		"JobService.ResolveSink":        &holdfastv1.ResolveSinkRequest{Job: job, RequestId: flaw},
 		"JobService.RedirectSink":       &holdfastv1.RedirectSinkRequest{Job: job, RequestId: flaw},
 		"JobService.DiscardOutput":      &holdfastv1.DiscardOutputRequest{Job: job, RequestId: flaw},
+		"JobService.ReadOutput":         &holdfastv1.ReadOutputRequest{Job: job},
 		"JobService.Rollback":           &holdfastv1.RollbackRequest{Job: job, RequestId: flaw},
 		"JobService.Lock":               &holdfastv1.LockRequest{Job: job, RequestId: flaw},
 		"JobService.Seek":               &holdfastv1.SeekRequest{Job: job, RequestId: flaw},

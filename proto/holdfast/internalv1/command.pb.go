@@ -1265,7 +1265,9 @@ type SinkOutputHandle struct {
 	OperatorUid string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
 	Records     uint64                 `protobuf:"varint,2,opt,name=records,proto3" json:"records,omitempty"`
 	// Its format is "sink-output", its name the operator's uid.
-	Content       *v1.StateHandle `protobuf:"bytes,3,opt,name=content,proto3" json:"content,omitempty"`
+	Content *v1.StateHandle `protobuf:"bytes,3,opt,name=content,proto3" json:"content,omitempty"`
+	// The data time that the subtask had passed at the cut. From cluster version 9 on.
+	WatermarkMs   *int64 `protobuf:"zigzag64,4,opt,name=watermark_ms,json=watermarkMs,proto3,oneof" json:"watermark_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1321,15 +1323,24 @@ func (x *SinkOutputHandle) GetContent() *v1.StateHandle {
 	return nil
 }
 
+func (x *SinkOutputHandle) GetWatermarkMs() int64 {
+	if x != nil && x.WatermarkMs != nil {
+		return *x.WatermarkMs
+	}
+	return 0
+}
+
 // AssignPublishers gives sinks of one job to processes of nodes. Each target is applied
 // only if the token of the sink is still the one the proposer saw.
 type AssignPublishers struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	JobId         string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
-	Targets       []*PublisherTarget     `protobuf:"bytes,2,rep,name=targets,proto3" json:"targets,omitempty"`
-	TimeMs        int64                  `protobuf:"varint,3,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	JobId   string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	Targets []*PublisherTarget     `protobuf:"bytes,2,rep,name=targets,proto3" json:"targets,omitempty"`
+	TimeMs  int64                  `protobuf:"varint,3,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
+	// The leader's sink.backlog.max-size; 0: unchanged. From cluster version 9 on.
+	MaxBacklogBytes uint64 `protobuf:"varint,4,opt,name=max_backlog_bytes,json=maxBacklogBytes,proto3" json:"max_backlog_bytes,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *AssignPublishers) Reset() {
@@ -1379,6 +1390,13 @@ func (x *AssignPublishers) GetTargets() []*PublisherTarget {
 func (x *AssignPublishers) GetTimeMs() int64 {
 	if x != nil {
 		return x.TimeMs
+	}
+	return 0
+}
+
+func (x *AssignPublishers) GetMaxBacklogBytes() uint64 {
+	if x != nil {
+		return x.MaxBacklogBytes
 	}
 	return 0
 }
@@ -1465,8 +1483,14 @@ type RecordSink struct {
 	//	*RecordSink_Published
 	//	*RecordSink_Closed
 	//	*RecordSink_Problem
-	What          isRecordSink_What `protobuf_oneof:"what"`
-	TimeMs        int64             `protobuf:"varint,8,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
+	//	*RecordSink_Packed
+	What   isRecordSink_What `protobuf_oneof:"what"`
+	TimeMs int64             `protobuf:"varint,8,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
+	// With published, if that unit is inside a pack: its sequence_sha256.
+	PublishedSequenceSha256 []byte `protobuf:"bytes,10,opt,name=published_sequence_sha256,json=publishedSequenceSha256,proto3" json:"published_sequence_sha256,omitempty"`
+	// With published: the rows that were set aside, and the fields without a column that were dropped.
+	RejectedRows  uint64 `protobuf:"varint,11,opt,name=rejected_rows,json=rejectedRows,proto3" json:"rejected_rows,omitempty"`
+	DroppedFields uint64 `protobuf:"varint,12,opt,name=dropped_fields,json=droppedFields,proto3" json:"dropped_fields,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1565,9 +1589,39 @@ func (x *RecordSink) GetProblem() *v1.Error {
 	return nil
 }
 
+func (x *RecordSink) GetPacked() *v1.OutputUnit {
+	if x != nil {
+		if x, ok := x.What.(*RecordSink_Packed); ok {
+			return x.Packed
+		}
+	}
+	return nil
+}
+
 func (x *RecordSink) GetTimeMs() int64 {
 	if x != nil {
 		return x.TimeMs
+	}
+	return 0
+}
+
+func (x *RecordSink) GetPublishedSequenceSha256() []byte {
+	if x != nil {
+		return x.PublishedSequenceSha256
+	}
+	return nil
+}
+
+func (x *RecordSink) GetRejectedRows() uint64 {
+	if x != nil {
+		return x.RejectedRows
+	}
+	return 0
+}
+
+func (x *RecordSink) GetDroppedFields() uint64 {
+	if x != nil {
+		return x.DroppedFields
 	}
 	return 0
 }
@@ -1597,6 +1651,11 @@ type RecordSink_Problem struct {
 	Problem *v1.Error `protobuf:"bytes,7,opt,name=problem,proto3,oneof"`
 }
 
+type RecordSink_Packed struct {
+	// This pack replaces the entries that it covers. From cluster version 9 on, like the fields after time_ms.
+	Packed *v1.OutputUnit `protobuf:"bytes,9,opt,name=packed,proto3,oneof"`
+}
+
 func (*RecordSink_Opened) isRecordSink_What() {}
 
 func (*RecordSink_Published) isRecordSink_What() {}
@@ -1604,6 +1663,8 @@ func (*RecordSink_Published) isRecordSink_What() {}
 func (*RecordSink_Closed) isRecordSink_What() {}
 
 func (*RecordSink_Problem) isRecordSink_What() {}
+
+func (*RecordSink_Packed) isRecordSink_What() {}
 
 // ResolveSink is a person's answer where the marker of a sink is gone.
 type ResolveSink struct {
@@ -4925,20 +4986,23 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\x04part\x18\x04 \x01(\rR\x04part\x12@\n" +
 	"\aoutputs\x18\x05 \x03(\v2&.holdfast.internal.v1.SinkOutputHandleR\aoutputs\x12\x12\n" +
 	"\x04last\x18\x06 \x01(\bR\x04last\x12\x17\n" +
-	"\atime_ms\x18\a \x01(\x03R\x06timeMs\"\x83\x01\n" +
+	"\atime_ms\x18\a \x01(\x03R\x06timeMs\"\xbc\x01\n" +
 	"\x10SinkOutputHandle\x12!\n" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12\x18\n" +
 	"\arecords\x18\x02 \x01(\x04R\arecords\x122\n" +
-	"\acontent\x18\x03 \x01(\v2\x18.holdfast.v1.StateHandleR\acontent\"\x83\x01\n" +
+	"\acontent\x18\x03 \x01(\v2\x18.holdfast.v1.StateHandleR\acontent\x12&\n" +
+	"\fwatermark_ms\x18\x04 \x01(\x12H\x00R\vwatermarkMs\x88\x01\x01B\x0f\n" +
+	"\r_watermark_ms\"\xaf\x01\n" +
 	"\x10AssignPublishers\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12?\n" +
 	"\atargets\x18\x02 \x03(\v2%.holdfast.internal.v1.PublisherTargetR\atargets\x12\x17\n" +
-	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\"\x8c\x01\n" +
+	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\x12*\n" +
+	"\x11max_backlog_bytes\x18\x04 \x01(\x04R\x0fmaxBacklogBytes\"\x8c\x01\n" +
 	"\x0fPublisherTarget\x12\x17\n" +
 	"\asink_id\x18\x01 \x01(\tR\x06sinkId\x12%\n" +
 	"\x0eexpected_token\x18\x02 \x01(\x04R\rexpectedToken\x12\x17\n" +
 	"\anode_id\x18\x03 \x01(\tR\x06nodeId\x12 \n" +
-	"\vincarnation\x18\x04 \x01(\tR\vincarnation\"\xf7\x01\n" +
+	"\vincarnation\x18\x04 \x01(\tR\vincarnation\"\xb2\x03\n" +
 	"\n" +
 	"RecordSink\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x17\n" +
@@ -4947,8 +5011,13 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\x06opened\x18\x04 \x01(\bH\x00R\x06opened\x12\x1e\n" +
 	"\tpublished\x18\x05 \x01(\x04H\x00R\tpublished\x12\x18\n" +
 	"\x06closed\x18\x06 \x01(\bH\x00R\x06closed\x12.\n" +
-	"\aproblem\x18\a \x01(\v2\x12.holdfast.v1.ErrorH\x00R\aproblem\x12\x17\n" +
-	"\atime_ms\x18\b \x01(\x03R\x06timeMsB\x06\n" +
+	"\aproblem\x18\a \x01(\v2\x12.holdfast.v1.ErrorH\x00R\aproblem\x121\n" +
+	"\x06packed\x18\t \x01(\v2\x17.holdfast.v1.OutputUnitH\x00R\x06packed\x12\x17\n" +
+	"\atime_ms\x18\b \x01(\x03R\x06timeMs\x12:\n" +
+	"\x19published_sequence_sha256\x18\n" +
+	" \x01(\fR\x17publishedSequenceSha256\x12#\n" +
+	"\rrejected_rows\x18\v \x01(\x04R\frejectedRows\x12%\n" +
+	"\x0edropped_fields\x18\f \x01(\x04R\rdroppedFieldsB\x06\n" +
 	"\x04what\"\x93\x01\n" +
 	"\vResolveSink\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x17\n" +
@@ -5326,129 +5395,131 @@ var file_holdfast_internal_v1_command_proto_goTypes = []any{
 	(*v1.Error)(nil),                  // 52: holdfast.v1.Error
 	(*v1.KeyType)(nil),                // 53: holdfast.v1.KeyType
 	(*v1.OperatorTotals)(nil),         // 54: holdfast.v1.OperatorTotals
-	(*v1.SinkSpec)(nil),               // 55: holdfast.v1.SinkSpec
-	(v1.CheckpointTrigger)(0),         // 56: holdfast.v1.CheckpointTrigger
-	(v1.CheckpointKind)(0),            // 57: holdfast.v1.CheckpointKind
-	(v1.BarrierThen)(0),               // 58: holdfast.v1.BarrierThen
-	(*v1.JobSpec)(nil),                // 59: holdfast.v1.JobSpec
-	(*v1.ParallelismOverride)(nil),    // 60: holdfast.v1.ParallelismOverride
-	(*v1.RestoreFrom)(nil),            // 61: holdfast.v1.RestoreFrom
-	(*v1.SinkSnapshot)(nil),           // 62: holdfast.v1.SinkSnapshot
-	(*v1.ClosedWindows)(nil),          // 63: holdfast.v1.ClosedWindows
-	(*v1.ReachedTime)(nil),            // 64: holdfast.v1.ReachedTime
-	(*v1.Split)(nil),                  // 65: holdfast.v1.Split
-	(*v1.CreatedTopic)(nil),           // 66: holdfast.v1.CreatedTopic
-	(v1.FailureClass)(0),              // 67: holdfast.v1.FailureClass
-	(*v1.RecordPlace)(nil),            // 68: holdfast.v1.RecordPlace
-	(v1.JobStatus)(0),                 // 69: holdfast.v1.JobStatus
-	(*v1.Rules)(nil),                  // 70: holdfast.v1.Rules
-	(*v1.Quota)(nil),                  // 71: holdfast.v1.Quota
+	(*v1.OutputUnit)(nil),             // 55: holdfast.v1.OutputUnit
+	(*v1.SinkSpec)(nil),               // 56: holdfast.v1.SinkSpec
+	(v1.CheckpointTrigger)(0),         // 57: holdfast.v1.CheckpointTrigger
+	(v1.CheckpointKind)(0),            // 58: holdfast.v1.CheckpointKind
+	(v1.BarrierThen)(0),               // 59: holdfast.v1.BarrierThen
+	(*v1.JobSpec)(nil),                // 60: holdfast.v1.JobSpec
+	(*v1.ParallelismOverride)(nil),    // 61: holdfast.v1.ParallelismOverride
+	(*v1.RestoreFrom)(nil),            // 62: holdfast.v1.RestoreFrom
+	(*v1.SinkSnapshot)(nil),           // 63: holdfast.v1.SinkSnapshot
+	(*v1.ClosedWindows)(nil),          // 64: holdfast.v1.ClosedWindows
+	(*v1.ReachedTime)(nil),            // 65: holdfast.v1.ReachedTime
+	(*v1.Split)(nil),                  // 66: holdfast.v1.Split
+	(*v1.CreatedTopic)(nil),           // 67: holdfast.v1.CreatedTopic
+	(v1.FailureClass)(0),              // 68: holdfast.v1.FailureClass
+	(*v1.RecordPlace)(nil),            // 69: holdfast.v1.RecordPlace
+	(v1.JobStatus)(0),                 // 70: holdfast.v1.JobStatus
+	(*v1.Rules)(nil),                  // 71: holdfast.v1.Rules
+	(*v1.Quota)(nil),                  // 72: holdfast.v1.Quota
 }
 var file_holdfast_internal_v1_command_proto_depIdxs = []int32{
-	1,  // 0: holdfast.internal.v1.Command.flush:type_name -> holdfast.internal.v1.Flush
-	2,  // 1: holdfast.internal.v1.Command.ready:type_name -> holdfast.internal.v1.Ready
-	17, // 2: holdfast.internal.v1.Command.finish:type_name -> holdfast.internal.v1.Finish
-	18, // 3: holdfast.internal.v1.Command.assign:type_name -> holdfast.internal.v1.Assign
-	20, // 4: holdfast.internal.v1.Command.resume_subtask:type_name -> holdfast.internal.v1.ResumeSubtask
-	21, // 5: holdfast.internal.v1.Command.begin_checkpoint:type_name -> holdfast.internal.v1.BeginCheckpoint
-	22, // 6: holdfast.internal.v1.Command.abort_checkpoint:type_name -> holdfast.internal.v1.AbortCheckpoint
-	23, // 7: holdfast.internal.v1.Command.submit_job:type_name -> holdfast.internal.v1.SubmitJob
-	35, // 8: holdfast.internal.v1.Command.cancel_job:type_name -> holdfast.internal.v1.CancelJob
-	36, // 9: holdfast.internal.v1.Command.resume_job:type_name -> holdfast.internal.v1.ResumeJob
-	37, // 10: holdfast.internal.v1.Command.record_splits:type_name -> holdfast.internal.v1.RecordSplits
-	38, // 11: holdfast.internal.v1.Command.fail_subtask:type_name -> holdfast.internal.v1.FailSubtask
-	39, // 12: holdfast.internal.v1.Command.lose_subtask:type_name -> holdfast.internal.v1.LoseSubtask
-	41, // 13: holdfast.internal.v1.Command.register_node:type_name -> holdfast.internal.v1.RegisterNode
-	43, // 14: holdfast.internal.v1.Command.mark_hash:type_name -> holdfast.internal.v1.MarkHash
-	44, // 15: holdfast.internal.v1.Command.set_cluster_version:type_name -> holdfast.internal.v1.SetClusterVersion
-	3,  // 16: holdfast.internal.v1.Command.ack_checkpoint:type_name -> holdfast.internal.v1.AckCheckpoint
-	4,  // 17: holdfast.internal.v1.Command.ack_part:type_name -> holdfast.internal.v1.AckPart
-	13, // 18: holdfast.internal.v1.Command.load_state:type_name -> holdfast.internal.v1.LoadState
-	14, // 19: holdfast.internal.v1.Command.files_deleted:type_name -> holdfast.internal.v1.FilesDeleted
-	15, // 20: holdfast.internal.v1.Command.record_export:type_name -> holdfast.internal.v1.RecordExport
-	16, // 21: holdfast.internal.v1.Command.lose_host:type_name -> holdfast.internal.v1.LoseHost
-	42, // 22: holdfast.internal.v1.Command.forget_node:type_name -> holdfast.internal.v1.ForgetNode
-	5,  // 23: holdfast.internal.v1.Command.ack_output:type_name -> holdfast.internal.v1.AckOutput
-	7,  // 24: holdfast.internal.v1.Command.assign_publishers:type_name -> holdfast.internal.v1.AssignPublishers
-	9,  // 25: holdfast.internal.v1.Command.record_sink:type_name -> holdfast.internal.v1.RecordSink
-	10, // 26: holdfast.internal.v1.Command.resolve_sink:type_name -> holdfast.internal.v1.ResolveSink
-	11, // 27: holdfast.internal.v1.Command.redirect_sink:type_name -> holdfast.internal.v1.RedirectSink
-	12, // 28: holdfast.internal.v1.Command.discard_output:type_name -> holdfast.internal.v1.DiscardOutput
-	24, // 29: holdfast.internal.v1.Command.take_over:type_name -> holdfast.internal.v1.TakeOver
-	25, // 30: holdfast.internal.v1.Command.rollback:type_name -> holdfast.internal.v1.Rollback
-	27, // 31: holdfast.internal.v1.Command.lock_job:type_name -> holdfast.internal.v1.LockJob
-	28, // 32: holdfast.internal.v1.Command.give_up_candidate:type_name -> holdfast.internal.v1.GiveUpCandidate
-	29, // 33: holdfast.internal.v1.Command.mark_unattended:type_name -> holdfast.internal.v1.MarkUnattended
-	30, // 34: holdfast.internal.v1.Command.seek_source:type_name -> holdfast.internal.v1.SeekSource
-	31, // 35: holdfast.internal.v1.Command.drop_kept_state:type_name -> holdfast.internal.v1.DropKeptState
-	26, // 36: holdfast.internal.v1.Command.rescale_job:type_name -> holdfast.internal.v1.RescaleJob
-	46, // 37: holdfast.internal.v1.Command.set_rules:type_name -> holdfast.internal.v1.SetRules
-	47, // 38: holdfast.internal.v1.Command.set_quota:type_name -> holdfast.internal.v1.SetQuota
-	48, // 39: holdfast.internal.v1.Flush.sections:type_name -> holdfast.v1.FlushSection
-	49, // 40: holdfast.internal.v1.Ready.positions:type_name -> holdfast.v1.Position
-	50, // 41: holdfast.internal.v1.Ready.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
-	51, // 42: holdfast.internal.v1.Ready.handles:type_name -> holdfast.v1.StateHandle
-	52, // 43: holdfast.internal.v1.Ready.declined:type_name -> holdfast.v1.Error
-	53, // 44: holdfast.internal.v1.Ready.key_types:type_name -> holdfast.v1.KeyType
-	54, // 45: holdfast.internal.v1.Ready.totals:type_name -> holdfast.v1.OperatorTotals
-	49, // 46: holdfast.internal.v1.AckCheckpoint.positions:type_name -> holdfast.v1.Position
-	51, // 47: holdfast.internal.v1.AckCheckpoint.handles:type_name -> holdfast.v1.StateHandle
-	50, // 48: holdfast.internal.v1.AckCheckpoint.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
-	53, // 49: holdfast.internal.v1.AckCheckpoint.key_types:type_name -> holdfast.v1.KeyType
-	54, // 50: holdfast.internal.v1.AckCheckpoint.totals:type_name -> holdfast.v1.OperatorTotals
-	51, // 51: holdfast.internal.v1.AckPart.handles:type_name -> holdfast.v1.StateHandle
-	6,  // 52: holdfast.internal.v1.AckOutput.outputs:type_name -> holdfast.internal.v1.SinkOutputHandle
-	51, // 53: holdfast.internal.v1.SinkOutputHandle.content:type_name -> holdfast.v1.StateHandle
-	8,  // 54: holdfast.internal.v1.AssignPublishers.targets:type_name -> holdfast.internal.v1.PublisherTarget
-	52, // 55: holdfast.internal.v1.RecordSink.problem:type_name -> holdfast.v1.Error
-	55, // 56: holdfast.internal.v1.RedirectSink.spec:type_name -> holdfast.v1.SinkSpec
-	48, // 57: holdfast.internal.v1.LoadState.sections:type_name -> holdfast.v1.FlushSection
-	52, // 58: holdfast.internal.v1.RecordExport.error:type_name -> holdfast.v1.Error
-	52, // 59: holdfast.internal.v1.LoseHost.error:type_name -> holdfast.v1.Error
-	49, // 60: holdfast.internal.v1.Finish.positions:type_name -> holdfast.v1.Position
-	51, // 61: holdfast.internal.v1.Finish.handles:type_name -> holdfast.v1.StateHandle
-	54, // 62: holdfast.internal.v1.Finish.totals:type_name -> holdfast.v1.OperatorTotals
-	19, // 63: holdfast.internal.v1.Assign.targets:type_name -> holdfast.internal.v1.AssignTarget
-	56, // 64: holdfast.internal.v1.BeginCheckpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
-	57, // 65: holdfast.internal.v1.BeginCheckpoint.kind:type_name -> holdfast.v1.CheckpointKind
-	58, // 66: holdfast.internal.v1.BeginCheckpoint.then:type_name -> holdfast.v1.BarrierThen
-	52, // 67: holdfast.internal.v1.AbortCheckpoint.reason:type_name -> holdfast.v1.Error
-	59, // 68: holdfast.internal.v1.SubmitJob.spec:type_name -> holdfast.v1.JobSpec
-	32, // 69: holdfast.internal.v1.SubmitJob.restore:type_name -> holdfast.internal.v1.Restore
-	52, // 70: holdfast.internal.v1.SubmitJob.unfit:type_name -> holdfast.v1.Error
-	52, // 71: holdfast.internal.v1.SubmitJob.no_take_over:type_name -> holdfast.v1.Error
-	52, // 72: holdfast.internal.v1.Rollback.reason:type_name -> holdfast.v1.Error
-	60, // 73: holdfast.internal.v1.RescaleJob.overrides:type_name -> holdfast.v1.ParallelismOverride
-	52, // 74: holdfast.internal.v1.GiveUpCandidate.reason:type_name -> holdfast.v1.Error
-	49, // 75: holdfast.internal.v1.SeekSource.positions:type_name -> holdfast.v1.Position
-	61, // 76: holdfast.internal.v1.Restore.from:type_name -> holdfast.v1.RestoreFrom
-	34, // 77: holdfast.internal.v1.Restore.positions:type_name -> holdfast.internal.v1.RestorePositions
-	62, // 78: holdfast.internal.v1.Restore.sinks:type_name -> holdfast.v1.SinkSnapshot
-	53, // 79: holdfast.internal.v1.Restore.key_types:type_name -> holdfast.v1.KeyType
-	33, // 80: holdfast.internal.v1.Restore.times:type_name -> holdfast.internal.v1.RestoredTime
-	54, // 81: holdfast.internal.v1.Restore.totals:type_name -> holdfast.v1.OperatorTotals
-	63, // 82: holdfast.internal.v1.Restore.closed_windows:type_name -> holdfast.v1.ClosedWindows
-	64, // 83: holdfast.internal.v1.RestoredTime.reached:type_name -> holdfast.v1.ReachedTime
-	49, // 84: holdfast.internal.v1.RestorePositions.positions:type_name -> holdfast.v1.Position
-	65, // 85: holdfast.internal.v1.RecordSplits.splits:type_name -> holdfast.v1.Split
-	52, // 86: holdfast.internal.v1.RecordSplits.error:type_name -> holdfast.v1.Error
-	66, // 87: holdfast.internal.v1.RecordSplits.created_topics:type_name -> holdfast.v1.CreatedTopic
-	67, // 88: holdfast.internal.v1.FailSubtask.failure_class:type_name -> holdfast.v1.FailureClass
-	52, // 89: holdfast.internal.v1.FailSubtask.error:type_name -> holdfast.v1.Error
-	68, // 90: holdfast.internal.v1.FailSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
-	52, // 91: holdfast.internal.v1.LoseSubtask.error:type_name -> holdfast.v1.Error
-	68, // 92: holdfast.internal.v1.LoseSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
-	40, // 93: holdfast.internal.v1.LoseSubtask.others:type_name -> holdfast.internal.v1.LostSubtask
-	68, // 94: holdfast.internal.v1.LostSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
-	52, // 95: holdfast.internal.v1.CommandResult.error:type_name -> holdfast.v1.Error
-	69, // 96: holdfast.internal.v1.CommandResult.job_status:type_name -> holdfast.v1.JobStatus
-	70, // 97: holdfast.internal.v1.SetRules.rules:type_name -> holdfast.v1.Rules
-	71, // 98: holdfast.internal.v1.SetQuota.quota:type_name -> holdfast.v1.Quota
-	99, // [99:99] is the sub-list for method output_type
-	99, // [99:99] is the sub-list for method input_type
-	99, // [99:99] is the sub-list for extension type_name
-	99, // [99:99] is the sub-list for extension extendee
-	0,  // [0:99] is the sub-list for field type_name
+	1,   // 0: holdfast.internal.v1.Command.flush:type_name -> holdfast.internal.v1.Flush
+	2,   // 1: holdfast.internal.v1.Command.ready:type_name -> holdfast.internal.v1.Ready
+	17,  // 2: holdfast.internal.v1.Command.finish:type_name -> holdfast.internal.v1.Finish
+	18,  // 3: holdfast.internal.v1.Command.assign:type_name -> holdfast.internal.v1.Assign
+	20,  // 4: holdfast.internal.v1.Command.resume_subtask:type_name -> holdfast.internal.v1.ResumeSubtask
+	21,  // 5: holdfast.internal.v1.Command.begin_checkpoint:type_name -> holdfast.internal.v1.BeginCheckpoint
+	22,  // 6: holdfast.internal.v1.Command.abort_checkpoint:type_name -> holdfast.internal.v1.AbortCheckpoint
+	23,  // 7: holdfast.internal.v1.Command.submit_job:type_name -> holdfast.internal.v1.SubmitJob
+	35,  // 8: holdfast.internal.v1.Command.cancel_job:type_name -> holdfast.internal.v1.CancelJob
+	36,  // 9: holdfast.internal.v1.Command.resume_job:type_name -> holdfast.internal.v1.ResumeJob
+	37,  // 10: holdfast.internal.v1.Command.record_splits:type_name -> holdfast.internal.v1.RecordSplits
+	38,  // 11: holdfast.internal.v1.Command.fail_subtask:type_name -> holdfast.internal.v1.FailSubtask
+	39,  // 12: holdfast.internal.v1.Command.lose_subtask:type_name -> holdfast.internal.v1.LoseSubtask
+	41,  // 13: holdfast.internal.v1.Command.register_node:type_name -> holdfast.internal.v1.RegisterNode
+	43,  // 14: holdfast.internal.v1.Command.mark_hash:type_name -> holdfast.internal.v1.MarkHash
+	44,  // 15: holdfast.internal.v1.Command.set_cluster_version:type_name -> holdfast.internal.v1.SetClusterVersion
+	3,   // 16: holdfast.internal.v1.Command.ack_checkpoint:type_name -> holdfast.internal.v1.AckCheckpoint
+	4,   // 17: holdfast.internal.v1.Command.ack_part:type_name -> holdfast.internal.v1.AckPart
+	13,  // 18: holdfast.internal.v1.Command.load_state:type_name -> holdfast.internal.v1.LoadState
+	14,  // 19: holdfast.internal.v1.Command.files_deleted:type_name -> holdfast.internal.v1.FilesDeleted
+	15,  // 20: holdfast.internal.v1.Command.record_export:type_name -> holdfast.internal.v1.RecordExport
+	16,  // 21: holdfast.internal.v1.Command.lose_host:type_name -> holdfast.internal.v1.LoseHost
+	42,  // 22: holdfast.internal.v1.Command.forget_node:type_name -> holdfast.internal.v1.ForgetNode
+	5,   // 23: holdfast.internal.v1.Command.ack_output:type_name -> holdfast.internal.v1.AckOutput
+	7,   // 24: holdfast.internal.v1.Command.assign_publishers:type_name -> holdfast.internal.v1.AssignPublishers
+	9,   // 25: holdfast.internal.v1.Command.record_sink:type_name -> holdfast.internal.v1.RecordSink
+	10,  // 26: holdfast.internal.v1.Command.resolve_sink:type_name -> holdfast.internal.v1.ResolveSink
+	11,  // 27: holdfast.internal.v1.Command.redirect_sink:type_name -> holdfast.internal.v1.RedirectSink
+	12,  // 28: holdfast.internal.v1.Command.discard_output:type_name -> holdfast.internal.v1.DiscardOutput
+	24,  // 29: holdfast.internal.v1.Command.take_over:type_name -> holdfast.internal.v1.TakeOver
+	25,  // 30: holdfast.internal.v1.Command.rollback:type_name -> holdfast.internal.v1.Rollback
+	27,  // 31: holdfast.internal.v1.Command.lock_job:type_name -> holdfast.internal.v1.LockJob
+	28,  // 32: holdfast.internal.v1.Command.give_up_candidate:type_name -> holdfast.internal.v1.GiveUpCandidate
+	29,  // 33: holdfast.internal.v1.Command.mark_unattended:type_name -> holdfast.internal.v1.MarkUnattended
+	30,  // 34: holdfast.internal.v1.Command.seek_source:type_name -> holdfast.internal.v1.SeekSource
+	31,  // 35: holdfast.internal.v1.Command.drop_kept_state:type_name -> holdfast.internal.v1.DropKeptState
+	26,  // 36: holdfast.internal.v1.Command.rescale_job:type_name -> holdfast.internal.v1.RescaleJob
+	46,  // 37: holdfast.internal.v1.Command.set_rules:type_name -> holdfast.internal.v1.SetRules
+	47,  // 38: holdfast.internal.v1.Command.set_quota:type_name -> holdfast.internal.v1.SetQuota
+	48,  // 39: holdfast.internal.v1.Flush.sections:type_name -> holdfast.v1.FlushSection
+	49,  // 40: holdfast.internal.v1.Ready.positions:type_name -> holdfast.v1.Position
+	50,  // 41: holdfast.internal.v1.Ready.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
+	51,  // 42: holdfast.internal.v1.Ready.handles:type_name -> holdfast.v1.StateHandle
+	52,  // 43: holdfast.internal.v1.Ready.declined:type_name -> holdfast.v1.Error
+	53,  // 44: holdfast.internal.v1.Ready.key_types:type_name -> holdfast.v1.KeyType
+	54,  // 45: holdfast.internal.v1.Ready.totals:type_name -> holdfast.v1.OperatorTotals
+	49,  // 46: holdfast.internal.v1.AckCheckpoint.positions:type_name -> holdfast.v1.Position
+	51,  // 47: holdfast.internal.v1.AckCheckpoint.handles:type_name -> holdfast.v1.StateHandle
+	50,  // 48: holdfast.internal.v1.AckCheckpoint.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
+	53,  // 49: holdfast.internal.v1.AckCheckpoint.key_types:type_name -> holdfast.v1.KeyType
+	54,  // 50: holdfast.internal.v1.AckCheckpoint.totals:type_name -> holdfast.v1.OperatorTotals
+	51,  // 51: holdfast.internal.v1.AckPart.handles:type_name -> holdfast.v1.StateHandle
+	6,   // 52: holdfast.internal.v1.AckOutput.outputs:type_name -> holdfast.internal.v1.SinkOutputHandle
+	51,  // 53: holdfast.internal.v1.SinkOutputHandle.content:type_name -> holdfast.v1.StateHandle
+	8,   // 54: holdfast.internal.v1.AssignPublishers.targets:type_name -> holdfast.internal.v1.PublisherTarget
+	52,  // 55: holdfast.internal.v1.RecordSink.problem:type_name -> holdfast.v1.Error
+	55,  // 56: holdfast.internal.v1.RecordSink.packed:type_name -> holdfast.v1.OutputUnit
+	56,  // 57: holdfast.internal.v1.RedirectSink.spec:type_name -> holdfast.v1.SinkSpec
+	48,  // 58: holdfast.internal.v1.LoadState.sections:type_name -> holdfast.v1.FlushSection
+	52,  // 59: holdfast.internal.v1.RecordExport.error:type_name -> holdfast.v1.Error
+	52,  // 60: holdfast.internal.v1.LoseHost.error:type_name -> holdfast.v1.Error
+	49,  // 61: holdfast.internal.v1.Finish.positions:type_name -> holdfast.v1.Position
+	51,  // 62: holdfast.internal.v1.Finish.handles:type_name -> holdfast.v1.StateHandle
+	54,  // 63: holdfast.internal.v1.Finish.totals:type_name -> holdfast.v1.OperatorTotals
+	19,  // 64: holdfast.internal.v1.Assign.targets:type_name -> holdfast.internal.v1.AssignTarget
+	57,  // 65: holdfast.internal.v1.BeginCheckpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
+	58,  // 66: holdfast.internal.v1.BeginCheckpoint.kind:type_name -> holdfast.v1.CheckpointKind
+	59,  // 67: holdfast.internal.v1.BeginCheckpoint.then:type_name -> holdfast.v1.BarrierThen
+	52,  // 68: holdfast.internal.v1.AbortCheckpoint.reason:type_name -> holdfast.v1.Error
+	60,  // 69: holdfast.internal.v1.SubmitJob.spec:type_name -> holdfast.v1.JobSpec
+	32,  // 70: holdfast.internal.v1.SubmitJob.restore:type_name -> holdfast.internal.v1.Restore
+	52,  // 71: holdfast.internal.v1.SubmitJob.unfit:type_name -> holdfast.v1.Error
+	52,  // 72: holdfast.internal.v1.SubmitJob.no_take_over:type_name -> holdfast.v1.Error
+	52,  // 73: holdfast.internal.v1.Rollback.reason:type_name -> holdfast.v1.Error
+	61,  // 74: holdfast.internal.v1.RescaleJob.overrides:type_name -> holdfast.v1.ParallelismOverride
+	52,  // 75: holdfast.internal.v1.GiveUpCandidate.reason:type_name -> holdfast.v1.Error
+	49,  // 76: holdfast.internal.v1.SeekSource.positions:type_name -> holdfast.v1.Position
+	62,  // 77: holdfast.internal.v1.Restore.from:type_name -> holdfast.v1.RestoreFrom
+	34,  // 78: holdfast.internal.v1.Restore.positions:type_name -> holdfast.internal.v1.RestorePositions
+	63,  // 79: holdfast.internal.v1.Restore.sinks:type_name -> holdfast.v1.SinkSnapshot
+	53,  // 80: holdfast.internal.v1.Restore.key_types:type_name -> holdfast.v1.KeyType
+	33,  // 81: holdfast.internal.v1.Restore.times:type_name -> holdfast.internal.v1.RestoredTime
+	54,  // 82: holdfast.internal.v1.Restore.totals:type_name -> holdfast.v1.OperatorTotals
+	64,  // 83: holdfast.internal.v1.Restore.closed_windows:type_name -> holdfast.v1.ClosedWindows
+	65,  // 84: holdfast.internal.v1.RestoredTime.reached:type_name -> holdfast.v1.ReachedTime
+	49,  // 85: holdfast.internal.v1.RestorePositions.positions:type_name -> holdfast.v1.Position
+	66,  // 86: holdfast.internal.v1.RecordSplits.splits:type_name -> holdfast.v1.Split
+	52,  // 87: holdfast.internal.v1.RecordSplits.error:type_name -> holdfast.v1.Error
+	67,  // 88: holdfast.internal.v1.RecordSplits.created_topics:type_name -> holdfast.v1.CreatedTopic
+	68,  // 89: holdfast.internal.v1.FailSubtask.failure_class:type_name -> holdfast.v1.FailureClass
+	52,  // 90: holdfast.internal.v1.FailSubtask.error:type_name -> holdfast.v1.Error
+	69,  // 91: holdfast.internal.v1.FailSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
+	52,  // 92: holdfast.internal.v1.LoseSubtask.error:type_name -> holdfast.v1.Error
+	69,  // 93: holdfast.internal.v1.LoseSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
+	40,  // 94: holdfast.internal.v1.LoseSubtask.others:type_name -> holdfast.internal.v1.LostSubtask
+	69,  // 95: holdfast.internal.v1.LostSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
+	52,  // 96: holdfast.internal.v1.CommandResult.error:type_name -> holdfast.v1.Error
+	70,  // 97: holdfast.internal.v1.CommandResult.job_status:type_name -> holdfast.v1.JobStatus
+	71,  // 98: holdfast.internal.v1.SetRules.rules:type_name -> holdfast.v1.Rules
+	72,  // 99: holdfast.internal.v1.SetQuota.quota:type_name -> holdfast.v1.Quota
+	100, // [100:100] is the sub-list for method output_type
+	100, // [100:100] is the sub-list for method input_type
+	100, // [100:100] is the sub-list for extension type_name
+	100, // [100:100] is the sub-list for extension extendee
+	0,   // [0:100] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_internal_v1_command_proto_init() }
@@ -5497,11 +5568,13 @@ func file_holdfast_internal_v1_command_proto_init() {
 		(*Command_SetRules)(nil),
 		(*Command_SetQuota)(nil),
 	}
+	file_holdfast_internal_v1_command_proto_msgTypes[6].OneofWrappers = []any{}
 	file_holdfast_internal_v1_command_proto_msgTypes[9].OneofWrappers = []any{
 		(*RecordSink_Opened)(nil),
 		(*RecordSink_Published)(nil),
 		(*RecordSink_Closed)(nil),
 		(*RecordSink_Problem)(nil),
+		(*RecordSink_Packed)(nil),
 	}
 	file_holdfast_internal_v1_command_proto_msgTypes[33].OneofWrappers = []any{}
 	type x struct{}

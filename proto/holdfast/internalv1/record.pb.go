@@ -979,7 +979,12 @@ type Sink struct {
 	// What a person has given it in place of the specification that its job has.
 	Redirected *v1.SinkSpec `protobuf:"bytes,19,opt,name=redirected,proto3" json:"redirected,omitempty"`
 	// First topics that it had before, and whose partition 0 may have its marker.
-	MarkerTopics  []string `protobuf:"bytes,20,rep,name=marker_topics,json=markerTopics,proto3" json:"marker_topics,omitempty"`
+	MarkerTopics []string `protobuf:"bytes,20,rep,name=marker_topics,json=markerTopics,proto3" json:"marker_topics,omitempty"`
+	// Periodic checkpoints pause while this many bytes wait; 0: no limit.
+	MaxBacklogBytes uint64 `protobuf:"varint,21,opt,name=max_backlog_bytes,json=maxBacklogBytes,proto3" json:"max_backlog_bytes,omitempty"`
+	// Sums of the same fields of RecordSink.
+	RejectedRows  uint64 `protobuf:"varint,22,opt,name=rejected_rows,json=rejectedRows,proto3" json:"rejected_rows,omitempty"`
+	DroppedFields uint64 `protobuf:"varint,23,opt,name=dropped_fields,json=droppedFields,proto3" json:"dropped_fields,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1152,6 +1157,27 @@ func (x *Sink) GetMarkerTopics() []string {
 		return x.MarkerTopics
 	}
 	return nil
+}
+
+func (x *Sink) GetMaxBacklogBytes() uint64 {
+	if x != nil {
+		return x.MaxBacklogBytes
+	}
+	return 0
+}
+
+func (x *Sink) GetRejectedRows() uint64 {
+	if x != nil {
+		return x.RejectedRows
+	}
+	return 0
+}
+
+func (x *Sink) GetDroppedFields() uint64 {
+	if x != nil {
+		return x.DroppedFields
+	}
+	return 0
 }
 
 // KeptOutput is a file of a published unit.
@@ -2430,7 +2456,7 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\x0ecreated_topics\x18g \x03(\v2\x19.holdfast.v1.CreatedTopicR\rcreatedTopics\x12\x14\n" +
 	"\x05owner\x18x \x01(\tR\x05owner\x12>\n" +
 	"\n" +
-	"lost_hosts\x18y \x01(\v2\x1f.holdfast.internal.v1.LostHostsR\tlostHosts\"\xd9\x05\n" +
+	"lost_hosts\x18y \x01(\v2\x1f.holdfast.internal.v1.LostHostsR\tlostHosts\"\xd1\x06\n" +
 	"\x04Sink\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12!\n" +
 	"\foperator_uid\x18\x02 \x01(\tR\voperatorUid\x12#\n" +
@@ -2454,7 +2480,10 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\n" +
 	"redirected\x18\x13 \x01(\v2\x15.holdfast.v1.SinkSpecR\n" +
 	"redirected\x12#\n" +
-	"\rmarker_topics\x18\x14 \x03(\tR\fmarkerTopicsB\v\n" +
+	"\rmarker_topics\x18\x14 \x03(\tR\fmarkerTopics\x12*\n" +
+	"\x11max_backlog_bytes\x18\x15 \x01(\x04R\x0fmaxBacklogBytes\x12#\n" +
+	"\rrejected_rows\x18\x16 \x01(\x04R\frejectedRows\x12%\n" +
+	"\x0edropped_fields\x18\x17 \x01(\x04R\rdroppedFieldsB\v\n" +
 	"\t_resolved\"N\n" +
 	"\n" +
 	"KeptOutput\x12\x12\n" +

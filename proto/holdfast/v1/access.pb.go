@@ -90,9 +90,11 @@ func (Role) EnumDescriptor() ([]byte, []int) {
 type Rules struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Rises by one with each change; 0: there never were any.
-	Revision      uint64         `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
-	Grants        []*Grant       `protobuf:"bytes,2,rep,name=grants,proto3" json:"grants,omitempty"`
-	Secrets       []*SecretGrant `protobuf:"bytes,3,rep,name=secrets,proto3" json:"secrets,omitempty"`
+	Revision uint64         `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	Grants   []*Grant       `protobuf:"bytes,2,rep,name=grants,proto3" json:"grants,omitempty"`
+	Secrets  []*SecretGrant `protobuf:"bytes,3,rep,name=secrets,proto3" json:"secrets,omitempty"`
+	// From cluster version 9 on.
+	Places        []*PlaceGrant `protobuf:"bytes,4,rep,name=places,proto3" json:"places,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -148,6 +150,77 @@ func (x *Rules) GetSecrets() []*SecretGrant {
 	return nil
 }
 
+func (x *Rules) GetPlaces() []*PlaceGrant {
+	if x != nil {
+		return x.Places
+	}
+	return nil
+}
+
+// PlaceGrant lets jobs read or write a place through the connectors of the nodes.
+type PlaceGrant struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A pattern of URLs, such as postgres://db:5432/shop or s3://lake/in/*.
+	Place string `protobuf:"bytes,1,opt,name=place,proto3" json:"place,omitempty"`
+	// Whether the grant is for writing. Otherwise it is for reading.
+	Write bool `protobuf:"varint,2,opt,name=write,proto3" json:"write,omitempty"`
+	// A pattern of job names.
+	Jobs          string `protobuf:"bytes,3,opt,name=jobs,proto3" json:"jobs,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PlaceGrant) Reset() {
+	*x = PlaceGrant{}
+	mi := &file_holdfast_v1_access_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PlaceGrant) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PlaceGrant) ProtoMessage() {}
+
+func (x *PlaceGrant) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_access_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PlaceGrant.ProtoReflect.Descriptor instead.
+func (*PlaceGrant) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_access_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *PlaceGrant) GetPlace() string {
+	if x != nil {
+		return x.Place
+	}
+	return ""
+}
+
+func (x *PlaceGrant) GetWrite() bool {
+	if x != nil {
+		return x.Write
+	}
+	return false
+}
+
+func (x *PlaceGrant) GetJobs() string {
+	if x != nil {
+		return x.Jobs
+	}
+	return ""
+}
+
 // Grant gives a role to a user or to a group. One of the two is set.
 type Grant struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -164,7 +237,7 @@ type Grant struct {
 
 func (x *Grant) Reset() {
 	*x = Grant{}
-	mi := &file_holdfast_v1_access_proto_msgTypes[1]
+	mi := &file_holdfast_v1_access_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -176,7 +249,7 @@ func (x *Grant) String() string {
 func (*Grant) ProtoMessage() {}
 
 func (x *Grant) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_access_proto_msgTypes[1]
+	mi := &file_holdfast_v1_access_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -189,7 +262,7 @@ func (x *Grant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grant.ProtoReflect.Descriptor instead.
 func (*Grant) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_access_proto_rawDescGZIP(), []int{1}
+	return file_holdfast_v1_access_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Grant) GetUser() string {
@@ -233,7 +306,7 @@ type SecretGrant struct {
 
 func (x *SecretGrant) Reset() {
 	*x = SecretGrant{}
-	mi := &file_holdfast_v1_access_proto_msgTypes[2]
+	mi := &file_holdfast_v1_access_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -245,7 +318,7 @@ func (x *SecretGrant) String() string {
 func (*SecretGrant) ProtoMessage() {}
 
 func (x *SecretGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_access_proto_msgTypes[2]
+	mi := &file_holdfast_v1_access_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -258,7 +331,7 @@ func (x *SecretGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SecretGrant.ProtoReflect.Descriptor instead.
 func (*SecretGrant) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_access_proto_rawDescGZIP(), []int{2}
+	return file_holdfast_v1_access_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *SecretGrant) GetSecret() string {
@@ -283,7 +356,7 @@ type WhoAmIRequest struct {
 
 func (x *WhoAmIRequest) Reset() {
 	*x = WhoAmIRequest{}
-	mi := &file_holdfast_v1_access_proto_msgTypes[3]
+	mi := &file_holdfast_v1_access_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -295,7 +368,7 @@ func (x *WhoAmIRequest) String() string {
 func (*WhoAmIRequest) ProtoMessage() {}
 
 func (x *WhoAmIRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_access_proto_msgTypes[3]
+	mi := &file_holdfast_v1_access_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -308,7 +381,7 @@ func (x *WhoAmIRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoAmIRequest.ProtoReflect.Descriptor instead.
 func (*WhoAmIRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_access_proto_rawDescGZIP(), []int{3}
+	return file_holdfast_v1_access_proto_rawDescGZIP(), []int{4}
 }
 
 type WhoAmIResponse struct {
@@ -329,7 +402,7 @@ type WhoAmIResponse struct {
 
 func (x *WhoAmIResponse) Reset() {
 	*x = WhoAmIResponse{}
-	mi := &file_holdfast_v1_access_proto_msgTypes[4]
+	mi := &file_holdfast_v1_access_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -341,7 +414,7 @@ func (x *WhoAmIResponse) String() string {
 func (*WhoAmIResponse) ProtoMessage() {}
 
 func (x *WhoAmIResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_access_proto_msgTypes[4]
+	mi := &file_holdfast_v1_access_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -354,7 +427,7 @@ func (x *WhoAmIResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WhoAmIResponse.ProtoReflect.Descriptor instead.
 func (*WhoAmIResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_access_proto_rawDescGZIP(), []int{4}
+	return file_holdfast_v1_access_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *WhoAmIResponse) GetName() string {
@@ -407,7 +480,7 @@ type GetRulesRequest struct {
 
 func (x *GetRulesRequest) Reset() {
 	*x = GetRulesRequest{}
-	mi := &file_holdfast_v1_access_proto_msgTypes[5]
+	mi := &file_holdfast_v1_access_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -419,7 +492,7 @@ func (x *GetRulesRequest) String() string {
 func (*GetRulesRequest) ProtoMessage() {}
 
 func (x *GetRulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_access_proto_msgTypes[5]
+	mi := &file_holdfast_v1_access_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -432,7 +505,7 @@ func (x *GetRulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRulesRequest.ProtoReflect.Descriptor instead.
 func (*GetRulesRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_access_proto_rawDescGZIP(), []int{5}
+	return file_holdfast_v1_access_proto_rawDescGZIP(), []int{6}
 }
 
 type GetRulesResponse struct {
@@ -446,7 +519,7 @@ type GetRulesResponse struct {
 
 func (x *GetRulesResponse) Reset() {
 	*x = GetRulesResponse{}
-	mi := &file_holdfast_v1_access_proto_msgTypes[6]
+	mi := &file_holdfast_v1_access_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -458,7 +531,7 @@ func (x *GetRulesResponse) String() string {
 func (*GetRulesResponse) ProtoMessage() {}
 
 func (x *GetRulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_access_proto_msgTypes[6]
+	mi := &file_holdfast_v1_access_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -471,7 +544,7 @@ func (x *GetRulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRulesResponse.ProtoReflect.Descriptor instead.
 func (*GetRulesResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_access_proto_rawDescGZIP(), []int{6}
+	return file_holdfast_v1_access_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *GetRulesResponse) GetRules() *Rules {
@@ -500,7 +573,7 @@ type SetRulesRequest struct {
 
 func (x *SetRulesRequest) Reset() {
 	*x = SetRulesRequest{}
-	mi := &file_holdfast_v1_access_proto_msgTypes[7]
+	mi := &file_holdfast_v1_access_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -512,7 +585,7 @@ func (x *SetRulesRequest) String() string {
 func (*SetRulesRequest) ProtoMessage() {}
 
 func (x *SetRulesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_access_proto_msgTypes[7]
+	mi := &file_holdfast_v1_access_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -525,7 +598,7 @@ func (x *SetRulesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRulesRequest.ProtoReflect.Descriptor instead.
 func (*SetRulesRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_access_proto_rawDescGZIP(), []int{7}
+	return file_holdfast_v1_access_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *SetRulesRequest) GetRules() *Rules {
@@ -554,7 +627,7 @@ type SetRulesResponse struct {
 
 func (x *SetRulesResponse) Reset() {
 	*x = SetRulesResponse{}
-	mi := &file_holdfast_v1_access_proto_msgTypes[8]
+	mi := &file_holdfast_v1_access_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -566,7 +639,7 @@ func (x *SetRulesResponse) String() string {
 func (*SetRulesResponse) ProtoMessage() {}
 
 func (x *SetRulesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_access_proto_msgTypes[8]
+	mi := &file_holdfast_v1_access_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -579,7 +652,7 @@ func (x *SetRulesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRulesResponse.ProtoReflect.Descriptor instead.
 func (*SetRulesResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_access_proto_rawDescGZIP(), []int{8}
+	return file_holdfast_v1_access_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *SetRulesResponse) GetRules() *Rules {
@@ -600,11 +673,17 @@ var File_holdfast_v1_access_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_access_proto_rawDesc = "" +
 	"\n" +
-	"\x18holdfast/v1/access.proto\x12\vholdfast.v1\"\x83\x01\n" +
+	"\x18holdfast/v1/access.proto\x12\vholdfast.v1\"\xb4\x01\n" +
 	"\x05Rules\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12*\n" +
 	"\x06grants\x18\x02 \x03(\v2\x12.holdfast.v1.GrantR\x06grants\x122\n" +
-	"\asecrets\x18\x03 \x03(\v2\x18.holdfast.v1.SecretGrantR\asecrets\"l\n" +
+	"\asecrets\x18\x03 \x03(\v2\x18.holdfast.v1.SecretGrantR\asecrets\x12/\n" +
+	"\x06places\x18\x04 \x03(\v2\x17.holdfast.v1.PlaceGrantR\x06places\"L\n" +
+	"\n" +
+	"PlaceGrant\x12\x14\n" +
+	"\x05place\x18\x01 \x01(\tR\x05place\x12\x14\n" +
+	"\x05write\x18\x02 \x01(\bR\x05write\x12\x12\n" +
+	"\x04jobs\x18\x03 \x01(\tR\x04jobs\"l\n" +
 	"\x05Grant\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x12%\n" +
@@ -658,39 +737,41 @@ func file_holdfast_v1_access_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_access_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_holdfast_v1_access_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_holdfast_v1_access_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_holdfast_v1_access_proto_goTypes = []any{
 	(Role)(0),                // 0: holdfast.v1.Role
 	(*Rules)(nil),            // 1: holdfast.v1.Rules
-	(*Grant)(nil),            // 2: holdfast.v1.Grant
-	(*SecretGrant)(nil),      // 3: holdfast.v1.SecretGrant
-	(*WhoAmIRequest)(nil),    // 4: holdfast.v1.WhoAmIRequest
-	(*WhoAmIResponse)(nil),   // 5: holdfast.v1.WhoAmIResponse
-	(*GetRulesRequest)(nil),  // 6: holdfast.v1.GetRulesRequest
-	(*GetRulesResponse)(nil), // 7: holdfast.v1.GetRulesResponse
-	(*SetRulesRequest)(nil),  // 8: holdfast.v1.SetRulesRequest
-	(*SetRulesResponse)(nil), // 9: holdfast.v1.SetRulesResponse
+	(*PlaceGrant)(nil),       // 2: holdfast.v1.PlaceGrant
+	(*Grant)(nil),            // 3: holdfast.v1.Grant
+	(*SecretGrant)(nil),      // 4: holdfast.v1.SecretGrant
+	(*WhoAmIRequest)(nil),    // 5: holdfast.v1.WhoAmIRequest
+	(*WhoAmIResponse)(nil),   // 6: holdfast.v1.WhoAmIResponse
+	(*GetRulesRequest)(nil),  // 7: holdfast.v1.GetRulesRequest
+	(*GetRulesResponse)(nil), // 8: holdfast.v1.GetRulesResponse
+	(*SetRulesRequest)(nil),  // 9: holdfast.v1.SetRulesRequest
+	(*SetRulesResponse)(nil), // 10: holdfast.v1.SetRulesResponse
 }
 var file_holdfast_v1_access_proto_depIdxs = []int32{
-	2,  // 0: holdfast.v1.Rules.grants:type_name -> holdfast.v1.Grant
-	3,  // 1: holdfast.v1.Rules.secrets:type_name -> holdfast.v1.SecretGrant
-	0,  // 2: holdfast.v1.Grant.role:type_name -> holdfast.v1.Role
-	2,  // 3: holdfast.v1.WhoAmIResponse.grants:type_name -> holdfast.v1.Grant
-	1,  // 4: holdfast.v1.GetRulesResponse.rules:type_name -> holdfast.v1.Rules
-	2,  // 5: holdfast.v1.GetRulesResponse.node_grants:type_name -> holdfast.v1.Grant
-	1,  // 6: holdfast.v1.SetRulesRequest.rules:type_name -> holdfast.v1.Rules
-	1,  // 7: holdfast.v1.SetRulesResponse.rules:type_name -> holdfast.v1.Rules
-	4,  // 8: holdfast.v1.AccessService.WhoAmI:input_type -> holdfast.v1.WhoAmIRequest
-	6,  // 9: holdfast.v1.AccessService.GetRules:input_type -> holdfast.v1.GetRulesRequest
-	8,  // 10: holdfast.v1.AccessService.SetRules:input_type -> holdfast.v1.SetRulesRequest
-	5,  // 11: holdfast.v1.AccessService.WhoAmI:output_type -> holdfast.v1.WhoAmIResponse
-	7,  // 12: holdfast.v1.AccessService.GetRules:output_type -> holdfast.v1.GetRulesResponse
-	9,  // 13: holdfast.v1.AccessService.SetRules:output_type -> holdfast.v1.SetRulesResponse
-	11, // [11:14] is the sub-list for method output_type
-	8,  // [8:11] is the sub-list for method input_type
-	8,  // [8:8] is the sub-list for extension type_name
-	8,  // [8:8] is the sub-list for extension extendee
-	0,  // [0:8] is the sub-list for field type_name
+	3,  // 0: holdfast.v1.Rules.grants:type_name -> holdfast.v1.Grant
+	4,  // 1: holdfast.v1.Rules.secrets:type_name -> holdfast.v1.SecretGrant
+	2,  // 2: holdfast.v1.Rules.places:type_name -> holdfast.v1.PlaceGrant
+	0,  // 3: holdfast.v1.Grant.role:type_name -> holdfast.v1.Role
+	3,  // 4: holdfast.v1.WhoAmIResponse.grants:type_name -> holdfast.v1.Grant
+	1,  // 5: holdfast.v1.GetRulesResponse.rules:type_name -> holdfast.v1.Rules
+	3,  // 6: holdfast.v1.GetRulesResponse.node_grants:type_name -> holdfast.v1.Grant
+	1,  // 7: holdfast.v1.SetRulesRequest.rules:type_name -> holdfast.v1.Rules
+	1,  // 8: holdfast.v1.SetRulesResponse.rules:type_name -> holdfast.v1.Rules
+	5,  // 9: holdfast.v1.AccessService.WhoAmI:input_type -> holdfast.v1.WhoAmIRequest
+	7,  // 10: holdfast.v1.AccessService.GetRules:input_type -> holdfast.v1.GetRulesRequest
+	9,  // 11: holdfast.v1.AccessService.SetRules:input_type -> holdfast.v1.SetRulesRequest
+	6,  // 12: holdfast.v1.AccessService.WhoAmI:output_type -> holdfast.v1.WhoAmIResponse
+	8,  // 13: holdfast.v1.AccessService.GetRules:output_type -> holdfast.v1.GetRulesResponse
+	10, // 14: holdfast.v1.AccessService.SetRules:output_type -> holdfast.v1.SetRulesResponse
+	12, // [12:15] is the sub-list for method output_type
+	9,  // [9:12] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_access_proto_init() }
@@ -704,7 +785,7 @@ func file_holdfast_v1_access_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_access_proto_rawDesc), len(file_holdfast_v1_access_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   9,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -4673,8 +4673,16 @@ type SinkDescription struct {
 	// Where its output goes, which RedirectSink may have changed.
 	Topics           []string `protobuf:"bytes,14,rep,name=topics,proto3" json:"topics,omitempty"`
 	BootstrapServers string   `protobuf:"bytes,15,opt,name=bootstrap_servers,json=bootstrapServers,proto3" json:"bootstrap_servers,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// kafka, postgres, filesystem or program. For the last three, topics has the table, the directory or the operator's uid.
+	Connector string `protobuf:"bytes,16,opt,name=connector,proto3" json:"connector,omitempty"`
+	// The database of a postgres sink.
+	Url string `protobuf:"bytes,17,opt,name=url,proto3" json:"url,omitempty"`
+	// Rows that the target rejected, and that were skipped or kept as dead letters.
+	RejectedRows uint64 `protobuf:"varint,18,opt,name=rejected_rows,json=rejectedRows,proto3" json:"rejected_rows,omitempty"`
+	// Fields without a column that were dropped because of unknown-fields: ignore.
+	DroppedFields uint64 `protobuf:"varint,19,opt,name=dropped_fields,json=droppedFields,proto3" json:"dropped_fields,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SinkDescription) Reset() {
@@ -4810,6 +4818,34 @@ func (x *SinkDescription) GetBootstrapServers() string {
 		return x.BootstrapServers
 	}
 	return ""
+}
+
+func (x *SinkDescription) GetConnector() string {
+	if x != nil {
+		return x.Connector
+	}
+	return ""
+}
+
+func (x *SinkDescription) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
+func (x *SinkDescription) GetRejectedRows() uint64 {
+	if x != nil {
+		return x.RejectedRows
+	}
+	return 0
+}
+
+func (x *SinkDescription) GetDroppedFields() uint64 {
+	if x != nil {
+		return x.DroppedFields
+	}
+	return 0
 }
 
 type SubtaskDescription struct {
@@ -7880,6 +7916,137 @@ func (*DiscardOutputResponse) Descriptor() ([]byte, []int) {
 	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{80}
 }
 
+type ReadOutputRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Job   string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	// SinkDescription.id.
+	SinkId     string `protobuf:"bytes,2,opt,name=sink_id,json=sinkId,proto3" json:"sink_id,omitempty"`
+	Checkpoint uint64 `protobuf:"varint,3,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"`
+	// Counted from 1 in the checkpoint's output.
+	Record        uint64 `protobuf:"varint,4,opt,name=record,proto3" json:"record,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadOutputRequest) Reset() {
+	*x = ReadOutputRequest{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[81]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadOutputRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadOutputRequest) ProtoMessage() {}
+
+func (x *ReadOutputRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[81]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadOutputRequest.ProtoReflect.Descriptor instead.
+func (*ReadOutputRequest) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{81}
+}
+
+func (x *ReadOutputRequest) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *ReadOutputRequest) GetSinkId() string {
+	if x != nil {
+		return x.SinkId
+	}
+	return ""
+}
+
+func (x *ReadOutputRequest) GetCheckpoint() uint64 {
+	if x != nil {
+		return x.Checkpoint
+	}
+	return 0
+}
+
+func (x *ReadOutputRequest) GetRecord() uint64 {
+	if x != nil {
+		return x.Record
+	}
+	return 0
+}
+
+type ReadOutputResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Absent: null.
+	Key           []byte `protobuf:"bytes,1,opt,name=key,proto3,oneof" json:"key,omitempty"`
+	Value         []byte `protobuf:"bytes,2,opt,name=value,proto3,oneof" json:"value,omitempty"`
+	TimestampMs   int64  `protobuf:"varint,3,opt,name=timestamp_ms,json=timestampMs,proto3" json:"timestamp_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadOutputResponse) Reset() {
+	*x = ReadOutputResponse{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[82]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadOutputResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadOutputResponse) ProtoMessage() {}
+
+func (x *ReadOutputResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[82]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadOutputResponse.ProtoReflect.Descriptor instead.
+func (*ReadOutputResponse) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{82}
+}
+
+func (x *ReadOutputResponse) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *ReadOutputResponse) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *ReadOutputResponse) GetTimestampMs() int64 {
+	if x != nil {
+		return x.TimestampMs
+	}
+	return 0
+}
+
 type RollbackRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Job   string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
@@ -7895,7 +8062,7 @@ type RollbackRequest struct {
 
 func (x *RollbackRequest) Reset() {
 	*x = RollbackRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[81]
+	mi := &file_holdfast_v1_job_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7907,7 +8074,7 @@ func (x *RollbackRequest) String() string {
 func (*RollbackRequest) ProtoMessage() {}
 
 func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[81]
+	mi := &file_holdfast_v1_job_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7920,7 +8087,7 @@ func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackRequest.ProtoReflect.Descriptor instead.
 func (*RollbackRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{81}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *RollbackRequest) GetJob() string {
@@ -7962,7 +8129,7 @@ type RollbackResponse struct {
 
 func (x *RollbackResponse) Reset() {
 	*x = RollbackResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[82]
+	mi := &file_holdfast_v1_job_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7974,7 +8141,7 @@ func (x *RollbackResponse) String() string {
 func (*RollbackResponse) ProtoMessage() {}
 
 func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[82]
+	mi := &file_holdfast_v1_job_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7987,7 +8154,7 @@ func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackResponse.ProtoReflect.Descriptor instead.
 func (*RollbackResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{82}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *RollbackResponse) GetGeneration() uint32 {
@@ -8016,7 +8183,7 @@ type LockRequest struct {
 
 func (x *LockRequest) Reset() {
 	*x = LockRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[83]
+	mi := &file_holdfast_v1_job_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8028,7 +8195,7 @@ func (x *LockRequest) String() string {
 func (*LockRequest) ProtoMessage() {}
 
 func (x *LockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[83]
+	mi := &file_holdfast_v1_job_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8041,7 +8208,7 @@ func (x *LockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRequest.ProtoReflect.Descriptor instead.
 func (*LockRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{83}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *LockRequest) GetJob() string {
@@ -8074,7 +8241,7 @@ type LockResponse struct {
 
 func (x *LockResponse) Reset() {
 	*x = LockResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[84]
+	mi := &file_holdfast_v1_job_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8086,7 +8253,7 @@ func (x *LockResponse) String() string {
 func (*LockResponse) ProtoMessage() {}
 
 func (x *LockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[84]
+	mi := &file_holdfast_v1_job_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8099,7 +8266,7 @@ func (x *LockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockResponse.ProtoReflect.Descriptor instead.
 func (*LockResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{84}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *LockResponse) GetGeneration() uint32 {
@@ -8125,7 +8292,7 @@ type SeekRequest struct {
 
 func (x *SeekRequest) Reset() {
 	*x = SeekRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[85]
+	mi := &file_holdfast_v1_job_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8137,7 +8304,7 @@ func (x *SeekRequest) String() string {
 func (*SeekRequest) ProtoMessage() {}
 
 func (x *SeekRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[85]
+	mi := &file_holdfast_v1_job_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8150,7 +8317,7 @@ func (x *SeekRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekRequest.ProtoReflect.Descriptor instead.
 func (*SeekRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{85}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *SeekRequest) GetJob() string {
@@ -8203,7 +8370,7 @@ type RescaleRequest struct {
 
 func (x *RescaleRequest) Reset() {
 	*x = RescaleRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[86]
+	mi := &file_holdfast_v1_job_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8215,7 +8382,7 @@ func (x *RescaleRequest) String() string {
 func (*RescaleRequest) ProtoMessage() {}
 
 func (x *RescaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[86]
+	mi := &file_holdfast_v1_job_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8228,7 +8395,7 @@ func (x *RescaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleRequest.ProtoReflect.Descriptor instead.
 func (*RescaleRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{86}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *RescaleRequest) GetJob() string {
@@ -8270,7 +8437,7 @@ type RescaleResponse struct {
 
 func (x *RescaleResponse) Reset() {
 	*x = RescaleResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[87]
+	mi := &file_holdfast_v1_job_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8282,7 +8449,7 @@ func (x *RescaleResponse) String() string {
 func (*RescaleResponse) ProtoMessage() {}
 
 func (x *RescaleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[87]
+	mi := &file_holdfast_v1_job_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8295,7 +8462,7 @@ func (x *RescaleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleResponse.ProtoReflect.Descriptor instead.
 func (*RescaleResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{87}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *RescaleResponse) GetJobId() string {
@@ -8325,7 +8492,7 @@ type ParallelismChange struct {
 
 func (x *ParallelismChange) Reset() {
 	*x = ParallelismChange{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[88]
+	mi := &file_holdfast_v1_job_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8337,7 +8504,7 @@ func (x *ParallelismChange) String() string {
 func (*ParallelismChange) ProtoMessage() {}
 
 func (x *ParallelismChange) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[88]
+	mi := &file_holdfast_v1_job_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8350,7 +8517,7 @@ func (x *ParallelismChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParallelismChange.ProtoReflect.Descriptor instead.
 func (*ParallelismChange) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{88}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *ParallelismChange) GetOperatorUid() string {
@@ -8397,7 +8564,7 @@ type SeekTarget struct {
 
 func (x *SeekTarget) Reset() {
 	*x = SeekTarget{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[89]
+	mi := &file_holdfast_v1_job_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8409,7 +8576,7 @@ func (x *SeekTarget) String() string {
 func (*SeekTarget) ProtoMessage() {}
 
 func (x *SeekTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[89]
+	mi := &file_holdfast_v1_job_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8422,7 +8589,7 @@ func (x *SeekTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekTarget.ProtoReflect.Descriptor instead.
 func (*SeekTarget) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{89}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *SeekTarget) GetTo() isSeekTarget_To {
@@ -8507,7 +8674,7 @@ type SeekOffsets struct {
 
 func (x *SeekOffsets) Reset() {
 	*x = SeekOffsets{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[90]
+	mi := &file_holdfast_v1_job_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8519,7 +8686,7 @@ func (x *SeekOffsets) String() string {
 func (*SeekOffsets) ProtoMessage() {}
 
 func (x *SeekOffsets) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[90]
+	mi := &file_holdfast_v1_job_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8532,7 +8699,7 @@ func (x *SeekOffsets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekOffsets.ProtoReflect.Descriptor instead.
 func (*SeekOffsets) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{90}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *SeekOffsets) GetPositions() []*Position {
@@ -8551,7 +8718,7 @@ type SeekResponse struct {
 
 func (x *SeekResponse) Reset() {
 	*x = SeekResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[91]
+	mi := &file_holdfast_v1_job_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8563,7 +8730,7 @@ func (x *SeekResponse) String() string {
 func (*SeekResponse) ProtoMessage() {}
 
 func (x *SeekResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[91]
+	mi := &file_holdfast_v1_job_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8576,7 +8743,7 @@ func (x *SeekResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekResponse.ProtoReflect.Descriptor instead.
 func (*SeekResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{91}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *SeekResponse) GetSplits() []*SeekSplit {
@@ -8600,7 +8767,7 @@ type SeekSplit struct {
 
 func (x *SeekSplit) Reset() {
 	*x = SeekSplit{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[92]
+	mi := &file_holdfast_v1_job_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8612,7 +8779,7 @@ func (x *SeekSplit) String() string {
 func (*SeekSplit) ProtoMessage() {}
 
 func (x *SeekSplit) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[92]
+	mi := &file_holdfast_v1_job_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8625,7 +8792,7 @@ func (x *SeekSplit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekSplit.ProtoReflect.Descriptor instead.
 func (*SeekSplit) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{92}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *SeekSplit) GetTopic() string {
@@ -8666,7 +8833,7 @@ type ReportProcessExitRequest struct {
 
 func (x *ReportProcessExitRequest) Reset() {
 	*x = ReportProcessExitRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[93]
+	mi := &file_holdfast_v1_job_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8678,7 +8845,7 @@ func (x *ReportProcessExitRequest) String() string {
 func (*ReportProcessExitRequest) ProtoMessage() {}
 
 func (x *ReportProcessExitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[93]
+	mi := &file_holdfast_v1_job_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8691,7 +8858,7 @@ func (x *ReportProcessExitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProcessExitRequest.ProtoReflect.Descriptor instead.
 func (*ReportProcessExitRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{93}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *ReportProcessExitRequest) GetProcessId() string {
@@ -8709,7 +8876,7 @@ type ReportProcessExitResponse struct {
 
 func (x *ReportProcessExitResponse) Reset() {
 	*x = ReportProcessExitResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[94]
+	mi := &file_holdfast_v1_job_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8721,7 +8888,7 @@ func (x *ReportProcessExitResponse) String() string {
 func (*ReportProcessExitResponse) ProtoMessage() {}
 
 func (x *ReportProcessExitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[94]
+	mi := &file_holdfast_v1_job_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8734,7 +8901,7 @@ func (x *ReportProcessExitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProcessExitResponse.ProtoReflect.Descriptor instead.
 func (*ReportProcessExitResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{94}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{96}
 }
 
 var File_holdfast_v1_job_proto protoreflect.FileDescriptor
@@ -9061,7 +9228,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	" \x01(\tR\n" +
 	"difference\x12*\n" +
 	"\x11without_output_ms\x18\v \x01(\x04R\x0fwithoutOutputMs\x12*\n" +
-	"\x06reason\x18\f \x01(\v2\x12.holdfast.v1.ErrorR\x06reason\"\xbe\x03\n" +
+	"\x06reason\x18\f \x01(\v2\x12.holdfast.v1.ErrorR\x06reason\"\xba\x04\n" +
 	"\x0fSinkDescription\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12!\n" +
 	"\foperator_uid\x18\x02 \x01(\tR\voperatorUid\x12#\n" +
@@ -9078,7 +9245,11 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\tnode_name\x18\f \x01(\tR\bnodeName\x12\x16\n" +
 	"\x06newest\x18\r \x01(\x04R\x06newest\x12\x16\n" +
 	"\x06topics\x18\x0e \x03(\tR\x06topics\x12+\n" +
-	"\x11bootstrap_servers\x18\x0f \x01(\tR\x10bootstrapServers\"\xb1\x05\n" +
+	"\x11bootstrap_servers\x18\x0f \x01(\tR\x10bootstrapServers\x12\x1c\n" +
+	"\tconnector\x18\x10 \x01(\tR\tconnector\x12\x10\n" +
+	"\x03url\x18\x11 \x01(\tR\x03url\x12#\n" +
+	"\rrejected_rows\x18\x12 \x01(\x04R\frejectedRows\x12%\n" +
+	"\x0edropped_fields\x18\x13 \x01(\x04R\rdroppedFields\"\xb1\x05\n" +
 	"\x12SubtaskDescription\x12!\n" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\rR\x05index\x122\n" +
@@ -9367,7 +9538,20 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\arecords\x18\x04 \x03(\x04R\arecords\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x05 \x01(\tR\trequestId\"\x17\n" +
-	"\x15DiscardOutputResponse\"\x88\x01\n" +
+	"\x15DiscardOutputResponse\"v\n" +
+	"\x11ReadOutputRequest\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x17\n" +
+	"\asink_id\x18\x02 \x01(\tR\x06sinkId\x12\x1e\n" +
+	"\n" +
+	"checkpoint\x18\x03 \x01(\x04R\n" +
+	"checkpoint\x12\x16\n" +
+	"\x06record\x18\x04 \x01(\x04R\x06record\"{\n" +
+	"\x12ReadOutputResponse\x12\x15\n" +
+	"\x03key\x18\x01 \x01(\fH\x00R\x03key\x88\x01\x01\x12\x19\n" +
+	"\x05value\x18\x02 \x01(\fH\x01R\x05value\x88\x01\x01\x12!\n" +
+	"\ftimestamp_ms\x18\x03 \x01(\x03R\vtimestampMsB\x06\n" +
+	"\x04_keyB\b\n" +
+	"\x06_value\"\x88\x01\n" +
 	"\x0fRollbackRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1d\n" +
 	"\n" +
@@ -9550,7 +9734,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x18BARRIER_THEN_UNSPECIFIED\x10\x00\x12\x19\n" +
 	"\x15BARRIER_THEN_CONTINUE\x10\x01\x12\x18\n" +
 	"\x14BARRIER_THEN_SUSPEND\x10\x02\x12\x16\n" +
-	"\x12BARRIER_THEN_DRAIN\x10\x032\xc9\r\n" +
+	"\x12BARRIER_THEN_DRAIN\x10\x032\x98\x0e\n" +
 	"\n" +
 	"JobService\x12A\n" +
 	"\x06Submit\x12\x1a.holdfast.v1.SubmitRequest\x1a\x1b.holdfast.v1.SubmitResponse\x12A\n" +
@@ -9569,7 +9753,9 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x05Watch\x12\x19.holdfast.v1.WatchRequest\x1a\x1a.holdfast.v1.WatchResponse0\x01\x12P\n" +
 	"\vResolveSink\x12\x1f.holdfast.v1.ResolveSinkRequest\x1a .holdfast.v1.ResolveSinkResponse\x12S\n" +
 	"\fRedirectSink\x12 .holdfast.v1.RedirectSinkRequest\x1a!.holdfast.v1.RedirectSinkResponse\x12V\n" +
-	"\rDiscardOutput\x12!.holdfast.v1.DiscardOutputRequest\x1a\".holdfast.v1.DiscardOutputResponse\x12G\n" +
+	"\rDiscardOutput\x12!.holdfast.v1.DiscardOutputRequest\x1a\".holdfast.v1.DiscardOutputResponse\x12M\n" +
+	"\n" +
+	"ReadOutput\x12\x1e.holdfast.v1.ReadOutputRequest\x1a\x1f.holdfast.v1.ReadOutputResponse\x12G\n" +
 	"\bRollback\x12\x1c.holdfast.v1.RollbackRequest\x1a\x1d.holdfast.v1.RollbackResponse\x12;\n" +
 	"\x04Lock\x12\x18.holdfast.v1.LockRequest\x1a\x19.holdfast.v1.LockResponse\x12;\n" +
 	"\x04Seek\x12\x18.holdfast.v1.SeekRequest\x1a\x19.holdfast.v1.SeekResponse\x12D\n" +
@@ -9589,7 +9775,7 @@ func file_holdfast_v1_job_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 22)
-var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 100)
+var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 102)
 var file_holdfast_v1_job_proto_goTypes = []any{
 	(RecordErrorAction)(0),             // 0: holdfast.v1.RecordErrorAction
 	(OperatorKind)(0),                  // 1: holdfast.v1.OperatorKind
@@ -9694,27 +9880,29 @@ var file_holdfast_v1_job_proto_goTypes = []any{
 	(*RedirectSinkResponse)(nil),       // 100: holdfast.v1.RedirectSinkResponse
 	(*DiscardOutputRequest)(nil),       // 101: holdfast.v1.DiscardOutputRequest
 	(*DiscardOutputResponse)(nil),      // 102: holdfast.v1.DiscardOutputResponse
-	(*RollbackRequest)(nil),            // 103: holdfast.v1.RollbackRequest
-	(*RollbackResponse)(nil),           // 104: holdfast.v1.RollbackResponse
-	(*LockRequest)(nil),                // 105: holdfast.v1.LockRequest
-	(*LockResponse)(nil),               // 106: holdfast.v1.LockResponse
-	(*SeekRequest)(nil),                // 107: holdfast.v1.SeekRequest
-	(*RescaleRequest)(nil),             // 108: holdfast.v1.RescaleRequest
-	(*RescaleResponse)(nil),            // 109: holdfast.v1.RescaleResponse
-	(*ParallelismChange)(nil),          // 110: holdfast.v1.ParallelismChange
-	(*SeekTarget)(nil),                 // 111: holdfast.v1.SeekTarget
-	(*SeekOffsets)(nil),                // 112: holdfast.v1.SeekOffsets
-	(*SeekResponse)(nil),               // 113: holdfast.v1.SeekResponse
-	(*SeekSplit)(nil),                  // 114: holdfast.v1.SeekSplit
-	(*ReportProcessExitRequest)(nil),   // 115: holdfast.v1.ReportProcessExitRequest
-	(*ReportProcessExitResponse)(nil),  // 116: holdfast.v1.ReportProcessExitResponse
-	nil,                                // 117: holdfast.v1.SourceSpec.PropertiesEntry
-	nil,                                // 118: holdfast.v1.SinkSpec.PropertiesEntry
-	nil,                                // 119: holdfast.v1.StateBackend.OptionsEntry
-	nil,                                // 120: holdfast.v1.RedirectSinkRequest.TopicsEntry
-	nil,                                // 121: holdfast.v1.RedirectSinkRequest.PropertiesEntry
-	(*Error)(nil),                      // 122: holdfast.v1.Error
-	(*Usage)(nil),                      // 123: holdfast.v1.Usage
+	(*ReadOutputRequest)(nil),          // 103: holdfast.v1.ReadOutputRequest
+	(*ReadOutputResponse)(nil),         // 104: holdfast.v1.ReadOutputResponse
+	(*RollbackRequest)(nil),            // 105: holdfast.v1.RollbackRequest
+	(*RollbackResponse)(nil),           // 106: holdfast.v1.RollbackResponse
+	(*LockRequest)(nil),                // 107: holdfast.v1.LockRequest
+	(*LockResponse)(nil),               // 108: holdfast.v1.LockResponse
+	(*SeekRequest)(nil),                // 109: holdfast.v1.SeekRequest
+	(*RescaleRequest)(nil),             // 110: holdfast.v1.RescaleRequest
+	(*RescaleResponse)(nil),            // 111: holdfast.v1.RescaleResponse
+	(*ParallelismChange)(nil),          // 112: holdfast.v1.ParallelismChange
+	(*SeekTarget)(nil),                 // 113: holdfast.v1.SeekTarget
+	(*SeekOffsets)(nil),                // 114: holdfast.v1.SeekOffsets
+	(*SeekResponse)(nil),               // 115: holdfast.v1.SeekResponse
+	(*SeekSplit)(nil),                  // 116: holdfast.v1.SeekSplit
+	(*ReportProcessExitRequest)(nil),   // 117: holdfast.v1.ReportProcessExitRequest
+	(*ReportProcessExitResponse)(nil),  // 118: holdfast.v1.ReportProcessExitResponse
+	nil,                                // 119: holdfast.v1.SourceSpec.PropertiesEntry
+	nil,                                // 120: holdfast.v1.SinkSpec.PropertiesEntry
+	nil,                                // 121: holdfast.v1.StateBackend.OptionsEntry
+	nil,                                // 122: holdfast.v1.RedirectSinkRequest.TopicsEntry
+	nil,                                // 123: holdfast.v1.RedirectSinkRequest.PropertiesEntry
+	(*Error)(nil),                      // 124: holdfast.v1.Error
+	(*Usage)(nil),                      // 125: holdfast.v1.Usage
 }
 var file_holdfast_v1_job_proto_depIdxs = []int32{
 	23,  // 0: holdfast.v1.JobSpec.operators:type_name -> holdfast.v1.Operator
@@ -9742,9 +9930,9 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	34,  // 22: holdfast.v1.OperatorStateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
 	5,   // 23: holdfast.v1.StateTtl.update_type:type_name -> holdfast.v1.TtlUpdateType
 	6,   // 24: holdfast.v1.StateTtl.visibility:type_name -> holdfast.v1.TtlVisibility
-	117, // 25: holdfast.v1.SourceSpec.properties:type_name -> holdfast.v1.SourceSpec.PropertiesEntry
+	119, // 25: holdfast.v1.SourceSpec.properties:type_name -> holdfast.v1.SourceSpec.PropertiesEntry
 	7,   // 26: holdfast.v1.SinkSpec.delivery_guarantee:type_name -> holdfast.v1.DeliveryGuarantee
-	118, // 27: holdfast.v1.SinkSpec.properties:type_name -> holdfast.v1.SinkSpec.PropertiesEntry
+	120, // 27: holdfast.v1.SinkSpec.properties:type_name -> holdfast.v1.SinkSpec.PropertiesEntry
 	10,  // 28: holdfast.v1.CheckpointConfig.mode:type_name -> holdfast.v1.CheckpointMode
 	8,   // 29: holdfast.v1.CheckpointConfig.storage:type_name -> holdfast.v1.CheckpointStorage
 	9,   // 30: holdfast.v1.CheckpointConfig.retention:type_name -> holdfast.v1.CheckpointRetention
@@ -9752,7 +9940,7 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	42,  // 32: holdfast.v1.RestartStrategy.fixed_delay:type_name -> holdfast.v1.FixedDelay
 	44,  // 33: holdfast.v1.RestartStrategy.exponential_delay:type_name -> holdfast.v1.ExponentialDelay
 	43,  // 34: holdfast.v1.RestartStrategy.failure_rate:type_name -> holdfast.v1.FailureRate
-	119, // 35: holdfast.v1.StateBackend.options:type_name -> holdfast.v1.StateBackend.OptionsEntry
+	121, // 35: holdfast.v1.StateBackend.options:type_name -> holdfast.v1.StateBackend.OptionsEntry
 	22,  // 36: holdfast.v1.SubmitRequest.spec:type_name -> holdfast.v1.JobSpec
 	47,  // 37: holdfast.v1.SubmitRequest.restore:type_name -> holdfast.v1.RestoreFrom
 	14,  // 38: holdfast.v1.RestoreFrom.claim_mode:type_name -> holdfast.v1.ClaimMode
@@ -9770,17 +9958,17 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	55,  // 50: holdfast.v1.JobDescription.summary:type_name -> holdfast.v1.JobSummary
 	22,  // 51: holdfast.v1.JobDescription.spec:type_name -> holdfast.v1.JobSpec
 	62,  // 52: holdfast.v1.JobDescription.subtasks:type_name -> holdfast.v1.SubtaskDescription
-	122, // 53: holdfast.v1.JobDescription.reason:type_name -> holdfast.v1.Error
+	124, // 53: holdfast.v1.JobDescription.reason:type_name -> holdfast.v1.Error
 	67,  // 54: holdfast.v1.JobDescription.exceptions:type_name -> holdfast.v1.ExceptionRecord
 	68,  // 55: holdfast.v1.JobDescription.checkpoint_counts:type_name -> holdfast.v1.CheckpointCounts
 	61,  // 56: holdfast.v1.JobDescription.sinks:type_name -> holdfast.v1.SinkDescription
 	60,  // 57: holdfast.v1.JobDescription.generations:type_name -> holdfast.v1.Generation
 	59,  // 58: holdfast.v1.JobDescription.parallelism_overrides:type_name -> holdfast.v1.ParallelismOverride
 	27,  // 59: holdfast.v1.JobDescription.totals:type_name -> holdfast.v1.OperatorTotals
-	123, // 60: holdfast.v1.JobDescription.usage:type_name -> holdfast.v1.Usage
+	125, // 60: holdfast.v1.JobDescription.usage:type_name -> holdfast.v1.Usage
 	15,  // 61: holdfast.v1.Generation.status:type_name -> holdfast.v1.GenerationStatus
-	122, // 62: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
-	122, // 63: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
+	124, // 62: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
+	124, // 63: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
 	12,  // 64: holdfast.v1.SubtaskDescription.status:type_name -> holdfast.v1.SubtaskStatus
 	69,  // 65: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
 	66,  // 66: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
@@ -9788,13 +9976,13 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	63,  // 68: holdfast.v1.SubtaskDescription.transfer:type_name -> holdfast.v1.StateTransfer
 	65,  // 69: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
 	27,  // 70: holdfast.v1.SubtaskFlow.totals:type_name -> holdfast.v1.OperatorTotals
-	122, // 71: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
+	124, // 71: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
 	16,  // 72: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
 	11,  // 73: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
 	11,  // 74: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
 	17,  // 75: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
 	91,  // 76: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	122, // 77: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
+	124, // 77: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
 	91,  // 78: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
 	68,  // 79: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
 	89,  // 80: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
@@ -9806,23 +9994,23 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	18,  // 86: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
 	19,  // 87: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
 	93,  // 88: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
-	122, // 89: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
+	124, // 89: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
 	20,  // 90: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
 	21,  // 91: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
-	122, // 92: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
+	124, // 92: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
 	69,  // 93: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
 	94,  // 94: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
 	92,  // 95: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
 	32,  // 96: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
 	27,  // 97: holdfast.v1.SubtaskAck.totals:type_name -> holdfast.v1.OperatorTotals
 	58,  // 98: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
-	120, // 99: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
-	121, // 100: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
-	111, // 101: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
-	110, // 102: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
-	112, // 103: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
+	122, // 99: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
+	123, // 100: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
+	113, // 101: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
+	112, // 102: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
+	114, // 103: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
 	69,  // 104: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
-	114, // 105: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
+	116, // 105: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
 	46,  // 106: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
 	49,  // 107: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
 	53,  // 108: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
@@ -9840,35 +10028,37 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	97,  // 120: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
 	99,  // 121: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
 	101, // 122: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
-	103, // 123: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
-	105, // 124: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
-	107, // 125: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
-	108, // 126: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
-	115, // 127: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
-	48,  // 128: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
-	51,  // 129: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
-	54,  // 130: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
-	57,  // 131: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
-	71,  // 132: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
-	73,  // 133: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
-	79,  // 134: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
-	77,  // 135: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
-	81,  // 136: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
-	75,  // 137: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
-	83,  // 138: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
-	85,  // 139: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
-	87,  // 140: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
-	96,  // 141: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
-	98,  // 142: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
-	100, // 143: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
-	102, // 144: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
-	104, // 145: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
-	106, // 146: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
-	113, // 147: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
-	109, // 148: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
-	116, // 149: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
-	128, // [128:150] is the sub-list for method output_type
-	106, // [106:128] is the sub-list for method input_type
+	103, // 123: holdfast.v1.JobService.ReadOutput:input_type -> holdfast.v1.ReadOutputRequest
+	105, // 124: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
+	107, // 125: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
+	109, // 126: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
+	110, // 127: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
+	117, // 128: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
+	48,  // 129: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
+	51,  // 130: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
+	54,  // 131: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
+	57,  // 132: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
+	71,  // 133: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
+	73,  // 134: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
+	79,  // 135: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
+	77,  // 136: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
+	81,  // 137: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
+	75,  // 138: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
+	83,  // 139: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
+	85,  // 140: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
+	87,  // 141: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
+	96,  // 142: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
+	98,  // 143: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
+	100, // 144: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
+	102, // 145: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
+	104, // 146: holdfast.v1.JobService.ReadOutput:output_type -> holdfast.v1.ReadOutputResponse
+	106, // 147: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
+	108, // 148: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
+	115, // 149: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
+	111, // 150: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
+	118, // 151: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
+	129, // [129:152] is the sub-list for method output_type
+	106, // [106:129] is the sub-list for method input_type
 	106, // [106:106] is the sub-list for extension type_name
 	106, // [106:106] is the sub-list for extension extendee
 	0,   // [0:106] is the sub-list for field type_name
@@ -9890,7 +10080,8 @@ func file_holdfast_v1_job_proto_init() {
 	file_holdfast_v1_job_proto_msgTypes[42].OneofWrappers = []any{}
 	file_holdfast_v1_job_proto_msgTypes[47].OneofWrappers = []any{}
 	file_holdfast_v1_job_proto_msgTypes[72].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[89].OneofWrappers = []any{
+	file_holdfast_v1_job_proto_msgTypes[82].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[91].OneofWrappers = []any{
 		(*SeekTarget_Earliest)(nil),
 		(*SeekTarget_Latest)(nil),
 		(*SeekTarget_TimeMs)(nil),
@@ -9902,7 +10093,7 @@ func file_holdfast_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_job_proto_rawDesc), len(file_holdfast_v1_job_proto_rawDesc)),
 			NumEnums:      22,
-			NumMessages:   100,
+			NumMessages:   102,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -36,6 +36,7 @@ const (
 	JobService_ResolveSink_FullMethodName        = "/holdfast.v1.JobService/ResolveSink"
 	JobService_RedirectSink_FullMethodName       = "/holdfast.v1.JobService/RedirectSink"
 	JobService_DiscardOutput_FullMethodName      = "/holdfast.v1.JobService/DiscardOutput"
+	JobService_ReadOutput_FullMethodName         = "/holdfast.v1.JobService/ReadOutput"
 	JobService_Rollback_FullMethodName           = "/holdfast.v1.JobService/Rollback"
 	JobService_Lock_FullMethodName               = "/holdfast.v1.JobService/Lock"
 	JobService_Seek_FullMethodName               = "/holdfast.v1.JobService/Seek"
@@ -87,6 +88,8 @@ type JobServiceClient interface {
 	RedirectSink(ctx context.Context, in *RedirectSinkRequest, opts ...grpc.CallOption) (*RedirectSinkResponse, error)
 	// DiscardOutput gives up output that waits to be published.
 	DiscardOutput(ctx context.Context, in *DiscardOutputRequest, opts ...grpc.CallOption) (*DiscardOutputResponse, error)
+	// ReadOutput returns a record that waits to be published.
+	ReadOutput(ctx context.Context, in *ReadOutputRequest, opts ...grpc.CallOption) (*ReadOutputResponse, error)
 	// Rollback lets an earlier generation of a job continue in place of the current one.
 	Rollback(ctx context.Context, in *RollbackRequest, opts ...grpc.CallOption) (*RollbackResponse, error)
 	// Lock admits for a job only submissions that name the generation which they replace.
@@ -287,6 +290,16 @@ func (c *jobServiceClient) DiscardOutput(ctx context.Context, in *DiscardOutputR
 	return out, nil
 }
 
+func (c *jobServiceClient) ReadOutput(ctx context.Context, in *ReadOutputRequest, opts ...grpc.CallOption) (*ReadOutputResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReadOutputResponse)
+	err := c.cc.Invoke(ctx, JobService_ReadOutput_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *jobServiceClient) Rollback(ctx context.Context, in *RollbackRequest, opts ...grpc.CallOption) (*RollbackResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(RollbackResponse)
@@ -381,6 +394,8 @@ type JobServiceServer interface {
 	RedirectSink(context.Context, *RedirectSinkRequest) (*RedirectSinkResponse, error)
 	// DiscardOutput gives up output that waits to be published.
 	DiscardOutput(context.Context, *DiscardOutputRequest) (*DiscardOutputResponse, error)
+	// ReadOutput returns a record that waits to be published.
+	ReadOutput(context.Context, *ReadOutputRequest) (*ReadOutputResponse, error)
 	// Rollback lets an earlier generation of a job continue in place of the current one.
 	Rollback(context.Context, *RollbackRequest) (*RollbackResponse, error)
 	// Lock admits for a job only submissions that name the generation which they replace.
@@ -452,6 +467,9 @@ func (UnimplementedJobServiceServer) RedirectSink(context.Context, *RedirectSink
 }
 func (UnimplementedJobServiceServer) DiscardOutput(context.Context, *DiscardOutputRequest) (*DiscardOutputResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DiscardOutput not implemented")
+}
+func (UnimplementedJobServiceServer) ReadOutput(context.Context, *ReadOutputRequest) (*ReadOutputResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReadOutput not implemented")
 }
 func (UnimplementedJobServiceServer) Rollback(context.Context, *RollbackRequest) (*RollbackResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Rollback not implemented")
@@ -788,6 +806,24 @@ func _JobService_DiscardOutput_Handler(srv interface{}, ctx context.Context, dec
 	return interceptor(ctx, in, info, handler)
 }
 
+func _JobService_ReadOutput_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReadOutputRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(JobServiceServer).ReadOutput(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: JobService_ReadOutput_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(JobServiceServer).ReadOutput(ctx, req.(*ReadOutputRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _JobService_Rollback_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(RollbackRequest)
 	if err := dec(in); err != nil {
@@ -948,6 +984,10 @@ var JobService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "DiscardOutput",
 			Handler:    _JobService_DiscardOutput_Handler,
+		},
+		{
+			MethodName: "ReadOutput",
+			Handler:    _JobService_ReadOutput_Handler,
 		},
 		{
 			MethodName: "Rollback",

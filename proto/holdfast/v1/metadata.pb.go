@@ -482,7 +482,17 @@ type OutputUnit struct {
 	// marker has it.
 	SequenceSha256 []byte `protobuf:"bytes,7,opt,name=sequence_sha256,json=sequenceSha256,proto3" json:"sequence_sha256,omitempty"`
 	// Records of it that a person has given up, counted from 1: they are not published.
-	Discarded     []uint64 `protobuf:"varint,8,rep,packed,name=discarded,proto3" json:"discarded,omitempty"`
+	Discarded []uint64 `protobuf:"varint,8,rep,packed,name=discarded,proto3" json:"discarded,omitempty"`
+	// In place of content, if several subtasks of a gathered sink had output: their parts, by subtask index. sha256 is then taken
+	// over the parts' hashes. From cluster version 9 on, like the following fields.
+	Parts []*Content `protobuf:"bytes,9,rep,name=parts,proto3" json:"parts,omitempty"`
+	// Set if this entry stands for several units. checkpoint_id, sequence_sha256 and watermark_ms are then the last unit's, prev and
+	// completed_ms are the first unit's, and content is the pack's file.
+	Pack *Pack `protobuf:"bytes,10,opt,name=pack,proto3" json:"pack,omitempty"`
+	// Of a gathered sink: the lowest data time that its subtasks had passed at the cut.
+	WatermarkMs *int64 `protobuf:"zigzag64,11,opt,name=watermark_ms,json=watermarkMs,proto3,oneof" json:"watermark_ms,omitempty"`
+	// Of a gathered sink: when the checkpoint completed.
+	CompletedMs   int64 `protobuf:"varint,12,opt,name=completed_ms,json=completedMs,proto3" json:"completed_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -573,6 +583,149 @@ func (x *OutputUnit) GetDiscarded() []uint64 {
 	return nil
 }
 
+func (x *OutputUnit) GetParts() []*Content {
+	if x != nil {
+		return x.Parts
+	}
+	return nil
+}
+
+func (x *OutputUnit) GetPack() *Pack {
+	if x != nil {
+		return x.Pack
+	}
+	return nil
+}
+
+func (x *OutputUnit) GetWatermarkMs() int64 {
+	if x != nil && x.WatermarkMs != nil {
+		return *x.WatermarkMs
+	}
+	return 0
+}
+
+func (x *OutputUnit) GetCompletedMs() int64 {
+	if x != nil {
+		return x.CompletedMs
+	}
+	return 0
+}
+
+// Pack describes a file that has the contents of consecutive units, followed by a PackIndex.
+type Pack struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Units       uint64                 `protobuf:"varint,1,opt,name=units,proto3" json:"units,omitempty"`
+	IndexSize   uint64                 `protobuf:"varint,2,opt,name=index_size,json=indexSize,proto3" json:"index_size,omitempty"`
+	IndexSha256 []byte                 `protobuf:"bytes,3,opt,name=index_sha256,json=indexSha256,proto3" json:"index_sha256,omitempty"`
+	// The units that have discarded records, by rising ids. Only checkpoint_id and discarded are set.
+	Discarded     []*OutputUnit `protobuf:"bytes,4,rep,name=discarded,proto3" json:"discarded,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Pack) Reset() {
+	*x = Pack{}
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Pack) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Pack) ProtoMessage() {}
+
+func (x *Pack) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Pack.ProtoReflect.Descriptor instead.
+func (*Pack) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_metadata_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Pack) GetUnits() uint64 {
+	if x != nil {
+		return x.Units
+	}
+	return 0
+}
+
+func (x *Pack) GetIndexSize() uint64 {
+	if x != nil {
+		return x.IndexSize
+	}
+	return 0
+}
+
+func (x *Pack) GetIndexSha256() []byte {
+	if x != nil {
+		return x.IndexSha256
+	}
+	return nil
+}
+
+func (x *Pack) GetDiscarded() []*OutputUnit {
+	if x != nil {
+		return x.Discarded
+	}
+	return nil
+}
+
+// PackIndex lists the units of a pack. They have no content or parts, and sha256 is the hash of their bytes.
+type PackIndex struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Units         []*OutputUnit          `protobuf:"bytes,1,rep,name=units,proto3" json:"units,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PackIndex) Reset() {
+	*x = PackIndex{}
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PackIndex) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PackIndex) ProtoMessage() {}
+
+func (x *PackIndex) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PackIndex.ProtoReflect.Descriptor instead.
+func (*PackIndex) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_metadata_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *PackIndex) GetUnits() []*OutputUnit {
+	if x != nil {
+		return x.Units
+	}
+	return nil
+}
+
 // OperatorSnapshot is one operator of a checkpoint.
 type OperatorSnapshot struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -601,7 +754,7 @@ type OperatorSnapshot struct {
 
 func (x *OperatorSnapshot) Reset() {
 	*x = OperatorSnapshot{}
-	mi := &file_holdfast_v1_metadata_proto_msgTypes[5]
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -613,7 +766,7 @@ func (x *OperatorSnapshot) String() string {
 func (*OperatorSnapshot) ProtoMessage() {}
 
 func (x *OperatorSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_metadata_proto_msgTypes[5]
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -626,7 +779,7 @@ func (x *OperatorSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorSnapshot.ProtoReflect.Descriptor instead.
 func (*OperatorSnapshot) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_metadata_proto_rawDescGZIP(), []int{5}
+	return file_holdfast_v1_metadata_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *OperatorSnapshot) GetOperator() *Operator {
@@ -712,7 +865,7 @@ type SubtaskSnapshot struct {
 
 func (x *SubtaskSnapshot) Reset() {
 	*x = SubtaskSnapshot{}
-	mi := &file_holdfast_v1_metadata_proto_msgTypes[6]
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -724,7 +877,7 @@ func (x *SubtaskSnapshot) String() string {
 func (*SubtaskSnapshot) ProtoMessage() {}
 
 func (x *SubtaskSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_metadata_proto_msgTypes[6]
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -737,7 +890,7 @@ func (x *SubtaskSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskSnapshot.ProtoReflect.Descriptor instead.
 func (*SubtaskSnapshot) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_metadata_proto_rawDescGZIP(), []int{6}
+	return file_holdfast_v1_metadata_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *SubtaskSnapshot) GetIndex() uint32 {
@@ -803,7 +956,7 @@ type StateSnapshot struct {
 
 func (x *StateSnapshot) Reset() {
 	*x = StateSnapshot{}
-	mi := &file_holdfast_v1_metadata_proto_msgTypes[7]
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -815,7 +968,7 @@ func (x *StateSnapshot) String() string {
 func (*StateSnapshot) ProtoMessage() {}
 
 func (x *StateSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_metadata_proto_msgTypes[7]
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -828,7 +981,7 @@ func (x *StateSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateSnapshot.ProtoReflect.Descriptor instead.
 func (*StateSnapshot) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_metadata_proto_rawDescGZIP(), []int{7}
+	return file_holdfast_v1_metadata_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *StateSnapshot) GetFormat() string {
@@ -884,7 +1037,7 @@ type OperatorStates struct {
 
 func (x *OperatorStates) Reset() {
 	*x = OperatorStates{}
-	mi := &file_holdfast_v1_metadata_proto_msgTypes[8]
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -896,7 +1049,7 @@ func (x *OperatorStates) String() string {
 func (*OperatorStates) ProtoMessage() {}
 
 func (x *OperatorStates) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_metadata_proto_msgTypes[8]
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -909,7 +1062,7 @@ func (x *OperatorStates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorStates.ProtoReflect.Descriptor instead.
 func (*OperatorStates) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_metadata_proto_rawDescGZIP(), []int{8}
+	return file_holdfast_v1_metadata_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *OperatorStates) GetStates() []*OperatorStateContent {
@@ -933,7 +1086,7 @@ type OperatorStateContent struct {
 
 func (x *OperatorStateContent) Reset() {
 	*x = OperatorStateContent{}
-	mi := &file_holdfast_v1_metadata_proto_msgTypes[9]
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -945,7 +1098,7 @@ func (x *OperatorStateContent) String() string {
 func (*OperatorStateContent) ProtoMessage() {}
 
 func (x *OperatorStateContent) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_metadata_proto_msgTypes[9]
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -958,7 +1111,7 @@ func (x *OperatorStateContent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorStateContent.ProtoReflect.Descriptor instead.
 func (*OperatorStateContent) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_metadata_proto_rawDescGZIP(), []int{9}
+	return file_holdfast_v1_metadata_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *OperatorStateContent) GetOperatorUid() string {
@@ -998,7 +1151,7 @@ type SnapshotFile struct {
 
 func (x *SnapshotFile) Reset() {
 	*x = SnapshotFile{}
-	mi := &file_holdfast_v1_metadata_proto_msgTypes[10]
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1010,7 +1163,7 @@ func (x *SnapshotFile) String() string {
 func (*SnapshotFile) ProtoMessage() {}
 
 func (x *SnapshotFile) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_metadata_proto_msgTypes[10]
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1023,7 +1176,7 @@ func (x *SnapshotFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotFile.ProtoReflect.Descriptor instead.
 func (*SnapshotFile) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_metadata_proto_rawDescGZIP(), []int{10}
+	return file_holdfast_v1_metadata_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *SnapshotFile) GetName() string {
@@ -1068,7 +1221,7 @@ type Content struct {
 
 func (x *Content) Reset() {
 	*x = Content{}
-	mi := &file_holdfast_v1_metadata_proto_msgTypes[11]
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1080,7 +1233,7 @@ func (x *Content) String() string {
 func (*Content) ProtoMessage() {}
 
 func (x *Content) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_metadata_proto_msgTypes[11]
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1093,7 +1246,7 @@ func (x *Content) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Content.ProtoReflect.Descriptor instead.
 func (*Content) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_metadata_proto_rawDescGZIP(), []int{11}
+	return file_holdfast_v1_metadata_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Content) GetHandle() isContent_Handle {
@@ -1155,7 +1308,7 @@ type FileHandle struct {
 
 func (x *FileHandle) Reset() {
 	*x = FileHandle{}
-	mi := &file_holdfast_v1_metadata_proto_msgTypes[12]
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1167,7 +1320,7 @@ func (x *FileHandle) String() string {
 func (*FileHandle) ProtoMessage() {}
 
 func (x *FileHandle) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_metadata_proto_msgTypes[12]
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1180,7 +1333,7 @@ func (x *FileHandle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileHandle.ProtoReflect.Descriptor instead.
 func (*FileHandle) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_metadata_proto_rawDescGZIP(), []int{12}
+	return file_holdfast_v1_metadata_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *FileHandle) GetPath() string {
@@ -1228,7 +1381,7 @@ type SnapshotHeader struct {
 
 func (x *SnapshotHeader) Reset() {
 	*x = SnapshotHeader{}
-	mi := &file_holdfast_v1_metadata_proto_msgTypes[13]
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1240,7 +1393,7 @@ func (x *SnapshotHeader) String() string {
 func (*SnapshotHeader) ProtoMessage() {}
 
 func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_metadata_proto_msgTypes[13]
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1253,7 +1406,7 @@ func (x *SnapshotHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotHeader.ProtoReflect.Descriptor instead.
 func (*SnapshotHeader) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_metadata_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_v1_metadata_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *SnapshotHeader) GetOperatorUid() string {
@@ -1304,7 +1457,7 @@ type SnapshotState struct {
 
 func (x *SnapshotState) Reset() {
 	*x = SnapshotState{}
-	mi := &file_holdfast_v1_metadata_proto_msgTypes[14]
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1316,7 +1469,7 @@ func (x *SnapshotState) String() string {
 func (*SnapshotState) ProtoMessage() {}
 
 func (x *SnapshotState) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_metadata_proto_msgTypes[14]
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1329,7 +1482,7 @@ func (x *SnapshotState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotState.ProtoReflect.Descriptor instead.
 func (*SnapshotState) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_metadata_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_v1_metadata_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SnapshotState) GetState() *StateDescriptor {
@@ -1365,7 +1518,7 @@ type ReachedTime struct {
 
 func (x *ReachedTime) Reset() {
 	*x = ReachedTime{}
-	mi := &file_holdfast_v1_metadata_proto_msgTypes[15]
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1377,7 +1530,7 @@ func (x *ReachedTime) String() string {
 func (*ReachedTime) ProtoMessage() {}
 
 func (x *ReachedTime) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_metadata_proto_msgTypes[15]
+	mi := &file_holdfast_v1_metadata_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1390,7 +1543,7 @@ func (x *ReachedTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReachedTime.ProtoReflect.Descriptor instead.
 func (*ReachedTime) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_metadata_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_v1_metadata_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ReachedTime) GetWatermarkMs() int64 {
@@ -1446,7 +1599,7 @@ const file_holdfast_v1_metadata_proto_rawDesc = "" +
 	"\x05close\x18\b \x01(\bR\x05close\x12:\n" +
 	"\x19published_sequence_sha256\x18\t \x01(\fR\x17publishedSequenceSha256\x12#\n" +
 	"\rmarker_topics\x18\n" +
-	" \x03(\tR\fmarkerTopics\"\x82\x02\n" +
+	" \x03(\tR\fmarkerTopics\"\xb1\x03\n" +
 	"\n" +
 	"OutputUnit\x12#\n" +
 	"\rcheckpoint_id\x18\x01 \x01(\x04R\fcheckpointId\x12\x12\n" +
@@ -1456,7 +1609,21 @@ const file_holdfast_v1_metadata_proto_rawDesc = "" +
 	"\x06sha256\x18\x05 \x01(\fR\x06sha256\x12.\n" +
 	"\acontent\x18\x06 \x01(\v2\x14.holdfast.v1.ContentR\acontent\x12'\n" +
 	"\x0fsequence_sha256\x18\a \x01(\fR\x0esequenceSha256\x12\x1c\n" +
-	"\tdiscarded\x18\b \x03(\x04R\tdiscarded\"\xf0\x03\n" +
+	"\tdiscarded\x18\b \x03(\x04R\tdiscarded\x12*\n" +
+	"\x05parts\x18\t \x03(\v2\x14.holdfast.v1.ContentR\x05parts\x12%\n" +
+	"\x04pack\x18\n" +
+	" \x01(\v2\x11.holdfast.v1.PackR\x04pack\x12&\n" +
+	"\fwatermark_ms\x18\v \x01(\x12H\x00R\vwatermarkMs\x88\x01\x01\x12!\n" +
+	"\fcompleted_ms\x18\f \x01(\x03R\vcompletedMsB\x0f\n" +
+	"\r_watermark_ms\"\x95\x01\n" +
+	"\x04Pack\x12\x14\n" +
+	"\x05units\x18\x01 \x01(\x04R\x05units\x12\x1d\n" +
+	"\n" +
+	"index_size\x18\x02 \x01(\x04R\tindexSize\x12!\n" +
+	"\findex_sha256\x18\x03 \x01(\fR\vindexSha256\x125\n" +
+	"\tdiscarded\x18\x04 \x03(\v2\x17.holdfast.v1.OutputUnitR\tdiscarded\":\n" +
+	"\tPackIndex\x12-\n" +
+	"\x05units\x18\x01 \x03(\v2\x17.holdfast.v1.OutputUnitR\x05units\"\xf0\x03\n" +
 	"\x10OperatorSnapshot\x121\n" +
 	"\boperator\x18\x01 \x01(\v2\x15.holdfast.v1.OperatorR\boperator\x123\n" +
 	"\tpositions\x18\x02 \x03(\v2\x15.holdfast.v1.PositionR\tpositions\x128\n" +
@@ -1539,7 +1706,7 @@ func file_holdfast_v1_metadata_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_metadata_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_holdfast_v1_metadata_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_holdfast_v1_metadata_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_holdfast_v1_metadata_proto_goTypes = []any{
 	(SnapshotKind)(0),               // 0: holdfast.v1.SnapshotKind
 	(*CheckpointMetadata)(nil),      // 1: holdfast.v1.CheckpointMetadata
@@ -1547,54 +1714,60 @@ var file_holdfast_v1_metadata_proto_goTypes = []any{
 	(*InFlightRecords)(nil),         // 3: holdfast.v1.InFlightRecords
 	(*SinkSnapshot)(nil),            // 4: holdfast.v1.SinkSnapshot
 	(*OutputUnit)(nil),              // 5: holdfast.v1.OutputUnit
-	(*OperatorSnapshot)(nil),        // 6: holdfast.v1.OperatorSnapshot
-	(*SubtaskSnapshot)(nil),         // 7: holdfast.v1.SubtaskSnapshot
-	(*StateSnapshot)(nil),           // 8: holdfast.v1.StateSnapshot
-	(*OperatorStates)(nil),          // 9: holdfast.v1.OperatorStates
-	(*OperatorStateContent)(nil),    // 10: holdfast.v1.OperatorStateContent
-	(*SnapshotFile)(nil),            // 11: holdfast.v1.SnapshotFile
-	(*Content)(nil),                 // 12: holdfast.v1.Content
-	(*FileHandle)(nil),              // 13: holdfast.v1.FileHandle
-	(*SnapshotHeader)(nil),          // 14: holdfast.v1.SnapshotHeader
-	(*SnapshotState)(nil),           // 15: holdfast.v1.SnapshotState
-	(*ReachedTime)(nil),             // 16: holdfast.v1.ReachedTime
-	(*OutputBatch)(nil),             // 17: holdfast.v1.OutputBatch
-	(*SinkSpec)(nil),                // 18: holdfast.v1.SinkSpec
-	(*Operator)(nil),                // 19: holdfast.v1.Operator
-	(*Position)(nil),                // 20: holdfast.v1.Position
-	(*OperatorTotals)(nil),          // 21: holdfast.v1.OperatorTotals
-	(*OperatorStateDescriptor)(nil), // 22: holdfast.v1.OperatorStateDescriptor
-	(*StateDescriptor)(nil),         // 23: holdfast.v1.StateDescriptor
+	(*Pack)(nil),                    // 6: holdfast.v1.Pack
+	(*PackIndex)(nil),               // 7: holdfast.v1.PackIndex
+	(*OperatorSnapshot)(nil),        // 8: holdfast.v1.OperatorSnapshot
+	(*SubtaskSnapshot)(nil),         // 9: holdfast.v1.SubtaskSnapshot
+	(*StateSnapshot)(nil),           // 10: holdfast.v1.StateSnapshot
+	(*OperatorStates)(nil),          // 11: holdfast.v1.OperatorStates
+	(*OperatorStateContent)(nil),    // 12: holdfast.v1.OperatorStateContent
+	(*SnapshotFile)(nil),            // 13: holdfast.v1.SnapshotFile
+	(*Content)(nil),                 // 14: holdfast.v1.Content
+	(*FileHandle)(nil),              // 15: holdfast.v1.FileHandle
+	(*SnapshotHeader)(nil),          // 16: holdfast.v1.SnapshotHeader
+	(*SnapshotState)(nil),           // 17: holdfast.v1.SnapshotState
+	(*ReachedTime)(nil),             // 18: holdfast.v1.ReachedTime
+	(*OutputBatch)(nil),             // 19: holdfast.v1.OutputBatch
+	(*SinkSpec)(nil),                // 20: holdfast.v1.SinkSpec
+	(*Operator)(nil),                // 21: holdfast.v1.Operator
+	(*Position)(nil),                // 22: holdfast.v1.Position
+	(*OperatorTotals)(nil),          // 23: holdfast.v1.OperatorTotals
+	(*OperatorStateDescriptor)(nil), // 24: holdfast.v1.OperatorStateDescriptor
+	(*StateDescriptor)(nil),         // 25: holdfast.v1.StateDescriptor
 }
 var file_holdfast_v1_metadata_proto_depIdxs = []int32{
 	0,  // 0: holdfast.v1.CheckpointMetadata.kind:type_name -> holdfast.v1.SnapshotKind
-	6,  // 1: holdfast.v1.CheckpointMetadata.operators:type_name -> holdfast.v1.OperatorSnapshot
+	8,  // 1: holdfast.v1.CheckpointMetadata.operators:type_name -> holdfast.v1.OperatorSnapshot
 	4,  // 2: holdfast.v1.CheckpointMetadata.sinks:type_name -> holdfast.v1.SinkSnapshot
-	12, // 3: holdfast.v1.CheckpointMetadata.in_flight:type_name -> holdfast.v1.Content
+	14, // 3: holdfast.v1.CheckpointMetadata.in_flight:type_name -> holdfast.v1.Content
 	3,  // 4: holdfast.v1.InFlight.records:type_name -> holdfast.v1.InFlightRecords
-	17, // 5: holdfast.v1.InFlightRecords.batch:type_name -> holdfast.v1.OutputBatch
-	18, // 6: holdfast.v1.SinkSnapshot.spec:type_name -> holdfast.v1.SinkSpec
+	19, // 5: holdfast.v1.InFlightRecords.batch:type_name -> holdfast.v1.OutputBatch
+	20, // 6: holdfast.v1.SinkSnapshot.spec:type_name -> holdfast.v1.SinkSpec
 	5,  // 7: holdfast.v1.SinkSnapshot.units:type_name -> holdfast.v1.OutputUnit
-	12, // 8: holdfast.v1.OutputUnit.content:type_name -> holdfast.v1.Content
-	19, // 9: holdfast.v1.OperatorSnapshot.operator:type_name -> holdfast.v1.Operator
-	20, // 10: holdfast.v1.OperatorSnapshot.positions:type_name -> holdfast.v1.Position
-	7,  // 11: holdfast.v1.OperatorSnapshot.subtasks:type_name -> holdfast.v1.SubtaskSnapshot
-	21, // 12: holdfast.v1.OperatorSnapshot.totals:type_name -> holdfast.v1.OperatorTotals
-	16, // 13: holdfast.v1.OperatorSnapshot.reached:type_name -> holdfast.v1.ReachedTime
-	8,  // 14: holdfast.v1.SubtaskSnapshot.snapshots:type_name -> holdfast.v1.StateSnapshot
-	12, // 15: holdfast.v1.SubtaskSnapshot.operator_state:type_name -> holdfast.v1.Content
-	11, // 16: holdfast.v1.StateSnapshot.files:type_name -> holdfast.v1.SnapshotFile
-	10, // 17: holdfast.v1.OperatorStates.states:type_name -> holdfast.v1.OperatorStateContent
-	22, // 18: holdfast.v1.OperatorStateContent.state:type_name -> holdfast.v1.OperatorStateDescriptor
-	12, // 19: holdfast.v1.SnapshotFile.handle:type_name -> holdfast.v1.Content
-	13, // 20: holdfast.v1.Content.file:type_name -> holdfast.v1.FileHandle
-	15, // 21: holdfast.v1.SnapshotHeader.states:type_name -> holdfast.v1.SnapshotState
-	23, // 22: holdfast.v1.SnapshotState.state:type_name -> holdfast.v1.StateDescriptor
-	23, // [23:23] is the sub-list for method output_type
-	23, // [23:23] is the sub-list for method input_type
-	23, // [23:23] is the sub-list for extension type_name
-	23, // [23:23] is the sub-list for extension extendee
-	0,  // [0:23] is the sub-list for field type_name
+	14, // 8: holdfast.v1.OutputUnit.content:type_name -> holdfast.v1.Content
+	14, // 9: holdfast.v1.OutputUnit.parts:type_name -> holdfast.v1.Content
+	6,  // 10: holdfast.v1.OutputUnit.pack:type_name -> holdfast.v1.Pack
+	5,  // 11: holdfast.v1.Pack.discarded:type_name -> holdfast.v1.OutputUnit
+	5,  // 12: holdfast.v1.PackIndex.units:type_name -> holdfast.v1.OutputUnit
+	21, // 13: holdfast.v1.OperatorSnapshot.operator:type_name -> holdfast.v1.Operator
+	22, // 14: holdfast.v1.OperatorSnapshot.positions:type_name -> holdfast.v1.Position
+	9,  // 15: holdfast.v1.OperatorSnapshot.subtasks:type_name -> holdfast.v1.SubtaskSnapshot
+	23, // 16: holdfast.v1.OperatorSnapshot.totals:type_name -> holdfast.v1.OperatorTotals
+	18, // 17: holdfast.v1.OperatorSnapshot.reached:type_name -> holdfast.v1.ReachedTime
+	10, // 18: holdfast.v1.SubtaskSnapshot.snapshots:type_name -> holdfast.v1.StateSnapshot
+	14, // 19: holdfast.v1.SubtaskSnapshot.operator_state:type_name -> holdfast.v1.Content
+	13, // 20: holdfast.v1.StateSnapshot.files:type_name -> holdfast.v1.SnapshotFile
+	12, // 21: holdfast.v1.OperatorStates.states:type_name -> holdfast.v1.OperatorStateContent
+	24, // 22: holdfast.v1.OperatorStateContent.state:type_name -> holdfast.v1.OperatorStateDescriptor
+	14, // 23: holdfast.v1.SnapshotFile.handle:type_name -> holdfast.v1.Content
+	15, // 24: holdfast.v1.Content.file:type_name -> holdfast.v1.FileHandle
+	17, // 25: holdfast.v1.SnapshotHeader.states:type_name -> holdfast.v1.SnapshotState
+	25, // 26: holdfast.v1.SnapshotState.state:type_name -> holdfast.v1.StateDescriptor
+	27, // [27:27] is the sub-list for method output_type
+	27, // [27:27] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_metadata_proto_init() }
@@ -1604,8 +1777,9 @@ func file_holdfast_v1_metadata_proto_init() {
 	}
 	file_holdfast_v1_job_proto_init()
 	file_holdfast_v1_operator_proto_init()
-	file_holdfast_v1_metadata_proto_msgTypes[5].OneofWrappers = []any{}
-	file_holdfast_v1_metadata_proto_msgTypes[11].OneofWrappers = []any{
+	file_holdfast_v1_metadata_proto_msgTypes[4].OneofWrappers = []any{}
+	file_holdfast_v1_metadata_proto_msgTypes[7].OneofWrappers = []any{}
+	file_holdfast_v1_metadata_proto_msgTypes[13].OneofWrappers = []any{
 		(*Content_Inline)(nil),
 		(*Content_File)(nil),
 	}
@@ -1615,7 +1789,7 @@ func file_holdfast_v1_metadata_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_metadata_proto_rawDesc), len(file_holdfast_v1_metadata_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   16,
+			NumMessages:   18,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -881,7 +881,7 @@ class Generation(_message.Message):
     def __init__(self, number: _Optional[int] = ..., job_id: _Optional[str] = ..., release: _Optional[str] = ..., status: _Optional[_Union[GenerationStatus, str]] = ..., submitted_ms: _Optional[int] = ..., began_ms: _Optional[int] = ..., ended_ms: _Optional[int] = ..., restored_generation: _Optional[int] = ..., restored_checkpoint: _Optional[int] = ..., difference: _Optional[str] = ..., without_output_ms: _Optional[int] = ..., reason: _Optional[_Union[_error_pb2.Error, _Mapping]] = ...) -> None: ...
 
 class SinkDescription(_message.Message):
-    __slots__ = ("id", "operator_uid", "subtask_index", "opened", "published", "units", "bytes", "records", "node_id", "problem", "border", "node_name", "newest", "topics", "bootstrap_servers")
+    __slots__ = ("id", "operator_uid", "subtask_index", "opened", "published", "units", "bytes", "records", "node_id", "problem", "border", "node_name", "newest", "topics", "bootstrap_servers", "connector", "url", "rejected_rows", "dropped_fields")
     ID_FIELD_NUMBER: _ClassVar[int]
     OPERATOR_UID_FIELD_NUMBER: _ClassVar[int]
     SUBTASK_INDEX_FIELD_NUMBER: _ClassVar[int]
@@ -897,6 +897,10 @@ class SinkDescription(_message.Message):
     NEWEST_FIELD_NUMBER: _ClassVar[int]
     TOPICS_FIELD_NUMBER: _ClassVar[int]
     BOOTSTRAP_SERVERS_FIELD_NUMBER: _ClassVar[int]
+    CONNECTOR_FIELD_NUMBER: _ClassVar[int]
+    URL_FIELD_NUMBER: _ClassVar[int]
+    REJECTED_ROWS_FIELD_NUMBER: _ClassVar[int]
+    DROPPED_FIELDS_FIELD_NUMBER: _ClassVar[int]
     id: str
     operator_uid: str
     subtask_index: int
@@ -912,7 +916,11 @@ class SinkDescription(_message.Message):
     newest: int
     topics: _containers.RepeatedScalarFieldContainer[str]
     bootstrap_servers: str
-    def __init__(self, id: _Optional[str] = ..., operator_uid: _Optional[str] = ..., subtask_index: _Optional[int] = ..., opened: _Optional[bool] = ..., published: _Optional[int] = ..., units: _Optional[int] = ..., bytes: _Optional[int] = ..., records: _Optional[int] = ..., node_id: _Optional[str] = ..., problem: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., border: _Optional[int] = ..., node_name: _Optional[str] = ..., newest: _Optional[int] = ..., topics: _Optional[_Iterable[str]] = ..., bootstrap_servers: _Optional[str] = ...) -> None: ...
+    connector: str
+    url: str
+    rejected_rows: int
+    dropped_fields: int
+    def __init__(self, id: _Optional[str] = ..., operator_uid: _Optional[str] = ..., subtask_index: _Optional[int] = ..., opened: _Optional[bool] = ..., published: _Optional[int] = ..., units: _Optional[int] = ..., bytes: _Optional[int] = ..., records: _Optional[int] = ..., node_id: _Optional[str] = ..., problem: _Optional[_Union[_error_pb2.Error, _Mapping]] = ..., border: _Optional[int] = ..., node_name: _Optional[str] = ..., newest: _Optional[int] = ..., topics: _Optional[_Iterable[str]] = ..., bootstrap_servers: _Optional[str] = ..., connector: _Optional[str] = ..., url: _Optional[str] = ..., rejected_rows: _Optional[int] = ..., dropped_fields: _Optional[int] = ...) -> None: ...
 
 class SubtaskDescription(_message.Message):
     __slots__ = ("operator_uid", "index", "status", "attempt", "fencing_token", "last_seq", "node_id", "instance_id", "restored_checkpoint", "positions", "states", "key_group_start", "key_group_end", "process_id", "node_name", "splits", "flow", "transfer")
@@ -1459,6 +1467,28 @@ class DiscardOutputRequest(_message.Message):
 class DiscardOutputResponse(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...
+
+class ReadOutputRequest(_message.Message):
+    __slots__ = ("job", "sink_id", "checkpoint", "record")
+    JOB_FIELD_NUMBER: _ClassVar[int]
+    SINK_ID_FIELD_NUMBER: _ClassVar[int]
+    CHECKPOINT_FIELD_NUMBER: _ClassVar[int]
+    RECORD_FIELD_NUMBER: _ClassVar[int]
+    job: str
+    sink_id: str
+    checkpoint: int
+    record: int
+    def __init__(self, job: _Optional[str] = ..., sink_id: _Optional[str] = ..., checkpoint: _Optional[int] = ..., record: _Optional[int] = ...) -> None: ...
+
+class ReadOutputResponse(_message.Message):
+    __slots__ = ("key", "value", "timestamp_ms")
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    VALUE_FIELD_NUMBER: _ClassVar[int]
+    TIMESTAMP_MS_FIELD_NUMBER: _ClassVar[int]
+    key: bytes
+    value: bytes
+    timestamp_ms: int
+    def __init__(self, key: _Optional[bytes] = ..., value: _Optional[bytes] = ..., timestamp_ms: _Optional[int] = ...) -> None: ...
 
 class RollbackRequest(_message.Message):
     __slots__ = ("job", "request_id", "generation", "from_take_over")

@@ -91,7 +91,7 @@ class SinkSnapshot(_message.Message):
     def __init__(self, id: _Optional[str] = ..., operator_uid: _Optional[str] = ..., subtask_index: _Optional[int] = ..., spec: _Optional[_Union[_job_pb2.SinkSpec, _Mapping]] = ..., opened: _Optional[bool] = ..., published: _Optional[int] = ..., units: _Optional[_Iterable[_Union[OutputUnit, _Mapping]]] = ..., close: _Optional[bool] = ..., published_sequence_sha256: _Optional[bytes] = ..., marker_topics: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class OutputUnit(_message.Message):
-    __slots__ = ("checkpoint_id", "prev", "records", "size", "sha256", "content", "sequence_sha256", "discarded")
+    __slots__ = ("checkpoint_id", "prev", "records", "size", "sha256", "content", "sequence_sha256", "discarded", "parts", "pack", "watermark_ms", "completed_ms")
     CHECKPOINT_ID_FIELD_NUMBER: _ClassVar[int]
     PREV_FIELD_NUMBER: _ClassVar[int]
     RECORDS_FIELD_NUMBER: _ClassVar[int]
@@ -100,6 +100,10 @@ class OutputUnit(_message.Message):
     CONTENT_FIELD_NUMBER: _ClassVar[int]
     SEQUENCE_SHA256_FIELD_NUMBER: _ClassVar[int]
     DISCARDED_FIELD_NUMBER: _ClassVar[int]
+    PARTS_FIELD_NUMBER: _ClassVar[int]
+    PACK_FIELD_NUMBER: _ClassVar[int]
+    WATERMARK_MS_FIELD_NUMBER: _ClassVar[int]
+    COMPLETED_MS_FIELD_NUMBER: _ClassVar[int]
     checkpoint_id: int
     prev: int
     records: int
@@ -108,7 +112,29 @@ class OutputUnit(_message.Message):
     content: Content
     sequence_sha256: bytes
     discarded: _containers.RepeatedScalarFieldContainer[int]
-    def __init__(self, checkpoint_id: _Optional[int] = ..., prev: _Optional[int] = ..., records: _Optional[int] = ..., size: _Optional[int] = ..., sha256: _Optional[bytes] = ..., content: _Optional[_Union[Content, _Mapping]] = ..., sequence_sha256: _Optional[bytes] = ..., discarded: _Optional[_Iterable[int]] = ...) -> None: ...
+    parts: _containers.RepeatedCompositeFieldContainer[Content]
+    pack: Pack
+    watermark_ms: int
+    completed_ms: int
+    def __init__(self, checkpoint_id: _Optional[int] = ..., prev: _Optional[int] = ..., records: _Optional[int] = ..., size: _Optional[int] = ..., sha256: _Optional[bytes] = ..., content: _Optional[_Union[Content, _Mapping]] = ..., sequence_sha256: _Optional[bytes] = ..., discarded: _Optional[_Iterable[int]] = ..., parts: _Optional[_Iterable[_Union[Content, _Mapping]]] = ..., pack: _Optional[_Union[Pack, _Mapping]] = ..., watermark_ms: _Optional[int] = ..., completed_ms: _Optional[int] = ...) -> None: ...
+
+class Pack(_message.Message):
+    __slots__ = ("units", "index_size", "index_sha256", "discarded")
+    UNITS_FIELD_NUMBER: _ClassVar[int]
+    INDEX_SIZE_FIELD_NUMBER: _ClassVar[int]
+    INDEX_SHA256_FIELD_NUMBER: _ClassVar[int]
+    DISCARDED_FIELD_NUMBER: _ClassVar[int]
+    units: int
+    index_size: int
+    index_sha256: bytes
+    discarded: _containers.RepeatedCompositeFieldContainer[OutputUnit]
+    def __init__(self, units: _Optional[int] = ..., index_size: _Optional[int] = ..., index_sha256: _Optional[bytes] = ..., discarded: _Optional[_Iterable[_Union[OutputUnit, _Mapping]]] = ...) -> None: ...
+
+class PackIndex(_message.Message):
+    __slots__ = ("units",)
+    UNITS_FIELD_NUMBER: _ClassVar[int]
+    units: _containers.RepeatedCompositeFieldContainer[OutputUnit]
+    def __init__(self, units: _Optional[_Iterable[_Union[OutputUnit, _Mapping]]] = ...) -> None: ...
 
 class OperatorSnapshot(_message.Message):
     __slots__ = ("operator", "positions", "subtasks", "key_type", "watermark_ms", "data_time_ms", "closed_through_ms", "totals", "reached")

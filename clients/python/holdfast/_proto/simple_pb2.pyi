@@ -699,3 +699,35 @@ class Failure(_message.Message):
     stack: str
     no_retry: bool
     def __init__(self, record: _Optional[int] = ..., message: _Optional[str] = ..., exception: _Optional[str] = ..., stack: _Optional[str] = ..., no_retry: _Optional[bool] = ...) -> None: ...
+
+class DeliverRequest(_message.Message):
+    __slots__ = ("job", "operator_uid", "failure", "rejections")
+    JOB_FIELD_NUMBER: _ClassVar[int]
+    OPERATOR_UID_FIELD_NUMBER: _ClassVar[int]
+    FAILURE_FIELD_NUMBER: _ClassVar[int]
+    REJECTIONS_FIELD_NUMBER: _ClassVar[int]
+    job: str
+    operator_uid: str
+    failure: str
+    rejections: _containers.RepeatedCompositeFieldContainer[Rejection]
+    def __init__(self, job: _Optional[str] = ..., operator_uid: _Optional[str] = ..., failure: _Optional[str] = ..., rejections: _Optional[_Iterable[_Union[Rejection, _Mapping]]] = ...) -> None: ...
+
+class Rejection(_message.Message):
+    __slots__ = ("index", "reason")
+    INDEX_FIELD_NUMBER: _ClassVar[int]
+    REASON_FIELD_NUMBER: _ClassVar[int]
+    index: int
+    reason: str
+    def __init__(self, index: _Optional[int] = ..., reason: _Optional[str] = ...) -> None: ...
+
+class DeliverResponse(_message.Message):
+    __slots__ = ("sink", "position", "id", "records")
+    SINK_FIELD_NUMBER: _ClassVar[int]
+    POSITION_FIELD_NUMBER: _ClassVar[int]
+    ID_FIELD_NUMBER: _ClassVar[int]
+    RECORDS_FIELD_NUMBER: _ClassVar[int]
+    sink: str
+    position: int
+    id: str
+    records: Records
+    def __init__(self, sink: _Optional[str] = ..., position: _Optional[int] = ..., id: _Optional[str] = ..., records: _Optional[_Union[Records, _Mapping]] = ...) -> None: ...

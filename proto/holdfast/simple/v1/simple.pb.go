@@ -3664,6 +3664,204 @@ func (x *Failure) GetNoRetry() bool {
 	return false
 }
 
+// DeliverRequest names the sink in the first message. Each later message answers a batch.
+type DeliverRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Of the first message: the job's name, and the sink's uid.
+	Job         string `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	OperatorUid string `protobuf:"bytes,2,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
+	// The function failed with this message, so the batch comes again after a pause.
+	Failure string `protobuf:"bytes,3,opt,name=failure,proto3" json:"failure,omitempty"`
+	// The function took the batch, except for these values. They follow execution.record-errors.action.
+	Rejections    []*Rejection `protobuf:"bytes,4,rep,name=rejections,proto3" json:"rejections,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeliverRequest) Reset() {
+	*x = DeliverRequest{}
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeliverRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeliverRequest) ProtoMessage() {}
+
+func (x *DeliverRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeliverRequest.ProtoReflect.Descriptor instead.
+func (*DeliverRequest) Descriptor() ([]byte, []int) {
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *DeliverRequest) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *DeliverRequest) GetOperatorUid() string {
+	if x != nil {
+		return x.OperatorUid
+	}
+	return ""
+}
+
+func (x *DeliverRequest) GetFailure() string {
+	if x != nil {
+		return x.Failure
+	}
+	return ""
+}
+
+func (x *DeliverRequest) GetRejections() []*Rejection {
+	if x != nil {
+		return x.Rejections
+	}
+	return nil
+}
+
+type Rejection struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The value's index in the batch.
+	Index         uint32 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	Reason        string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Rejection) Reset() {
+	*x = Rejection{}
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Rejection) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Rejection) ProtoMessage() {}
+
+func (x *Rejection) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Rejection.ProtoReflect.Descriptor instead.
+func (*Rejection) Descriptor() ([]byte, []int) {
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *Rejection) GetIndex() uint32 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *Rejection) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+// DeliverResponse is a batch of committed output. If it comes again, it has the same id and values.
+type DeliverResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The sink's id. A restore, a new version and a rescale each start a new one.
+	Sink string `protobuf:"bytes,1,opt,name=sink,proto3" json:"sink,omitempty"`
+	// Rises from batch to batch of a sink id, and stays below 2^53.
+	Position uint64 `protobuf:"varint,2,opt,name=position,proto3" json:"position,omitempty"`
+	// No other batch has this id.
+	Id string `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
+	// Has values, keys, timestamps and offsets. The id of a value is the batch's id, a slash, and the value's offset.
+	Records       *Records `protobuf:"bytes,4,opt,name=records,proto3" json:"records,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeliverResponse) Reset() {
+	*x = DeliverResponse{}
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeliverResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeliverResponse) ProtoMessage() {}
+
+func (x *DeliverResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeliverResponse.ProtoReflect.Descriptor instead.
+func (*DeliverResponse) Descriptor() ([]byte, []int) {
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *DeliverResponse) GetSink() string {
+	if x != nil {
+		return x.Sink
+	}
+	return ""
+}
+
+func (x *DeliverResponse) GetPosition() uint64 {
+	if x != nil {
+		return x.Position
+	}
+	return 0
+}
+
+func (x *DeliverResponse) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *DeliverResponse) GetRecords() *Records {
+	if x != nil {
+		return x.Records
+	}
+	return nil
+}
+
 var File_holdfast_simple_v1_simple_proto protoreflect.FileDescriptor
 
 const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
@@ -3976,7 +4174,22 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x1c\n" +
 	"\texception\x18\x03 \x01(\tR\texception\x12\x14\n" +
 	"\x05stack\x18\x04 \x01(\tR\x05stack\x12\x19\n" +
-	"\bno_retry\x18\x05 \x01(\bR\anoRetry*\xb7\x01\n" +
+	"\bno_retry\x18\x05 \x01(\bR\anoRetry\"\x9e\x01\n" +
+	"\x0eDeliverRequest\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12!\n" +
+	"\foperator_uid\x18\x02 \x01(\tR\voperatorUid\x12\x18\n" +
+	"\afailure\x18\x03 \x01(\tR\afailure\x12=\n" +
+	"\n" +
+	"rejections\x18\x04 \x03(\v2\x1d.holdfast.simple.v1.RejectionR\n" +
+	"rejections\"9\n" +
+	"\tRejection\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\rR\x05index\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x88\x01\n" +
+	"\x0fDeliverResponse\x12\x12\n" +
+	"\x04sink\x18\x01 \x01(\tR\x04sink\x12\x1a\n" +
+	"\bposition\x18\x02 \x01(\x04R\bposition\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\tR\x02id\x125\n" +
+	"\arecords\x18\x04 \x01(\v2\x1b.holdfast.simple.v1.RecordsR\arecords*\xb7\x01\n" +
 	"\fPartitioning\x12\x1c\n" +
 	"\x18PARTITIONING_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13PARTITIONING_BY_KEY\x10\x01\x12\x1f\n" +
@@ -4027,7 +4240,9 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x1eTIMER_OPERATION_SET_PROCESSING\x10\x03\x12%\n" +
 	"!TIMER_OPERATION_DELETE_PROCESSING\x10\x042[\n" +
 	"\rSimpleService\x12J\n" +
-	"\x03Run\x12\x1e.holdfast.simple.v1.RunRequest\x1a\x1f.holdfast.simple.v1.RunResponse(\x010\x01B\\\n" +
+	"\x03Run\x12\x1e.holdfast.simple.v1.RunRequest\x1a\x1f.holdfast.simple.v1.RunResponse(\x010\x012i\n" +
+	"\x0fDeliveryService\x12V\n" +
+	"\aDeliver\x12\".holdfast.simple.v1.DeliverRequest\x1a#.holdfast.simple.v1.DeliverResponse(\x010\x01B\\\n" +
 	"\x15io.holdfast.simple.v1P\x01ZAgithub.com/holdfast-io/holdfast/proto/holdfast/simple/v1;simplev1b\x06proto3"
 
 var (
@@ -4043,7 +4258,7 @@ func file_holdfast_simple_v1_simple_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_simple_v1_simple_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_holdfast_simple_v1_simple_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
+var file_holdfast_simple_v1_simple_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
 var file_holdfast_simple_v1_simple_proto_goTypes = []any{
 	(Partitioning)(0),       // 0: holdfast.simple.v1.Partitioning
 	(StateKind)(0),          // 1: holdfast.simple.v1.StateKind
@@ -4086,12 +4301,15 @@ var file_holdfast_simple_v1_simple_proto_goTypes = []any{
 	(*Changes)(nil),         // 38: holdfast.simple.v1.Changes
 	(*Timers)(nil),          // 39: holdfast.simple.v1.Timers
 	(*Failure)(nil),         // 40: holdfast.simple.v1.Failure
-	nil,                     // 41: holdfast.simple.v1.Plan.SettingsEntry
-	nil,                     // 42: holdfast.simple.v1.Plan.EnvironmentEntry
-	nil,                     // 43: holdfast.simple.v1.KafkaSource.PropertiesEntry
-	nil,                     // 44: holdfast.simple.v1.State.MigratesEntry
-	nil,                     // 45: holdfast.simple.v1.KafkaSink.PropertiesEntry
-	nil,                     // 46: holdfast.simple.v1.Open.CustomParallelismEntry
+	(*DeliverRequest)(nil),  // 41: holdfast.simple.v1.DeliverRequest
+	(*Rejection)(nil),       // 42: holdfast.simple.v1.Rejection
+	(*DeliverResponse)(nil), // 43: holdfast.simple.v1.DeliverResponse
+	nil,                     // 44: holdfast.simple.v1.Plan.SettingsEntry
+	nil,                     // 45: holdfast.simple.v1.Plan.EnvironmentEntry
+	nil,                     // 46: holdfast.simple.v1.KafkaSource.PropertiesEntry
+	nil,                     // 47: holdfast.simple.v1.State.MigratesEntry
+	nil,                     // 48: holdfast.simple.v1.KafkaSink.PropertiesEntry
+	nil,                     // 49: holdfast.simple.v1.Open.CustomParallelismEntry
 }
 var file_holdfast_simple_v1_simple_proto_depIdxs = []int32{
 	13, // 0: holdfast.simple.v1.RunRequest.plan:type_name -> holdfast.simple.v1.Plan
@@ -4104,8 +4322,8 @@ var file_holdfast_simple_v1_simple_proto_depIdxs = []int32{
 	12, // 7: holdfast.simple.v1.RunResponse.end:type_name -> holdfast.simple.v1.End
 	34, // 8: holdfast.simple.v1.RunResponse.found:type_name -> holdfast.simple.v1.Found
 	15, // 9: holdfast.simple.v1.Plan.steps:type_name -> holdfast.simple.v1.Step
-	41, // 10: holdfast.simple.v1.Plan.settings:type_name -> holdfast.simple.v1.Plan.SettingsEntry
-	42, // 11: holdfast.simple.v1.Plan.environment:type_name -> holdfast.simple.v1.Plan.EnvironmentEntry
+	44, // 10: holdfast.simple.v1.Plan.settings:type_name -> holdfast.simple.v1.Plan.SettingsEntry
+	45, // 11: holdfast.simple.v1.Plan.environment:type_name -> holdfast.simple.v1.Plan.EnvironmentEntry
 	29, // 12: holdfast.simple.v1.Plan.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
 	14, // 13: holdfast.simple.v1.Plan.submitted:type_name -> holdfast.simple.v1.SubmittedJob
 	17, // 14: holdfast.simple.v1.Step.inputs:type_name -> holdfast.simple.v1.Input
@@ -4119,7 +4337,7 @@ var file_holdfast_simple_v1_simple_proto_depIdxs = []int32{
 	29, // 22: holdfast.simple.v1.Step.kafka_sink:type_name -> holdfast.simple.v1.KafkaSink
 	29, // 23: holdfast.simple.v1.RecordErrors.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
 	0,  // 24: holdfast.simple.v1.Input.partitioning:type_name -> holdfast.simple.v1.Partitioning
-	43, // 25: holdfast.simple.v1.KafkaSource.properties:type_name -> holdfast.simple.v1.KafkaSource.PropertiesEntry
+	46, // 25: holdfast.simple.v1.KafkaSource.properties:type_name -> holdfast.simple.v1.KafkaSource.PropertiesEntry
 	19, // 26: holdfast.simple.v1.KafkaSource.start:type_name -> holdfast.simple.v1.Offsets
 	19, // 27: holdfast.simple.v1.KafkaSource.stop:type_name -> holdfast.simple.v1.Offsets
 	22, // 28: holdfast.simple.v1.KafkaSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
@@ -4129,13 +4347,13 @@ var file_holdfast_simple_v1_simple_proto_depIdxs = []int32{
 	24, // 32: holdfast.simple.v1.Function.states:type_name -> holdfast.simple.v1.State
 	24, // 33: holdfast.simple.v1.Function.operator_states:type_name -> holdfast.simple.v1.State
 	1,  // 34: holdfast.simple.v1.State.kind:type_name -> holdfast.simple.v1.StateKind
-	44, // 35: holdfast.simple.v1.State.migrates:type_name -> holdfast.simple.v1.State.MigratesEntry
+	47, // 35: holdfast.simple.v1.State.migrates:type_name -> holdfast.simple.v1.State.MigratesEntry
 	26, // 36: holdfast.simple.v1.Window.assigner:type_name -> holdfast.simple.v1.WindowAssigner
 	2,  // 37: holdfast.simple.v1.Window.aggregate:type_name -> holdfast.simple.v1.Aggregate
 	3,  // 38: holdfast.simple.v1.Join.kind:type_name -> holdfast.simple.v1.JoinKind
 	26, // 39: holdfast.simple.v1.Join.assigner:type_name -> holdfast.simple.v1.WindowAssigner
 	24, // 40: holdfast.simple.v1.Elsewhere.states:type_name -> holdfast.simple.v1.State
-	45, // 41: holdfast.simple.v1.KafkaSink.properties:type_name -> holdfast.simple.v1.KafkaSink.PropertiesEntry
+	48, // 41: holdfast.simple.v1.KafkaSink.properties:type_name -> holdfast.simple.v1.KafkaSink.PropertiesEntry
 	30, // 42: holdfast.simple.v1.Records.values:type_name -> holdfast.simple.v1.Column
 	30, // 43: holdfast.simple.v1.Records.keys:type_name -> holdfast.simple.v1.Column
 	30, // 44: holdfast.simple.v1.Records.headers:type_name -> holdfast.simple.v1.Column
@@ -4148,7 +4366,7 @@ var file_holdfast_simple_v1_simple_proto_depIdxs = []int32{
 	30, // 51: holdfast.simple.v1.Call.keys:type_name -> holdfast.simple.v1.Column
 	30, // 52: holdfast.simple.v1.Call.states:type_name -> holdfast.simple.v1.Column
 	33, // 53: holdfast.simple.v1.Call.left_out:type_name -> holdfast.simple.v1.Read
-	46, // 54: holdfast.simple.v1.Open.custom_parallelism:type_name -> holdfast.simple.v1.Open.CustomParallelismEntry
+	49, // 54: holdfast.simple.v1.Open.custom_parallelism:type_name -> holdfast.simple.v1.Open.CustomParallelismEntry
 	37, // 55: holdfast.simple.v1.Answer.outputs:type_name -> holdfast.simple.v1.Output
 	38, // 56: holdfast.simple.v1.Answer.changes:type_name -> holdfast.simple.v1.Changes
 	39, // 57: holdfast.simple.v1.Answer.timers:type_name -> holdfast.simple.v1.Timers
@@ -4160,13 +4378,17 @@ var file_holdfast_simple_v1_simple_proto_depIdxs = []int32{
 	30, // 63: holdfast.simple.v1.Changes.map_keys:type_name -> holdfast.simple.v1.Column
 	6,  // 64: holdfast.simple.v1.Timers.operations:type_name -> holdfast.simple.v1.TimerOperation
 	30, // 65: holdfast.simple.v1.Timers.names:type_name -> holdfast.simple.v1.Column
-	7,  // 66: holdfast.simple.v1.SimpleService.Run:input_type -> holdfast.simple.v1.RunRequest
-	8,  // 67: holdfast.simple.v1.SimpleService.Run:output_type -> holdfast.simple.v1.RunResponse
-	67, // [67:68] is the sub-list for method output_type
-	66, // [66:67] is the sub-list for method input_type
-	66, // [66:66] is the sub-list for extension type_name
-	66, // [66:66] is the sub-list for extension extendee
-	0,  // [0:66] is the sub-list for field type_name
+	42, // 66: holdfast.simple.v1.DeliverRequest.rejections:type_name -> holdfast.simple.v1.Rejection
+	31, // 67: holdfast.simple.v1.DeliverResponse.records:type_name -> holdfast.simple.v1.Records
+	7,  // 68: holdfast.simple.v1.SimpleService.Run:input_type -> holdfast.simple.v1.RunRequest
+	41, // 69: holdfast.simple.v1.DeliveryService.Deliver:input_type -> holdfast.simple.v1.DeliverRequest
+	8,  // 70: holdfast.simple.v1.SimpleService.Run:output_type -> holdfast.simple.v1.RunResponse
+	43, // 71: holdfast.simple.v1.DeliveryService.Deliver:output_type -> holdfast.simple.v1.DeliverResponse
+	70, // [70:72] is the sub-list for method output_type
+	68, // [68:70] is the sub-list for method input_type
+	68, // [68:68] is the sub-list for extension type_name
+	68, // [68:68] is the sub-list for extension extendee
+	0,  // [0:68] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_simple_v1_simple_proto_init() }
@@ -4205,9 +4427,9 @@ func file_holdfast_simple_v1_simple_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_simple_v1_simple_proto_rawDesc), len(file_holdfast_simple_v1_simple_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   40,
+			NumMessages:   43,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_holdfast_simple_v1_simple_proto_goTypes,
 		DependencyIndexes: file_holdfast_simple_v1_simple_proto_depIdxs,
