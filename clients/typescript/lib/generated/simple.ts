@@ -54,6 +54,8 @@ export enum CallKind {
   PROCESSING_TIMERS = 4,
   SNAPSHOT = 5,
   CLOSE = 6,
+  SPLITS = 7,
+  POLL = 8,
 }
 
 export enum Operation {
@@ -121,6 +123,7 @@ export interface Plan {
   deadLetters: KafkaSink | undefined;
   attach: boolean;
   submitted: SubmittedJob | undefined;
+  deadLetterRows: ConnectorSink | undefined;
 }
 
 export interface Plan_SettingsEntry {
@@ -153,6 +156,9 @@ export interface Step {
   join?: Join | undefined;
   elsewhere?: Elsewhere | undefined;
   kafkaSink?: KafkaSink | undefined;
+  connectorSource?: ConnectorSource | undefined;
+  programSource?: ProgramSource | undefined;
+  connectorSink?: ConnectorSink | undefined;
 }
 
 export interface RecordErrors {
@@ -162,6 +168,7 @@ export interface RecordErrors {
   initialBackoffMs: bigint;
   maxBackoffMs: bigint;
   timeoutMs: bigint;
+  deadLetterRows: ConnectorSink | undefined;
 }
 
 export interface Input {
@@ -206,6 +213,26 @@ export interface PartitionOffset {
 export interface GivenSource {
   records: Records | undefined;
   watermarks: Watermarks | undefined;
+}
+
+export interface ConnectorSource {
+  connector: string;
+  paths: string[];
+  properties: { [key: string]: string };
+  watermarks: Watermarks | undefined;
+  withPositions: boolean;
+  withTimestamps: boolean;
+}
+
+export interface ConnectorSource_PropertiesEntry {
+  key: string;
+  value: string;
+}
+
+export interface ProgramSource {
+  discoveryIntervalMs: bigint;
+  watermarks: Watermarks | undefined;
+  withTimestamps: boolean;
 }
 
 export interface Watermarks {
@@ -299,6 +326,17 @@ export interface KafkaSink_PropertiesEntry {
   value: string;
 }
 
+export interface ConnectorSink {
+  connector: string;
+  target: string;
+  properties: { [key: string]: string };
+}
+
+export interface ConnectorSink_PropertiesEntry {
+  key: string;
+  value: string;
+}
+
 export interface Column {
   data: Buffer;
   lengths: number[];
@@ -336,6 +374,19 @@ export interface Call {
   round: bigint;
   keySpans: number[];
   leftOut: Read[];
+  poll: Poll | undefined;
+}
+
+export interface Poll {
+  split: string;
+  cursor: Buffer;
+  limit: number;
+}
+
+export interface Polled {
+  cursor: Buffer;
+  end: boolean;
+  waitMs: bigint;
 }
 
 export interface Read {
@@ -377,6 +428,8 @@ export interface Answer {
   failure: Failure | undefined;
   more: boolean;
   read: Read | undefined;
+  splits: string[];
+  polled: Polled | undefined;
 }
 
 export interface Output {
@@ -406,6 +459,25 @@ export interface Failure {
   exception: string;
   stack: string;
   noRetry: boolean;
+}
+
+export interface DeliverRequest {
+  job: string;
+  operatorUid: string;
+  failure: string;
+  rejections: Rejection[];
+}
+
+export interface Rejection {
+  index: number;
+  reason: string;
+}
+
+export interface DeliverResponse {
+  sink: string;
+  position: bigint;
+  id: string;
+  records: Records | undefined;
 }
 
 function createBaseRunRequest(): RunRequest {
@@ -914,6 +986,7 @@ function createBasePlan(): Plan {
     deadLetters: undefined,
     attach: false,
     submitted: undefined,
+    deadLetterRows: undefined,
   };
 }
 
@@ -954,6 +1027,9 @@ export const Plan: MessageFns<Plan> = {
     }
     if (message.submitted !== undefined) {
       SubmittedJob.encode(message.submitted, writer.uint32(98).fork()).join();
+    }
+    if (message.deadLetterRows !== undefined) {
+      ConnectorSink.encode(message.deadLetterRows, writer.uint32(106).fork()).join();
     }
     return writer;
   },
@@ -1073,6 +1149,14 @@ export const Plan: MessageFns<Plan> = {
             message.submitted = SubmittedJob.decode(reader, reader.uint32());
             continue;
           }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.deadLetterRows = ConnectorSink.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1121,6 +1205,9 @@ export const Plan: MessageFns<Plan> = {
     message.attach = object.attach ?? false;
     message.submitted = (object.submitted !== undefined && object.submitted !== null)
       ? SubmittedJob.fromPartial(object.submitted)
+      : undefined;
+    message.deadLetterRows = (object.deadLetterRows !== undefined && object.deadLetterRows !== null)
+      ? ConnectorSink.fromPartial(object.deadLetterRows)
       : undefined;
     return message;
   },
@@ -1343,6 +1430,9 @@ function createBaseStep(): Step {
     join: undefined,
     elsewhere: undefined,
     kafkaSink: undefined,
+    connectorSource: undefined,
+    programSource: undefined,
+    connectorSink: undefined,
   };
 }
 
@@ -1389,6 +1479,15 @@ export const Step: MessageFns<Step> = {
     }
     if (message.kafkaSink !== undefined) {
       KafkaSink.encode(message.kafkaSink, writer.uint32(130).fork()).join();
+    }
+    if (message.connectorSource !== undefined) {
+      ConnectorSource.encode(message.connectorSource, writer.uint32(138).fork()).join();
+    }
+    if (message.programSource !== undefined) {
+      ProgramSource.encode(message.programSource, writer.uint32(146).fork()).join();
+    }
+    if (message.connectorSink !== undefined) {
+      ConnectorSink.encode(message.connectorSink, writer.uint32(154).fork()).join();
     }
     return writer;
   },
@@ -1518,6 +1617,30 @@ export const Step: MessageFns<Step> = {
             message.kafkaSink = KafkaSink.decode(reader, reader.uint32());
             continue;
           }
+          case 17: {
+            if (tag !== 138) {
+              break;
+            }
+
+            message.connectorSource = ConnectorSource.decode(reader, reader.uint32());
+            continue;
+          }
+          case 18: {
+            if (tag !== 146) {
+              break;
+            }
+
+            message.programSource = ProgramSource.decode(reader, reader.uint32());
+            continue;
+          }
+          case 19: {
+            if (tag !== 154) {
+              break;
+            }
+
+            message.connectorSink = ConnectorSink.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1563,6 +1686,15 @@ export const Step: MessageFns<Step> = {
     message.kafkaSink = (object.kafkaSink !== undefined && object.kafkaSink !== null)
       ? KafkaSink.fromPartial(object.kafkaSink)
       : undefined;
+    message.connectorSource = (object.connectorSource !== undefined && object.connectorSource !== null)
+      ? ConnectorSource.fromPartial(object.connectorSource)
+      : undefined;
+    message.programSource = (object.programSource !== undefined && object.programSource !== null)
+      ? ProgramSource.fromPartial(object.programSource)
+      : undefined;
+    message.connectorSink = (object.connectorSink !== undefined && object.connectorSink !== null)
+      ? ConnectorSink.fromPartial(object.connectorSink)
+      : undefined;
     return message;
   },
 };
@@ -1575,6 +1707,7 @@ function createBaseRecordErrors(): RecordErrors {
     initialBackoffMs: 0n,
     maxBackoffMs: 0n,
     timeoutMs: 0n,
+    deadLetterRows: undefined,
   };
 }
 
@@ -1606,6 +1739,9 @@ export const RecordErrors: MessageFns<RecordErrors> = {
         throw new globalThis.Error("value provided for field message.timeoutMs of type uint64 too large");
       }
       writer.uint32(48).uint64(message.timeoutMs);
+    }
+    if (message.deadLetterRows !== undefined) {
+      ConnectorSink.encode(message.deadLetterRows, writer.uint32(58).fork()).join();
     }
     return writer;
   },
@@ -1671,6 +1807,14 @@ export const RecordErrors: MessageFns<RecordErrors> = {
             message.timeoutMs = reader.uint64() as bigint;
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.deadLetterRows = ConnectorSink.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1700,6 +1844,9 @@ export const RecordErrors: MessageFns<RecordErrors> = {
       ? BigInt(object.maxBackoffMs)
       : 0n;
     message.timeoutMs = (object.timeoutMs !== undefined && object.timeoutMs !== null) ? BigInt(object.timeoutMs) : 0n;
+    message.deadLetterRows = (object.deadLetterRows !== undefined && object.deadLetterRows !== null)
+      ? ConnectorSink.fromPartial(object.deadLetterRows)
+      : undefined;
     return message;
   },
 };
@@ -2306,6 +2453,294 @@ export const GivenSource: MessageFns<GivenSource> = {
     message.watermarks = (object.watermarks !== undefined && object.watermarks !== null)
       ? Watermarks.fromPartial(object.watermarks)
       : undefined;
+    return message;
+  },
+};
+
+function createBaseConnectorSource(): ConnectorSource {
+  return {
+    connector: "",
+    paths: [],
+    properties: {},
+    watermarks: undefined,
+    withPositions: false,
+    withTimestamps: false,
+  };
+}
+
+export const ConnectorSource: MessageFns<ConnectorSource> = {
+  encode(message: ConnectorSource, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.connector !== "") {
+      writer.uint32(10).string(message.connector);
+    }
+    for (const v of message.paths) {
+      writer.uint32(18).string(v!);
+    }
+    globalThis.Object.entries(message.properties).forEach(([key, value]: [string, string]) => {
+      ConnectorSource_PropertiesEntry.encode({ key: key as any, value }, writer.uint32(26).fork()).join();
+    });
+    if (message.watermarks !== undefined) {
+      Watermarks.encode(message.watermarks, writer.uint32(34).fork()).join();
+    }
+    if (message.withPositions !== false) {
+      writer.uint32(40).bool(message.withPositions);
+    }
+    if (message.withTimestamps !== false) {
+      writer.uint32(48).bool(message.withTimestamps);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ConnectorSource {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseConnectorSource();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.connector = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.paths.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            const entry3 = ConnectorSource_PropertiesEntry.decode(reader, reader.uint32());
+            if (entry3.value !== undefined) {
+              message.properties[entry3.key] = entry3.value;
+            }
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.watermarks = Watermarks.decode(reader, reader.uint32());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.withPositions = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.withTimestamps = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ConnectorSource>): ConnectorSource {
+    return ConnectorSource.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ConnectorSource>): ConnectorSource {
+    const message = createBaseConnectorSource();
+    message.connector = object.connector ?? "";
+    message.paths = object.paths?.map((e) => e) || [];
+    message.properties = (globalThis.Object.entries(object.properties ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
+    message.watermarks = (object.watermarks !== undefined && object.watermarks !== null)
+      ? Watermarks.fromPartial(object.watermarks)
+      : undefined;
+    message.withPositions = object.withPositions ?? false;
+    message.withTimestamps = object.withTimestamps ?? false;
+    return message;
+  },
+};
+
+function createBaseConnectorSource_PropertiesEntry(): ConnectorSource_PropertiesEntry {
+  return { key: "", value: "" };
+}
+
+export const ConnectorSource_PropertiesEntry: MessageFns<ConnectorSource_PropertiesEntry> = {
+  encode(message: ConnectorSource_PropertiesEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ConnectorSource_PropertiesEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseConnectorSource_PropertiesEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ConnectorSource_PropertiesEntry>): ConnectorSource_PropertiesEntry {
+    return ConnectorSource_PropertiesEntry.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ConnectorSource_PropertiesEntry>): ConnectorSource_PropertiesEntry {
+    const message = createBaseConnectorSource_PropertiesEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseProgramSource(): ProgramSource {
+  return { discoveryIntervalMs: 0n, watermarks: undefined, withTimestamps: false };
+}
+
+export const ProgramSource: MessageFns<ProgramSource> = {
+  encode(message: ProgramSource, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.discoveryIntervalMs !== 0n) {
+      if (BigInt.asUintN(64, message.discoveryIntervalMs) !== message.discoveryIntervalMs) {
+        throw new globalThis.Error("value provided for field message.discoveryIntervalMs of type uint64 too large");
+      }
+      writer.uint32(8).uint64(message.discoveryIntervalMs);
+    }
+    if (message.watermarks !== undefined) {
+      Watermarks.encode(message.watermarks, writer.uint32(18).fork()).join();
+    }
+    if (message.withTimestamps !== false) {
+      writer.uint32(24).bool(message.withTimestamps);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ProgramSource {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseProgramSource();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.discoveryIntervalMs = reader.uint64() as bigint;
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.watermarks = Watermarks.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.withTimestamps = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ProgramSource>): ProgramSource {
+    return ProgramSource.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ProgramSource>): ProgramSource {
+    const message = createBaseProgramSource();
+    message.discoveryIntervalMs = (object.discoveryIntervalMs !== undefined && object.discoveryIntervalMs !== null)
+      ? BigInt(object.discoveryIntervalMs)
+      : 0n;
+    message.watermarks = (object.watermarks !== undefined && object.watermarks !== null)
+      ? Watermarks.fromPartial(object.watermarks)
+      : undefined;
+    message.withTimestamps = object.withTimestamps ?? false;
     return message;
   },
 };
@@ -3586,6 +4021,163 @@ export const KafkaSink_PropertiesEntry: MessageFns<KafkaSink_PropertiesEntry> = 
   },
 };
 
+function createBaseConnectorSink(): ConnectorSink {
+  return { connector: "", target: "", properties: {} };
+}
+
+export const ConnectorSink: MessageFns<ConnectorSink> = {
+  encode(message: ConnectorSink, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.connector !== "") {
+      writer.uint32(10).string(message.connector);
+    }
+    if (message.target !== "") {
+      writer.uint32(18).string(message.target);
+    }
+    globalThis.Object.entries(message.properties).forEach(([key, value]: [string, string]) => {
+      ConnectorSink_PropertiesEntry.encode({ key: key as any, value }, writer.uint32(26).fork()).join();
+    });
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ConnectorSink {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseConnectorSink();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.connector = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.target = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            const entry3 = ConnectorSink_PropertiesEntry.decode(reader, reader.uint32());
+            if (entry3.value !== undefined) {
+              message.properties[entry3.key] = entry3.value;
+            }
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ConnectorSink>): ConnectorSink {
+    return ConnectorSink.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ConnectorSink>): ConnectorSink {
+    const message = createBaseConnectorSink();
+    message.connector = object.connector ?? "";
+    message.target = object.target ?? "";
+    message.properties = (globalThis.Object.entries(object.properties ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
+    return message;
+  },
+};
+
+function createBaseConnectorSink_PropertiesEntry(): ConnectorSink_PropertiesEntry {
+  return { key: "", value: "" };
+}
+
+export const ConnectorSink_PropertiesEntry: MessageFns<ConnectorSink_PropertiesEntry> = {
+  encode(message: ConnectorSink_PropertiesEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ConnectorSink_PropertiesEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseConnectorSink_PropertiesEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ConnectorSink_PropertiesEntry>): ConnectorSink_PropertiesEntry {
+    return ConnectorSink_PropertiesEntry.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ConnectorSink_PropertiesEntry>): ConnectorSink_PropertiesEntry {
+    const message = createBaseConnectorSink_PropertiesEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
+    return message;
+  },
+};
+
 function createBaseColumn(): Column {
   return { data: Buffer.alloc(0), lengths: [] };
 }
@@ -3977,6 +4569,7 @@ function createBaseCall(): Call {
     round: 0n,
     keySpans: [],
     leftOut: [],
+    poll: undefined,
   };
 }
 
@@ -4052,6 +4645,9 @@ export const Call: MessageFns<Call> = {
     }
     for (const v of message.leftOut) {
       Read.encode(v!, writer.uint32(130).fork()).join();
+    }
+    if (message.poll !== undefined) {
+      Poll.encode(message.poll, writer.uint32(138).fork()).join();
     }
     return writer;
   },
@@ -4217,6 +4813,14 @@ export const Call: MessageFns<Call> = {
             message.leftOut.push(Read.decode(reader, reader.uint32()));
             continue;
           }
+          case 17: {
+            if (tag !== 138) {
+              break;
+            }
+
+            message.poll = Poll.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4256,6 +4860,168 @@ export const Call: MessageFns<Call> = {
     message.round = (object.round !== undefined && object.round !== null) ? BigInt(object.round) : 0n;
     message.keySpans = object.keySpans?.map((e) => e) || [];
     message.leftOut = object.leftOut?.map((e) => Read.fromPartial(e)) || [];
+    message.poll = (object.poll !== undefined && object.poll !== null) ? Poll.fromPartial(object.poll) : undefined;
+    return message;
+  },
+};
+
+function createBasePoll(): Poll {
+  return { split: "", cursor: Buffer.alloc(0), limit: 0 };
+}
+
+export const Poll: MessageFns<Poll> = {
+  encode(message: Poll, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.split !== "") {
+      writer.uint32(10).string(message.split);
+    }
+    if (message.cursor.length !== 0) {
+      writer.uint32(18).bytes(message.cursor);
+    }
+    if (message.limit !== 0) {
+      writer.uint32(24).uint32(message.limit);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Poll {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePoll();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.split = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.cursor = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.limit = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<Poll>): Poll {
+    return Poll.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Poll>): Poll {
+    const message = createBasePoll();
+    message.split = object.split ?? "";
+    message.cursor = object.cursor ?? Buffer.alloc(0);
+    message.limit = object.limit ?? 0;
+    return message;
+  },
+};
+
+function createBasePolled(): Polled {
+  return { cursor: Buffer.alloc(0), end: false, waitMs: 0n };
+}
+
+export const Polled: MessageFns<Polled> = {
+  encode(message: Polled, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.cursor.length !== 0) {
+      writer.uint32(10).bytes(message.cursor);
+    }
+    if (message.end !== false) {
+      writer.uint32(16).bool(message.end);
+    }
+    if (message.waitMs !== 0n) {
+      if (BigInt.asUintN(64, message.waitMs) !== message.waitMs) {
+        throw new globalThis.Error("value provided for field message.waitMs of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.waitMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Polled {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePolled();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.cursor = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.end = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.waitMs = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<Polled>): Polled {
+    return Polled.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Polled>): Polled {
+    const message = createBasePolled();
+    message.cursor = object.cursor ?? Buffer.alloc(0);
+    message.end = object.end ?? false;
+    message.waitMs = (object.waitMs !== undefined && object.waitMs !== null) ? BigInt(object.waitMs) : 0n;
     return message;
   },
 };
@@ -4697,6 +5463,8 @@ function createBaseAnswer(): Answer {
     failure: undefined,
     more: false,
     read: undefined,
+    splits: [],
+    polled: undefined,
   };
 }
 
@@ -4728,6 +5496,12 @@ export const Answer: MessageFns<Answer> = {
     }
     if (message.read !== undefined) {
       Read.encode(message.read, writer.uint32(66).fork()).join();
+    }
+    for (const v of message.splits) {
+      writer.uint32(74).string(v!);
+    }
+    if (message.polled !== undefined) {
+      Polled.encode(message.polled, writer.uint32(82).fork()).join();
     }
     return writer;
   },
@@ -4809,6 +5583,22 @@ export const Answer: MessageFns<Answer> = {
             message.read = Read.decode(reader, reader.uint32());
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.splits.push(reader.string());
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.polled = Polled.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4838,6 +5628,10 @@ export const Answer: MessageFns<Answer> = {
       : undefined;
     message.more = object.more ?? false;
     message.read = (object.read !== undefined && object.read !== null) ? Read.fromPartial(object.read) : undefined;
+    message.splits = object.splits?.map((e) => e) || [];
+    message.polled = (object.polled !== undefined && object.polled !== null)
+      ? Polled.fromPartial(object.polled)
+      : undefined;
     return message;
   },
 };
@@ -5309,6 +6103,260 @@ export const Failure: MessageFns<Failure> = {
     message.exception = object.exception ?? "";
     message.stack = object.stack ?? "";
     message.noRetry = object.noRetry ?? false;
+    return message;
+  },
+};
+
+function createBaseDeliverRequest(): DeliverRequest {
+  return { job: "", operatorUid: "", failure: "", rejections: [] };
+}
+
+export const DeliverRequest: MessageFns<DeliverRequest> = {
+  encode(message: DeliverRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.job !== "") {
+      writer.uint32(10).string(message.job);
+    }
+    if (message.operatorUid !== "") {
+      writer.uint32(18).string(message.operatorUid);
+    }
+    if (message.failure !== "") {
+      writer.uint32(26).string(message.failure);
+    }
+    for (const v of message.rejections) {
+      Rejection.encode(v!, writer.uint32(34).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DeliverRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDeliverRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.job = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.operatorUid = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.failure = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.rejections.push(Rejection.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<DeliverRequest>): DeliverRequest {
+    return DeliverRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<DeliverRequest>): DeliverRequest {
+    const message = createBaseDeliverRequest();
+    message.job = object.job ?? "";
+    message.operatorUid = object.operatorUid ?? "";
+    message.failure = object.failure ?? "";
+    message.rejections = object.rejections?.map((e) => Rejection.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseRejection(): Rejection {
+  return { index: 0, reason: "" };
+}
+
+export const Rejection: MessageFns<Rejection> = {
+  encode(message: Rejection, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.index !== 0) {
+      writer.uint32(8).uint32(message.index);
+    }
+    if (message.reason !== "") {
+      writer.uint32(18).string(message.reason);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Rejection {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRejection();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.index = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<Rejection>): Rejection {
+    return Rejection.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Rejection>): Rejection {
+    const message = createBaseRejection();
+    message.index = object.index ?? 0;
+    message.reason = object.reason ?? "";
+    return message;
+  },
+};
+
+function createBaseDeliverResponse(): DeliverResponse {
+  return { sink: "", position: 0n, id: "", records: undefined };
+}
+
+export const DeliverResponse: MessageFns<DeliverResponse> = {
+  encode(message: DeliverResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.sink !== "") {
+      writer.uint32(10).string(message.sink);
+    }
+    if (message.position !== 0n) {
+      if (BigInt.asUintN(64, message.position) !== message.position) {
+        throw new globalThis.Error("value provided for field message.position of type uint64 too large");
+      }
+      writer.uint32(16).uint64(message.position);
+    }
+    if (message.id !== "") {
+      writer.uint32(26).string(message.id);
+    }
+    if (message.records !== undefined) {
+      Records.encode(message.records, writer.uint32(34).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DeliverResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDeliverResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.sink = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.position = reader.uint64() as bigint;
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.records = Records.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<DeliverResponse>): DeliverResponse {
+    return DeliverResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<DeliverResponse>): DeliverResponse {
+    const message = createBaseDeliverResponse();
+    message.sink = object.sink ?? "";
+    message.position = (object.position !== undefined && object.position !== null) ? BigInt(object.position) : 0n;
+    message.id = object.id ?? "";
+    message.records = (object.records !== undefined && object.records !== null)
+      ? Records.fromPartial(object.records)
+      : undefined;
     return message;
   },
 };

@@ -292,6 +292,8 @@ const (
 	CallKind_CALL_KIND_PROCESSING_TIMERS CallKind = 4
 	CallKind_CALL_KIND_SNAPSHOT          CallKind = 5
 	CallKind_CALL_KIND_CLOSE             CallKind = 6
+	CallKind_CALL_KIND_SPLITS            CallKind = 7
+	CallKind_CALL_KIND_POLL              CallKind = 8
 )
 
 // Enum value maps for CallKind.
@@ -304,6 +306,8 @@ var (
 		4: "CALL_KIND_PROCESSING_TIMERS",
 		5: "CALL_KIND_SNAPSHOT",
 		6: "CALL_KIND_CLOSE",
+		7: "CALL_KIND_SPLITS",
+		8: "CALL_KIND_POLL",
 	}
 	CallKind_value = map[string]int32{
 		"CALL_KIND_UNSPECIFIED":       0,
@@ -313,6 +317,8 @@ var (
 		"CALL_KIND_PROCESSING_TIMERS": 4,
 		"CALL_KIND_SNAPSHOT":          5,
 		"CALL_KIND_CLOSE":             6,
+		"CALL_KIND_SPLITS":            7,
+		"CALL_KIND_POLL":              8,
 	}
 )
 
@@ -965,9 +971,11 @@ type Plan struct {
 	// The job is that of another program. The steps are functions without inputs for its operators elsewhere (S17).
 	Attach bool `protobuf:"varint,11,opt,name=attach,proto3" json:"attach,omitempty"`
 	// The program has submitted the job itself. The steps are its sources (S18).
-	Submitted     *SubmittedJob `protobuf:"bytes,12,opt,name=submitted,proto3" json:"submitted,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Submitted *SubmittedJob `protobuf:"bytes,12,opt,name=submitted,proto3" json:"submitted,omitempty"`
+	// In place of dead_letters: a sink that gets a row for each record that fails (S26).
+	DeadLetterRows *ConnectorSink `protobuf:"bytes,13,opt,name=dead_letter_rows,json=deadLetterRows,proto3" json:"dead_letter_rows,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Plan) Reset() {
@@ -1084,6 +1092,13 @@ func (x *Plan) GetSubmitted() *SubmittedJob {
 	return nil
 }
 
+func (x *Plan) GetDeadLetterRows() *ConnectorSink {
+	if x != nil {
+		return x.DeadLetterRows
+	}
+	return nil
+}
+
 // SubmittedJob is what JobService.Submit has answered.
 type SubmittedJob struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1164,6 +1179,9 @@ type Step struct {
 	//	*Step_Join
 	//	*Step_Elsewhere
 	//	*Step_KafkaSink
+	//	*Step_ConnectorSource
+	//	*Step_ProgramSource
+	//	*Step_ConnectorSink
 	Kind          isStep_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1318,6 +1336,33 @@ func (x *Step) GetKafkaSink() *KafkaSink {
 	return nil
 }
 
+func (x *Step) GetConnectorSource() *ConnectorSource {
+	if x != nil {
+		if x, ok := x.Kind.(*Step_ConnectorSource); ok {
+			return x.ConnectorSource
+		}
+	}
+	return nil
+}
+
+func (x *Step) GetProgramSource() *ProgramSource {
+	if x != nil {
+		if x, ok := x.Kind.(*Step_ProgramSource); ok {
+			return x.ProgramSource
+		}
+	}
+	return nil
+}
+
+func (x *Step) GetConnectorSink() *ConnectorSink {
+	if x != nil {
+		if x, ok := x.Kind.(*Step_ConnectorSink); ok {
+			return x.ConnectorSink
+		}
+	}
+	return nil
+}
+
 type isStep_Kind interface {
 	isStep_Kind()
 }
@@ -1350,6 +1395,18 @@ type Step_KafkaSink struct {
 	KafkaSink *KafkaSink `protobuf:"bytes,16,opt,name=kafka_sink,json=kafkaSink,proto3,oneof"`
 }
 
+type Step_ConnectorSource struct {
+	ConnectorSource *ConnectorSource `protobuf:"bytes,17,opt,name=connector_source,json=connectorSource,proto3,oneof"`
+}
+
+type Step_ProgramSource struct {
+	ProgramSource *ProgramSource `protobuf:"bytes,18,opt,name=program_source,json=programSource,proto3,oneof"`
+}
+
+type Step_ConnectorSink struct {
+	ConnectorSink *ConnectorSink `protobuf:"bytes,19,opt,name=connector_sink,json=connectorSink,proto3,oneof"`
+}
+
 func (*Step_KafkaSource) isStep_Kind() {}
 
 func (*Step_GivenSource) isStep_Kind() {}
@@ -1364,6 +1421,12 @@ func (*Step_Elsewhere) isStep_Kind() {}
 
 func (*Step_KafkaSink) isStep_Kind() {}
 
+func (*Step_ConnectorSource) isStep_Kind() {}
+
+func (*Step_ProgramSource) isStep_Kind() {}
+
+func (*Step_ConnectorSink) isStep_Kind() {}
+
 // RecordErrors is the policy of one step for records that fail (docs/failed-records.md).
 type RecordErrors struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1376,8 +1439,10 @@ type RecordErrors struct {
 	InitialBackoffMs uint64 `protobuf:"varint,4,opt,name=initial_backoff_ms,json=initialBackoffMs,proto3" json:"initial_backoff_ms,omitempty"`
 	MaxBackoffMs     uint64 `protobuf:"varint,5,opt,name=max_backoff_ms,json=maxBackoffMs,proto3" json:"max_backoff_ms,omitempty"`
 	TimeoutMs        uint64 `protobuf:"varint,6,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// In place of dead_letters, as in Plan.
+	DeadLetterRows *ConnectorSink `protobuf:"bytes,7,opt,name=dead_letter_rows,json=deadLetterRows,proto3" json:"dead_letter_rows,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *RecordErrors) Reset() {
@@ -1450,6 +1515,13 @@ func (x *RecordErrors) GetTimeoutMs() uint64 {
 		return x.TimeoutMs
 	}
 	return 0
+}
+
+func (x *RecordErrors) GetDeadLetterRows() *ConnectorSink {
+	if x != nil {
+		return x.DeadLetterRows
+	}
+	return nil
 }
 
 // Input is an output of an earlier step, and how its records find a subtask.
@@ -1844,6 +1916,160 @@ func (x *GivenSource) GetWatermarks() *Watermarks {
 	return nil
 }
 
+// ConnectorSource reads with a connector of the nodes. Each value is a row: a JSON object (S23).
+type ConnectorSource struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// filesystem.
+	Connector string `protobuf:"bytes,1,opt,name=connector,proto3" json:"connector,omitempty"`
+	// Absolute URLs of files or directories, or patterns (docs/files.md).
+	Paths []string `protobuf:"bytes,2,rep,name=paths,proto3" json:"paths,omitempty"`
+	// The connector's properties, which the node validates.
+	Properties map[string]string `protobuf:"bytes,3,rep,name=properties,proto3" json:"properties,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// If not set, a bounded source holds event time back until its end.
+	Watermarks *Watermarks `protobuf:"bytes,4,opt,name=watermarks,proto3" json:"watermarks,omitempty"`
+	// The file of each record as its topic, and its line as its offset.
+	WithPositions bool `protobuf:"varint,5,opt,name=with_positions,json=withPositions,proto3" json:"with_positions,omitempty"`
+	// As in KafkaSource.
+	WithTimestamps bool `protobuf:"varint,6,opt,name=with_timestamps,json=withTimestamps,proto3" json:"with_timestamps,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *ConnectorSource) Reset() {
+	*x = ConnectorSource{}
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConnectorSource) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConnectorSource) ProtoMessage() {}
+
+func (x *ConnectorSource) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConnectorSource.ProtoReflect.Descriptor instead.
+func (*ConnectorSource) Descriptor() ([]byte, []int) {
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *ConnectorSource) GetConnector() string {
+	if x != nil {
+		return x.Connector
+	}
+	return ""
+}
+
+func (x *ConnectorSource) GetPaths() []string {
+	if x != nil {
+		return x.Paths
+	}
+	return nil
+}
+
+func (x *ConnectorSource) GetProperties() map[string]string {
+	if x != nil {
+		return x.Properties
+	}
+	return nil
+}
+
+func (x *ConnectorSource) GetWatermarks() *Watermarks {
+	if x != nil {
+		return x.Watermarks
+	}
+	return nil
+}
+
+func (x *ConnectorSource) GetWithPositions() bool {
+	if x != nil {
+		return x.WithPositions
+	}
+	return false
+}
+
+func (x *ConnectorSource) GetWithTimestamps() bool {
+	if x != nil {
+		return x.WithTimestamps
+	}
+	return false
+}
+
+// ProgramSource is a source that the program reads, in calls of the kinds SPLITS and POLL (S24).
+type ProgramSource struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// How often the node asks for new splits. 0: only when the job starts, and the source ends once all its splits have ended.
+	DiscoveryIntervalMs uint64      `protobuf:"varint,1,opt,name=discovery_interval_ms,json=discoveryIntervalMs,proto3" json:"discovery_interval_ms,omitempty"`
+	Watermarks          *Watermarks `protobuf:"bytes,2,opt,name=watermarks,proto3" json:"watermarks,omitempty"`
+	// As in KafkaSource.
+	WithTimestamps bool `protobuf:"varint,3,opt,name=with_timestamps,json=withTimestamps,proto3" json:"with_timestamps,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *ProgramSource) Reset() {
+	*x = ProgramSource{}
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProgramSource) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProgramSource) ProtoMessage() {}
+
+func (x *ProgramSource) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProgramSource.ProtoReflect.Descriptor instead.
+func (*ProgramSource) Descriptor() ([]byte, []int) {
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *ProgramSource) GetDiscoveryIntervalMs() uint64 {
+	if x != nil {
+		return x.DiscoveryIntervalMs
+	}
+	return 0
+}
+
+func (x *ProgramSource) GetWatermarks() *Watermarks {
+	if x != nil {
+		return x.Watermarks
+	}
+	return nil
+}
+
+func (x *ProgramSource) GetWithTimestamps() bool {
+	if x != nil {
+		return x.WithTimestamps
+	}
+	return false
+}
+
 // Watermarks says how a source tells the time (docs/time.md). Without it, in a job that needs time, records may be 5 seconds late.
 type Watermarks struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
@@ -1862,7 +2088,7 @@ type Watermarks struct {
 
 func (x *Watermarks) Reset() {
 	*x = Watermarks{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[15]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1874,7 +2100,7 @@ func (x *Watermarks) String() string {
 func (*Watermarks) ProtoMessage() {}
 
 func (x *Watermarks) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[15]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1887,7 +2113,7 @@ func (x *Watermarks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watermarks.ProtoReflect.Descriptor instead.
 func (*Watermarks) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Watermarks) GetOutOfOrdernessMs() uint64 {
@@ -1962,7 +2188,7 @@ type Function struct {
 
 func (x *Function) Reset() {
 	*x = Function{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[16]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1974,7 +2200,7 @@ func (x *Function) String() string {
 func (*Function) ProtoMessage() {}
 
 func (x *Function) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[16]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1987,7 +2213,7 @@ func (x *Function) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Function.ProtoReflect.Descriptor instead.
 func (*Function) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Function) GetStates() []*State {
@@ -2093,7 +2319,7 @@ type State struct {
 
 func (x *State) Reset() {
 	*x = State{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[17]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2105,7 +2331,7 @@ func (x *State) String() string {
 func (*State) ProtoMessage() {}
 
 func (x *State) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[17]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2118,7 +2344,7 @@ func (x *State) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use State.ProtoReflect.Descriptor instead.
 func (*State) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *State) GetName() string {
@@ -2209,7 +2435,7 @@ type Window struct {
 
 func (x *Window) Reset() {
 	*x = Window{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[18]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2221,7 +2447,7 @@ func (x *Window) String() string {
 func (*Window) ProtoMessage() {}
 
 func (x *Window) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[18]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2234,7 +2460,7 @@ func (x *Window) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Window.ProtoReflect.Descriptor instead.
 func (*Window) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Window) GetAssigner() *WindowAssigner {
@@ -2322,7 +2548,7 @@ type WindowAssigner struct {
 
 func (x *WindowAssigner) Reset() {
 	*x = WindowAssigner{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[19]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2334,7 +2560,7 @@ func (x *WindowAssigner) String() string {
 func (*WindowAssigner) ProtoMessage() {}
 
 func (x *WindowAssigner) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[19]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2347,7 +2573,7 @@ func (x *WindowAssigner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WindowAssigner.ProtoReflect.Descriptor instead.
 func (*WindowAssigner) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *WindowAssigner) GetSizeMs() uint64 {
@@ -2426,7 +2652,7 @@ type Join struct {
 
 func (x *Join) Reset() {
 	*x = Join{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[20]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2438,7 +2664,7 @@ func (x *Join) String() string {
 func (*Join) ProtoMessage() {}
 
 func (x *Join) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[20]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2451,7 +2677,7 @@ func (x *Join) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Join.ProtoReflect.Descriptor instead.
 func (*Join) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Join) GetKind() JoinKind {
@@ -2516,7 +2742,7 @@ type Elsewhere struct {
 
 func (x *Elsewhere) Reset() {
 	*x = Elsewhere{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[21]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2528,7 +2754,7 @@ func (x *Elsewhere) String() string {
 func (*Elsewhere) ProtoMessage() {}
 
 func (x *Elsewhere) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[21]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2541,7 +2767,7 @@ func (x *Elsewhere) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Elsewhere.ProtoReflect.Descriptor instead.
 func (*Elsewhere) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Elsewhere) GetInputType() string {
@@ -2587,7 +2813,7 @@ type KafkaSink struct {
 
 func (x *KafkaSink) Reset() {
 	*x = KafkaSink{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[22]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2599,7 +2825,7 @@ func (x *KafkaSink) String() string {
 func (*KafkaSink) ProtoMessage() {}
 
 func (x *KafkaSink) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[22]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2612,7 +2838,7 @@ func (x *KafkaSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KafkaSink.ProtoReflect.Descriptor instead.
 func (*KafkaSink) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *KafkaSink) GetTopics() []string {
@@ -2636,6 +2862,70 @@ func (x *KafkaSink) GetGuarantee() string {
 	return ""
 }
 
+// ConnectorSink writes exactly once with a connector of the nodes (S25).
+type ConnectorSink struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// postgres, filesystem or program.
+	Connector string `protobuf:"bytes,1,opt,name=connector,proto3" json:"connector,omitempty"`
+	// The table, or the absolute URL of the directory. Empty for program.
+	Target string `protobuf:"bytes,2,opt,name=target,proto3" json:"target,omitempty"`
+	// The connector's properties, which the node validates. They are stored, so a secret must be a reference (S19).
+	Properties    map[string]string `protobuf:"bytes,3,rep,name=properties,proto3" json:"properties,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConnectorSink) Reset() {
+	*x = ConnectorSink{}
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConnectorSink) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConnectorSink) ProtoMessage() {}
+
+func (x *ConnectorSink) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConnectorSink.ProtoReflect.Descriptor instead.
+func (*ConnectorSink) Descriptor() ([]byte, []int) {
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *ConnectorSink) GetConnector() string {
+	if x != nil {
+		return x.Connector
+	}
+	return ""
+}
+
+func (x *ConnectorSink) GetTarget() string {
+	if x != nil {
+		return x.Target
+	}
+	return ""
+}
+
+func (x *ConnectorSink) GetProperties() map[string]string {
+	if x != nil {
+		return x.Properties
+	}
+	return nil
+}
+
 // Column is a byte string, or null, for each row.
 type Column struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2649,7 +2939,7 @@ type Column struct {
 
 func (x *Column) Reset() {
 	*x = Column{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[23]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2661,7 +2951,7 @@ func (x *Column) String() string {
 func (*Column) ProtoMessage() {}
 
 func (x *Column) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[23]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2674,7 +2964,7 @@ func (x *Column) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Column.ProtoReflect.Descriptor instead.
 func (*Column) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{23}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Column) GetData() []byte {
@@ -2720,7 +3010,7 @@ type Records struct {
 
 func (x *Records) Reset() {
 	*x = Records{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[24]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2732,7 +3022,7 @@ func (x *Records) String() string {
 func (*Records) ProtoMessage() {}
 
 func (x *Records) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[24]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2745,7 +3035,7 @@ func (x *Records) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Records.ProtoReflect.Descriptor instead.
 func (*Records) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{24}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Records) GetCount() uint32 {
@@ -2862,14 +3152,16 @@ type Call struct {
 	// Of a window with accumulators: for each record, to how many keys it belongs, from its key index on (S21).
 	KeySpans []uint32 `protobuf:"varint,15,rep,packed,name=key_spans,json=keySpans,proto3" json:"key_spans,omitempty"`
 	// With Function.reads_on_demand: the lists and maps that are null in states only because they are large. None has a map_key.
-	LeftOut       []*Read `protobuf:"bytes,16,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`
+	LeftOut []*Read `protobuf:"bytes,16,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`
+	// Of POLL.
+	Poll          *Poll `protobuf:"bytes,17,opt,name=poll,proto3" json:"poll,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[25]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2881,7 +3173,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[25]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2894,7 +3186,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{25}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Call) GetId() uint64 {
@@ -3009,6 +3301,140 @@ func (x *Call) GetLeftOut() []*Read {
 	return nil
 }
 
+func (x *Call) GetPoll() *Poll {
+	if x != nil {
+		return x.Poll
+	}
+	return nil
+}
+
+// Poll asks a ProgramSource for the next records of a split.
+type Poll struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Split string                 `protobuf:"bytes,1,opt,name=split,proto3" json:"split,omitempty"`
+	// The newest Polled.cursor of the split. Empty at its beginning.
+	Cursor []byte `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// How many records the node would like. The answer may have more.
+	Limit         uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Poll) Reset() {
+	*x = Poll{}
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Poll) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Poll) ProtoMessage() {}
+
+func (x *Poll) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Poll.ProtoReflect.Descriptor instead.
+func (*Poll) Descriptor() ([]byte, []int) {
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *Poll) GetSplit() string {
+	if x != nil {
+		return x.Split
+	}
+	return ""
+}
+
+func (x *Poll) GetCursor() []byte {
+	if x != nil {
+		return x.Cursor
+	}
+	return nil
+}
+
+func (x *Poll) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+// Polled is the answer to a Poll.
+type Polled struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Where reading continues after the records of the answer, at most 2 KiB. Empty: at Poll.cursor.
+	Cursor []byte `protobuf:"bytes,1,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// The split has no further records, and is never polled again.
+	End bool `protobuf:"varint,2,opt,name=end,proto3" json:"end,omitempty"`
+	// The least time until the next poll of the split. 0: none after an answer with records, else 1 second.
+	WaitMs        uint64 `protobuf:"varint,3,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Polled) Reset() {
+	*x = Polled{}
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Polled) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Polled) ProtoMessage() {}
+
+func (x *Polled) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Polled.ProtoReflect.Descriptor instead.
+func (*Polled) Descriptor() ([]byte, []int) {
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *Polled) GetCursor() []byte {
+	if x != nil {
+		return x.Cursor
+	}
+	return nil
+}
+
+func (x *Polled) GetEnd() bool {
+	if x != nil {
+		return x.End
+	}
+	return false
+}
+
+func (x *Polled) GetWaitMs() uint64 {
+	if x != nil {
+		return x.WaitMs
+	}
+	return 0
+}
+
 // Read names the list or map of one key of a call, or one entry of the map (S22).
 type Read struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3023,7 +3449,7 @@ type Read struct {
 
 func (x *Read) Reset() {
 	*x = Read{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[26]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3035,7 +3461,7 @@ func (x *Read) String() string {
 func (*Read) ProtoMessage() {}
 
 func (x *Read) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[26]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3048,7 +3474,7 @@ func (x *Read) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Read.ProtoReflect.Descriptor instead.
 func (*Read) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{26}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Read) GetState() uint32 {
@@ -3089,7 +3515,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[27]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3101,7 +3527,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[27]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3114,7 +3540,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{27}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Found) GetInstance() uint32 {
@@ -3170,7 +3596,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[28]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3182,7 +3608,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[28]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3195,7 +3621,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{28}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Open) GetJobName() string {
@@ -3276,14 +3702,18 @@ type Answer struct {
 	// The answer goes on in another message, whose outputs, changes and timers come behind these.
 	More bool `protobuf:"varint,7,opt,name=more,proto3" json:"more,omitempty"`
 	// Set: this message is no part of the answer, and has nothing else but the id. The program waits for Found.
-	Read          *Read `protobuf:"bytes,8,opt,name=read,proto3" json:"read,omitempty"`
+	Read *Read `protobuf:"bytes,8,opt,name=read,proto3" json:"read,omitempty"`
+	// Of SPLITS: the names of all splits.
+	Splits []string `protobuf:"bytes,9,rep,name=splits,proto3" json:"splits,omitempty"`
+	// Of POLL, in its last message. The records are in outputs.
+	Polled        *Polled `protobuf:"bytes,10,opt,name=polled,proto3" json:"polled,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[29]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3295,7 +3725,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[29]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3308,7 +3738,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{29}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Answer) GetId() uint64 {
@@ -3367,6 +3797,20 @@ func (x *Answer) GetRead() *Read {
 	return nil
 }
 
+func (x *Answer) GetSplits() []string {
+	if x != nil {
+		return x.Splits
+	}
+	return nil
+}
+
+func (x *Answer) GetPolled() *Polled {
+	if x != nil {
+		return x.Polled
+	}
+	return nil
+}
+
 // Output is records that a function puts out.
 type Output struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3382,7 +3826,7 @@ type Output struct {
 
 func (x *Output) Reset() {
 	*x = Output{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[30]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3394,7 +3838,7 @@ func (x *Output) String() string {
 func (*Output) ProtoMessage() {}
 
 func (x *Output) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[30]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3407,7 +3851,7 @@ func (x *Output) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Output.ProtoReflect.Descriptor instead.
 func (*Output) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Output) GetOutput() uint32 {
@@ -3449,7 +3893,7 @@ type Changes struct {
 
 func (x *Changes) Reset() {
 	*x = Changes{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[31]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3461,7 +3905,7 @@ func (x *Changes) String() string {
 func (*Changes) ProtoMessage() {}
 
 func (x *Changes) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[31]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3474,7 +3918,7 @@ func (x *Changes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Changes.ProtoReflect.Descriptor instead.
 func (*Changes) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{31}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Changes) GetState() uint32 {
@@ -3528,7 +3972,7 @@ type Timers struct {
 
 func (x *Timers) Reset() {
 	*x = Timers{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[32]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3540,7 +3984,7 @@ func (x *Timers) String() string {
 func (*Timers) ProtoMessage() {}
 
 func (x *Timers) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[32]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3553,7 +3997,7 @@ func (x *Timers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timers.ProtoReflect.Descriptor instead.
 func (*Timers) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{32}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Timers) GetKeyIndexes() []uint32 {
@@ -3601,7 +4045,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[33]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3613,7 +4057,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[33]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3626,7 +4070,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{33}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Failure) GetRecord() uint32 {
@@ -3680,7 +4124,7 @@ type DeliverRequest struct {
 
 func (x *DeliverRequest) Reset() {
 	*x = DeliverRequest{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[34]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3692,7 +4136,7 @@ func (x *DeliverRequest) String() string {
 func (*DeliverRequest) ProtoMessage() {}
 
 func (x *DeliverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[34]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3705,7 +4149,7 @@ func (x *DeliverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliverRequest.ProtoReflect.Descriptor instead.
 func (*DeliverRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{34}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *DeliverRequest) GetJob() string {
@@ -3747,7 +4191,7 @@ type Rejection struct {
 
 func (x *Rejection) Reset() {
 	*x = Rejection{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[35]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3759,7 +4203,7 @@ func (x *Rejection) String() string {
 func (*Rejection) ProtoMessage() {}
 
 func (x *Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[35]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3772,7 +4216,7 @@ func (x *Rejection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rejection.ProtoReflect.Descriptor instead.
 func (*Rejection) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{35}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Rejection) GetIndex() uint32 {
@@ -3806,7 +4250,7 @@ type DeliverResponse struct {
 
 func (x *DeliverResponse) Reset() {
 	*x = DeliverResponse{}
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[36]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3818,7 +4262,7 @@ func (x *DeliverResponse) String() string {
 func (*DeliverResponse) ProtoMessage() {}
 
 func (x *DeliverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[36]
+	mi := &file_holdfast_simple_v1_simple_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3831,7 +4275,7 @@ func (x *DeliverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeliverResponse.ProtoReflect.Descriptor instead.
 func (*DeliverResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{36}
+	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *DeliverResponse) GetSink() string {
@@ -3897,7 +4341,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1d\n" +
 	"\n" +
-	"job_status\x18\x04 \x01(\tR\tjobStatus\"\x8d\x05\n" +
+	"job_status\x18\x04 \x01(\tR\tjobStatus\"\xda\x05\n" +
 	"\x04Plan\x12\x19\n" +
 	"\bjob_name\x18\x01 \x01(\tR\ajobName\x12.\n" +
 	"\x05steps\x18\x02 \x03(\v2\x18.holdfast.simple.v1.StepR\x05steps\x12B\n" +
@@ -3912,7 +4356,8 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\fdead_letters\x18\n" +
 	" \x01(\v2\x1d.holdfast.simple.v1.KafkaSinkR\vdeadLetters\x12\x16\n" +
 	"\x06attach\x18\v \x01(\bR\x06attach\x12>\n" +
-	"\tsubmitted\x18\f \x01(\v2 .holdfast.simple.v1.SubmittedJobR\tsubmitted\x1a;\n" +
+	"\tsubmitted\x18\f \x01(\v2 .holdfast.simple.v1.SubmittedJobR\tsubmitted\x12K\n" +
+	"\x10dead_letter_rows\x18\r \x01(\v2!.holdfast.simple.v1.ConnectorSinkR\x0edeadLetterRows\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a>\n" +
@@ -3921,7 +4366,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\";\n" +
 	"\fSubmittedJob\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x14\n" +
-	"\x05slots\x18\x02 \x01(\rR\x05slots\"\xb9\x05\n" +
+	"\x05slots\x18\x02 \x01(\rR\x05slots\"\xa3\a\n" +
 	"\x04Step\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x121\n" +
@@ -3938,8 +4383,11 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x04join\x18\x0e \x01(\v2\x18.holdfast.simple.v1.JoinH\x00R\x04join\x12=\n" +
 	"\telsewhere\x18\x0f \x01(\v2\x1d.holdfast.simple.v1.ElsewhereH\x00R\telsewhere\x12>\n" +
 	"\n" +
-	"kafka_sink\x18\x10 \x01(\v2\x1d.holdfast.simple.v1.KafkaSinkH\x00R\tkafkaSinkB\x06\n" +
-	"\x04kind\"\x87\x02\n" +
+	"kafka_sink\x18\x10 \x01(\v2\x1d.holdfast.simple.v1.KafkaSinkH\x00R\tkafkaSink\x12P\n" +
+	"\x10connector_source\x18\x11 \x01(\v2#.holdfast.simple.v1.ConnectorSourceH\x00R\x0fconnectorSource\x12J\n" +
+	"\x0eprogram_source\x18\x12 \x01(\v2!.holdfast.simple.v1.ProgramSourceH\x00R\rprogramSource\x12J\n" +
+	"\x0econnector_sink\x18\x13 \x01(\v2!.holdfast.simple.v1.ConnectorSinkH\x00R\rconnectorSinkB\x06\n" +
+	"\x04kind\"\xd4\x02\n" +
 	"\fRecordErrors\x12\x16\n" +
 	"\x06action\x18\x01 \x01(\tR\x06action\x12*\n" +
 	"\x11dead_letter_topic\x18\x02 \x01(\tR\x0fdeadLetterTopic\x12@\n" +
@@ -3947,7 +4395,8 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x12initial_backoff_ms\x18\x04 \x01(\x04R\x10initialBackoffMs\x12$\n" +
 	"\x0emax_backoff_ms\x18\x05 \x01(\x04R\fmaxBackoffMs\x12\x1d\n" +
 	"\n" +
-	"timeout_ms\x18\x06 \x01(\x04R\ttimeoutMs\"\xb0\x01\n" +
+	"timeout_ms\x18\x06 \x01(\x04R\ttimeoutMs\x12K\n" +
+	"\x10dead_letter_rows\x18\a \x01(\v2!.holdfast.simple.v1.ConnectorSinkR\x0edeadLetterRows\"\xb0\x01\n" +
 	"\x05Input\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\rR\x04step\x12\x16\n" +
 	"\x06output\x18\x02 \x01(\rR\x06output\x12D\n" +
@@ -3986,7 +4435,27 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\arecords\x18\x01 \x01(\v2\x1b.holdfast.simple.v1.RecordsR\arecords\x12>\n" +
 	"\n" +
 	"watermarks\x18\x02 \x01(\v2\x1e.holdfast.simple.v1.WatermarksR\n" +
-	"watermarks\"\xdb\x01\n" +
+	"watermarks\"\xe9\x02\n" +
+	"\x0fConnectorSource\x12\x1c\n" +
+	"\tconnector\x18\x01 \x01(\tR\tconnector\x12\x14\n" +
+	"\x05paths\x18\x02 \x03(\tR\x05paths\x12S\n" +
+	"\n" +
+	"properties\x18\x03 \x03(\v23.holdfast.simple.v1.ConnectorSource.PropertiesEntryR\n" +
+	"properties\x12>\n" +
+	"\n" +
+	"watermarks\x18\x04 \x01(\v2\x1e.holdfast.simple.v1.WatermarksR\n" +
+	"watermarks\x12%\n" +
+	"\x0ewith_positions\x18\x05 \x01(\bR\rwithPositions\x12'\n" +
+	"\x0fwith_timestamps\x18\x06 \x01(\bR\x0ewithTimestamps\x1a=\n" +
+	"\x0fPropertiesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xac\x01\n" +
+	"\rProgramSource\x122\n" +
+	"\x15discovery_interval_ms\x18\x01 \x01(\x04R\x13discoveryIntervalMs\x12>\n" +
+	"\n" +
+	"watermarks\x18\x02 \x01(\v2\x1e.holdfast.simple.v1.WatermarksR\n" +
+	"watermarks\x12'\n" +
+	"\x0fwith_timestamps\x18\x03 \x01(\bR\x0ewithTimestamps\"\xdb\x01\n" +
 	"\n" +
 	"Watermarks\x12-\n" +
 	"\x13out_of_orderness_ms\x18\x01 \x01(\x04R\x10outOfOrdernessMs\x12\x17\n" +
@@ -4072,6 +4541,15 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\tguarantee\x18\x03 \x01(\tR\tguarantee\x1a=\n" +
 	"\x0fPropertiesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd7\x01\n" +
+	"\rConnectorSink\x12\x1c\n" +
+	"\tconnector\x18\x01 \x01(\tR\tconnector\x12\x16\n" +
+	"\x06target\x18\x02 \x01(\tR\x06target\x12Q\n" +
+	"\n" +
+	"properties\x18\x03 \x03(\v21.holdfast.simple.v1.ConnectorSink.PropertiesEntryR\n" +
+	"properties\x1a=\n" +
+	"\x0fPropertiesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"6\n" +
 	"\x06Column\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x18\n" +
@@ -4094,7 +4572,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	" \x03(\x03R\n" +
 	"windowEnds\x122\n" +
 	"\x06rights\x18\v \x01(\v2\x1a.holdfast.simple.v1.ColumnR\x06rights\x128\n" +
-	"\trevisions\x18\f \x01(\v2\x1a.holdfast.simple.v1.ColumnR\trevisions\"\xd2\x04\n" +
+	"\trevisions\x18\f \x01(\v2\x1a.holdfast.simple.v1.ColumnR\trevisions\"\x80\x05\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x120\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x1c.holdfast.simple.v1.CallKindR\x04kind\x12\x1a\n" +
@@ -4113,7 +4591,16 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\rcheckpoint_id\x18\r \x01(\x04R\fcheckpointId\x12\x14\n" +
 	"\x05round\x18\x0e \x01(\x04R\x05round\x12\x1b\n" +
 	"\tkey_spans\x18\x0f \x03(\rR\bkeySpans\x123\n" +
-	"\bleft_out\x18\x10 \x03(\v2\x18.holdfast.simple.v1.ReadR\aleftOut\"c\n" +
+	"\bleft_out\x18\x10 \x03(\v2\x18.holdfast.simple.v1.ReadR\aleftOut\x12,\n" +
+	"\x04poll\x18\x11 \x01(\v2\x18.holdfast.simple.v1.PollR\x04poll\"J\n" +
+	"\x04Poll\x12\x14\n" +
+	"\x05split\x18\x01 \x01(\tR\x05split\x12\x16\n" +
+	"\x06cursor\x18\x02 \x01(\fR\x06cursor\x12\x14\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"K\n" +
+	"\x06Polled\x12\x16\n" +
+	"\x06cursor\x18\x01 \x01(\fR\x06cursor\x12\x10\n" +
+	"\x03end\x18\x02 \x01(\bR\x03end\x12\x17\n" +
+	"\await_ms\x18\x03 \x01(\x04R\x06waitMs\"c\n" +
 	"\x04Read\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\rR\x05state\x12\x1b\n" +
 	"\tkey_index\x18\x02 \x01(\rR\bkeyIndex\x12\x1c\n" +
@@ -4138,7 +4625,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x05chain\x18\t \x01(\x04R\x05chain\x1aD\n" +
 	"\x16CustomParallelismEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"\xdb\x02\n" +
+	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"\xa7\x03\n" +
 	"\x06Answer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x124\n" +
 	"\aoutputs\x18\x02 \x03(\v2\x1a.holdfast.simple.v1.OutputR\aoutputs\x125\n" +
@@ -4147,7 +4634,10 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x0foperator_states\x18\x05 \x03(\fR\x0eoperatorStates\x125\n" +
 	"\afailure\x18\x06 \x01(\v2\x1b.holdfast.simple.v1.FailureR\afailure\x12\x12\n" +
 	"\x04more\x18\a \x01(\bR\x04more\x12,\n" +
-	"\x04read\x18\b \x01(\v2\x18.holdfast.simple.v1.ReadR\x04read\"o\n" +
+	"\x04read\x18\b \x01(\v2\x18.holdfast.simple.v1.ReadR\x04read\x12\x16\n" +
+	"\x06splits\x18\t \x03(\tR\x06splits\x122\n" +
+	"\x06polled\x18\n" +
+	" \x01(\v2\x1a.holdfast.simple.v1.PolledR\x06polled\"o\n" +
 	"\x06Output\x12\x16\n" +
 	"\x06output\x18\x01 \x01(\rR\x06output\x125\n" +
 	"\arecords\x18\x02 \x01(\v2\x1b.holdfast.simple.v1.RecordsR\arecords\x12\x16\n" +
@@ -4219,7 +4709,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x10JOIN_KIND_WINDOW\x10\x01\x12\x16\n" +
 	"\x12JOIN_KIND_INTERVAL\x10\x02\x12\x13\n" +
 	"\x0fJOIN_KIND_TABLE\x10\x03\x12\x19\n" +
-	"\x15JOIN_KIND_TABLE_AS_OF\x10\x04*\xba\x01\n" +
+	"\x15JOIN_KIND_TABLE_AS_OF\x10\x04*\xe4\x01\n" +
 	"\bCallKind\x12\x19\n" +
 	"\x15CALL_KIND_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eCALL_KIND_OPEN\x10\x01\x12\x15\n" +
@@ -4227,7 +4717,9 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x16CALL_KIND_EVENT_TIMERS\x10\x03\x12\x1f\n" +
 	"\x1bCALL_KIND_PROCESSING_TIMERS\x10\x04\x12\x16\n" +
 	"\x12CALL_KIND_SNAPSHOT\x10\x05\x12\x13\n" +
-	"\x0fCALL_KIND_CLOSE\x10\x06*_\n" +
+	"\x0fCALL_KIND_CLOSE\x10\x06\x12\x14\n" +
+	"\x10CALL_KIND_SPLITS\x10\a\x12\x12\n" +
+	"\x0eCALL_KIND_POLL\x10\b*_\n" +
 	"\tOperation\x12\x19\n" +
 	"\x15OPERATION_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rOPERATION_SET\x10\x01\x12\x11\n" +
@@ -4258,7 +4750,7 @@ func file_holdfast_simple_v1_simple_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_simple_v1_simple_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_holdfast_simple_v1_simple_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
+var file_holdfast_simple_v1_simple_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
 var file_holdfast_simple_v1_simple_proto_goTypes = []any{
 	(Partitioning)(0),       // 0: holdfast.simple.v1.Partitioning
 	(StateKind)(0),          // 1: holdfast.simple.v1.StateKind
@@ -4282,113 +4774,131 @@ var file_holdfast_simple_v1_simple_proto_goTypes = []any{
 	(*Offsets)(nil),         // 19: holdfast.simple.v1.Offsets
 	(*PartitionOffset)(nil), // 20: holdfast.simple.v1.PartitionOffset
 	(*GivenSource)(nil),     // 21: holdfast.simple.v1.GivenSource
-	(*Watermarks)(nil),      // 22: holdfast.simple.v1.Watermarks
-	(*Function)(nil),        // 23: holdfast.simple.v1.Function
-	(*State)(nil),           // 24: holdfast.simple.v1.State
-	(*Window)(nil),          // 25: holdfast.simple.v1.Window
-	(*WindowAssigner)(nil),  // 26: holdfast.simple.v1.WindowAssigner
-	(*Join)(nil),            // 27: holdfast.simple.v1.Join
-	(*Elsewhere)(nil),       // 28: holdfast.simple.v1.Elsewhere
-	(*KafkaSink)(nil),       // 29: holdfast.simple.v1.KafkaSink
-	(*Column)(nil),          // 30: holdfast.simple.v1.Column
-	(*Records)(nil),         // 31: holdfast.simple.v1.Records
-	(*Call)(nil),            // 32: holdfast.simple.v1.Call
-	(*Read)(nil),            // 33: holdfast.simple.v1.Read
-	(*Found)(nil),           // 34: holdfast.simple.v1.Found
-	(*Open)(nil),            // 35: holdfast.simple.v1.Open
-	(*Answer)(nil),          // 36: holdfast.simple.v1.Answer
-	(*Output)(nil),          // 37: holdfast.simple.v1.Output
-	(*Changes)(nil),         // 38: holdfast.simple.v1.Changes
-	(*Timers)(nil),          // 39: holdfast.simple.v1.Timers
-	(*Failure)(nil),         // 40: holdfast.simple.v1.Failure
-	(*DeliverRequest)(nil),  // 41: holdfast.simple.v1.DeliverRequest
-	(*Rejection)(nil),       // 42: holdfast.simple.v1.Rejection
-	(*DeliverResponse)(nil), // 43: holdfast.simple.v1.DeliverResponse
-	nil,                     // 44: holdfast.simple.v1.Plan.SettingsEntry
-	nil,                     // 45: holdfast.simple.v1.Plan.EnvironmentEntry
-	nil,                     // 46: holdfast.simple.v1.KafkaSource.PropertiesEntry
-	nil,                     // 47: holdfast.simple.v1.State.MigratesEntry
-	nil,                     // 48: holdfast.simple.v1.KafkaSink.PropertiesEntry
-	nil,                     // 49: holdfast.simple.v1.Open.CustomParallelismEntry
+	(*ConnectorSource)(nil), // 22: holdfast.simple.v1.ConnectorSource
+	(*ProgramSource)(nil),   // 23: holdfast.simple.v1.ProgramSource
+	(*Watermarks)(nil),      // 24: holdfast.simple.v1.Watermarks
+	(*Function)(nil),        // 25: holdfast.simple.v1.Function
+	(*State)(nil),           // 26: holdfast.simple.v1.State
+	(*Window)(nil),          // 27: holdfast.simple.v1.Window
+	(*WindowAssigner)(nil),  // 28: holdfast.simple.v1.WindowAssigner
+	(*Join)(nil),            // 29: holdfast.simple.v1.Join
+	(*Elsewhere)(nil),       // 30: holdfast.simple.v1.Elsewhere
+	(*KafkaSink)(nil),       // 31: holdfast.simple.v1.KafkaSink
+	(*ConnectorSink)(nil),   // 32: holdfast.simple.v1.ConnectorSink
+	(*Column)(nil),          // 33: holdfast.simple.v1.Column
+	(*Records)(nil),         // 34: holdfast.simple.v1.Records
+	(*Call)(nil),            // 35: holdfast.simple.v1.Call
+	(*Poll)(nil),            // 36: holdfast.simple.v1.Poll
+	(*Polled)(nil),          // 37: holdfast.simple.v1.Polled
+	(*Read)(nil),            // 38: holdfast.simple.v1.Read
+	(*Found)(nil),           // 39: holdfast.simple.v1.Found
+	(*Open)(nil),            // 40: holdfast.simple.v1.Open
+	(*Answer)(nil),          // 41: holdfast.simple.v1.Answer
+	(*Output)(nil),          // 42: holdfast.simple.v1.Output
+	(*Changes)(nil),         // 43: holdfast.simple.v1.Changes
+	(*Timers)(nil),          // 44: holdfast.simple.v1.Timers
+	(*Failure)(nil),         // 45: holdfast.simple.v1.Failure
+	(*DeliverRequest)(nil),  // 46: holdfast.simple.v1.DeliverRequest
+	(*Rejection)(nil),       // 47: holdfast.simple.v1.Rejection
+	(*DeliverResponse)(nil), // 48: holdfast.simple.v1.DeliverResponse
+	nil,                     // 49: holdfast.simple.v1.Plan.SettingsEntry
+	nil,                     // 50: holdfast.simple.v1.Plan.EnvironmentEntry
+	nil,                     // 51: holdfast.simple.v1.KafkaSource.PropertiesEntry
+	nil,                     // 52: holdfast.simple.v1.ConnectorSource.PropertiesEntry
+	nil,                     // 53: holdfast.simple.v1.State.MigratesEntry
+	nil,                     // 54: holdfast.simple.v1.KafkaSink.PropertiesEntry
+	nil,                     // 55: holdfast.simple.v1.ConnectorSink.PropertiesEntry
+	nil,                     // 56: holdfast.simple.v1.Open.CustomParallelismEntry
 }
 var file_holdfast_simple_v1_simple_proto_depIdxs = []int32{
 	13, // 0: holdfast.simple.v1.RunRequest.plan:type_name -> holdfast.simple.v1.Plan
-	36, // 1: holdfast.simple.v1.RunRequest.answer:type_name -> holdfast.simple.v1.Answer
+	41, // 1: holdfast.simple.v1.RunRequest.answer:type_name -> holdfast.simple.v1.Answer
 	9,  // 2: holdfast.simple.v1.RunRequest.heartbeat:type_name -> holdfast.simple.v1.Heartbeat
 	10, // 3: holdfast.simple.v1.RunRequest.stop:type_name -> holdfast.simple.v1.Stop
-	32, // 4: holdfast.simple.v1.RunResponse.call:type_name -> holdfast.simple.v1.Call
+	35, // 4: holdfast.simple.v1.RunResponse.call:type_name -> holdfast.simple.v1.Call
 	9,  // 5: holdfast.simple.v1.RunResponse.heartbeat:type_name -> holdfast.simple.v1.Heartbeat
 	11, // 6: holdfast.simple.v1.RunResponse.log:type_name -> holdfast.simple.v1.Log
 	12, // 7: holdfast.simple.v1.RunResponse.end:type_name -> holdfast.simple.v1.End
-	34, // 8: holdfast.simple.v1.RunResponse.found:type_name -> holdfast.simple.v1.Found
+	39, // 8: holdfast.simple.v1.RunResponse.found:type_name -> holdfast.simple.v1.Found
 	15, // 9: holdfast.simple.v1.Plan.steps:type_name -> holdfast.simple.v1.Step
-	44, // 10: holdfast.simple.v1.Plan.settings:type_name -> holdfast.simple.v1.Plan.SettingsEntry
-	45, // 11: holdfast.simple.v1.Plan.environment:type_name -> holdfast.simple.v1.Plan.EnvironmentEntry
-	29, // 12: holdfast.simple.v1.Plan.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
+	49, // 10: holdfast.simple.v1.Plan.settings:type_name -> holdfast.simple.v1.Plan.SettingsEntry
+	50, // 11: holdfast.simple.v1.Plan.environment:type_name -> holdfast.simple.v1.Plan.EnvironmentEntry
+	31, // 12: holdfast.simple.v1.Plan.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
 	14, // 13: holdfast.simple.v1.Plan.submitted:type_name -> holdfast.simple.v1.SubmittedJob
-	17, // 14: holdfast.simple.v1.Step.inputs:type_name -> holdfast.simple.v1.Input
-	16, // 15: holdfast.simple.v1.Step.on_error:type_name -> holdfast.simple.v1.RecordErrors
-	18, // 16: holdfast.simple.v1.Step.kafka_source:type_name -> holdfast.simple.v1.KafkaSource
-	21, // 17: holdfast.simple.v1.Step.given_source:type_name -> holdfast.simple.v1.GivenSource
-	23, // 18: holdfast.simple.v1.Step.function:type_name -> holdfast.simple.v1.Function
-	25, // 19: holdfast.simple.v1.Step.window:type_name -> holdfast.simple.v1.Window
-	27, // 20: holdfast.simple.v1.Step.join:type_name -> holdfast.simple.v1.Join
-	28, // 21: holdfast.simple.v1.Step.elsewhere:type_name -> holdfast.simple.v1.Elsewhere
-	29, // 22: holdfast.simple.v1.Step.kafka_sink:type_name -> holdfast.simple.v1.KafkaSink
-	29, // 23: holdfast.simple.v1.RecordErrors.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
-	0,  // 24: holdfast.simple.v1.Input.partitioning:type_name -> holdfast.simple.v1.Partitioning
-	46, // 25: holdfast.simple.v1.KafkaSource.properties:type_name -> holdfast.simple.v1.KafkaSource.PropertiesEntry
-	19, // 26: holdfast.simple.v1.KafkaSource.start:type_name -> holdfast.simple.v1.Offsets
-	19, // 27: holdfast.simple.v1.KafkaSource.stop:type_name -> holdfast.simple.v1.Offsets
-	22, // 28: holdfast.simple.v1.KafkaSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
-	20, // 29: holdfast.simple.v1.Offsets.offsets:type_name -> holdfast.simple.v1.PartitionOffset
-	31, // 30: holdfast.simple.v1.GivenSource.records:type_name -> holdfast.simple.v1.Records
-	22, // 31: holdfast.simple.v1.GivenSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
-	24, // 32: holdfast.simple.v1.Function.states:type_name -> holdfast.simple.v1.State
-	24, // 33: holdfast.simple.v1.Function.operator_states:type_name -> holdfast.simple.v1.State
-	1,  // 34: holdfast.simple.v1.State.kind:type_name -> holdfast.simple.v1.StateKind
-	47, // 35: holdfast.simple.v1.State.migrates:type_name -> holdfast.simple.v1.State.MigratesEntry
-	26, // 36: holdfast.simple.v1.Window.assigner:type_name -> holdfast.simple.v1.WindowAssigner
-	2,  // 37: holdfast.simple.v1.Window.aggregate:type_name -> holdfast.simple.v1.Aggregate
-	3,  // 38: holdfast.simple.v1.Join.kind:type_name -> holdfast.simple.v1.JoinKind
-	26, // 39: holdfast.simple.v1.Join.assigner:type_name -> holdfast.simple.v1.WindowAssigner
-	24, // 40: holdfast.simple.v1.Elsewhere.states:type_name -> holdfast.simple.v1.State
-	48, // 41: holdfast.simple.v1.KafkaSink.properties:type_name -> holdfast.simple.v1.KafkaSink.PropertiesEntry
-	30, // 42: holdfast.simple.v1.Records.values:type_name -> holdfast.simple.v1.Column
-	30, // 43: holdfast.simple.v1.Records.keys:type_name -> holdfast.simple.v1.Column
-	30, // 44: holdfast.simple.v1.Records.headers:type_name -> holdfast.simple.v1.Column
-	30, // 45: holdfast.simple.v1.Records.topics:type_name -> holdfast.simple.v1.Column
-	30, // 46: holdfast.simple.v1.Records.rights:type_name -> holdfast.simple.v1.Column
-	30, // 47: holdfast.simple.v1.Records.revisions:type_name -> holdfast.simple.v1.Column
-	4,  // 48: holdfast.simple.v1.Call.kind:type_name -> holdfast.simple.v1.CallKind
-	35, // 49: holdfast.simple.v1.Call.open:type_name -> holdfast.simple.v1.Open
-	31, // 50: holdfast.simple.v1.Call.records:type_name -> holdfast.simple.v1.Records
-	30, // 51: holdfast.simple.v1.Call.keys:type_name -> holdfast.simple.v1.Column
-	30, // 52: holdfast.simple.v1.Call.states:type_name -> holdfast.simple.v1.Column
-	33, // 53: holdfast.simple.v1.Call.left_out:type_name -> holdfast.simple.v1.Read
-	49, // 54: holdfast.simple.v1.Open.custom_parallelism:type_name -> holdfast.simple.v1.Open.CustomParallelismEntry
-	37, // 55: holdfast.simple.v1.Answer.outputs:type_name -> holdfast.simple.v1.Output
-	38, // 56: holdfast.simple.v1.Answer.changes:type_name -> holdfast.simple.v1.Changes
-	39, // 57: holdfast.simple.v1.Answer.timers:type_name -> holdfast.simple.v1.Timers
-	40, // 58: holdfast.simple.v1.Answer.failure:type_name -> holdfast.simple.v1.Failure
-	33, // 59: holdfast.simple.v1.Answer.read:type_name -> holdfast.simple.v1.Read
-	31, // 60: holdfast.simple.v1.Output.records:type_name -> holdfast.simple.v1.Records
-	5,  // 61: holdfast.simple.v1.Changes.operations:type_name -> holdfast.simple.v1.Operation
-	30, // 62: holdfast.simple.v1.Changes.values:type_name -> holdfast.simple.v1.Column
-	30, // 63: holdfast.simple.v1.Changes.map_keys:type_name -> holdfast.simple.v1.Column
-	6,  // 64: holdfast.simple.v1.Timers.operations:type_name -> holdfast.simple.v1.TimerOperation
-	30, // 65: holdfast.simple.v1.Timers.names:type_name -> holdfast.simple.v1.Column
-	42, // 66: holdfast.simple.v1.DeliverRequest.rejections:type_name -> holdfast.simple.v1.Rejection
-	31, // 67: holdfast.simple.v1.DeliverResponse.records:type_name -> holdfast.simple.v1.Records
-	7,  // 68: holdfast.simple.v1.SimpleService.Run:input_type -> holdfast.simple.v1.RunRequest
-	41, // 69: holdfast.simple.v1.DeliveryService.Deliver:input_type -> holdfast.simple.v1.DeliverRequest
-	8,  // 70: holdfast.simple.v1.SimpleService.Run:output_type -> holdfast.simple.v1.RunResponse
-	43, // 71: holdfast.simple.v1.DeliveryService.Deliver:output_type -> holdfast.simple.v1.DeliverResponse
-	70, // [70:72] is the sub-list for method output_type
-	68, // [68:70] is the sub-list for method input_type
-	68, // [68:68] is the sub-list for extension type_name
-	68, // [68:68] is the sub-list for extension extendee
-	0,  // [0:68] is the sub-list for field type_name
+	32, // 14: holdfast.simple.v1.Plan.dead_letter_rows:type_name -> holdfast.simple.v1.ConnectorSink
+	17, // 15: holdfast.simple.v1.Step.inputs:type_name -> holdfast.simple.v1.Input
+	16, // 16: holdfast.simple.v1.Step.on_error:type_name -> holdfast.simple.v1.RecordErrors
+	18, // 17: holdfast.simple.v1.Step.kafka_source:type_name -> holdfast.simple.v1.KafkaSource
+	21, // 18: holdfast.simple.v1.Step.given_source:type_name -> holdfast.simple.v1.GivenSource
+	25, // 19: holdfast.simple.v1.Step.function:type_name -> holdfast.simple.v1.Function
+	27, // 20: holdfast.simple.v1.Step.window:type_name -> holdfast.simple.v1.Window
+	29, // 21: holdfast.simple.v1.Step.join:type_name -> holdfast.simple.v1.Join
+	30, // 22: holdfast.simple.v1.Step.elsewhere:type_name -> holdfast.simple.v1.Elsewhere
+	31, // 23: holdfast.simple.v1.Step.kafka_sink:type_name -> holdfast.simple.v1.KafkaSink
+	22, // 24: holdfast.simple.v1.Step.connector_source:type_name -> holdfast.simple.v1.ConnectorSource
+	23, // 25: holdfast.simple.v1.Step.program_source:type_name -> holdfast.simple.v1.ProgramSource
+	32, // 26: holdfast.simple.v1.Step.connector_sink:type_name -> holdfast.simple.v1.ConnectorSink
+	31, // 27: holdfast.simple.v1.RecordErrors.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
+	32, // 28: holdfast.simple.v1.RecordErrors.dead_letter_rows:type_name -> holdfast.simple.v1.ConnectorSink
+	0,  // 29: holdfast.simple.v1.Input.partitioning:type_name -> holdfast.simple.v1.Partitioning
+	51, // 30: holdfast.simple.v1.KafkaSource.properties:type_name -> holdfast.simple.v1.KafkaSource.PropertiesEntry
+	19, // 31: holdfast.simple.v1.KafkaSource.start:type_name -> holdfast.simple.v1.Offsets
+	19, // 32: holdfast.simple.v1.KafkaSource.stop:type_name -> holdfast.simple.v1.Offsets
+	24, // 33: holdfast.simple.v1.KafkaSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
+	20, // 34: holdfast.simple.v1.Offsets.offsets:type_name -> holdfast.simple.v1.PartitionOffset
+	34, // 35: holdfast.simple.v1.GivenSource.records:type_name -> holdfast.simple.v1.Records
+	24, // 36: holdfast.simple.v1.GivenSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
+	52, // 37: holdfast.simple.v1.ConnectorSource.properties:type_name -> holdfast.simple.v1.ConnectorSource.PropertiesEntry
+	24, // 38: holdfast.simple.v1.ConnectorSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
+	24, // 39: holdfast.simple.v1.ProgramSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
+	26, // 40: holdfast.simple.v1.Function.states:type_name -> holdfast.simple.v1.State
+	26, // 41: holdfast.simple.v1.Function.operator_states:type_name -> holdfast.simple.v1.State
+	1,  // 42: holdfast.simple.v1.State.kind:type_name -> holdfast.simple.v1.StateKind
+	53, // 43: holdfast.simple.v1.State.migrates:type_name -> holdfast.simple.v1.State.MigratesEntry
+	28, // 44: holdfast.simple.v1.Window.assigner:type_name -> holdfast.simple.v1.WindowAssigner
+	2,  // 45: holdfast.simple.v1.Window.aggregate:type_name -> holdfast.simple.v1.Aggregate
+	3,  // 46: holdfast.simple.v1.Join.kind:type_name -> holdfast.simple.v1.JoinKind
+	28, // 47: holdfast.simple.v1.Join.assigner:type_name -> holdfast.simple.v1.WindowAssigner
+	26, // 48: holdfast.simple.v1.Elsewhere.states:type_name -> holdfast.simple.v1.State
+	54, // 49: holdfast.simple.v1.KafkaSink.properties:type_name -> holdfast.simple.v1.KafkaSink.PropertiesEntry
+	55, // 50: holdfast.simple.v1.ConnectorSink.properties:type_name -> holdfast.simple.v1.ConnectorSink.PropertiesEntry
+	33, // 51: holdfast.simple.v1.Records.values:type_name -> holdfast.simple.v1.Column
+	33, // 52: holdfast.simple.v1.Records.keys:type_name -> holdfast.simple.v1.Column
+	33, // 53: holdfast.simple.v1.Records.headers:type_name -> holdfast.simple.v1.Column
+	33, // 54: holdfast.simple.v1.Records.topics:type_name -> holdfast.simple.v1.Column
+	33, // 55: holdfast.simple.v1.Records.rights:type_name -> holdfast.simple.v1.Column
+	33, // 56: holdfast.simple.v1.Records.revisions:type_name -> holdfast.simple.v1.Column
+	4,  // 57: holdfast.simple.v1.Call.kind:type_name -> holdfast.simple.v1.CallKind
+	40, // 58: holdfast.simple.v1.Call.open:type_name -> holdfast.simple.v1.Open
+	34, // 59: holdfast.simple.v1.Call.records:type_name -> holdfast.simple.v1.Records
+	33, // 60: holdfast.simple.v1.Call.keys:type_name -> holdfast.simple.v1.Column
+	33, // 61: holdfast.simple.v1.Call.states:type_name -> holdfast.simple.v1.Column
+	38, // 62: holdfast.simple.v1.Call.left_out:type_name -> holdfast.simple.v1.Read
+	36, // 63: holdfast.simple.v1.Call.poll:type_name -> holdfast.simple.v1.Poll
+	56, // 64: holdfast.simple.v1.Open.custom_parallelism:type_name -> holdfast.simple.v1.Open.CustomParallelismEntry
+	42, // 65: holdfast.simple.v1.Answer.outputs:type_name -> holdfast.simple.v1.Output
+	43, // 66: holdfast.simple.v1.Answer.changes:type_name -> holdfast.simple.v1.Changes
+	44, // 67: holdfast.simple.v1.Answer.timers:type_name -> holdfast.simple.v1.Timers
+	45, // 68: holdfast.simple.v1.Answer.failure:type_name -> holdfast.simple.v1.Failure
+	38, // 69: holdfast.simple.v1.Answer.read:type_name -> holdfast.simple.v1.Read
+	37, // 70: holdfast.simple.v1.Answer.polled:type_name -> holdfast.simple.v1.Polled
+	34, // 71: holdfast.simple.v1.Output.records:type_name -> holdfast.simple.v1.Records
+	5,  // 72: holdfast.simple.v1.Changes.operations:type_name -> holdfast.simple.v1.Operation
+	33, // 73: holdfast.simple.v1.Changes.values:type_name -> holdfast.simple.v1.Column
+	33, // 74: holdfast.simple.v1.Changes.map_keys:type_name -> holdfast.simple.v1.Column
+	6,  // 75: holdfast.simple.v1.Timers.operations:type_name -> holdfast.simple.v1.TimerOperation
+	33, // 76: holdfast.simple.v1.Timers.names:type_name -> holdfast.simple.v1.Column
+	47, // 77: holdfast.simple.v1.DeliverRequest.rejections:type_name -> holdfast.simple.v1.Rejection
+	34, // 78: holdfast.simple.v1.DeliverResponse.records:type_name -> holdfast.simple.v1.Records
+	7,  // 79: holdfast.simple.v1.SimpleService.Run:input_type -> holdfast.simple.v1.RunRequest
+	46, // 80: holdfast.simple.v1.DeliveryService.Deliver:input_type -> holdfast.simple.v1.DeliverRequest
+	8,  // 81: holdfast.simple.v1.SimpleService.Run:output_type -> holdfast.simple.v1.RunResponse
+	48, // 82: holdfast.simple.v1.DeliveryService.Deliver:output_type -> holdfast.simple.v1.DeliverResponse
+	81, // [81:83] is the sub-list for method output_type
+	79, // [79:81] is the sub-list for method input_type
+	79, // [79:79] is the sub-list for extension type_name
+	79, // [79:79] is the sub-list for extension extendee
+	0,  // [0:79] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_simple_v1_simple_proto_init() }
@@ -4417,17 +4927,20 @@ func file_holdfast_simple_v1_simple_proto_init() {
 		(*Step_Join)(nil),
 		(*Step_Elsewhere)(nil),
 		(*Step_KafkaSink)(nil),
+		(*Step_ConnectorSource)(nil),
+		(*Step_ProgramSource)(nil),
+		(*Step_ConnectorSink)(nil),
 	}
-	file_holdfast_simple_v1_simple_proto_msgTypes[18].OneofWrappers = []any{}
-	file_holdfast_simple_v1_simple_proto_msgTypes[26].OneofWrappers = []any{}
-	file_holdfast_simple_v1_simple_proto_msgTypes[27].OneofWrappers = []any{}
+	file_holdfast_simple_v1_simple_proto_msgTypes[20].OneofWrappers = []any{}
+	file_holdfast_simple_v1_simple_proto_msgTypes[31].OneofWrappers = []any{}
+	file_holdfast_simple_v1_simple_proto_msgTypes[32].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_simple_v1_simple_proto_rawDesc), len(file_holdfast_simple_v1_simple_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   43,
+			NumMessages:   50,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -12,6 +12,7 @@ public  final class Answer extends
     outputs_ = emptyProtobufList();
     changes_ = emptyProtobufList();
     operatorStates_ = emptyProtobufList();
+    splits_ = emptyProtobufList();
   }
   private int bitField0_;
   public static final int ID_FIELD_NUMBER = 1;
@@ -290,6 +291,91 @@ public  final class Answer extends
   private void clearRead() {
     read_ = null;
     bitField0_ = (bitField0_ & ~0x00000004);
+  }
+  public static final int SPLITS_FIELD_NUMBER = 9;
+  private com.google.protobuf.Internal.ProtobufList<java.lang.String> splits_;
+  @java.lang.Override
+  public java.util.List<java.lang.String> getSplitsList() {
+    return splits_;
+  }
+  @java.lang.Override
+  public int getSplitsCount() {
+    return splits_.size();
+  }
+  @java.lang.Override
+  public java.lang.String getSplits(int index) {
+    return splits_.get(index);
+  }
+  @java.lang.Override
+  public com.google.protobuf.ByteString
+      getSplitsBytes(int index) {
+    return com.google.protobuf.ByteString.copyFromUtf8(
+        splits_.get(index));
+  }
+  private void ensureSplitsIsMutable() {
+    com.google.protobuf.Internal.ProtobufList<java.lang.String> tmp =
+        splits_;  if (!tmp.isModifiable()) {
+      splits_ =
+          com.google.protobuf.GeneratedMessageLite.mutableCopy(tmp);
+     }
+  }
+  private void setSplits(
+      int index, java.lang.String value) {
+    java.util.Objects.requireNonNull(value);
+    ensureSplitsIsMutable();
+    splits_.set(index, value);
+  }
+  private void addSplits(
+      java.lang.String value) {
+    java.util.Objects.requireNonNull(value);
+    ensureSplitsIsMutable();
+    splits_.add(value);
+  }
+  private void addAllSplits(
+      java.lang.Iterable<java.lang.String> values) {
+    ensureSplitsIsMutable();
+    com.google.protobuf.AbstractMessageLite.addAll(
+        values, splits_);
+  }
+  private void clearSplits() {
+    splits_ = emptyProtobufList();
+  }
+  private void addSplitsBytes(
+      com.google.protobuf.ByteString value) {
+    checkByteStringIsUtf8(value);
+    ensureSplitsIsMutable();
+    splits_.add(value.toStringUtf8());
+  }
+  public static final int POLLED_FIELD_NUMBER = 10;
+  private io.holdfast.simple.v1.Polled polled_;
+  @java.lang.Override
+  public boolean hasPolled() {
+    return ((bitField0_ & 0x00000008) != 0);
+  }
+  @java.lang.Override
+  public io.holdfast.simple.v1.Polled getPolled() {
+    return polled_ == null ? io.holdfast.simple.v1.Polled.getDefaultInstance() : polled_;
+  }
+  private void setPolled(io.holdfast.simple.v1.Polled value) {
+    java.util.Objects.requireNonNull(value);
+    polled_ = value;
+    bitField0_ |= 0x00000008;
+  }
+  @java.lang.SuppressWarnings("ReferenceEquality")
+  private void mergePolled(io.holdfast.simple.v1.Polled value) {
+    java.util.Objects.requireNonNull(value);
+    if (polled_ != null &&
+        polled_ != io.holdfast.simple.v1.Polled.getDefaultInstance()) {
+      polled_ =
+        io.holdfast.simple.v1.Polled.newBuilder(polled_).mergeFrom(value).buildPartial();
+    } else {
+      polled_ = value;
+    }
+    bitField0_ |= 0x00000008;
+  }
+  private void clearPolled() {
+    polled_ = null;
+    bitField0_ = (bitField0_ & ~0x00000008);
   }
   public static io.holdfast.simple.v1.Answer parseFrom(
       java.nio.ByteBuffer data)
@@ -662,6 +748,82 @@ public  final class Answer extends
       instance.clearRead();
       return this;
     }
+    @java.lang.Override
+    public java.util.List<java.lang.String>
+        getSplitsList() {
+      return java.util.Collections.unmodifiableList(
+          instance.getSplitsList());
+    }
+    @java.lang.Override
+    public int getSplitsCount() {
+      return instance.getSplitsCount();
+    }
+    @java.lang.Override
+    public java.lang.String getSplits(int index) {
+      return instance.getSplits(index);
+    }
+    @java.lang.Override
+    public com.google.protobuf.ByteString
+        getSplitsBytes(int index) {
+      return instance.getSplitsBytes(index);
+    }
+    public Builder setSplits(
+        int index, java.lang.String value) {
+      copyOnWrite();
+      instance.setSplits(index, value);
+      return this;
+    }
+    public Builder addSplits(
+        java.lang.String value) {
+      copyOnWrite();
+      instance.addSplits(value);
+      return this;
+    }
+    public Builder addAllSplits(
+        java.lang.Iterable<java.lang.String> values) {
+      copyOnWrite();
+      instance.addAllSplits(values);
+      return this;
+    }
+    public Builder clearSplits() {
+      copyOnWrite();
+      instance.clearSplits();
+      return this;
+    }
+    public Builder addSplitsBytes(
+        com.google.protobuf.ByteString value) {
+      copyOnWrite();
+      instance.addSplitsBytes(value);
+      return this;
+    }
+    @java.lang.Override
+    public boolean hasPolled() {
+      return instance.hasPolled();
+    }
+    @java.lang.Override
+    public io.holdfast.simple.v1.Polled getPolled() {
+      return instance.getPolled();
+    }
+    public Builder setPolled(io.holdfast.simple.v1.Polled value) {
+      copyOnWrite();
+      instance.setPolled(value);
+      return this;
+      }
+    public Builder setPolled(
+        io.holdfast.simple.v1.Polled.Builder builderForValue) {
+      copyOnWrite();
+      instance.setPolled(builderForValue.build());
+      return this;
+    }
+    public Builder mergePolled(io.holdfast.simple.v1.Polled value) {
+      copyOnWrite();
+      instance.mergePolled(value);
+      return this;
+    }
+    public Builder clearPolled() {  copyOnWrite();
+      instance.clearPolled();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -688,10 +850,13 @@ public  final class Answer extends
             "failure_",
             "more_",
             "read_",
+            "splits_",
+            "polled_",
           };
           java.lang.String info =
-              "\u0000\b\u0000\u0001\u0001\b\b\u0000\u0003\u0000\u0001\u0003\u0002\u001b\u0003\u001b" +
-              "\u0004\u1009\u0000\u0005\u001c\u0006\u1009\u0001\u0007\u0007\b\u1009\u0002";
+              "\u0000\n\u0000\u0001\u0001\n\n\u0000\u0004\u0000\u0001\u0003\u0002\u001b\u0003\u001b" +
+              "\u0004\u1009\u0000\u0005\u001c\u0006\u1009\u0001\u0007\u0007\b\u1009\u0002\t\u021a" +
+              "\n\u1009\u0003";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

@@ -25,4 +25,12 @@ public interface AnswerOrBuilder extends
   boolean getMore();
   boolean hasRead();
   io.holdfast.simple.v1.Read getRead();
+  java.util.List<java.lang.String>
+      getSplitsList();
+  int getSplitsCount();
+  java.lang.String getSplits(int index);
+  com.google.protobuf.ByteString
+      getSplitsBytes(int index);
+  boolean hasPolled();
+  io.holdfast.simple.v1.Polled getPolled();
 }

@@ -424,6 +424,37 @@ public  final class Call extends
     ensureLeftOutIsMutable();
     leftOut_.remove(index);
   }
+  public static final int POLL_FIELD_NUMBER = 17;
+  private io.holdfast.simple.v1.Poll poll_;
+  @java.lang.Override
+  public boolean hasPoll() {
+    return ((bitField0_ & 0x00000008) != 0);
+  }
+  @java.lang.Override
+  public io.holdfast.simple.v1.Poll getPoll() {
+    return poll_ == null ? io.holdfast.simple.v1.Poll.getDefaultInstance() : poll_;
+  }
+  private void setPoll(io.holdfast.simple.v1.Poll value) {
+    java.util.Objects.requireNonNull(value);
+    poll_ = value;
+    bitField0_ |= 0x00000008;
+  }
+  @java.lang.SuppressWarnings("ReferenceEquality")
+  private void mergePoll(io.holdfast.simple.v1.Poll value) {
+    java.util.Objects.requireNonNull(value);
+    if (poll_ != null &&
+        poll_ != io.holdfast.simple.v1.Poll.getDefaultInstance()) {
+      poll_ =
+        io.holdfast.simple.v1.Poll.newBuilder(poll_).mergeFrom(value).buildPartial();
+    } else {
+      poll_ = value;
+    }
+    bitField0_ |= 0x00000008;
+  }
+  private void clearPoll() {
+    poll_ = null;
+    bitField0_ = (bitField0_ & ~0x00000008);
+  }
   public static io.holdfast.simple.v1.Call parseFrom(
       java.nio.ByteBuffer data)
       throws com.google.protobuf.InvalidProtocolBufferException {
@@ -946,6 +977,34 @@ public  final class Call extends
       instance.removeLeftOut(index);
       return this;
     }
+    @java.lang.Override
+    public boolean hasPoll() {
+      return instance.hasPoll();
+    }
+    @java.lang.Override
+    public io.holdfast.simple.v1.Poll getPoll() {
+      return instance.getPoll();
+    }
+    public Builder setPoll(io.holdfast.simple.v1.Poll value) {
+      copyOnWrite();
+      instance.setPoll(value);
+      return this;
+      }
+    public Builder setPoll(
+        io.holdfast.simple.v1.Poll.Builder builderForValue) {
+      copyOnWrite();
+      instance.setPoll(builderForValue.build());
+      return this;
+    }
+    public Builder mergePoll(io.holdfast.simple.v1.Poll value) {
+      copyOnWrite();
+      instance.mergePoll(value);
+      return this;
+    }
+    public Builder clearPoll() {  copyOnWrite();
+      instance.clearPoll();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -980,11 +1039,13 @@ public  final class Call extends
             "keySpans_",
             "leftOut_",
             io.holdfast.simple.v1.Read.class,
+            "poll_",
           };
           java.lang.String info =
-              "\u0000\u0010\u0000\u0001\u0001\u0010\u0010\u0000\u0004\u0000\u0001\u0003\u0002\f" +
+              "\u0000\u0011\u0000\u0001\u0001\u0011\u0011\u0000\u0004\u0000\u0001\u0003\u0002\f" +
               "\u0003\u000b\u0004\u000b\u0005\u1009\u0000\u0006\u1009\u0001\u0007\u000b\b\u1009" +
-              "\u0002\t+\n\u001b\u000b\u0002\f\u0002\r\u0003\u000e\u0003\u000f+\u0010\u001b";
+              "\u0002\t+\n\u001b\u000b\u0002\f\u0002\r\u0003\u000e\u0003\u000f+\u0010\u001b\u0011" +
+              "\u1009\u0003";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

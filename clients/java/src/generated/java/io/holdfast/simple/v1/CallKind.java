@@ -13,6 +13,8 @@ public enum CallKind
   CALL_KIND_PROCESSING_TIMERS(4),
   CALL_KIND_SNAPSHOT(5),
   CALL_KIND_CLOSE(6),
+  CALL_KIND_SPLITS(7),
+  CALL_KIND_POLL(8),
   UNRECOGNIZED(-1),
   ;
   public static final int CALL_KIND_UNSPECIFIED_VALUE = 0;
@@ -22,6 +24,8 @@ public enum CallKind
   public static final int CALL_KIND_PROCESSING_TIMERS_VALUE = 4;
   public static final int CALL_KIND_SNAPSHOT_VALUE = 5;
   public static final int CALL_KIND_CLOSE_VALUE = 6;
+  public static final int CALL_KIND_SPLITS_VALUE = 7;
+  public static final int CALL_KIND_POLL_VALUE = 8;
   @java.lang.Override
   public final int getNumber() {
     if (this == UNRECOGNIZED) {
@@ -42,6 +46,8 @@ public enum CallKind
       case 4: return CALL_KIND_PROCESSING_TIMERS;
       case 5: return CALL_KIND_SNAPSHOT;
       case 6: return CALL_KIND_CLOSE;
+      case 7: return CALL_KIND_SPLITS;
+      case 8: return CALL_KIND_POLL;
       default: return null;
     }
   }

@@ -36,4 +36,6 @@ public interface CallOrBuilder extends
       getLeftOutList();
   io.holdfast.simple.v1.Read getLeftOut(int index);
   int getLeftOutCount();
+  boolean hasPoll();
+  io.holdfast.simple.v1.Poll getPoll();
 }

@@ -417,6 +417,37 @@ java.lang.String defaultValue) {
     submitted_ = null;
     bitField0_ = (bitField0_ & ~0x00000002);
   }
+  public static final int DEAD_LETTER_ROWS_FIELD_NUMBER = 13;
+  private io.holdfast.simple.v1.ConnectorSink deadLetterRows_;
+  @java.lang.Override
+  public boolean hasDeadLetterRows() {
+    return ((bitField0_ & 0x00000004) != 0);
+  }
+  @java.lang.Override
+  public io.holdfast.simple.v1.ConnectorSink getDeadLetterRows() {
+    return deadLetterRows_ == null ? io.holdfast.simple.v1.ConnectorSink.getDefaultInstance() : deadLetterRows_;
+  }
+  private void setDeadLetterRows(io.holdfast.simple.v1.ConnectorSink value) {
+    java.util.Objects.requireNonNull(value);
+    deadLetterRows_ = value;
+    bitField0_ |= 0x00000004;
+  }
+  @java.lang.SuppressWarnings("ReferenceEquality")
+  private void mergeDeadLetterRows(io.holdfast.simple.v1.ConnectorSink value) {
+    java.util.Objects.requireNonNull(value);
+    if (deadLetterRows_ != null &&
+        deadLetterRows_ != io.holdfast.simple.v1.ConnectorSink.getDefaultInstance()) {
+      deadLetterRows_ =
+        io.holdfast.simple.v1.ConnectorSink.newBuilder(deadLetterRows_).mergeFrom(value).buildPartial();
+    } else {
+      deadLetterRows_ = value;
+    }
+    bitField0_ |= 0x00000004;
+  }
+  private void clearDeadLetterRows() {
+    deadLetterRows_ = null;
+    bitField0_ = (bitField0_ & ~0x00000004);
+  }
   public static io.holdfast.simple.v1.Plan parseFrom(
       java.nio.ByteBuffer data)
       throws com.google.protobuf.InvalidProtocolBufferException {
@@ -916,6 +947,34 @@ java.lang.String defaultValue) {
       instance.clearSubmitted();
       return this;
     }
+    @java.lang.Override
+    public boolean hasDeadLetterRows() {
+      return instance.hasDeadLetterRows();
+    }
+    @java.lang.Override
+    public io.holdfast.simple.v1.ConnectorSink getDeadLetterRows() {
+      return instance.getDeadLetterRows();
+    }
+    public Builder setDeadLetterRows(io.holdfast.simple.v1.ConnectorSink value) {
+      copyOnWrite();
+      instance.setDeadLetterRows(value);
+      return this;
+      }
+    public Builder setDeadLetterRows(
+        io.holdfast.simple.v1.ConnectorSink.Builder builderForValue) {
+      copyOnWrite();
+      instance.setDeadLetterRows(builderForValue.build());
+      return this;
+    }
+    public Builder mergeDeadLetterRows(io.holdfast.simple.v1.ConnectorSink value) {
+      copyOnWrite();
+      instance.mergeDeadLetterRows(value);
+      return this;
+    }
+    public Builder clearDeadLetterRows() {  copyOnWrite();
+      instance.clearDeadLetterRows();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -947,11 +1006,12 @@ java.lang.String defaultValue) {
             "deadLetters_",
             "attach_",
             "submitted_",
+            "deadLetterRows_",
           };
           java.lang.String info =
-              "\u0000\f\u0000\u0001\u0001\f\f\u0002\u0001\u0000\u0001\u0208\u0002\u001b\u00032\u0004" +
+              "\u0000\r\u0000\u0001\u0001\r\r\u0002\u0001\u0000\u0001\u0208\u0002\u001b\u00032\u0004" +
               "2\u0005\u0208\u0006\u0208\u0007\u0208\b\n\t\u000b\n\u1009\u0000\u000b\u0007\f\u1009" +
-              "\u0001";
+              "\u0001\r\u1009\u0002";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

@@ -59,4 +59,6 @@ java.lang.String defaultValue);
   boolean getAttach();
   boolean hasSubmitted();
   io.holdfast.simple.v1.SubmittedJob getSubmitted();
+  boolean hasDeadLetterRows();
+  io.holdfast.simple.v1.ConnectorSink getDeadLetterRows();
 }

@@ -128,6 +128,37 @@ public  final class RecordErrors extends
   private void clearTimeoutMs() {
     timeoutMs_ = 0L;
   }
+  public static final int DEAD_LETTER_ROWS_FIELD_NUMBER = 7;
+  private io.holdfast.simple.v1.ConnectorSink deadLetterRows_;
+  @java.lang.Override
+  public boolean hasDeadLetterRows() {
+    return ((bitField0_ & 0x00000002) != 0);
+  }
+  @java.lang.Override
+  public io.holdfast.simple.v1.ConnectorSink getDeadLetterRows() {
+    return deadLetterRows_ == null ? io.holdfast.simple.v1.ConnectorSink.getDefaultInstance() : deadLetterRows_;
+  }
+  private void setDeadLetterRows(io.holdfast.simple.v1.ConnectorSink value) {
+    java.util.Objects.requireNonNull(value);
+    deadLetterRows_ = value;
+    bitField0_ |= 0x00000002;
+  }
+  @java.lang.SuppressWarnings("ReferenceEquality")
+  private void mergeDeadLetterRows(io.holdfast.simple.v1.ConnectorSink value) {
+    java.util.Objects.requireNonNull(value);
+    if (deadLetterRows_ != null &&
+        deadLetterRows_ != io.holdfast.simple.v1.ConnectorSink.getDefaultInstance()) {
+      deadLetterRows_ =
+        io.holdfast.simple.v1.ConnectorSink.newBuilder(deadLetterRows_).mergeFrom(value).buildPartial();
+    } else {
+      deadLetterRows_ = value;
+    }
+    bitField0_ |= 0x00000002;
+  }
+  private void clearDeadLetterRows() {
+    deadLetterRows_ = null;
+    bitField0_ = (bitField0_ & ~0x00000002);
+  }
   public static io.holdfast.simple.v1.RecordErrors parseFrom(
       java.nio.ByteBuffer data)
       throws com.google.protobuf.InvalidProtocolBufferException {
@@ -337,6 +368,34 @@ public  final class RecordErrors extends
       instance.clearTimeoutMs();
       return this;
     }
+    @java.lang.Override
+    public boolean hasDeadLetterRows() {
+      return instance.hasDeadLetterRows();
+    }
+    @java.lang.Override
+    public io.holdfast.simple.v1.ConnectorSink getDeadLetterRows() {
+      return instance.getDeadLetterRows();
+    }
+    public Builder setDeadLetterRows(io.holdfast.simple.v1.ConnectorSink value) {
+      copyOnWrite();
+      instance.setDeadLetterRows(value);
+      return this;
+      }
+    public Builder setDeadLetterRows(
+        io.holdfast.simple.v1.ConnectorSink.Builder builderForValue) {
+      copyOnWrite();
+      instance.setDeadLetterRows(builderForValue.build());
+      return this;
+    }
+    public Builder mergeDeadLetterRows(io.holdfast.simple.v1.ConnectorSink value) {
+      copyOnWrite();
+      instance.mergeDeadLetterRows(value);
+      return this;
+    }
+    public Builder clearDeadLetterRows() {  copyOnWrite();
+      instance.clearDeadLetterRows();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -359,10 +418,11 @@ public  final class RecordErrors extends
             "initialBackoffMs_",
             "maxBackoffMs_",
             "timeoutMs_",
+            "deadLetterRows_",
           };
           java.lang.String info =
-              "\u0000\u0006\u0000\u0001\u0001\u0006\u0006\u0000\u0000\u0000\u0001\u0208\u0002\u0208" +
-              "\u0003\u1009\u0000\u0004\u0003\u0005\u0003\u0006\u0003";
+              "\u0000\u0007\u0000\u0001\u0001\u0007\u0007\u0000\u0000\u0000\u0001\u0208\u0002\u0208" +
+              "\u0003\u1009\u0000\u0004\u0003\u0005\u0003\u0006\u0003\u0007\u1009\u0001";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

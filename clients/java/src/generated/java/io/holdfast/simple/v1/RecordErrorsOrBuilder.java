@@ -17,4 +17,6 @@ public interface RecordErrorsOrBuilder extends
   long getInitialBackoffMs();
   long getMaxBackoffMs();
   long getTimeoutMs();
+  boolean hasDeadLetterRows();
+  io.holdfast.simple.v1.ConnectorSink getDeadLetterRows();
 }

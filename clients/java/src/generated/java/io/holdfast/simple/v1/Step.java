@@ -25,6 +25,9 @@ public  final class Step extends
     JOIN(14),
     ELSEWHERE(15),
     KAFKA_SINK(16),
+    CONNECTOR_SOURCE(17),
+    PROGRAM_SOURCE(18),
+    CONNECTOR_SINK(19),
     KIND_NOT_SET(0);
     private final int value;
     private KindCase(int value) {
@@ -43,6 +46,9 @@ public  final class Step extends
         case 14: return JOIN;
         case 15: return ELSEWHERE;
         case 16: return KAFKA_SINK;
+        case 17: return CONNECTOR_SOURCE;
+        case 18: return PROGRAM_SOURCE;
+        case 19: return CONNECTOR_SINK;
         case 0: return KIND_NOT_SET;
         default: return null;
       }
@@ -469,6 +475,108 @@ public  final class Step extends
   }
   private void clearKafkaSink() {
     if (kindCase_ == 16) {
+      kindCase_ = 0;
+      kind_ = null;
+    }
+  }
+  public static final int CONNECTOR_SOURCE_FIELD_NUMBER = 17;
+  @java.lang.Override
+  public boolean hasConnectorSource() {
+    return kindCase_ == 17;
+  }
+  @java.lang.Override
+  public io.holdfast.simple.v1.ConnectorSource getConnectorSource() {
+    if (kindCase_ == 17) {
+       return (io.holdfast.simple.v1.ConnectorSource) kind_;
+    }
+    return io.holdfast.simple.v1.ConnectorSource.getDefaultInstance();
+  }
+  private void setConnectorSource(io.holdfast.simple.v1.ConnectorSource value) {
+    java.util.Objects.requireNonNull(value);
+    kind_ = value;
+    kindCase_ = 17;
+  }
+  private void mergeConnectorSource(io.holdfast.simple.v1.ConnectorSource value) {
+    java.util.Objects.requireNonNull(value);
+    if (kindCase_ == 17 &&
+        kind_ != io.holdfast.simple.v1.ConnectorSource.getDefaultInstance()) {
+      kind_ = io.holdfast.simple.v1.ConnectorSource.newBuilder((io.holdfast.simple.v1.ConnectorSource) kind_)
+          .mergeFrom(value).buildPartial();
+    } else {
+      kind_ = value;
+    }
+    kindCase_ = 17;
+  }
+  private void clearConnectorSource() {
+    if (kindCase_ == 17) {
+      kindCase_ = 0;
+      kind_ = null;
+    }
+  }
+  public static final int PROGRAM_SOURCE_FIELD_NUMBER = 18;
+  @java.lang.Override
+  public boolean hasProgramSource() {
+    return kindCase_ == 18;
+  }
+  @java.lang.Override
+  public io.holdfast.simple.v1.ProgramSource getProgramSource() {
+    if (kindCase_ == 18) {
+       return (io.holdfast.simple.v1.ProgramSource) kind_;
+    }
+    return io.holdfast.simple.v1.ProgramSource.getDefaultInstance();
+  }
+  private void setProgramSource(io.holdfast.simple.v1.ProgramSource value) {
+    java.util.Objects.requireNonNull(value);
+    kind_ = value;
+    kindCase_ = 18;
+  }
+  private void mergeProgramSource(io.holdfast.simple.v1.ProgramSource value) {
+    java.util.Objects.requireNonNull(value);
+    if (kindCase_ == 18 &&
+        kind_ != io.holdfast.simple.v1.ProgramSource.getDefaultInstance()) {
+      kind_ = io.holdfast.simple.v1.ProgramSource.newBuilder((io.holdfast.simple.v1.ProgramSource) kind_)
+          .mergeFrom(value).buildPartial();
+    } else {
+      kind_ = value;
+    }
+    kindCase_ = 18;
+  }
+  private void clearProgramSource() {
+    if (kindCase_ == 18) {
+      kindCase_ = 0;
+      kind_ = null;
+    }
+  }
+  public static final int CONNECTOR_SINK_FIELD_NUMBER = 19;
+  @java.lang.Override
+  public boolean hasConnectorSink() {
+    return kindCase_ == 19;
+  }
+  @java.lang.Override
+  public io.holdfast.simple.v1.ConnectorSink getConnectorSink() {
+    if (kindCase_ == 19) {
+       return (io.holdfast.simple.v1.ConnectorSink) kind_;
+    }
+    return io.holdfast.simple.v1.ConnectorSink.getDefaultInstance();
+  }
+  private void setConnectorSink(io.holdfast.simple.v1.ConnectorSink value) {
+    java.util.Objects.requireNonNull(value);
+    kind_ = value;
+    kindCase_ = 19;
+  }
+  private void mergeConnectorSink(io.holdfast.simple.v1.ConnectorSink value) {
+    java.util.Objects.requireNonNull(value);
+    if (kindCase_ == 19 &&
+        kind_ != io.holdfast.simple.v1.ConnectorSink.getDefaultInstance()) {
+      kind_ = io.holdfast.simple.v1.ConnectorSink.newBuilder((io.holdfast.simple.v1.ConnectorSink) kind_)
+          .mergeFrom(value).buildPartial();
+    } else {
+      kind_ = value;
+    }
+    kindCase_ = 19;
+  }
+  private void clearConnectorSink() {
+    if (kindCase_ == 19) {
       kindCase_ = 0;
       kind_ = null;
     }
@@ -967,6 +1075,93 @@ public  final class Step extends
       instance.clearKafkaSink();
       return this;
     }
+    @java.lang.Override
+    public boolean hasConnectorSource() {
+      return instance.hasConnectorSource();
+    }
+    @java.lang.Override
+    public io.holdfast.simple.v1.ConnectorSource getConnectorSource() {
+      return instance.getConnectorSource();
+    }
+    public Builder setConnectorSource(io.holdfast.simple.v1.ConnectorSource value) {
+      copyOnWrite();
+      instance.setConnectorSource(value);
+      return this;
+    }
+    public Builder setConnectorSource(
+        io.holdfast.simple.v1.ConnectorSource.Builder builderForValue) {
+      copyOnWrite();
+      instance.setConnectorSource(builderForValue.build());
+      return this;
+    }
+    public Builder mergeConnectorSource(io.holdfast.simple.v1.ConnectorSource value) {
+      copyOnWrite();
+      instance.mergeConnectorSource(value);
+      return this;
+    }
+    public Builder clearConnectorSource() {
+      copyOnWrite();
+      instance.clearConnectorSource();
+      return this;
+    }
+    @java.lang.Override
+    public boolean hasProgramSource() {
+      return instance.hasProgramSource();
+    }
+    @java.lang.Override
+    public io.holdfast.simple.v1.ProgramSource getProgramSource() {
+      return instance.getProgramSource();
+    }
+    public Builder setProgramSource(io.holdfast.simple.v1.ProgramSource value) {
+      copyOnWrite();
+      instance.setProgramSource(value);
+      return this;
+    }
+    public Builder setProgramSource(
+        io.holdfast.simple.v1.ProgramSource.Builder builderForValue) {
+      copyOnWrite();
+      instance.setProgramSource(builderForValue.build());
+      return this;
+    }
+    public Builder mergeProgramSource(io.holdfast.simple.v1.ProgramSource value) {
+      copyOnWrite();
+      instance.mergeProgramSource(value);
+      return this;
+    }
+    public Builder clearProgramSource() {
+      copyOnWrite();
+      instance.clearProgramSource();
+      return this;
+    }
+    @java.lang.Override
+    public boolean hasConnectorSink() {
+      return instance.hasConnectorSink();
+    }
+    @java.lang.Override
+    public io.holdfast.simple.v1.ConnectorSink getConnectorSink() {
+      return instance.getConnectorSink();
+    }
+    public Builder setConnectorSink(io.holdfast.simple.v1.ConnectorSink value) {
+      copyOnWrite();
+      instance.setConnectorSink(value);
+      return this;
+    }
+    public Builder setConnectorSink(
+        io.holdfast.simple.v1.ConnectorSink.Builder builderForValue) {
+      copyOnWrite();
+      instance.setConnectorSink(builderForValue.build());
+      return this;
+    }
+    public Builder mergeConnectorSink(io.holdfast.simple.v1.ConnectorSink value) {
+      copyOnWrite();
+      instance.mergeConnectorSink(value);
+      return this;
+    }
+    public Builder clearConnectorSink() {
+      copyOnWrite();
+      instance.clearConnectorSink();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -1000,11 +1195,15 @@ public  final class Step extends
             io.holdfast.simple.v1.Join.class,
             io.holdfast.simple.v1.Elsewhere.class,
             io.holdfast.simple.v1.KafkaSink.class,
+            io.holdfast.simple.v1.ConnectorSource.class,
+            io.holdfast.simple.v1.ProgramSource.class,
+            io.holdfast.simple.v1.ConnectorSink.class,
           };
           java.lang.String info =
-              "\u0000\u000e\u0001\u0001\u0001\u0010\u000e\u0000\u0001\u0000\u0001\u0208\u0002\u0208" +
+              "\u0000\u0011\u0001\u0001\u0001\u0013\u0011\u0000\u0001\u0000\u0001\u0208\u0002\u0208" +
               "\u0003\u001b\u0004\u000b\u0005\u000b\u0006\u0007\u0007\u1009\u0000\n<\u0000\u000b" +
-              "<\u0000\f<\u0000\r<\u0000\u000e<\u0000\u000f<\u0000\u0010<\u0000";
+              "<\u0000\f<\u0000\r<\u0000\u000e<\u0000\u000f<\u0000\u0010<\u0000\u0011<\u0000\u0012" +
+              "<\u0000\u0013<\u0000";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

@@ -35,5 +35,11 @@ public interface StepOrBuilder extends
   io.holdfast.simple.v1.Elsewhere getElsewhere();
   boolean hasKafkaSink();
   io.holdfast.simple.v1.KafkaSink getKafkaSink();
+  boolean hasConnectorSource();
+  io.holdfast.simple.v1.ConnectorSource getConnectorSource();
+  boolean hasProgramSource();
+  io.holdfast.simple.v1.ProgramSource getProgramSource();
+  boolean hasConnectorSink();
+  io.holdfast.simple.v1.ConnectorSink getConnectorSink();
   public io.holdfast.simple.v1.Step.KindCase getKindCase();
 }
