@@ -1,0 +1,66 @@
+package rows
+
+import (
+	"bytes"
+
+	"github.com/holdfast-io/holdfast/internal/spelling"
+)
+
+// Binder assigns the fields of rows to columns by their exact names. It remembers the order of the fields, so a row
+// in the same order as the last one needs no look-up.
+type Binder struct {
+	converter *Converter
+	names     []string
+	index     map[string]int
+	labels    [][]byte // `"name":` of each column
+	follower  []int    // at i+1, the column that last came after column i; at 0, the column that came first
+	values    []Value
+}
+
+// NewBinder returns a Binder that follows c.IgnoreUnknown and counts in c.Dropped.
+func (c *Converter) NewBinder(names []string) *Binder {
+	n := len(names)
+	b := &Binder{converter: c, names: names, index: make(map[string]int, n), follower: make([]int, n+1), values: make([]Value, n)}
+	for i, name := range names {
+		b.index[name] = i
+		b.labels = append(b.labels, Label(name))
+	}
+	return b
+}
+
+// Bind returns the value of each column, nil where the field is absent. The slice is valid until the next call.
+// Invalid JSON or a duplicate field is a *Rejection; a field without a column is a *Mismatch.
+func (b *Binder) Bind(row []byte) ([]Value, error) {
+	clear(b.values)
+	var unknown []byte
+	var unknowns int64
+	s := Fields(row)
+	for last := 0; s.separator(); {
+		i, known := b.follower[last], true
+		if i < len(b.labels) && bytes.HasPrefix(row[s.next:], b.labels[i]) {
+			s.next += len(b.labels[i])
+		} else if s.name() {
+			i, known = b.index[string(s.Name)]
+		}
+		switch {
+		case s.Err != nil || !s.value():
+		case !known:
+			if unknowns++; unknowns == 1 {
+				unknown = s.Name
+			}
+		case b.values[i] != nil:
+			return nil, InColumn(b.names[i], errDuplicate)
+		default:
+			b.values[i], b.follower[last], last = s.Value, i, i+1
+		}
+	}
+	if s.Err != nil {
+		return nil, s.Err
+	}
+	if unknowns > 0 && !b.converter.IgnoreUnknown {
+		name := string(unknown)
+		return nil, &Mismatch{name, "there is no such column; add it, or set unknown-fields to ignore" + spelling.Suggest(name, b.names)}
+	}
+	b.converter.Dropped += unknowns
+	return b.values, nil
+}

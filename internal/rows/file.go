@@ -1,0 +1,75 @@
+package rows
+
+import (
+	"io"
+	"strconv"
+	"time"
+)
+
+// Settings are the properties that every format and every connector of rows shares.
+type Settings struct {
+	Zone          *time.Location `key:"time-zone" doc:"The zone in which times without an offset become instants, and the reverse. Without it, such rows are rejected."`
+	UnknownFields string         `key:"unknown-fields" default:"fail" choices:"fail,ignore" doc:"Whether a field without a column stops a sink, or is dropped and counted."`
+}
+
+// Converter returns a new Converter with the settings.
+func (s Settings) Converter() *Converter {
+	return &Converter{Zone: s.Zone, IgnoreUnknown: s.UnknownFields == "ignore"}
+}
+
+// File is a file to read. Text is read in order, 256 KiB at a time.
+type File struct {
+	io.ReaderAt
+	Name string // for messages
+	Size int64
+}
+
+// Place says where in a file a record begins.
+type Place struct {
+	File   string
+	Unit   string // "line" or "row"
+	Number int64  // from 1
+}
+
+func (p Place) String() string { return p.File + " " + p.Unit + " " + strconv.FormatInt(p.Number, 10) }
+
+// FileFormat reads and writes files of one format. It is safe for concurrent use; its readers and writers are not.
+type FileFormat interface {
+	// NewReader reads a file from its start, or after a position of an earlier reader. It fails as Next does.
+	NewReader(f File, position []byte) (Reader, error)
+	// NewWriter starts a file. Fields named in omit, such as partition columns, are left out of it.
+	NewWriter(w io.Writer, omit ...string) (Writer, error)
+	// Extension returns the ending for written files, such as ".csv.gz".
+	Extension() string
+}
+
+// Reader reads the rows of one file.
+type Reader interface {
+	// Next returns the next row, which is valid until the next call, or io.EOF. After a *FailedRecord reading
+	// continues. Any other error is final: a *DamagedFile, a *Mismatch, or an error of the File.
+	Next() ([]byte, error)
+	// Place returns the place of the last record.
+	Place() Place
+	// AppendPosition appends the position after the last record, failed or not: at most 64 bytes.
+	AppendPosition(dst []byte) []byte
+	// Consumed returns about how many bytes of File.Size lie before the position.
+	Consumed() int64
+	// Close releases buffers. It does not close the File.
+	Close()
+}
+
+// Writer writes the rows of one file.
+type Writer interface {
+	// Write adds a row. After a *Rejection or *Mismatch the file is as before the call; other errors are final.
+	Write(row []byte) error
+	// Size returns about how many bytes the file would have if it were closed now.
+	Size() int64
+	// Buffered returns about how many bytes of memory Flush would release.
+	Buffered() int64
+	// Flush writes the buffered rows. In Parquet it ends a row group.
+	Flush() error
+	// Dropped returns the number of unknown fields that were ignored.
+	Dropped() int64
+	// Close completes the file. It does not close the io.Writer.
+	Close() error
+}
