@@ -423,8 +423,9 @@ func (m *Machine) suspends(j jobState, e *holdfastv1.Error) bool {
 	case holdfastv1.ErrorReason_ERROR_REASON_TOO_MANY_FAILED_RECORDS:
 		return m.Has(feature.FailedRecords)
 	case holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE, holdfastv1.ErrorReason_ERROR_REASON_VALUE_TOO_LARGE:
-		// What a flush is refused with, where the host judges it, or what a node says that has no room for the job.
-		return OnHost(j) || e.Metadata["node"] != "" && m.Has(feature.MemorySuspension)
+		// What a flush is refused with, where the host judges it, or what a node says that has no room for the job, or a source that can
+		// remember no more files.
+		return OnHost(j) || e.Metadata["node"] != "" && m.Has(feature.MemorySuspension) || e.Metadata["source_state"] != "" && m.Has(feature.Connectors)
 	case holdfastv1.ErrorReason_ERROR_REASON_QUOTA_EXCEEDED:
 		return m.Has(feature.Quotas)
 	}

@@ -58,7 +58,8 @@ const runnerDir, kafkaConnector = "stateserver/runner", "clients/go/kafka"
 
 // engineOrder lists the packages of the engine. Each may import only those before it.
 var engineOrder = []string{
-	"clock", "jsoncodec", "statecodec", "edgecodec", "aggregate", "workingcopy", "slot", "chain", "state", "window", "through", "job", "rounds", "faketest",
+	"clock", "readprogress", "cursorsource", "jsoncodec", "rowcodec",
+	"statecodec", "edgecodec", "aggregate", "workingcopy", "slot", "chain", "state", "window", "through", "job", "rounds", "faketest",
 }
 
 // serverRooms tells for each room of the server which others its packages may import outside of tests; see

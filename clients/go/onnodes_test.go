@@ -40,13 +40,6 @@ func TestOnNodes_WhatNeedsTheSourceInTheProgramIsRefused(t *testing.T) {
 		"timestamp assigner": func(_ *StreamExecutionEnvironment, words *DataStream[string]) {
 			AssignTimestampsAndWatermarks(Map(words, "same", same), ForMonotonousTimestamps[string]().WithTimestampAssigner(func(string, int64) int64 { return 0 }))
 		},
-		"table of a join": func(_ *StreamExecutionEnvironment, words *DataStream[string]) {
-			table := Map(words, "rows", MapFunc[string, TableRow[string, string]](func(v string) (TableRow[string, string], error) { return TableRow[string, string]{Key: v}, nil }))
-			TableJoin(KeyBy(words, strings.ToLower), table, "join", InnerJoin(func(l, _ string) (string, error) { return l, nil }))
-		},
-		"dead letter": func(env *StreamExecutionEnvironment, _ *DataStream[string]) {
-			env.OnRecordError(DeadLetterTopic("letters"))
-		},
 	} {
 		env, words := wordsOnNodes()
 		build(env, words)

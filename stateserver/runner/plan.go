@@ -172,11 +172,11 @@ func (b *planner) eachStep(add func(index int, s *simplev1.Step, step rounds.Ste
 // build makes the graph of a job.
 func (b *planner) build() error {
 	b.env.MaxParallel = int(b.plan.GetMaxParallelism())
-	if letters := b.plan.GetDeadLetters(); letters != nil {
-		to, err := b.kafkaSink(letters)
-		if err != nil {
-			return refusal{fmt.Errorf("the plan cannot run: dead letters: %w", err)}
-		}
+	to, err := b.letterSink(b.plan.GetDeadLetters(), b.plan.GetDeadLetterRows())
+	if err != nil {
+		return refusal{fmt.Errorf("the plan cannot run: %w", err)}
+	}
+	if to != nil {
 		b.env.RecordErrors = new(chain.DeadLetter(to, ""))
 	}
 	if err := b.eachStep(b.noteUses); err != nil {
@@ -203,11 +203,11 @@ func (b *planner) setPolicy(uid string, e *simplev1.RecordErrors) error {
 		action = chain.Retry().WithBackoff(d.of("initial_backoff_ms", e.GetInitialBackoffMs()), d.of("max_backoff_ms", e.GetMaxBackoffMs())).
 			WithTimeout(d.of("timeout_ms", e.GetTimeoutMs()))
 	case "dead-letter":
-		if action = chain.DeadLetter(nil, e.GetDeadLetterTopic()); e.GetDeadLetters() != nil {
-			to, err := b.kafkaSink(e.GetDeadLetters())
-			if err != nil {
-				return fmt.Errorf("dead letters: %w", err)
-			}
+		to, err := b.letterSink(e.GetDeadLetters(), e.GetDeadLetterRows())
+		if err != nil {
+			return err
+		}
+		if action = chain.DeadLetter(nil, e.GetDeadLetterTopic()); to != nil {
 			action = chain.DeadLetter(to, "")
 		}
 	default:
@@ -267,11 +267,11 @@ func (b *planner) step(i int, s *simplev1.Step, step rounds.Step) ([]*stream, er
 		return nil, err
 	}
 	switch kind := s.GetKind().(type) {
-	case *simplev1.Step_KafkaSource, *simplev1.Step_GivenSource:
+	case *simplev1.Step_KafkaSource, *simplev1.Step_GivenSource, *simplev1.Step_ConnectorSource, *simplev1.Step_ProgramSource:
 		if len(arguments) > 0 {
 			return nil, errors.New("a source must have no inputs")
 		}
-		out, err := b.source(s, step)
+		out, err := b.source(i, s, step)
 		return []*stream{out}, err
 	case *simplev1.Step_Function:
 		return b.function(i, s, step, arguments)
@@ -281,8 +281,8 @@ func (b *planner) step(i int, s *simplev1.Step, step rounds.Step) ([]*stream, er
 		return b.join(step, kind.Join, arguments)
 	case *simplev1.Step_Elsewhere:
 		return b.elsewhere(step, kind.Elsewhere, arguments)
-	case *simplev1.Step_KafkaSink:
-		return nil, b.sink(step, kind.KafkaSink, arguments)
+	case *simplev1.Step_KafkaSink, *simplev1.Step_ConnectorSink:
+		return nil, b.sink(step, s, arguments)
 	}
 	return nil, errors.New("this node does not know the kind of the step; upgrade the nodes")
 }
@@ -384,6 +384,8 @@ func hasKeys(s *simplev1.Step) bool {
 		return kind.KafkaSource.GetWithKeys()
 	case *simplev1.Step_GivenSource:
 		return kind.GivenSource.GetRecords().GetKeys() != nil
+	case *simplev1.Step_ConnectorSource, *simplev1.Step_ProgramSource, *simplev1.Step_Elsewhere:
+		return false
 	}
-	return s.GetElsewhere() == nil
+	return true
 }

@@ -51,7 +51,7 @@ func (b *planner) function(i int, s *simplev1.Step, step rounds.Step, arguments 
 		return nil, errors.New("a sink must have one argument and no output")
 	}
 	timestamps := slices.ContainsFunc(s.GetInputs(), func(in *simplev1.Input) bool {
-		return b.plan.GetSteps()[in.GetStep()].GetKafkaSource().GetWithTimestamps()
+		return withTimestamps(b.plan.GetSteps()[in.GetStep()])
 	})
 	fn, err := b.declare(i, s.GetFunction(), b.uses[i], timestamps)
 	if err != nil {

@@ -8,6 +8,9 @@ type Batch struct {
 	// headed are the rows whose headers follow their values in data, in Kafka's encoding. They stay as
 	// they are until somebody asks for them.
 	headed []rowSpan
+	// unreadable has the errors of the rows that AppendUnreadable has added.
+	unreadable map[int]error
+	file       File
 }
 
 // rowSpan is the rows [from, to).
@@ -111,7 +114,7 @@ func (b *Batch) Len() int { return len(b.rows) }
 func (b *Batch) Bytes() int { return len(b.data) }
 
 // Reset empties the batch and keeps its memory.
-func (b *Batch) Reset() { b.data, b.rows, b.headed = b.data[:0], b.rows[:0], b.headed[:0] }
+func (b *Batch) Reset() { *b = Batch{data: b.data[:0], rows: b.rows[:0], headed: b.headed[:0]} }
 
 // Key returns the key of record i, or nil if it has none. The bytes are valid until Reset.
 func (b *Batch) Key(i int) []byte { return b.cell(b.rows[i].KeyFrom, b.rows[i].KeyTo) }

@@ -159,6 +159,16 @@ type OpenOptions struct {
 	// reading can continue, instead of causing an *OffsetOutOfRangeError.
 	AcceptGap bool
 	Logger    *slog.Logger
+	// JobID, Subtask, Parallelism and Attempt say where the reader runs.
+	JobID                string
+	Subtask, Parallelism int
+	Attempt              uint64
+	// State has the elements of all readers of a [Stateful] source in the restored checkpoint. StateBytes is the limit on all operator
+	// state of the subtask, of which the reader's state is a part.
+	State      [][]byte
+	StateBytes int
+	// Notice logs a warning of a Stateful source, and keeps the first one of each kind for `holdfast describe`. Call it only in Poll.
+	Notice func(kind, text string)
 }
 
 // Reader reads some splits of a source. Poll, Positions and Close are called

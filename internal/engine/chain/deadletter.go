@@ -32,7 +32,9 @@ func (b *Builder) openDeadLetters(nodes map[letterRoute]*Node) (deadLetters, err
 			if err != nil {
 				return nil, err
 			}
-			opened[d] = out
+			if opened[d] = out; isConnectorSink(d.Sink) {
+				opened[d] = rowLetters{out}
+			}
 		}
 		if l[route] = opened[d]; !l.has(route.owner) {
 			l[letterRoute{owner: route.owner}] = opened[d]
@@ -60,6 +62,9 @@ func (l deadLetters) put(rt *slot.Runtime, failed *slot.RecordError, owner, job 
 	out := cmp.Or(l[letterRoute{owner, failed.Origin.Split.GetOperatorUid()}], l[letterRoute{owner: owner}])
 	letter := newDeadLetter(r, failed, job)
 	if !original {
+		if _, rows := out.(rowLetters); rows {
+			letter.Value = legibleValue(failed)
+		}
 		letter.Headers = append(letter.Headers, sink.Header{Key: headerPrefix + "from", Value: []byte(failed.Metadata()["from"])})
 	}
 	return out.Put(letter)

@@ -1,6 +1,7 @@
 package chain
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"log/slog"
@@ -103,7 +104,11 @@ type Node struct {
 	Elsewhere *holdfastv1.Elsewhere
 	States    []*holdfastv1.StateDescriptor
 	// OnNodes is set for a source that nodes read.
-	OnNodes *simplev1.KafkaSource
+	OnNodes *NodeSource
+	// Deliver is set for a sink that gets committed output. It answers a batch.
+	Deliver func(context.Context, *simplev1.DeliverResponse) *simplev1.DeliverRequest
+	// Original, if set, turns a record of the source into the form that error messages and dead letters show.
+	Original func(source.Record) source.Record
 	// Attached is set if the operator runs here for another program's job.
 	Attached bool
 	// deadLetters are the sinks for records that fail in the chain which starts with this operator.

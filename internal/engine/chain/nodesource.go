@@ -6,62 +6,152 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
-	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// sourceForNodes is a source that nodes may read for the program (docs/simple-mode.md, S18).
-type sourceForNodes interface {
+// kafkaForNodes is a Kafka source that nodes may read for the program (docs/simple-mode.md, S18).
+type kafkaForNodes interface {
 	// ForNodes is nil where the program reads it itself.
 	ForNodes() *simplev1.KafkaSource
+}
+
+// connectorForNodes is a source that only nodes can read (S27).
+type connectorForNodes interface {
+	// ForNodes describes the source for a program that decodes its rows into the given type.
+	ForNodes(row reflect.Type) *simplev1.ConnectorSource
+}
+
+// The properties of sources on the nodes that the engine looks at.
+const (
+	FormatProperty    = "format"
+	EventTimeProperty = "event-time"
+)
+
+// UnreadableMark starts the value of a record that a node could not turn into a row (S27).
+const UnreadableMark = 0xff
+
+// NodeSource is the program's side of a source that nodes read.
+type NodeSource struct {
+	node *Node
+	row  reflect.Type
+	// listed is set if values come in a list with their headers, and rows if the node decodes them.
+	listed, rows bool
+	// assign deserializes a record and calls the source's timestamp assigner.
+	assign func(source.Record) (int64, error)
+}
+
+// newNodeSource returns nil if the program reads the source of n itself.
+func newNodeSource(n *Node, row reflect.Type) *NodeSource {
+	s := &NodeSource{node: n, row: row}
+	step := s.Step()
+	if step == nil {
+		return nil
+	}
+	k := step.GetKafkaSource()
+	s.listed, s.rows, n.Timed = k != nil, k == nil || k.GetProperties()[FormatProperty] != "", HasTimeColumn(step)
+	return s
+}
+
+// HasTimeColumn reports whether a step is a source that reads event time from a column, which gives its job event time.
+func HasTimeColumn(s *simplev1.Step) bool {
+	return s.GetConnectorSource().GetProperties()[EventTimeProperty] != "" || s.GetKafkaSource().GetProperties()[EventTimeProperty] != ""
+}
+
+// Step describes the source for the nodes.
+func (s *NodeSource) Step() *simplev1.Step {
+	switch src := s.node.Source.(type) {
+	case kafkaForNodes:
+		if k := src.ForNodes(); k != nil {
+			return &simplev1.Step{Uid: s.node.UID, Kind: &simplev1.Step_KafkaSource{KafkaSource: k}}
+		}
+	case connectorForNodes:
+		c := src.ForNodes(s.row)
+		if s.node.Watermarks != nil {
+			c.Watermarks = &simplev1.Watermarks{} // the job's specification has the strategy
+		}
+		return &simplev1.Step{Uid: s.node.UID, Kind: &simplev1.Step_ConnectorSource{ConnectorSource: c}}
+	}
+	return nil
+}
+
+// ReadableHere reports whether the program can read a record of the source again, for a dead letter.
+func (s *NodeSource) ReadableHere() bool {
+	values := slices.Collect(maps.Values(s.Step().GetKafkaSource().GetProperties()))
+	return !s.rows && !slices.ContainsFunc(values, func(v string) bool { return strings.HasPrefix(v, "${") })
+}
+
+// Timestamp returns the timestamp that the program assigns to a record from the node. ok is false if user code fails, which it will
+// do again when the record reaches its subtask.
+func (s *NodeSource) Timestamp(sent source.Record) (ms int64, ok bool) {
+	defer func() { _ = recover() }()
+	r, err := s.unpack(sent)
+	if err == nil {
+		ms, err = s.assign(r)
+	}
+	return ms, err == nil
 }
 
 // fromNodes adds the operator that takes the records of a source on the nodes, and deserializes them. What the program says of the
 // stream's operator is said of the source, and this one follows.
 func fromNodes[T any](env *Graph, src *Node, deserialize func(source.Record) (T, error)) *Stream[T] {
 	n := env.Add(&Node{UID: src.UID + "-records", Name: "Records: " + src.UID, StartsChain: true, Ends: true, Single: true})
-	s := StreamOf[T](env, n)
+	s, remote := StreamOf[T](env, n), src.OnNodes
 	s.Node = src
-	n.Inputs = []Edge{{
-		From: src, partitioning: holdfastv1.Partitioning_PARTITIONING_FORWARD,
-		Show: func(list []byte) any { _, value, _ := unpackRecord(list); return value },
-		Receive: func(b *Builder) (func([]byte) error, error) {
-			here := b.Place(n.UID)
-			out, err := s.Parts[0].out.Connect(b, false)
-			return func(list []byte) error {
-				here.Enter()
-				r, err := recordFromNodes(b.Task.Run, b.Task.Record, list)
-				if err != nil {
-					return err
-				}
-				v, err := deserialize(r)
-				if err != nil {
-					return fmt.Errorf("deserialize: %w", err)
-				}
-				return out(v)
-			}, err
-		},
-	}}
+	remote.assign = func(r source.Record) (int64, error) {
+		v, err := deserialize(r)
+		if err != nil {
+			return 0, err
+		}
+		return s.Out().assigner(v, r.TimestampMillis), nil
+	}
+	n.Inputs = []Edge{{From: src, partitioning: holdfastv1.Partitioning_PARTITIONING_FORWARD, Receive: func(b *Builder) (func([]byte) error, error) {
+		here := b.Place(n.UID)
+		b.Runtime.ShowOriginals(func(sent source.Record) source.Record { r, _ := remote.unpack(sent); return r })
+		out, err := s.Out().Connect(b, false)
+		return func(value []byte) error {
+			here.Enter()
+			run, i := b.Task.Run, b.Task.Record
+			at := run.Origin(i)
+			r, err := remote.unpack(source.Record{
+				Topic: at.Split.GetTopic(), Partition: at.Split.GetPartition(), Offset: at.Offset, TimestampMillis: run.SourceTimestamp(i), Key: run.Key(i), Value: value,
+			})
+			if err != nil {
+				return err
+			}
+			v, err := deserialize(r)
+			if err != nil {
+				return fmt.Errorf("deserialize: %w", err)
+			}
+			return out(v)
+		}, err
+	}}}
 	return s
 }
 
-// recordFromNodes returns the i-th record of a run as Kafka has it.
-func recordFromNodes(run *slot.Run, i int, list []byte) (source.Record, error) {
-	headers, value, err := unpackRecord(list)
-	at := run.Origin(i)
+// unpack turns a record as a node has sent it into the record that the source has. With a *source.UnreadableError, the value of the
+// result is the input that the node could not read.
+func (s *NodeSource) unpack(r source.Record) (_ source.Record, err error) {
+	var headers []source.Header
+	if s.listed {
+		headers, r.Value, err = unpackRecord(r.Value)
+	}
+	if s.rows && len(r.Value) > 0 && r.Value[0] == UnreadableMark {
+		reason, rest, _ := nextElement(r.Value[1:])
+		r.Value, _, _ = nextElement(rest)
+		err = &source.UnreadableError{Reason: string(reason)}
+	}
 	if len(headers) == 0 {
-		return source.Record{
-			Topic: at.Split.GetTopic(), Partition: at.Split.GetPartition(), Offset: at.Offset, TimestampMillis: run.TimestampMillis(i), Key: run.Key(i), Value: value,
-		}, err
+		return r, err
 	}
 	b := new(source.Batch) // of its own: the bytes of a record are used after the next one has come
-	b.Append(source.Entry{Offset: at.Offset, TimestampMillis: run.TimestampMillis(i), Key: run.Key(i), Value: value, Headers: headers})
-	return b.Record(0, &source.Split{Topic: at.Split.GetTopic(), Partition: at.Split.GetPartition()}), err
+	b.Append(source.Entry{Offset: r.Offset, TimestampMillis: r.TimestampMillis, Key: r.Key, Value: r.Value, Headers: headers})
+	return b.Record(0, &source.Split{Topic: r.Topic, Partition: r.Partition}), err
 }
 
 var errRecordList = errors.New("the node sent a malformed record: expected a list of headers followed by a value")
@@ -98,9 +188,8 @@ func nextElement(list []byte) (element, rest []byte, ok bool) {
 // checkOnNodes refuses what needs a source in the program's own process.
 func (g *Graph) checkOnNodes() (errs []error) {
 	refuse := func(src *Node, why string) {
-		errs = append(errs, fmt.Errorf("the source %q runs on the nodes, so %s, or remove OnNodes", src.UID, why))
+		errs = append(errs, fmt.Errorf("the source %q runs on the nodes, so %s", src.UID, why))
 	}
-	letters := g.RecordErrorAction().writesLetters() || slices.ContainsFunc(slices.Collect(maps.Values(g.Policies)), ErrorAction.writesLetters)
 	for _, n := range g.Nodes {
 		if slices.ContainsFunc(n.Inputs, func(in Edge) bool { return in.partitioning == holdfastv1.Partitioning_PARTITIONING_CO_PARTITIONED }) {
 			for _, src := range sourcesOf(n, map[*Node]bool{}) {
@@ -109,14 +198,8 @@ func (g *Graph) checkOnNodes() (errs []error) {
 				}
 			}
 		}
-		switch {
-		case n.OnNodes == nil:
-		case n.Watermarks.GetOwnTimestamps():
-			refuse(n, "it cannot have a timestamp assigner: use the timestamps of the records")
-		case n.Table:
-			refuse(n, "it cannot be the table of a join: use another join")
-		case letters && slices.ContainsFunc(slices.Collect(maps.Values(n.OnNodes.GetProperties())), func(v string) bool { return strings.HasPrefix(v, "${") }):
-			refuse(n, "the program lacks the secret that it needs to read a failed record for a dead letter: skip failed records")
+		if n.OnNodes != nil && n.Watermarks.GetOwnTimestamps() && n.Assigns != n {
+			refuse(n, "its timestamp assigner must directly follow FromSource")
 		}
 	}
 	return errs

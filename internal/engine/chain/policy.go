@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/sink"
+	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/config"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -155,7 +156,7 @@ func (r *retryPolicy) covers(err error) bool {
 	if r == nil {
 		return true
 	}
-	if thrown, ok := errors.AsType[*Failure](err); ok && thrown.NoRetry {
+	if thrown, ok := errors.AsType[*Failure](err); ok && thrown.NoRetry || errors.As(err, new(*source.UnreadableError)) {
 		return false
 	}
 	return r.applies == nil || r.applies(err)

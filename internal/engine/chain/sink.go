@@ -3,6 +3,7 @@ package chain
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/sink"
@@ -24,7 +25,7 @@ func SinkTo[T any](s *Stream[T], uid string, sk sink.Sink, serialize func(T, *si
 		if err != nil {
 			return nil, fmt.Errorf("open %s: %w", uid, err)
 		}
-		k := &serializing[T]{serialize: serialize, room: []byte{}, out: out, here: here}
+		k := &serializing[T]{serialize: serialize, room: []byte{}, out: out, here: here, anyTime: slices.Contains(nodeConnectors, n.SinkSpec.GetConnector())}
 		if b.Runtime.EventTime() {
 			k.time = b.Task.Timestamp
 		}
@@ -132,9 +133,11 @@ type serializing[T any] struct {
 	out       RecordOutput
 	serialize func(T, *sink.Record) error
 	// time is that of a value, which its record keeps; nil: the record has the time of writing.
-	time   func() int64
-	record sink.Record
-	room   []byte // for the value of the next record
+	time func() int64
+	// anyTime is set if the sink takes times before 1970, which Kafka does not.
+	anyTime bool
+	record  sink.Record
+	room    []byte // for the value of the next record
 }
 
 func (s *serializing[T]) add(v T) error {
@@ -145,7 +148,7 @@ func (s *serializing[T]) add(v T) error {
 		return fmt.Errorf("serialize: %w", err)
 	}
 	if s.time != nil && r.Timestamp.IsZero() {
-		if at := s.time(); at >= 0 { // Kafka has no others
+		if at := s.time(); at >= 0 || s.anyTime {
 			r.Timestamp = time.UnixMilli(at)
 		}
 	}

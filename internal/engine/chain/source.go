@@ -2,6 +2,7 @@ package chain
 
 import (
 	"fmt"
+	"reflect"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
@@ -12,8 +13,8 @@ func FromSource[T any](env *Graph, uid string, src source.Source, deserialize fu
 	n := env.Add(&Node{UID: uid, Name: "Source: " + uid, Source: src})
 	if IsNilValue(src) || deserialize == nil {
 		env.Problem(fmt.Errorf("source %q needs a source and a deserializer", uid))
-	} else if remote, ok := src.(sourceForNodes); ok {
-		n.OnNodes = remote.ForNodes()
+	} else {
+		n.OnNodes = newNodeSource(n, reflect.TypeFor[T]())
 	}
 	if n.OnNodes != nil {
 		return fromNodes(env, n, deserialize)
@@ -21,6 +22,7 @@ func FromSource[T any](env *Graph, uid string, src source.Source, deserialize fu
 	s := StreamOf[T](env, n)
 	n.Build = func(b *Builder) (func(*slot.Run) (int, error), error) {
 		here := b.Place(uid)
+		b.Runtime.ShowOriginals(n.Original)
 		if n.Table {
 			b.Runtime.LoadsTable()
 		}
@@ -28,6 +30,9 @@ func FromSource[T any](env *Graph, uid string, src source.Source, deserialize fu
 		if b.Task.Guard != nil {
 			take := func(r source.Record) error {
 				here.Enter()
+				if err := b.Task.Run.Unreadable(b.Task.Record); err != nil {
+					return err
+				}
 				v, err := deserialize(r)
 				if err != nil {
 					return fmt.Errorf("deserialize: %w", err)
@@ -43,6 +48,9 @@ func FromSource[T any](env *Graph, uid string, src source.Source, deserialize fu
 				}
 				b.Task.Record = i
 				here.Enter()
+				if err := run.Unreadable(i); err != nil {
+					return i, err
+				}
 				v, err := deserialize(run.Record(i))
 				if err != nil {
 					return i, fmt.Errorf("deserialize: %w", err)

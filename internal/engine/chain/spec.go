@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/clients/go/sink"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -54,6 +56,9 @@ func (g *Graph) operator(jobName string, n *Node) (*holdfastv1.Operator, error) 
 			TopicPattern: s.TopicPattern, DiscoveryIntervalMs: uint64(s.DiscoveryInterval.Milliseconds()),
 		}
 	}
+	if n.hasSourceState() {
+		op.OperatorStates = []*holdfastv1.OperatorStateDescriptor{{Name: slot.SourceStateName, Mode: holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_UNION, Type: "bytes"}}
+	}
 	if n.Sink != nil {
 		s, err := g.sinkSpec(n.Sink)
 		if err != nil {
@@ -97,8 +102,8 @@ func (g *Graph) sinkSpec(sk sink.Sink) (*holdfastv1.SinkSpec, error) {
 		if g.Checkpoint.GetIntervalMs() == 0 {
 			return nil, errors.New("the delivery guarantee exactly-once needs checkpoints, but the job has none; enable them (EnableCheckpointing, execution.checkpointing.interval), or use the guarantee none")
 		}
-		if s.Connector != "kafka" {
-			return nil, fmt.Errorf("the delivery guarantee exactly-once needs the connector kafka, got %q; use at-least-once", s.Connector)
+		if s.Connector != "kafka" && !slices.Contains(nodeConnectors, s.Connector) {
+			return nil, fmt.Errorf("the delivery guarantee exactly-once needs a connector of the nodes (kafka, %s), got %q; use at-least-once", strings.Join(nodeConnectors, ", "), s.Connector)
 		}
 	default:
 		return nil, fmt.Errorf("the delivery guarantee must be none, at-least-once or exactly-once, got %s", s.Guarantee)

@@ -41,7 +41,7 @@ func ExitCode(err error) int {
 		return 0
 	case errors.As(err, &program) && !errors.Is(err, fs.ErrNotExist): // a file may come later
 		return ExitRefused
-	case errors.As(err, &refused) && refused.final:
+	case errors.As(err, &refused) && refused.final, errors.As(err, new(*obstacleError)):
 		return ExitRefused
 	case errors.As(err, &status) && Forbidden(status.Reason):
 		return ExitRefused

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-io/holdfast/internal/engine/readprogress"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/engine/through"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -81,11 +82,19 @@ func (e *Environment) executeOnce(ctx context.Context, addresses *slot.Addresses
 	e.health.admitted()
 	jobID := submitted.GetJobId()
 	e.settleSinks(submitted.GetSpec())
-	reports, stopReports := context.WithCancel(ctx)
-	defer stopReports()
 	r := &reporter{env: e, addresses: addresses, jobID: jobID, busy: new(atomic.Int32), publishes: through.Reset(e.Graph) || publishes(spec), looksAtSizes: new(atomic.Bool)}
-	go r.run(reports)
-	return e.runWithSources(ctx, spec, r, submitted)
+	r.boundedFiles = e.onNode != nil && readprogress.AllBounded(spec)
+	return r.beside(ctx, func(ctx context.Context) error {
+		for _, n := range e.Nodes {
+			if n.Deliver != nil {
+				go e.deliver(ctx, addresses, spec.GetName(), n)
+			}
+		}
+		if err := e.runWithSources(ctx, spec, r, submitted); err != nil {
+			return err
+		}
+		return r.awaitOutput(ctx, spec)
+	})
 }
 
 // submit asks one node after the other until one answers, and stands by while another

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/version"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
@@ -11,7 +13,8 @@ import (
 )
 
 // planOfSources is for the stream that runs the sources on the nodes; nil if there are none.
-func (e *Environment) planOfSources(submitted *holdfastv1.SubmitResponse) *simplev1.Plan {
+func (e *Environment) planOfSources(submitted *holdfastv1.SubmitResponse) (*simplev1.Plan, assignerSteps) {
+	assigners := assignerSteps{}
 	plan := &simplev1.Plan{
 		JobName: submitted.GetSpec().GetName(), Client: "holdfast-go " + version.Version, Submitted: &simplev1.SubmittedJob{JobId: submitted.GetJobId()},
 		Environment: map[string]string{"HOLDFAST_PROCESS_ID": e.ProcessID},
@@ -20,7 +23,13 @@ func (e *Environment) planOfSources(submitted *holdfastv1.SubmitResponse) *simpl
 		if n.OnNodes == nil {
 			continue
 		}
-		plan.Steps = append(plan.Steps, &simplev1.Step{Uid: n.UID, Kind: &simplev1.Step_KafkaSource{KafkaSource: n.OnNodes}})
+		plan.Steps = append(plan.Steps, n.OnNodes.Step())
+		if n.Watermarks.GetOwnTimestamps() {
+			assigners[uint32(len(plan.Steps))] = n.OnNodes
+			plan.Steps = append(plan.Steps, &simplev1.Step{
+				Inputs: []*simplev1.Input{{Step: uint32(len(plan.Steps) - 1)}}, Kind: &simplev1.Step_Function{Function: &simplev1.Function{AssignsTimestamps: true}},
+			})
+		}
 		subtasks := uint32(e.ParallelismOf(n))
 		for _, o := range submitted.GetSpec().GetOperators() {
 			if o.GetUid() == n.UID {
@@ -30,14 +39,35 @@ func (e *Environment) planOfSources(submitted *holdfastv1.SubmitResponse) *simpl
 		plan.Submitted.Slots += subtasks
 	}
 	if len(plan.Steps) == 0 {
-		return nil
+		return nil, nil
 	}
-	return plan
+	return plan, assigners
+}
+
+// assignerSteps has the sources with timestamp assigners, by the step of the assigner.
+type assignerSteps map[uint32]*chain.NodeSource
+
+// answer returns the timestamps of the records of a call.
+func (a assignerSteps) answer(c *simplev1.Call) *simplev1.Answer {
+	in, out := c.GetRecords(), &simplev1.Output{Records: &simplev1.Records{}}
+	n := int(in.GetCount())
+	keys, topics := slot.Cells(in.GetKeys(), n), slot.Cells(in.GetTopics(), n)
+	for i, value := range slot.Cells(in.GetValues(), n) {
+		ms, ok := a[c.GetStep()].Timestamp(source.Record{
+			Topic: string(topics[i]), Partition: uint32(in.GetPartitions()[i]), Offset: in.GetOffsets()[i], TimestampMillis: in.GetTimestamps()[i], Key: keys[i], Value: value,
+		})
+		if ok {
+			out.Causes, out.Records.Timestamps = append(out.Causes, uint32(i)), append(out.Records.Timestamps, ms)
+		}
+	}
+	out.Records.Count = uint32(len(out.Causes))
+	return &simplev1.Answer{Id: c.GetId(), Outputs: []*simplev1.Output{out}}
 }
 
 // runWithSources runs the slots of the program, while a node runs its sources on the nodes, if it has any.
 func (e *Environment) runWithSources(ctx context.Context, spec *holdfastv1.JobSpec, r *reporter, submitted *holdfastv1.SubmitResponse) error {
-	plan, streams := e.planOfSources(submitted), int(submitted.GetStreams())
+	plan, assigners := e.planOfSources(submitted)
+	streams := int(submitted.GetStreams())
 	if plan == nil {
 		return e.runSlots(ctx, spec, e.Nodes, r, streams)
 	}
@@ -45,7 +75,7 @@ func (e *Environment) runWithSources(ctx context.Context, spec *holdfastv1.JobSp
 	defer cancel()
 	refused := make(chan error, 1)
 	go func() {
-		err := slot.RunSources(ctx, slot.Config{Dial: e.dial, Addresses: r.addresses, ProcessID: e.ProcessID, Logger: e.Log}, plan)
+		err := slot.RunSources(ctx, slot.Config{Dial: e.dial, Addresses: r.addresses, ProcessID: e.ProcessID, Logger: e.Log}, plan, assigners.answer)
 		if refused <- err; err != nil {
 			cancel()
 		}

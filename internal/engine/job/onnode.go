@@ -96,13 +96,20 @@ func (a *Attached) ExecuteOnNode(ctx context.Context) error {
 	return a.serve(ctx)
 }
 
-// ExecuteSources runs the sources of a job that its program has submitted itself.
-func (e *Environment) ExecuteSources(ctx context.Context, jobID string, slots int) error {
+// ExecuteSources runs the sources of a job that its program has submitted itself. boundedFiles is set if any of them reads files to an end.
+func (e *Environment) ExecuteSources(ctx context.Context, jobID string, slots int, boundedFiles bool) error {
 	if err := errors.Join(e.Problems...); err != nil {
 		return &programError{err}
 	}
 	e.Slots = 0 // the variable is about the slots of the program itself
 	e.health.admitted()
 	r := &reporter{env: e, addresses: slot.NewAddresses(e.Addresses), jobID: jobID, busy: new(atomic.Int32), looksAtSizes: new(atomic.Bool)}
-	return e.runSlots(ctx, &holdfastv1.JobSpec{Name: e.JobName}, e.Nodes, r, slots)
+	work := func(ctx context.Context) error {
+		return e.runSlots(ctx, &holdfastv1.JobSpec{Name: e.JobName}, e.Nodes, r, slots)
+	}
+	if !boundedFiles {
+		return work(ctx)
+	}
+	r.boundedFiles, r.quiet = true, true
+	return r.beside(ctx, work)
 }

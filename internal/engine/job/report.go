@@ -2,6 +2,7 @@ package job
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -36,6 +37,21 @@ type reporter struct {
 	publishes bool
 	// looksAtSizes is that of the slots: another process may have had the value that became too large.
 	looksAtSizes *atomic.Bool
+	// boundedFiles is set if this process reads files to an end, and quiet if another reporter logs the problems of the job.
+	boundedFiles, quiet bool
+	end                 endWatch
+}
+
+// beside reports while work runs. It stops the work if a bounded job cannot end without a person.
+func (r *reporter) beside(ctx context.Context, work func(context.Context) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() { cancel(r.run(ctx)) }()
+	err := work(ctx)
+	if obstacle, ok := errors.AsType[*obstacleError](context.Cause(ctx)); ok && errors.Is(err, context.Canceled) {
+		return obstacle
+	}
+	return err
 }
 
 // publishes reports whether a job has a sink whose output the nodes publish.
@@ -45,13 +61,13 @@ func publishes(spec *holdfastv1.JobSpec) bool {
 	})
 }
 
-// run reports until ctx ends.
-func (r *reporter) run(ctx context.Context) {
+// run reports until ctx ends, or returns the problem that keeps a bounded job from ending.
+func (r *reporter) run(ctx context.Context) error {
 	ends := false // a part of the job is about to, and others wait for it
 	for i := 0; ; i++ {
 		pause := reportSoon
 		switch {
-		case ends:
+		case ends, r.boundedFiles:
 			pause = time.Second
 		case i >= reportsSoon:
 			pause = reportLater
@@ -60,15 +76,25 @@ func (r *reporter) run(ctx context.Context) {
 		select {
 		case <-time.After(pause/2 + rand.N(pause)):
 		case <-ctx.Done():
-			return
+			return nil
 		}
-		if r.busy.Load() > 0 && !r.publishes {
+		if r.busy.Load() > 0 && !r.publishes && !r.boundedFiles {
 			continue // a job that works has nothing to say: hundreds of programs would ask for nothing
 		}
-		if job, err := r.describe(ctx, r.addresses.At(i)); err == nil { // else the streams say what is wrong with nodes
-			r.report(job)
-			ends = through.NoteEnds(r.env.Graph, job)
+		job, err := r.describe(ctx, r.addresses.At(i))
+		if err != nil {
+			continue // the streams say what is wrong with nodes
 		}
+		if obstacle := r.end.obstacle(job, time.Now()); obstacle != nil {
+			return obstacle
+		}
+		if p := r.end.newProgress(job, time.Now()); p != "" && r.boundedFiles {
+			r.env.Log.Info("read " + p)
+		}
+		if !r.quiet {
+			r.report(job)
+		}
+		ends = through.NoteEnds(r.env.Graph, job)
 	}
 }
 

@@ -30,7 +30,9 @@ func (e *Environment) runSlots(ctx context.Context, spec *holdfastv1.JobSpec, no
 			cfg.Release = e.submission.release
 		}
 		if n.OnNodes != nil {
-			cfg.Sources[n.UID] = n.Source // for dead letters, which are read again
+			if n.OnNodes.ReadableHere() {
+				cfg.Sources[n.UID] = n.Source // for dead letters, which are read again
+			}
 			continue
 		}
 		cfg.OperatorUIDs = append(cfg.OperatorUIDs, n.UID)

@@ -30,6 +30,9 @@ func New(g *chain.Graph) *Graph {
 	return rows
 }
 
+// NewChain returns a number for Place.Chain that no other attempt has.
+func (g *Graph) NewChain() uint64 { return g.tasks.Add(1) }
+
 // Reader makes, for each attempt, the function that turns the i-th record of a run into a row.
 type Reader = func() func(run *slot.Run, i int) Row
 
@@ -61,6 +64,9 @@ func (g *Graph) Source(step Step, src source.Source, reader Reader) *chain.Strea
 		out, err := s.Out().Connect(b, true)
 		return func(i int) error {
 			here.Enter()
+			if err := b.Task.Run.Unreadable(i); err != nil {
+				return err
+			}
 			return out(read(b.Task.Run, i))
 		}, err
 	}
@@ -173,31 +179,4 @@ func (g *Graph) Attach(to *chain.Attachment, uid string, fn *Function, types *ho
 		g.graph.Problem(fmt.Errorf("operator %q: %w", uid, err))
 	}
 	to.Add(n, op, types)
-}
-
-// ForwardingSource adds a source for a job that its program has submitted itself. Its rows go out unchanged on all edges that the job has.
-func (g *Graph) ForwardingSource(uid string, src source.Source, reader Reader) {
-	n := g.graph.Add(&chain.Node{UID: uid, Name: "Source: " + uid, Source: src})
-	g.takes[n] = func(b *chain.Builder) (func(int) error, error) {
-		return chain.CountOutput(b.Task, n, nil, true, passOn(b, b.Place(uid), reader())), nil
-	}
-}
-
-// passOn makes what sends the i-th current record on all edges.
-func passOn(b *chain.Builder, here chain.Place, read func(*slot.Run, int) Row) func(i int) error {
-	var edges []*slot.SinkOutput
-	for _, e := range b.Runtime.Outputs() {
-		edges = append(edges, b.Runtime.EdgeOutput(e))
-	}
-	return func(i int) error {
-		here.Enter()
-		run := b.Task.Run
-		r := read(run, i)
-		for _, out := range edges {
-			if err := out.PutRow(r.Key, r.Value, run.TimestampMillis(i), slot.ToSubtask, run.Origin(i)); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
 }

@@ -47,6 +47,9 @@ func (r *Row) Has(field Has) bool { return r.More != nil && r.More.Has&field != 
 // String returns the start of the value, quoted.
 func (r Row) String() string { return fmt.Sprintf("%.100q", r.Value) }
 
+// ValueBytes returns the value, for dead letters.
+func (r Row) ValueBytes() []byte { return r.Value }
+
 // Rows is the chain.Serializer for rows. Unlike other serializers, it returns rows that point into the bytes they were read from.
 type Rows struct{}
 

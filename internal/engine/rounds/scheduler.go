@@ -12,7 +12,7 @@ import (
 
 // newTask builds the chain that starts at an operator.
 func (g *Graph) newTask(b *chain.Builder, head *chain.Node) (_ slot.Task, err error) {
-	t := &task{Task: b.Task, number: g.tasks.Add(1), span: queueRows, windows: map[*chain.Node]*chain.Timing{}, batched: map[*chain.Operator]batchedContents{}}
+	t := &task{Task: b.Task, number: g.NewChain(), span: queueRows, windows: map[*chain.Node]*chain.Timing{}, batched: map[*chain.Operator]batchedContents{}}
 	b.Task.Scheduler = t
 	b.Runtime.TakesLongRuns()
 	if len(b.Runtime.Inputs()) == 0 {

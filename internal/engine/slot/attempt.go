@@ -41,6 +41,7 @@ type attempt struct {
 	// Input comes from the splits of a source, or on edges from other subtasks. at is the next record of the edges.
 	poller *poller
 	read   readPositions
+	source sourceState
 	inputs *inputs
 	edges  []source.Split
 	at     inputPlace
@@ -48,6 +49,7 @@ type attempt struct {
 	origins   origins
 	originals originals
 	show      func(source.Record) (key, value any)
+	original  func(source.Record) source.Record
 
 	// User code. restored is the operator state that the task starts with, in pieces.
 	task     Task
@@ -168,6 +170,9 @@ func (a *attempt) guarded(ctx context.Context) (err error) {
 		a.store.SetClock(c.Now)
 		c.Notify(a.time.ring)
 	}
+	if err := a.restoreSource(); err != nil {
+		return err
+	}
 	a.userCode = true
 	a.task, err = a.slot.cfg.Program.NewTask(&Runtime{a})
 	a.userCode = false
@@ -287,7 +292,7 @@ func (a *attempt) throttled() bool { return a.time.holdsRecords() || a.holdsBack
 
 // holdsBack is throttled for timers, which may fire where records wait for the time.
 func (a *attempt) holdsBack() bool {
-	return a.barriers.halts() || a.direct.full() || a.published.full() || a.flusher.full() || !a.checkpoints() && a.flusher.active
+	return a.barriers.halts() || a.direct.full() || a.full() || !a.checkpoints() && a.flusher.active
 }
 
 // fail stops the attempt for the host too. The message must arrive under a token

@@ -16,9 +16,9 @@ func (a *attempt) barrier(b *barrier) error {
 	switch {
 	case b.GetCheckpointId() <= a.barriers.lastCut || a.phase >= phaseFinished:
 		return nil
-	case !a.read.unresolved && a.time.drains(b):
+	case a.mayCut() && a.time.drains(b):
 		return nil
-	case a.read.unresolved || !a.checkpoints():
+	case !a.mayCut() || !a.checkpoints():
 		a.barriers.enter(b, awaitsCut)
 		a.slot.inbox.poke() // settle is called before the next record
 		return nil
@@ -26,9 +26,17 @@ func (a *attempt) barrier(b *barrier) error {
 	return a.cut(b)
 }
 
+// cutAwaited continues with a barrier that has waited for the source, if there is one.
+func (a *attempt) cutAwaited() error {
+	if a.barriers.at(awaitsCut) == nil || !a.checkpoints() {
+		return nil
+	}
+	return a.barrier(a.barriers.take(awaitsCut))
+}
+
 // settle makes a cut that waits for the output before it. It is called between two records, and none is processed meanwhile.
 func (a *attempt) settle(ctx context.Context) error {
-	for !a.read.unresolved && a.barriers.at(awaitsCut) != nil {
+	for a.mayCut() && a.barriers.at(awaitsCut) != nil {
 		if a.time.drains(a.barriers.at(awaitsCut)) {
 			return nil
 		}

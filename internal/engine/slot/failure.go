@@ -2,6 +2,7 @@ package slot
 
 import (
 	"errors"
+	"fmt"
 	"strconv"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
@@ -51,6 +52,9 @@ func userFailure(err error) *failure {
 	switch {
 	case errors.Is(err, ErrTooLarge):
 		reason = holdfastv1.ErrorReason_ERROR_REASON_VALUE_TOO_LARGE
+	case errors.As(err, new(*source.UnreadableError)): // another attempt would read the same, so the job is suspended
+		reason = holdfastv1.ErrorReason_ERROR_REASON_TOO_MANY_FAILED_RECORDS
+		err = fmt.Errorf("%w. Correct the input or the format, or set execution.record-errors.action to skip or dead-letter; then start the program again", err)
 	case errors.Is(err, ErrKeySpread): // rule 4.9
 		return &failure{
 			class: holdfastv1.FailureClass_FAILURE_CLASS_EXTERNAL, reason: holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE,
@@ -86,6 +90,10 @@ func sourceFailure(err error) *failure {
 		if gap.Gap != "" {
 			f.metadata["gap"] = string(gap.Gap)
 		}
+	case errors.Is(err, source.ErrStateTooLarge):
+		f.reason, f.metadata = holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE, map[string]string{"source_state": "full"}
+	case errors.As(err, new(*source.UnreadableError)):
+		f.reason = holdfastv1.ErrorReason_ERROR_REASON_TOO_MANY_FAILED_RECORDS
 	case errors.Is(err, source.ErrSourceNotFound):
 		f.reason = holdfastv1.ErrorReason_ERROR_REASON_SOURCE_NOT_FOUND
 	}

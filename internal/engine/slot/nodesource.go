@@ -25,17 +25,18 @@ const (
 )
 
 // RunSources has a node run the sources of a plan (docs/simple-mode.md, S18), and moves to the next node when one fails. It returns when ctx
-// ends or the job no longer needs the sources. Of cfg it uses only Dial, Addresses, ProcessID and Logger.
+// ends or the job no longer needs the sources. Of cfg it uses only Dial, Addresses, ProcessID and Logger. answer is called
+// concurrently, for each call of the node.
 //
 // # Errors
 //
 // *FatalError where a node refuses the sources.
-func RunSources(ctx context.Context, cfg Config, plan *simplev1.Plan) error {
+func RunSources(ctx context.Context, cfg Config, plan *simplev1.Plan, answer func(*simplev1.Call) *simplev1.Answer) error {
 	var logged time.Time
 	// Where the first slot is, the records need not go from node to node.
 	for next, failures := cfg.Addresses.Home(cfg.ProcessID), 0; ctx.Err() == nil; next++ {
 		address, began := cfg.Addresses.At(next), time.Now()
-		end, err := runSourcesAt(ctx, cfg, address, plan)
+		end, err := runSourcesAt(ctx, cfg, address, plan, answer)
 		switch code := status.Code(err); {
 		case end != nil:
 			return endOfSources(end)
@@ -77,7 +78,7 @@ func endOfSources(end *simplev1.End) error {
 }
 
 // runSourcesAt runs one stream, to its End or to an error.
-func runSourcesAt(ctx context.Context, cfg Config, address string, plan *simplev1.Plan) (*simplev1.End, error) {
+func runSourcesAt(ctx context.Context, cfg Config, address string, plan *simplev1.Plan, answer func(*simplev1.Call) *simplev1.Answer) (*simplev1.End, error) {
 	conn, err := cfg.Dial(address)
 	if err != nil {
 		return nil, fmt.Errorf("dial %s: %w", address, err)
@@ -96,8 +97,8 @@ func runSourcesAt(ctx context.Context, cfg Config, address string, plan *simplev
 	if err := stream.Send(&simplev1.RunRequest{Message: &simplev1.RunRequest_Plan{Plan: plan}}); err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
-	echoes := make(chan struct{}, 1)
-	go answerNode(ctx, streamCtx, stream, echoes)
+	echoes, answers := make(chan struct{}, 1), make(chan *simplev1.Answer)
+	go answerNode(ctx, streamCtx, stream, echoes, answers)
 	for {
 		m, err := stream.Recv()
 		if err != nil || m.GetEnd() != nil {
@@ -112,6 +113,14 @@ func runSourcesAt(ctx context.Context, cfg Config, address string, plan *simplev
 			default: // one is about to leave
 			}
 		}
+		if c := m.GetCall(); c != nil {
+			go func() {
+				select {
+				case answers <- answer(c):
+				case <-streamCtx.Done():
+				}
+			}()
+		}
 		if l := m.GetLog(); l != nil {
 			var level slog.Level
 			_ = level.UnmarshalText([]byte(l.GetLevel())) // else INFO
@@ -120,12 +129,14 @@ func runSourcesAt(ctx context.Context, cfg Config, address string, plan *simplev
 	}
 }
 
-// answerNode sends the echoes of heartbeats, and Stop when the program ends. The reader hears of a stream that has broken.
-func answerNode(program, streamCtx context.Context, stream simplev1.SimpleService_RunClient, echoes <-chan struct{}) {
+// answerNode sends answers, the echoes of heartbeats, and Stop when the program ends. The reader hears of a stream that has broken.
+func answerNode(program, streamCtx context.Context, stream simplev1.SimpleService_RunClient, echoes <-chan struct{}, answers <-chan *simplev1.Answer) {
 	for stop := program.Done(); ; {
 		select {
 		case <-echoes:
 			_ = stream.Send(&simplev1.RunRequest{Message: &simplev1.RunRequest_Heartbeat{Heartbeat: &simplev1.Heartbeat{}}})
+		case a := <-answers:
+			_ = stream.Send(&simplev1.RunRequest{Message: &simplev1.RunRequest_Answer{Answer: a}})
 		case <-stop:
 			stop = nil
 			_ = stream.Send(&simplev1.RunRequest{Message: &simplev1.RunRequest_Stop{Stop: &simplev1.Stop{}}})

@@ -22,6 +22,9 @@ func (a *attempt) operatorSnapshot(checkpoint uint64) operatorSnapshot {
 		a.log.Warn("the operator state could not be taken", "checkpoint", checkpoint, "error", err)
 		return operatorSnapshot{declined: newError(holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, err.Error(), nil)}
 	}
+	if a.source.kept {
+		states = append(states, a.source.snapshot(a.assign.GetOperatorUid()))
+	}
 	size := 0
 	for _, s := range states {
 		size += len(s.GetContent())

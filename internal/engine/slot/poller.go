@@ -29,6 +29,11 @@ type poller struct {
 	usable bool
 	// member is nil if the reader need not keep pace with others.
 	member *convoyMember
+	// most is the limit on the records of the next poll.
+	most atomic.Int32
+	// stateful is set for a source.Stateful, and notices are those of its current poll.
+	stateful bool
+	notices  []*holdfastv1.Notice
 }
 
 // polled is one step of a reader: that it opened, a batch, or an error.
@@ -37,6 +42,9 @@ type polled struct {
 	batch  source.Batch
 	// ends are the positions behind the batch.
 	ends []source.Position
+	// state and notices are those of a stateful source.
+	state   [][]byte
+	notices []*holdfastv1.Notice
 	// input is the input_seq of what came from another subtask, and origins says where its records began.
 	input   uint64
 	origins origins
@@ -54,16 +62,25 @@ func startPoller(ctx context.Context, a *attempt, src source.Source) *poller {
 	p.empty <- &polled{}
 	options := source.OpenOptions{
 		Splits: slices.Clone(a.read.splits), CheckpointsEnabled: a.checkpoints(), AcceptGap: a.assign.GetAcceptGap(), Logger: a.log,
+		JobID: a.slot.cfg.JobID, Subtask: int(a.assign.GetSubtaskIndex()), Parallelism: int(a.assign.GetParallelism()), Attempt: a.id,
+		State: a.source.elements, StateBytes: a.slot.limits.operatorState,
 	}
-	max := a.slot.cfg.BatchRecords
-	if c := a.slot.cfg.Convoy; c != nil && a.assign.GetEventTime() && len(a.assign.GetOutputs()) > 0 {
+	p.most.Store(int32(a.slot.cfg.BatchRecords))
+	if p.stateful = a.source.kept; p.stateful {
+		p.most.Store(leastPoll)
+		options.Notice = func(kind, text string) {
+			a.log.Warn(text)
+			p.notices = append(p.notices, &holdfastv1.Notice{Kind: kind, Text: text})
+		}
+	}
+	if c := a.slot.cfg.Convoy; c != nil && a.assign.GetEventTime() && !a.time.source.holds && len(a.assign.GetOutputs()) > 0 {
 		p.member = c.join(a.assign.GetOperatorUid())
 	}
-	a.slot.readers.Go(func() { p.run(ctx, src, options, max) })
+	a.slot.readers.Go(func() { p.run(ctx, src, options) })
 	return p
 }
 
-func (p *poller) run(ctx context.Context, src source.Source, options source.OpenOptions, max int) {
+func (p *poller) run(ctx context.Context, src source.Source, options source.OpenOptions) {
 	// The reader is not closed before the attempt is over, because it may be
 	// asked to commit until then.
 	defer func() {
@@ -88,13 +105,21 @@ func (p *poller) run(ctx context.Context, src source.Source, options source.Open
 	p.reader = reader
 	p.given.Store(int32(len(options.Splits)))
 	ends := reader.Positions(nil)
-	if !p.deliver(ctx, &polled{opened: true, ends: slices.Clone(ends)}) {
+	if !p.deliver(ctx, &polled{opened: true, ends: slices.Clone(ends), state: p.state()}) {
 		return
 	}
-	p.poll(ctx, reader, max, ends)
+	p.poll(ctx, reader, ends)
 }
 
-func (p *poller) poll(ctx context.Context, reader source.Reader, max int, ends []source.Position) {
+// state returns that of the reader, or nil if the source is not stateful.
+func (p *poller) state() [][]byte {
+	if !p.stateful {
+		return nil
+	}
+	return p.reader.(source.StatefulReader).State()
+}
+
+func (p *poller) poll(ctx context.Context, reader source.Reader, ends []source.Position) {
 	for {
 		var b *polled
 		select {
@@ -103,17 +128,19 @@ func (p *poller) poll(ctx context.Context, reader source.Reader, max int, ends [
 			return
 		}
 		b.batch.Reset()
+		max := int(p.most.Load())
 		for b.batch.Len() == 0 && b.err == nil && ctx.Err() == nil {
 			if b.err = p.giveAdded(ctx, reader); b.err != nil {
 				break
 			}
 			b.err = reader.Poll(ctx, &b.batch, max)
 			b.ends = reader.Positions(b.ends[:0])
-			if !slices.Equal(b.ends, ends) {
+			if p.stateful || !slices.Equal(b.ends, ends) { // state may change without a record
 				break
 			}
 		}
 		ends = append(ends[:0], b.ends...)
+		b.state, b.notices, p.notices = p.state(), p.notices, nil
 		p.keepPace(ctx, &b.batch, max)
 		if !p.deliver(ctx, b) || b.err != nil {
 			return

@@ -29,6 +29,7 @@ func (a *attempt) handlePolled(ctx context.Context, p *polled) error {
 		}
 		a.at, a.origins = inputPlace{seq: p.input}, p.origins
 	}
+	a.beginSourceBatch(&p.batch)
 	if err := a.processBatch(ctx, &p.batch); err != nil {
 		return err
 	}
@@ -41,6 +42,9 @@ func (a *attempt) handlePolled(ctx context.Context, p *polled) error {
 	}
 	a.read.advance(p.ends)
 	a.slot.session.progress.reached(a.processed, a.read.positions)
+	if err := a.endSourceBatch(p); err != nil {
+		return err
+	}
 	err := p.err
 	a.poller.giveBack(p)
 	a.time.source.tell(false)
@@ -63,17 +67,14 @@ func (a *attempt) handlePolled(ctx context.Context, p *polled) error {
 func (a *attempt) opened(p *polled) error {
 	a.poller.usable = true
 	copy(a.read.positions, p.ends)
-	a.read.unresolved = false
+	a.read.unresolved, a.source.elements = false, p.state
 	a.slot.session.progress.begin(a.id, a.poller.reader, a.read.splits)
 	a.slot.session.progress.reached(0, a.read.positions)
 	if a.assign.GetRestoredCheckpointId() != 0 {
 		// They are the positions of a decided checkpoint (rule 6.7).
 		a.poller.commitForDisplay(a.read.positions)
 	}
-	if a.barriers.at(awaitsCut) == nil || !a.checkpoints() {
-		return nil
-	}
-	return a.barrier(a.barriers.take(awaitsCut))
+	return a.cutAwaited()
 }
 
 // processBatch takes the records in runs: a run ends with the batch, or early
@@ -173,6 +174,9 @@ func (a *attempt) process(b *source.Batch, from, i int) (next int, err error) {
 	if a.assign.GetEventTime() {
 		a.time.source.note(i-from, n)
 	}
+	if a.source.kept {
+		return from + n, nil
+	}
 	// Of records of one split that follow each other the last one tells the position.
 	for ; i < from+n; i++ {
 		split := b.Split(i)
@@ -185,9 +189,10 @@ func (a *attempt) process(b *source.Batch, from, i int) (next int, err error) {
 	return i, nil
 }
 
-// full reports whether no further record may be processed before a host has more of what is here.
+// full reports whether no further record may be processed before a host has more of what is here. The rest of a batch that delays a
+// cut may exceed the window, like the output of one record (rule 12.3): room may come only after the checkpoint.
 func (a *attempt) full() bool {
-	return a.flusher.full() || a.published.full()
+	return a.flusher.full() || a.published.full() && !a.delaysCut()
 }
 
 // mayGoOn reports whether there is nothing to do before the next record. It costs some loads.

@@ -89,6 +89,12 @@ func (r *Run) TimestampMillis(i int) int64 {
 	return r.batch.TimestampMillis(r.from + i)
 }
 
+// SourceTimestamp is like TimestampMillis, but ignores a timestamp that the program has assigned.
+func (r *Run) SourceTimestamp(i int) int64 { return r.batch.TimestampMillis(r.from + i) }
+
+// Unreadable returns the error of record i if the source could not read it, and otherwise nil.
+func (r *Run) Unreadable(i int) error { return r.batch.Unreadable(r.from + i) }
+
 // Value returns the value of record i, or nil if it is null.
 func (r *Run) Value(i int) []byte { return r.batch.Value(r.from + i) }
 

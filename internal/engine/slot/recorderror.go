@@ -30,8 +30,11 @@ type RecordError struct {
 	Unit, Where string
 	// Origin is the record of a source that it is, or comes from.
 	Origin Origin
-	// moved is set for a record of another subtask.
-	moved *moved
+	// moved is set for a record of another subtask, unless Record is the original. Decoded is then its value.
+	moved   *moved
+	Decoded any
+	// onEdge is set for any record of another subtask.
+	onEdge bool
 }
 
 // moved is a record of another subtask, for people.
@@ -47,13 +50,17 @@ func (rt *Runtime) RecordError(i int, operator string, err error, stack string) 
 	}
 	r := rt.a.records.Record(i)
 	e.Record, e.Origin = r, rt.a.records.Origin(i)
-	if len(rt.a.edges) == 0 {
+	if e.onEdge = len(rt.a.edges) > 0; rt.a.original != nil {
+		e.Record = rt.a.original(r)
+		return e
+	}
+	if !e.onEdge {
 		return e
 	}
 	e.moved = &moved{from: r.Topic}
 	if rt.a.show != nil {
 		key, value := rt.a.show(r)
-		e.moved.key, e.moved.value = ShownValue(key), ShownValue(value)
+		e.moved.key, e.moved.value, e.Decoded = ShownValue(key), ShownValue(value), value
 	}
 	return e
 }
@@ -61,6 +68,11 @@ func (rt *Runtime) RecordError(i int, operator string, err error, stack string) 
 // ShowRecords sets the function that decodes a record from another subtask for error messages. It returns nil for a missing key or value. The
 // record's partition is the number of the operator's input.
 func (rt *Runtime) ShowRecords(show func(source.Record) (key, value any)) { rt.a.show = show }
+
+// ShowOriginals sets the function that turns a record of this chain into the source's record, for error messages and dead letters.
+func (rt *Runtime) ShowOriginals(original func(source.Record) source.Record) {
+	rt.a.original = original
+}
 
 // ShownValue returns the beginning of a key or a value, for people.
 func ShownValue(v any) string {
@@ -116,7 +128,10 @@ func (e *RecordError) Metadata() map[string]string {
 		m["topic"], m["partition"], m["offset"] = p.GetTopic(), strconv.FormatUint(uint64(p.GetPartition()), 10), strconv.FormatInt(e.Origin.Offset, 10)
 	}
 	if e.moved != nil {
-		m["from"], m["key"], m["source"] = e.moved.from, e.moved.key, e.Origin.Split.GetOperatorUid()
+		m["from"], m["key"] = e.moved.from, e.moved.key
+	}
+	if e.onEdge {
+		m["source"] = e.Origin.Split.GetOperatorUid()
 	}
 	if e.Stack != "" {
 		m["stack"] = clip(e.Stack)

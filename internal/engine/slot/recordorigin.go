@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -18,10 +19,18 @@ type Origin struct {
 	Revision bool
 }
 
+// countsRows, as the partition of a file, says that offsets count its rows and not its lines.
+const countsRows = 1
+
 // String names it for people.
 func (o Origin) String() string {
-	if o.Split == nil {
+	switch isFile := strings.Contains(o.Split.GetTopic(), "://"); {
+	case o.Split == nil:
 		return "a record"
+	case isFile && o.Split.GetPartition() == countsRows:
+		return fmt.Sprintf("%s row %d", o.Split.GetTopic(), o.Offset)
+	case isFile:
+		return fmt.Sprintf("%s line %d", o.Split.GetTopic(), o.Offset)
 	}
 	return fmt.Sprintf("%s[%d] offset %d", o.Split.GetTopic(), o.Split.GetPartition(), o.Offset)
 }

@@ -30,7 +30,7 @@ func (rt *Runtime) Original(o Origin) (r source.Record, found bool, err error) {
 		return r, false, nil
 	}
 	src := rt.a.slot.cfg.Sources[o.Split.GetOperatorUid()]
-	if src == nil {
+	if _, stateful := src.(source.Stateful); src == nil || stateful { // an offset is not enough to find its record
 		return r, false, nil
 	}
 	got := &rt.a.originals

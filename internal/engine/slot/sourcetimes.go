@@ -26,6 +26,8 @@ type sourceTimes struct {
 	starvedAt time.Time
 	// loads: the source is a table, and tells nothing until each split was at its end: what is joined with it waits.
 	loads bool
+	// holds: the records have no order, so the source reports no time before its end.
+	holds bool
 	// paused: it is too far ahead of its alignment group (rule 15.7).
 	paused bool
 	// ahead is of a source that follows a sink.
@@ -67,6 +69,15 @@ func (s *sourceTimes) grow(n int) {
 	}
 }
 
+// follow gives all splits the time of one. A subtask reads the files of all its splits as one sequence, and a split that happens to
+// get no file must not hold back time.
+func (s *sourceTimes) follow(split int) {
+	for i := range s.splits {
+		to, from := &s.splits[i], &s.splits[split]
+		to.max, to.shown, to.maxOffset = from.max, from.shown, from.maxOffset
+	}
+}
+
 // lookAtEnds finds out which splits are read to their ends. It returns false if the source does not know, and this is a guess.
 func (s *sourceTimes) lookAtEnds() (knows bool) {
 	var ends []int64
@@ -98,7 +109,7 @@ func (s *sourceTimes) tell(atOnce bool) {
 		return
 	}
 	knows := s.lookAtEnds()
-	if s.loading(knows) {
+	if s.holds && !s.last || s.loading(knows) {
 		s.toldAt = time.Now()
 		return
 	}

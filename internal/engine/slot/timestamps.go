@@ -14,7 +14,7 @@ func (s *sourceTimes) note(i, to int) {
 	r := &s.a.records
 	s.grow(len(r.splits))
 	now, disorder := s.a.store.Now(), uint64(math.MaxUint64)
-	if s.a.assign.MaxOutOfOrdernessMs != nil && !s.a.totals.noticed(s.a.assign.GetOperatorUid(), "out-of-order") {
+	if s.a.assign.MaxOutOfOrdernessMs != nil && !s.holds && !s.a.totals.noticed(s.a.assign.GetOperatorUid(), "out-of-order") {
 		disorder = s.a.assign.GetMaxOutOfOrdernessMs()
 	}
 	if i < to {

@@ -76,6 +76,9 @@ func (a *Commands) writeDescription(w io.Writer, v descriptionView) error {
 	} else {
 		a.WriteField(w, "status", "%s", a.Style.Word(v.Status))
 	}
+	if v.Progress != "" {
+		a.WriteField(w, "progress", "%s", v.Progress)
+	}
 	a.writeDropped(w, v)
 	a.writeNearLimits(w, v)
 	if v.Owner != "" {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
+	"github.com/holdfast-io/holdfast/internal/engine/readprogress"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
@@ -85,6 +86,8 @@ type descriptionView struct {
 	Exceptions           []exceptionView `json:"exceptions,omitempty"`
 	CheckpointCounts     view.Counts     `json:"checkpoint_counts"`
 	StandbySlots         uint32          `json:"standby_slots"`
+	// Progress is how much of its files a bounded job has read.
+	Progress string `json:"progress,omitempty"`
 	// WaitsFor is what its programs have to bring.
 	WaitsFor string `json:"waits_for,omitempty"`
 	// Sinks are the exactly-once ones.
@@ -115,7 +118,8 @@ func viewDescription(d *holdfastv1.JobDescription) descriptionView {
 		Job: view.JobOf(d.GetSummary()), Reason: view.ErrorOf(d.GetReason()),
 		CheckpointIntervalMs: d.GetSpec().GetCheckpoint().GetIntervalMs(),
 		CheckpointCounts:     view.CountsOf(d.GetCheckpointCounts()), StandbySlots: d.GetStandbySlots(), WaitsFor: d.GetWaitsFor(),
-		Owner: d.GetOwner(), Usage: view.UsageOf(d.GetUsage()),
+		Progress: readprogress.Of(d),
+		Owner:    d.GetOwner(), Usage: view.UsageOf(d.GetUsage()),
 	}
 	if v.CheckpointIntervalMs > 0 {
 		v.CheckpointMode = strings.TrimPrefix(d.GetSpec().GetCheckpoint().GetMode().String(), "CHECKPOINT_MODE_")

@@ -1,0 +1,65 @@
+package source
+
+import "errors"
+
+// Stateful is a [Source] that needs more than an offset to continue, such as a cursor or the names of finished files. Its readers
+// must implement [StatefulReader], and its job takes checkpoints.
+//
+// A checkpoint never falls between the records of one Poll. The offsets of records only name them for people, and
+// [Reader.Positions] only shows progress.
+//
+// Most programs should implement holdfast.CursorSource instead, which is built on this interface.
+type Stateful interface {
+	Source
+	// HoldsTime reports whether event time must wait for the end of the source, because its records have no order.
+	HoldsTime() bool
+}
+
+// StatefulReader is a reader of a [Stateful] source.
+type StatefulReader interface {
+	Reader
+	// State returns the reader's state after the last Poll, as a list of elements that must not change afterwards. Any reader of a
+	// later attempt gets the elements of all readers in OpenOptions.State, and keeps those of its own splits.
+	State() [][]byte
+}
+
+// ErrStateTooLarge reports that the state of a reader would exceed OpenOptions.StateBytes. It suspends the job.
+var ErrStateTooLarge = errors.New("the state of the source is too large")
+
+// UnreadableError reports input that a source cannot turn into a record, such as a line that does not parse. As the error of
+// Poll, it suspends the job.
+type UnreadableError struct{ Reason string }
+
+// Error implements error.
+func (e *UnreadableError) Error() string { return e.Reason }
+
+// AppendUnreadable adds input that cannot be turned into a record; the entry has that input as its value. The job treats it as a
+// record on which the source has failed.
+func (b *Batch) AppendUnreadable(e Entry, why error) {
+	if b.unreadable == nil {
+		b.unreadable = map[int]error{}
+	}
+	b.unreadable[b.Len()] = &UnreadableError{why.Error()}
+	b.Append(e)
+}
+
+// Unreadable returns an [*UnreadableError] if record i was added by AppendUnreadable, and otherwise nil.
+func (b *Batch) Unreadable(i int) error {
+	if b.unreadable == nil {
+		return nil
+	}
+	return b.unreadable[i]
+}
+
+// File names the file from which the records of a batch come.
+type File struct {
+	URL string
+	// Rows is set if the offsets of the records count rows, and not lines.
+	Rows bool
+}
+
+// SetFile says that all records of the batch come from one file, which belongs to one split of a [Stateful] source.
+func (b *Batch) SetFile(f File) { b.file = f }
+
+// File returns the file that SetFile has named, or the zero value.
+func (b *Batch) File() File { return b.file }

@@ -1,0 +1,91 @@
+package chain
+
+import (
+	"context"
+
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+)
+
+// Async adds an operator that has up to capacity calls under way at once, and emits their results in the order of its input (rule
+// K18). The operator starts a chain, so it gets whole runs of values even after an operator that emits them one by one.
+func Async[IN, OUT any](s Input[IN], uid string, capacity int, call func(context.Context, IN) (OUT, error)) *Stream[OUT] {
+	g := s.DataStream().Graph
+	n := g.Add(&Node{UID: uid, Name: "MapAsync: " + uid, StartsChain: true})
+	out := StreamOf[OUT](g, n)
+	AddInput(s, n, func(b *Builder, direct bool) (func(IN) error, error) {
+		here := b.Place(uid)
+		emit, err := out.Out().Connect(b, true)
+		a := &asyncStage[IN, OUT]{ctx: b.Runtime.Context(), fn: call, capacity: capacity}
+		a.task, a.call = b.Task, func(c *asyncCall[IN, OUT]) error {
+			here.Enter()
+			result, err := a.await(c)
+			if err != nil {
+				return err
+			}
+			return emit(result)
+		}
+		take := a.call // in a test of functions, which runs everything in one chain
+		if !direct {
+			b.Runtime.PrefersLongRuns()
+			b.Task.stages, take = append(b.Task.stages, a), a.collect
+		}
+		return func(v IN) error { return take(&asyncCall[IN, OUT]{value: v}) }, err
+	})
+	return out
+}
+
+// asyncCall is the call for one value. done is nil unless the call has been started and its result has not been taken.
+type asyncCall[IN, OUT any] struct {
+	value  IN
+	result OUT
+	err    error
+	done   chan struct{}
+}
+
+// asyncStage starts the calls of later values while it waits for the current one. Those values are after any cut that is made
+// meanwhile, so no call is ever stored.
+type asyncStage[IN, OUT any] struct {
+	unkeyedStage[*asyncCall[IN, OUT]]
+	ctx      context.Context
+	fn       func(context.Context, IN) (OUT, error)
+	capacity int
+	// started counts the values of the run whose first call has been started.
+	started int
+}
+
+// await returns the result for the current value. If its record is retried, the function is called again.
+func (a *asyncStage[IN, OUT]) await(c *asyncCall[IN, OUT]) (OUT, error) {
+	if c.done == nil {
+		a.start(c)
+	}
+	for a.started = max(a.started, a.next); a.started < min(a.next-1+a.capacity, len(a.values)); a.started++ {
+		a.start(a.values[a.started])
+	}
+	<-c.done
+	c.done = nil
+	return c.result, c.err
+}
+
+func (a *asyncStage[IN, OUT]) start(c *asyncCall[IN, OUT]) {
+	done := make(chan struct{})
+	c.done = done
+	go func() {
+		defer close(done)
+		c.result, c.err = a.fn(a.ctx, c.value)
+	}()
+}
+
+func (a *asyncStage[IN, OUT]) reset() {
+	a.unkeyedStage.reset()
+	a.started = 0
+}
+
+// Recovered calls user code outside the goroutine of a task, and turns its panic into an error.
+func Recovered[T any](code func() (T, error)) (_ T, err error) {
+	defer func() {
+		if v := recover(); v != nil {
+			err = slot.Panic{Value: v}
+		}
+	}()
+	return code()
+}

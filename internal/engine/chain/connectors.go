@@ -1,0 +1,125 @@
+package chain
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/holdfast-io/holdfast/clients/go/sink"
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+)
+
+// ProgramConnector is the connector of a sink whose committed output goes back to the program.
+const ProgramConnector = "program"
+
+// nodeConnectors are the connectors besides Kafka whose output the nodes write.
+var nodeConnectors = []string{"postgres", "filesystem", ProgramConnector}
+
+// ConnectorSink is a sink that a connector of the nodes writes exactly once.
+type ConnectorSink struct {
+	Connector, Target string
+	Properties        map[string]string
+}
+
+// With returns a copy with one more property.
+func (s ConnectorSink) With(property, value string) ConnectorSink {
+	all := map[string]string{}
+	maps.Copy(all, s.Properties)
+	all[property], s.Properties = value, all
+	return s
+}
+
+// Spec implements sink.Sink.
+func (s ConnectorSink) Spec() (sink.Spec, error) {
+	return sink.Spec{Connector: s.Connector, Topics: []string{s.Target}, Guarantee: sink.ExactlyOnce, Properties: s.Properties}, nil
+}
+
+// Open implements sink.Sink. It is never called.
+func (s ConnectorSink) Open(context.Context, sink.OpenOptions) (sink.Writer, error) {
+	return nil, fmt.Errorf("%w: an exactly-once sink has no writer in the program, because the nodes write its records", sink.ErrPermanent)
+}
+
+// isConnectorSink reports whether a sink, which may be nil, is written by one of nodeConnectors.
+func isConnectorSink(s sink.Sink) bool {
+	if IsNilValue(s) {
+		return false
+	}
+	spec, err := s.Spec()
+	return err == nil && spec.Guarantee == sink.ExactlyOnce && slices.Contains(nodeConnectors, spec.Connector)
+}
+
+// hasSourceState reports whether the operator is a source with an operator state.
+func (n *Node) hasSourceState() bool {
+	_, here := n.Source.(source.Stateful)
+	_, onNodes := n.Source.(connectorForNodes)
+	return here || onNodes
+}
+
+// ImpliesCheckpoints reports whether the job has a source or a sink for which it takes checkpoints without being told to.
+func (g *Graph) ImpliesCheckpoints() bool {
+	actions := append(slices.Collect(maps.Values(g.Policies)), g.RecordErrorAction())
+	return slices.ContainsFunc(g.Nodes, func(n *Node) bool { return n.hasSourceState() || isConnectorSink(n.Sink) }) ||
+		slices.ContainsFunc(actions, func(a ErrorAction) bool { return isConnectorSink(a.sink) })
+}
+
+// rowLetters is a sink that takes dead letters as rows.
+type rowLetters struct{ RecordOutput }
+
+// Put implements RecordOutput.
+func (l rowLetters) Put(letter *sink.Record) error {
+	row := map[string]any{}
+	for _, h := range letter.Headers {
+		switch name, ours := strings.CutPrefix(h.Key, headerPrefix); {
+		case !ours || len(h.Value) == 0:
+		case name == "partition" || name == "offset":
+			row[name] = json.Number(h.Value)
+		default:
+			row[name] = string(h.Value)
+		}
+	}
+	for name, b := range map[string][]byte{"key": letter.Key, "value": letter.Value} {
+		if len(b) > maxLetterCell {
+			b, row["truncated"] = b[:maxLetterCell], true
+		}
+		if !utf8.Valid(b) {
+			row[name+"_base64"] = b
+		} else if b != nil {
+			row[name] = string(b)
+		}
+	}
+	value, err := json.Marshal(row)
+	if err != nil {
+		return err
+	}
+	return l.RecordOutput.Put(&sink.Record{Value: value, Timestamp: letter.Timestamp})
+}
+
+// maxLetterCell limits the key and the value in a row, so that the row fits into a message even if each byte has to be escaped.
+const maxLetterCell = 256 << 10
+
+// legibleValue returns the value of a failed record from another subtask in a form that people and other programs can read.
+func legibleValue(failed *slot.RecordError) []byte {
+	if row, ok := failed.Decoded.(interface{ ValueBytes() []byte }); ok {
+		return row.ValueBytes()
+	}
+	return Legible(failed.Decoded)
+}
+
+// Legible returns text and bytes as they are, and other values as JSON if they have such a form.
+func Legible(v any) []byte {
+	switch v := v.(type) {
+	case []byte:
+		return v
+	case string:
+		return []byte(v)
+	}
+	if b, err := json.Marshal(v); err == nil {
+		return b
+	}
+	return fmt.Appendf(nil, "%+v", v)
+}

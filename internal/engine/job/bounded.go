@@ -1,0 +1,108 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/engine/readprogress"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+const (
+	// progressEvery is the least time between two lines about progress.
+	progressEvery = 5 * time.Second
+	// stuckAfter is how long the problem of a sink must have lasted. It may have been mended just before the program started.
+	stuckAfter = 5 * time.Second
+)
+
+// endWatch follows a job that somebody expects to end (docs/simple-mode.md, S28).
+type endWatch struct {
+	progress   string
+	progressAt time.Time
+	// stuckSince is zero unless a sink needs a person.
+	stuckSince time.Time
+}
+
+// newProgress returns the progress of a job if that is worth a line in the log, and otherwise "".
+func (w *endWatch) newProgress(job *holdfastv1.JobDescription, now time.Time) string {
+	p := readprogress.Of(job)
+	if p == "" || p == w.progress || now.Sub(w.progressAt) < progressEvery {
+		return ""
+	}
+	w.progress, w.progressAt = p, now
+	return p
+}
+
+// obstacle returns the problem that keeps a bounded job from ending until a person acts, or nil.
+func (w *endWatch) obstacle(job *holdfastv1.JobDescription, now time.Time) error {
+	files := readprogress.AllBounded(job.GetSpec())
+	if files && job.GetSummary().GetStatus() == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED {
+		return stuck("the job is SUSPENDED", job.GetReason())
+	}
+	finished := job.GetSummary().GetStatus() == holdfastv1.JobStatus_JOB_STATUS_FINISHED
+	i := slices.IndexFunc(job.GetSinks(), func(s *holdfastv1.SinkDescription) bool {
+		return s.GetProblem().GetOutcome() == holdfastv1.Outcome_OUTCOME_FINAL && (files || finished && awaited(s.GetConnector()))
+	})
+	switch {
+	case i < 0:
+		w.stuckSince = time.Time{}
+	case w.stuckSince.IsZero():
+		w.stuckSince = now
+	case now.Sub(w.stuckSince) >= stuckAfter:
+		return stuck(fmt.Sprintf("the sink %q cannot write its output, which the job keeps", job.GetSinks()[i].GetOperatorUid()), job.GetSinks()[i].GetProblem())
+	}
+	return nil
+}
+
+// awaited reports whether a program waits for the output of a sink before it ends. For Kafka it does not.
+func awaited(connector string) bool { return connector != "" && connector != "kafka" }
+
+// obstacleError is a problem that a program would meet again until a person acts.
+type obstacleError struct{ cause *slot.FatalError }
+
+// Error implements error.
+func (e *obstacleError) Error() string { return e.cause.Message }
+
+// Unwrap gives the reason to errors.As.
+func (e *obstacleError) Unwrap() error { return e.cause }
+
+func stuck(what string, why *holdfastv1.Error) error {
+	return &obstacleError{&slot.FatalError{Reason: why.GetReason(), Message: what + ": " + why.GetMessage()}}
+}
+
+// awaitOutput returns once the nodes have written all output of a finished job.
+func (r *reporter) awaitOutput(ctx context.Context, spec *holdfastv1.JobSpec) error {
+	if !slices.ContainsFunc(spec.GetOperators(), func(o *holdfastv1.Operator) bool {
+		return o.GetSink().GetDeliveryGuarantee() == holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE && awaited(o.GetSink().GetConnector())
+	}) {
+		return nil
+	}
+	var end endWatch
+	logged := time.Now()
+	for i := 0; ; i++ {
+		job, err := r.describe(ctx, r.addresses.At(i))
+		if err != nil && !mayTryAgain(err) {
+			return cmp.Or(ctx.Err(), fmt.Errorf("the job has finished, but it is unknown whether all its output is written: %w", err))
+		}
+		waits := slices.ContainsFunc(job.GetSinks(), func(s *holdfastv1.SinkDescription) bool { return awaited(s.GetConnector()) && s.GetUnits() > 0 })
+		if !waits && job.GetSummary().GetStatus() == holdfastv1.JobStatus_JOB_STATUS_FINISHED {
+			return nil
+		}
+		if err := end.obstacle(job, time.Now()); err != nil {
+			return err
+		}
+		if time.Since(logged) >= 2*progressEvery {
+			logged = time.Now()
+			r.env.Log.Info("the job has finished, and waits until its output is written")
+		}
+		select {
+		case <-time.After(min(time.Duration(i+1)*10*time.Millisecond, time.Second)):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}

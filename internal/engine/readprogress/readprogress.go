@@ -1,0 +1,48 @@
+// Package readprogress tells from the description of a job how much of its files it has read.
+package readprogress
+
+import (
+	"fmt"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// IsBounded reports whether a source reads files without watching for more.
+func IsBounded(connector string, properties map[string]string) bool {
+	return connector == "filesystem" && properties["source.monitor-interval"] == ""
+}
+
+// AllBounded reports whether all sources of a job read files without watching for more.
+func AllBounded(spec *holdfastv1.JobSpec) bool {
+	for _, o := range spec.GetOperators() {
+		if s := o.GetSource(); s != nil && !IsBounded(s.GetConnector(), s.GetProperties()) {
+			return false
+		}
+	}
+	return len(spec.GetOperators()) > 0
+}
+
+// Of returns the progress of the bounded file sources of a job at its newest checkpoint, such as "25 % (1.0 of 4.0 MiB)". It returns
+// "" if the job has none, or if their size is not known yet.
+func Of(job *holdfastv1.JobDescription) string {
+	bounded := map[string]bool{}
+	for _, o := range job.GetSpec().GetOperators() {
+		bounded[o.GetUid()] = IsBounded(o.GetSource().GetConnector(), o.GetSource().GetProperties())
+	}
+	var read, total int64
+	for _, s := range job.GetSubtasks() {
+		if !bounded[s.GetOperatorUid()] {
+			continue
+		}
+		for _, p := range s.GetPositions() { // the offsets of a file source count bytes
+			if p.HighWatermark == nil {
+				return ""
+			}
+			read, total = read+p.GetNextOffset(), total+max(p.GetHighWatermark(), p.GetNextOffset())
+		}
+	}
+	if total == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%d %% (%.1f of %.1f MiB)", 100*read/total, float64(read)/(1<<20), float64(total)/(1<<20))
+}

@@ -1,0 +1,94 @@
+package rounds
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+)
+
+// ForwardingSource adds a source for a job that its program has submitted itself. Its rows go out unchanged on all edges that the
+// job has. If assigner is not nil, it gives the timestamps from which watermarks are computed.
+func (g *Graph) ForwardingSource(uid string, src source.Source, reader Reader, assigner *Function) {
+	n := g.graph.Add(&chain.Node{UID: uid, Name: "Source: " + uid, Source: src})
+	g.takes[n] = func(b *chain.Builder) (take func(int) error, err error) {
+		if take = passOn(b, b.Place(uid), reader()); assigner != nil {
+			take, err = assigning(b.Context(n, false), assigner, reader(), take)
+		}
+		return chain.CountOutput(b.Task, n, nil, true, take), err
+	}
+}
+
+// passOn makes what sends the i-th current record on all edges.
+func passOn(b *chain.Builder, here chain.Place, read func(*slot.Run, int) Row) func(i int) error {
+	var edges []*slot.SinkOutput
+	for _, e := range b.Runtime.Outputs() {
+		edges = append(edges, b.Runtime.EdgeOutput(e))
+	}
+	return func(i int) error {
+		here.Enter()
+		run := b.Task.Run
+		r := read(run, i)
+		for _, out := range edges {
+			if err := out.PutRow(r.Key, r.Value, run.SourceTimestamp(i), slot.ToSubtask, run.Origin(i)); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+// assigning wraps take so that the program is asked for the timestamps of a run before its first record.
+func assigning(op *chain.Operator, fn *Function, read func(*slot.Run, int) Row, take func(int) error) (func(int) error, error) {
+	instance, err := fn.Open(placeOf(op))
+	if err != nil {
+		return nil, fmt.Errorf("open the timestamp assigner of %s: %w", op.UID, err)
+	}
+	op.Task.Closers = append(op.Task.Closers, instance.Close)
+	op.Runtime.OwnTimestamps()
+	a := &timestampCalls{instance: instance, read: read}
+	return func(i int) error {
+		if i == 0 {
+			if err := a.assign(op.Task.Run); err != nil {
+				return taskOf(op).breaks(err)
+			}
+		}
+		return take(i)
+	}, nil
+}
+
+// timestampCalls asks a program for timestamps. The function has no states and no timers, so its only effect is Emit.
+type timestampCalls struct {
+	Effects
+	instance Instance
+	read     func(*slot.Run, int) Row
+	// batch has the records of run, starting with first.
+	batch Batch
+	run   *slot.Run
+	first int
+}
+
+func (a *timestampCalls) assign(run *slot.Run) error {
+	b, positions := &a.batch, make([]More, run.Len())
+	for a.run, a.first = run, 0; a.first < run.Len(); a.first += len(b.Rows) {
+		b.Rows, b.Times = b.Rows[:0], b.Times[:0]
+		for i, size := a.first, 0; i < run.Len() && size < queueBytes; i++ {
+			r, at := a.read(run, i), run.Origin(i)
+			positions[i] = More{Has: HasPosition, Topic: []byte(at.Split.GetTopic()), Partition: int32(at.Split.GetPartition()), Offset: at.Offset}
+			r.Value, r.More = bytes.Clone(r.Value), &positions[i] // the reader may use its buffer again
+			b.Rows, b.Times, size = append(b.Rows, r), append(b.Times, run.SourceTimestamp(i)), size+rowBytes(&r)
+		}
+		if err := a.instance.Process(b, a); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Emit implements Effects.
+func (a *timestampCalls) Emit(_ uint32, cause int, _ Row, time int64) error {
+	a.run.SetTimestamp(a.first+cause, time)
+	return nil
+}

@@ -1,0 +1,113 @@
+package rowcodec
+
+import (
+	"cmp"
+	"encoding"
+	"encoding/json"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+)
+
+// field is a field of a struct as JSON has it.
+type field struct {
+	reflect.StructField
+	name string
+	// optional is set by the options omitempty and omitzero, and quoted by the option string.
+	optional, quoted bool
+}
+
+// fieldsOf returns the fields of a struct, including those of embedded structs.
+func fieldsOf(t reflect.Type) (fields []field) {
+	flattened := [][]int{nil}
+	for _, f := range reflect.VisibleFields(t) {
+		tag, inner := strings.Split(f.Tag.Get("json"), ","), f.Type
+		if inner.Kind() == reflect.Pointer {
+			inner = inner.Elem()
+		}
+		isParent := func(index []int) bool { return slices.Equal(index, f.Index[:len(f.Index)-1]) }
+		switch options := tag[1:]; {
+		case f.Tag.Get("json") == "-" || !slices.ContainsFunc(flattened, isParent):
+		case f.Anonymous && tag[0] == "" && inner.Kind() == reflect.Struct:
+			flattened = append(flattened, f.Index)
+		case f.IsExported():
+			optional := slices.Contains(options, "omitempty") || slices.Contains(options, "omitzero")
+			fields = append(fields, field{f, cmp.Or(tag[0], f.Name), optional, slices.Contains(options, "string")})
+		}
+	}
+	return fields
+}
+
+// Columns returns the columns of a struct, or of a pointer to one, in the notation of Flink SQL. It returns "" for other types.
+func Columns(t reflect.Type) string {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if t.Kind() != reflect.Struct || decodesItself(t) {
+		return ""
+	}
+	return columns(t, nil)
+}
+
+// columns is Columns for a struct inside the given types.
+func columns(t reflect.Type, within []reflect.Type) string {
+	var all []string
+	for _, f := range fieldsOf(t) {
+		typ := sqlType(f.Type, append(within, t))
+		if f.quoted {
+			typ = "STRING"
+		}
+		if !f.optional && !nullable(f.Type) {
+			typ += " NOT NULL"
+		}
+		all = append(all, "`"+strings.ReplaceAll(f.name, "`", "``")+"` "+cmp.Or(f.Tag.Get("column"), typ))
+	}
+	return strings.Join(all, ", ")
+}
+
+// wrapper is a type that holds a value of another type, or none.
+type wrapper interface{ ValueType() reflect.Type }
+
+func nullable(t reflect.Type) bool {
+	return slices.Contains([]reflect.Kind{reflect.Pointer, reflect.Slice, reflect.Map, reflect.Interface}, t.Kind()) || t.Implements(reflect.TypeFor[wrapper]())
+}
+
+var scalarTypes = map[reflect.Kind]string{
+	reflect.Bool: "BOOLEAN", reflect.String: "STRING", reflect.Float32: "FLOAT", reflect.Float64: "DOUBLE",
+	reflect.Int8: "TINYINT", reflect.Int16: "SMALLINT", reflect.Int32: "INT", reflect.Int64: "BIGINT", reflect.Int: "BIGINT",
+	reflect.Uint8: "SMALLINT", reflect.Uint16: "INT", reflect.Uint32: "BIGINT", reflect.Uint64: "BIGINT", reflect.Uint: "BIGINT",
+}
+
+func sqlType(t reflect.Type, within []reflect.Type) string {
+	switch kind, inner := t.Kind(), append(within, t); {
+	case slices.Contains(within, t) || kind == reflect.Interface:
+		return "JSON"
+	case kind == reflect.Pointer:
+		return sqlType(t.Elem(), inner)
+	case t == reflect.TypeFor[time.Time]():
+		return "TIMESTAMP_LTZ"
+	case t == reflect.TypeFor[json.Number]():
+		return "DECIMAL"
+	case t.Implements(reflect.TypeFor[wrapper]()):
+		return sqlType(reflect.Zero(t).Interface().(wrapper).ValueType(), inner)
+	case reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]()):
+		return "STRING"
+	case decodesItself(t):
+		return "JSON"
+	case kind == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
+		return "BYTES"
+	case kind == reflect.Slice || kind == reflect.Array:
+		return "ARRAY<" + sqlType(t.Elem(), inner) + ">"
+	case kind == reflect.Map:
+		return "MAP<STRING, " + sqlType(t.Elem(), inner) + ">"
+	case kind == reflect.Struct && len(fieldsOf(t)) > 0:
+		return "ROW<" + columns(t, within) + ">"
+	}
+	return cmp.Or(scalarTypes[t.Kind()], "JSON")
+}
+
+func decodesItself(t reflect.Type) bool {
+	p := reflect.PointerTo(t)
+	return p.Implements(reflect.TypeFor[json.Unmarshaler]()) || p.Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
+}

@@ -1,0 +1,91 @@
+package slot
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/statevalue"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// SourceStateName is the name of the operator state of a source.Stateful.
+const SourceStateName = "source-state"
+
+// leastPoll is the lowest limit on the records of one poll of a stateful source.
+const leastPoll = 16
+
+// sourceState is the state of a stateful source after its last processed batch.
+type sourceState struct {
+	// kept is set if the attempt has such a source.
+	kept     bool
+	elements [][]byte
+	// inBatch is set while a batch is processed. The state fits no place between its records, so a cut has to wait.
+	inBatch bool
+}
+
+// restoreSource prepares the attempt for a stateful source, if it has one.
+func (a *attempt) restoreSource() error {
+	uid := a.assign.GetOperatorUid()
+	src, stateful := a.slot.cfg.Sources[uid].(source.Stateful)
+	if !stateful {
+		return nil
+	}
+	// Until the reader is open, the state also has the elements of other subtasks.
+	a.source.kept, a.read.unresolved, a.time.source.holds = true, true, src.HoldsTime()
+	rt := &Runtime{a}
+	rt.TakesRuns()
+	for list := rt.OperatorState(uid, SourceStateName); len(list) > 0; {
+		e, rest, err := statevalue.NextElement(list, false)
+		if err != nil {
+			return internalFailure(fmt.Errorf("read the state of source %q: %w", uid, err))
+		}
+		a.source.elements, list = append(a.source.elements, e.Value), rest
+	}
+	return nil
+}
+
+// mayCut reports whether the positions and the state of the source are known.
+func (a *attempt) mayCut() bool { return !a.read.unresolved && !a.source.inBatch }
+
+// delaysCut reports whether a checkpoint waits for the end of the current batch.
+func (a *attempt) delaysCut() bool { return a.source.inBatch && a.barriers.at(awaitsCut) != nil }
+
+// beginSourceBatch comes before the first record of a batch.
+func (a *attempt) beginSourceBatch(b *source.Batch) {
+	a.source.inBatch = a.source.kept
+	if f := b.File(); f.URL != "" && b.Len() > 0 {
+		o := &holdfastv1.Origin{OperatorUid: a.assign.GetOperatorUid(), Topic: f.URL}
+		if f.Rows {
+			o.Partition = countsRows
+		}
+		a.origins.splits[b.Split(0)] = o
+	}
+}
+
+// endSourceBatch takes the state after a batch, and makes the cut that has waited for it. After an error the state is unknown.
+func (a *attempt) endSourceBatch(p *polled) error {
+	if !a.source.kept || p.err != nil && !errors.Is(p.err, io.EOF) {
+		return nil
+	}
+	a.source.elements, a.source.inBatch = p.state, false
+	for _, n := range p.notices {
+		a.totals.note(a.assign.GetOperatorUid(), n.GetKind(), n.GetText())
+	}
+	if p.batch.File().URL != "" && p.batch.Len() > 0 {
+		a.time.source.follow(p.batch.Split(0))
+	}
+	// Slow functions get short batches, because these delay checkpoints.
+	a.poller.most.Store(int32(min(max(2*a.runs.most, leastPoll), a.slot.cfg.BatchRecords)))
+	return a.cutAwaited()
+}
+
+// snapshot returns the operator state of the source with the given uid.
+func (s *sourceState) snapshot(uid string) *holdfastv1.OperatorState {
+	out := &holdfastv1.OperatorState{OperatorUid: uid, StateName: SourceStateName}
+	for _, e := range s.elements {
+		out.Content = statevalue.AppendElement(out.Content, e)
+	}
+	return out
+}

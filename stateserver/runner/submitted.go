@@ -1,0 +1,94 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/readprogress"
+	"github.com/holdfast-io/holdfast/internal/engine/rounds"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/statevalue"
+	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
+)
+
+// runSources runs the sources of a job that the program has submitted itself (rules S18 and S27).
+func (b *planner) runSources(ctx context.Context) error {
+	boundedFiles := false
+	err := b.eachStep(func(i int, s *simplev1.Step, step rounds.Step) error {
+		if s.GetFunction().GetAssignsTimestamps() {
+			return b.checkAssigner(i, s)
+		}
+		src, err := b.sourceOf(i, s, step.UID)
+		if err != nil {
+			return err
+		}
+		spec, err := src.Spec()
+		boundedFiles = boundedFiles || readprogress.IsBounded(spec.Connector, spec.Properties)
+		b.graph.ForwardingSource(step.UID, src, edgeRowsOf(s), b.assignerOf(i))
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return b.env.ExecuteSources(ctx, b.plan.GetSubmitted().GetJobId(), int(b.plan.GetSubmitted().GetSlots()), boundedFiles)
+}
+
+func (b *planner) checkAssigner(i int, s *simplev1.Step) error {
+	if in := s.GetInputs(); len(in) != 1 || int(in[0].GetStep()) >= i || b.plan.GetSteps()[in[0].GetStep()].GetFunction() != nil ||
+		!proto.Equal(s.GetFunction(), &simplev1.Function{AssignsTimestamps: true}) {
+		return errors.New("in a plan with submitted, a function must set only assigns_timestamps, and have an earlier source as its only input")
+	}
+	return nil
+}
+
+// assignerOf returns the function that assigns the timestamps of a source, or nil.
+func (b *planner) assignerOf(source int) *rounds.Function {
+	i := slices.IndexFunc(b.plan.GetSteps(), func(s *simplev1.Step) bool {
+		return s.GetFunction() != nil && len(s.GetInputs()) == 1 && int(s.GetInputs()[0].GetStep()) == source
+	})
+	if i < 0 {
+		return nil
+	}
+	f := &function{session: b.session, step: uint32(i), Function: b.plan.GetSteps()[i].GetFunction(), uses: map[uint32]*use{0: {}}, timestamps: true}
+	return &rounds.Function{Open: f.open}
+}
+
+// edgeRowsOf makes rows whose bytes go on an edge as they are.
+func edgeRowsOf(s *simplev1.Step) rounds.Reader {
+	k, plain := s.GetKafkaSource(), rowsOf(hasKeys(s), false, false)
+	decoded, headers := s.GetConnectorSource() != nil || k.GetProperties()[chain.FormatProperty] != "", k.GetWithHeaders()
+	if !decoded && !headers {
+		return plain
+	}
+	return func() func(*slot.Run, int) row {
+		read, list := plain(), []byte(nil)
+		return func(run *slot.Run, i int) row {
+			r := read(run, i)
+			if why := run.Unreadable(i); why != nil || decoded && len(r.Value) > maxEdgeRow {
+				r.Value = markUnreadable(r.Value, why)
+			}
+			if headers {
+				list = appendNullable(appendHeaders(list[:0], run.Record(i).Headers()), r.Value)
+				r.Value = list
+			}
+			return r
+		}
+	}
+}
+
+// maxEdgeRow is the largest row that is sent to a program of the full protocol. It leaves room in a message for a key and headers.
+const maxEdgeRow = 3 << 20
+
+// markUnreadable returns the value that stands for unreadable input or, if why is nil, for a row that is too large.
+func markUnreadable(input []byte, why error) []byte {
+	if why == nil {
+		why = fmt.Errorf("the row has %d bytes, but at most %d can be sent to this program", len(input), maxEdgeRow)
+	}
+	marked := statevalue.AppendElement([]byte{chain.UnreadableMark}, []byte(text(why.Error())))
+	return statevalue.AppendElement(marked, input[:min(len(input), maxEdgeRow)])
+}
