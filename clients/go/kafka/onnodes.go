@@ -13,7 +13,8 @@ import (
 // source's properties, as they do for an exactly-once sink, so the properties cannot name files but may refer to secrets.
 //
 // The program deserializes the records in a separate operator, UID-records, which starts a new chain. Such a source therefore
-// cannot be followed by KeyByCoPartitioned or a timestamp assigner, and cannot be the table of a join.
+// cannot be followed by KeyByCoPartitioned. A timestamp assigner must directly follow the source, and each record is then
+// deserialized and assigned twice.
 func (s *Source) OnNodes() *Source {
 	c := *s
 	c.onNodes = true
@@ -25,8 +26,12 @@ func (s *Source) ForNodes() *simplev1.KafkaSource {
 	if !s.onNodes {
 		return nil
 	}
+	start := s.starting
+	if at, err := s.startingOffsets(); s.table && err == nil && at.mode == modeEarliest {
+		start = &at
+	}
 	return &simplev1.KafkaSource{
-		Topics: s.topics, TopicPattern: s.patternText(), Properties: s.properties, Start: s.starting.forNodes(), Stop: s.stopping.forNodes(),
+		Topics: s.topics, TopicPattern: s.patternText(), Properties: s.properties.with(s.format), Start: start.forNodes(), Stop: s.stopping.forNodes(),
 		WithKeys: true, WithHeaders: true,
 	}
 }

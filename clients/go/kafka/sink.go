@@ -69,6 +69,9 @@ func (s *Sink) Spec() (sink.Spec, error) {
 	if s.guarantee == sink.ExactlyOnce {
 		return s.publishedSpec()
 	}
+	if s.properties["format"] != "" {
+		return sink.Spec{}, fmt.Errorf("%w: a format needs the guarantee exactly-once, because the nodes encode the rows; got %s", sink.ErrPermanent, s.guarantee)
+	}
 	if s.properties["delivery.report.only.error"] == "true" {
 		return sink.Spec{}, fmt.Errorf("%w: delivery.report.only.error is true, but the sink needs all delivery reports to know what has been written; leave it out", sink.ErrPermanent)
 	}

@@ -35,6 +35,8 @@ type Source struct {
 	starting, stopping *OffsetsInitializer
 	token              TokenFunc // nil: the properties say where tokens are
 	onNodes            bool
+	// format has the properties with which the nodes decode records.
+	format map[string]string
 	// resets is set if the program has given auto.offset.reset, and table if a join takes the source as its table.
 	resets, table bool
 }

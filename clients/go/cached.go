@@ -1,0 +1,96 @@
+package holdfast
+
+import (
+	"container/list"
+	"context"
+	"sync"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+)
+
+// Cached returns a function that remembers the results of load for the size most recently used keys, each for the time ttl. Concurrent
+// calls for one key share one call of load. Errors are not remembered. Use it inside the function of [MapAsync].
+//
+// The cache belongs to the process and is not state. Callers share its values, so they must not modify them.
+func Cached[K comparable, V any](load func(context.Context, K) (V, error), size int, ttl time.Duration) func(context.Context, K) (V, error) {
+	return (&cache[K, V]{load: load, size: max(size, 0), ttl: ttl, byKey: map[K]*list.Element{}}).get
+}
+
+type cache[K comparable, V any] struct {
+	load func(context.Context, K) (V, error)
+	size int
+	ttl  time.Duration
+
+	// mu guards the entries. byUse has the most recently used one at its front.
+	mu    sync.Mutex
+	byKey map[K]*list.Element
+	byUse list.List
+}
+
+// cacheEntry is one call of load, made with the context of its first caller. The fields after done are set before it is closed.
+type cacheEntry[K comparable, V any] struct {
+	key     K
+	ctx     context.Context
+	done    chan struct{}
+	value   V
+	err     error
+	expires time.Time
+	// abandoned is set if the call has failed after its context had ended. That is no error of the other callers.
+	abandoned bool
+}
+
+func (c *cache[K, V]) get(ctx context.Context, key K) (none V, _ error) {
+	for ctx.Err() == nil {
+		e, isNew := c.entry(ctx, key)
+		if isNew {
+			e.value, e.err = chain.Recovered(func() (V, error) { return c.load(ctx, key) })
+			e.expires, e.abandoned = time.Now().Add(c.ttl), e.err != nil && ctx.Err() != nil
+			close(e.done)
+		}
+		select {
+		case <-e.done:
+		case <-e.ctx.Done():
+		case <-ctx.Done():
+		}
+		if e.loaded() && !e.abandoned {
+			return e.value, e.err
+		}
+	}
+	return none, ctx.Err()
+}
+
+// entry returns the entry of a key. If it is new, the caller must load it.
+func (c *cache[K, V]) entry(ctx context.Context, key K) (_ *cacheEntry[K, V], isNew bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if at := c.byKey[key]; at != nil {
+		if e := at.Value.(*cacheEntry[K, V]); e.usable() {
+			c.byUse.MoveToFront(at)
+			return e, false
+		}
+		c.byUse.Remove(at)
+	}
+	e := &cacheEntry[K, V]{key: key, ctx: ctx, done: make(chan struct{})}
+	if c.byKey[key] = c.byUse.PushFront(e); c.byUse.Len() > c.size {
+		delete(c.byKey, c.byUse.Remove(c.byUse.Back()).(*cacheEntry[K, V]).key)
+	}
+	return e, true
+}
+
+func (e *cacheEntry[K, V]) loaded() bool {
+	select {
+	case <-e.done:
+		return true
+	default:
+		return false
+	}
+}
+
+func (e *cacheEntry[K, V]) usable() bool {
+	wanted := e.ctx.Err() == nil
+	if e.loaded() {
+		return e.err == nil && time.Now().Before(e.expires)
+	}
+	return wanted
+}

@@ -1,0 +1,95 @@
+package holdfast
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/rowcodec"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
+)
+
+// Committed is a batch of output whose checkpoint has completed. If it is delivered again, all its fields are the same.
+type Committed[T any] struct {
+	// ID belongs to no other batch. Use it as an idempotency key.
+	ID string
+	// Sink names a sequence of batches, in which Position rises. A restore, a new version and a rescale each start a new sequence. To
+	// recognize repeated batches, store both in the transaction that writes the values.
+	Sink     string
+	Position uint64
+	Values   []T
+	// Timestamps has the event time of each value, in milliseconds since 1970.
+	Timestamps []int64
+
+	offsets []int64
+	reject  func(i int, reason string)
+}
+
+// ValueID returns an id of value i that no other value has.
+func (b Committed[T]) ValueID(i int) string {
+	if b.offsets == nil { // in a batch that a test has made
+		return fmt.Sprintf("%s/%d", b.ID, i)
+	}
+	return fmt.Sprintf("%s/%d", b.ID, b.offsets[i])
+}
+
+// Reject reports that value i can never be written. If the function then returns nil, the job's action for failed records applies to
+// that value. Reject is safe for concurrent use.
+func (b Committed[T]) Reject(i int, reason string) {
+	if _ = b.Values[i]; b.reject != nil {
+		b.reject(i, reason)
+	}
+}
+
+// SinkCommitted calls write with each batch of the stream's values once their checkpoint has completed. One process of the job gets
+// all batches, one at a time and in order. A batch comes again until write returns nil, and may come again after a crash, so a target
+// that recognizes [Committed.ID] gets each value exactly once.
+//
+// Values wait in the cluster in the encoding of [ToRow], so only their exported fields arrive. The job takes a checkpoint every 10
+// seconds unless it sets an interval.
+func SinkCommitted[T any](s *DataStream[T], uid string, write func(context.Context, Committed[T]) error) {
+	g := s.stream.Graph
+	if write == nil {
+		g.Problem(fmt.Errorf("sink %q needs a function", uid))
+	}
+	chain.SinkTo(s.stream, uid, chain.ConnectorSink{Connector: chain.ProgramConnector, Target: uid}, ToRow[T])
+	g.Nodes[len(g.Nodes)-1].Deliver = func(ctx context.Context, m *simplev1.DeliverResponse) *simplev1.DeliverRequest {
+		rejections, err := chain.Recovered(func() ([]*simplev1.Rejection, error) { return deliver(ctx, m, write) })
+		if err != nil {
+			return &simplev1.DeliverRequest{Failure: shortReason(err.Error())}
+		}
+		return &simplev1.DeliverRequest{Rejections: rejections}
+	}
+}
+
+// deliver calls write with one batch, and returns the values that it has rejected.
+func deliver[T any](ctx context.Context, m *simplev1.DeliverResponse, write func(context.Context, Committed[T]) error) ([]*simplev1.Rejection, error) {
+	records := m.GetRecords()
+	b := Committed[T]{ID: m.GetId(), Sink: m.GetSink(), Position: m.GetPosition(), Timestamps: records.GetTimestamps(), offsets: records.GetOffsets()}
+	for i, row := range slot.Cells(records.GetValues(), int(records.GetCount())) {
+		v, err := rowcodec.Decode[T](row)
+		if err != nil {
+			return nil, fmt.Errorf("decode the value %s: %w", b.ValueID(i), err)
+		}
+		b.Values = append(b.Values, v)
+	}
+	var reasons sync.Map
+	b.reject = func(i int, reason string) { reasons.Store(i, reason) }
+	err := write(ctx, b)
+	var rejections []*simplev1.Rejection
+	for i := range b.Values {
+		if reason, ok := reasons.Load(i); ok {
+			rejections = append(rejections, &simplev1.Rejection{Index: uint32(i), Reason: shortReason(reason.(string))})
+		}
+	}
+	return rejections, err
+}
+
+// shortReason returns text that a message can carry, and that is not empty.
+func shortReason(text string) string {
+	return cmp.Or(strings.ToValidUTF8(text[:min(len(text), 500)], "?"), "no reason was given")
+}

@@ -1,0 +1,111 @@
+package holdfast
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/cursorsource"
+	"github.com/holdfast-io/holdfast/internal/engine/edgecodec"
+)
+
+// CursorSource reads any system that can continue from a cursor, such as an API with pages or a table with rising ids. A checkpoint has
+// all values of a page together with its cursor, or neither. Each value therefore counts exactly once, provided that reading from a
+// cursor again returns the values after it.
+type CursorSource[T any] struct {
+	// Read returns the values after a cursor, which is empty at the beginning. limit says how many values the job would like. Calls for
+	// different splits may be concurrent. An error restarts the job.
+	Read func(ctx context.Context, split, cursor string, limit int) (Page[T], error)
+	// Splits returns the names of the parts that can be read independently: 1 to 1,000, of up to 128 bytes each. After an error it is
+	// called again. If Splits is nil, there is one split, named "all".
+	Splits func(ctx context.Context) ([]string, error)
+	// DiscoveryInterval is how often Splits is called to find new splits. If it is 0, the source ends when all splits have ended.
+	DiscoveryInterval time.Duration
+}
+
+// Page is the result of one read of a [CursorSource].
+type Page[T any] struct {
+	Values []T
+	// Cursor is where the next read continues, in at most 2 KiB. If it is empty, the cursor stays where it was.
+	Cursor string
+	// End reports that the split has no more values. It is never read again.
+	End bool
+	// Wait is the least time until the next read of the split. By default only an empty page is followed by a pause, of one second.
+	Wait time.Duration
+}
+
+// FromCursorSource returns the stream of the values that src reads. T must be a type that can be sent between subtasks without a
+// serializer: see [DataStream.Returns]. The values have no timestamps until [AssignTimestampsAndWatermarks] assigns them.
+//
+// The job takes a checkpoint every 10 seconds unless it sets an interval.
+func FromCursorSource[T any](env *StreamExecutionEnvironment, uid string, src CursorSource[T]) *DataStream[T] {
+	if _, err := edgecodec.New[T](); err != nil {
+		env.job.Problem(fmt.Errorf("the values of source %q cannot be encoded: %w", uid, err))
+	}
+	if src.Read == nil {
+		env.job.Problem(fmt.Errorf("source %q needs a function Read", uid))
+	}
+	p := &pages[T]{CursorSource: src}
+	p.codecs.New = func() any { c, _ := edgecodec.New[T](); return &c }
+	open := func(source.OpenOptions) (cursorsource.Pages, error) { return p, nil }
+	s := FromSource(env, uid, &cursorsource.Source{UID: uid, Discovery: src.DiscoveryInterval, Splits: p.splits, OpenPages: open}, p.decode)
+	s.stream.Node.Original = func(r Record) Record {
+		if v, err := p.decode(r); err == nil {
+			r.Value = chain.Legible(v)
+		}
+		return r
+	}
+	return s
+}
+
+// FromElements returns a bounded stream of the given values, in their order. It is a [CursorSource] with one split, so a job that
+// continues from the state of an earlier run does not read them again.
+func FromElements[T any](env *StreamExecutionEnvironment, uid string, values ...T) *DataStream[T] {
+	return FromCursorSource(env, uid, CursorSource[T]{Read: func(_ context.Context, _, cursor string, limit int) (Page[T], error) {
+		from, _ := strconv.Atoi(cursor) // 0 at the beginning
+		to := min(from+limit, len(values))
+		return Page[T]{Values: values[min(from, to):to], Cursor: strconv.Itoa(to), End: to == len(values)}, nil
+	}})
+}
+
+// pages adapts a CursorSource to the engine, whose batches hold bytes.
+type pages[T any] struct {
+	CursorSource[T]
+	// codecs has values of the type *edgecodec.Codec[T], which only one goroutine may use at a time.
+	codecs sync.Pool
+}
+
+func (p *pages[T]) splits(ctx context.Context) ([]string, error) {
+	if p.Splits == nil {
+		return []string{"all"}, nil
+	}
+	return chain.Recovered(func() ([]string, error) { return p.Splits(ctx) })
+}
+
+// Read implements cursorsource.Pages.
+func (p *pages[T]) Read(ctx context.Context, split string, cursor []byte, limit int, add func([]byte, int64)) (cursorsource.Page, error) {
+	page, err := p.CursorSource.Read(ctx, split, string(cursor), limit)
+	codec, value := p.codecs.Get().(*edgecodec.Codec[T]), []byte{}
+	defer p.codecs.Put(codec)
+	for i := 0; i < len(page.Values) && err == nil; i++ {
+		if value == nil { // the encoding of a nil value
+			value = []byte{}
+		}
+		value, err = codec.Encode(value[:0], page.Values[i])
+		add(value, 0)
+	}
+	return cursorsource.Page{Cursor: []byte(page.Cursor), End: page.End, Wait: page.Wait}, err
+}
+
+func (p *pages[T]) decode(r Record) (T, error) {
+	codec := p.codecs.Get().(*edgecodec.Codec[T])
+	defer p.codecs.Put(codec)
+	return codec.Decode(r.Value)
+}
+
+// Close implements cursorsource.Pages.
+func (p *pages[T]) Close() error { return nil }

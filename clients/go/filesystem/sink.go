@@ -1,0 +1,46 @@
+package filesystem
+
+import (
+	"context"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/clients/go/format"
+	"github.com/holdfast-io/holdfast/clients/go/sink"
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+)
+
+// Sink writes rows to files, exactly once. Its methods return changed copies.
+type Sink struct{ to chain.ConnectorSink }
+
+// NewSink returns a sink that writes files into a directory. Serialize its values with holdfast.ToRow. It can also take dead letters.
+func NewSink(directory string, f format.Format) *Sink {
+	return &Sink{chain.ConnectorSink{Connector: connector, Target: urlOf(directory), Properties: f}}
+}
+
+// With sets any property.
+func (s *Sink) With(property, value string) *Sink { return &Sink{s.to.With(property, value)} }
+
+// PartitionBy writes into a subdirectory for each value of some columns or functions of time, such as "country" and "hour(at)".
+func (s *Sink) PartitionBy(parts ...string) *Sink {
+	return s.With("partition-by", strings.Join(parts, ","))
+}
+
+// WithRollover sets how long rows wait at most before they are written. The default is 5 minutes.
+func (s *Sink) WithRollover(after time.Duration) *Sink {
+	return s.With("sink.rolling-policy.rollover-interval", millis(after))
+}
+
+// WithFileSize sets how many bytes of files are worth writing before the rollover. The default is 128 MiB.
+func (s *Sink) WithFileSize(bytes int64) *Sink {
+	return s.With("sink.rolling-policy.file-size", strconv.FormatInt(bytes, 10))
+}
+
+// Spec implements sink.Sink.
+func (s *Sink) Spec() (sink.Spec, error) { return s.to.Spec() }
+
+// Open implements sink.Sink. It fails, because the nodes write the files.
+func (s *Sink) Open(ctx context.Context, o sink.OpenOptions) (sink.Writer, error) {
+	return s.to.Open(ctx, o)
+}

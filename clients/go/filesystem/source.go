@@ -1,0 +1,91 @@
+// Package filesystem has the source and the sink for files that the nodes read and write, on their disks or in S3. The places must be
+// below the nodes' connector.allowed-roots. A job with either takes a checkpoint every 10 seconds unless it sets an interval.
+//
+// A path without a scheme is a local one, relative to the program's working directory. docs/files.md is the manual.
+package filesystem
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/clients/go/format"
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/engine/rowcodec"
+	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
+)
+
+const connector = "filesystem"
+
+// Source reads the rows of files. Its methods return changed copies.
+type Source struct {
+	paths      []string
+	properties format.Format
+}
+
+// NewSource returns a source that reads a file, all files below a directory, or those that match a pattern such as "data/*.csv". It
+// reads each file once, and ends when it finds no more. Deserialize its records with holdfast.FromRow.
+func NewSource(path string, f format.Format) *Source { return &Source{[]string{urlOf(path)}, f} }
+
+// urlOf returns a path as an absolute URL. If there is none, it returns the path, which the nodes refuse.
+func urlOf(path string) string {
+	absolute, err := filepath.Abs(path)
+	if err != nil || path == "" || strings.Contains(path, "://") {
+		return path
+	}
+	return "file://" + filepath.ToSlash(absolute)
+}
+
+// WithPaths adds more files, directories or patterns.
+func (s *Source) WithPaths(paths ...string) *Source {
+	c := &Source{slices.Clone(s.paths), s.properties}
+	for _, path := range paths {
+		c.paths = append(c.paths, urlOf(path))
+	}
+	return c
+}
+
+// With sets any property, such as "source.splits".
+func (s *Source) With(property, value string) *Source {
+	return &Source{s.paths, s.properties.With(property, value)}
+}
+
+// Watch makes the source look for new files at an interval, and never end.
+func (s *Source) Watch(every time.Duration) *Source {
+	return s.With("source.monitor-interval", millis(every))
+}
+
+func millis(d time.Duration) string { return fmt.Sprintf("%d ms", d.Milliseconds()) }
+
+// WithEventTime takes the timestamp of each record from a column, which has instants or milliseconds since 1970.
+func (s *Source) WithEventTime(column string) *Source { return s.With("event-time", column) }
+
+// ForNodes returns the description of the source for the nodes. holdfast.FromSource calls it with the type of the stream.
+func (s *Source) ForNodes(row reflect.Type) *simplev1.ConnectorSource {
+	p := s.properties
+	if columns := rowcodec.Columns(row); p["format"] == "csv" && p["columns"] == "" && columns != "" {
+		p = p.WithColumns(columns)
+	}
+	return &simplev1.ConnectorSource{Connector: connector, Paths: s.paths, Properties: p}
+}
+
+// Spec implements source.Source.
+func (s *Source) Spec() (source.Spec, error) {
+	return source.Spec{Connector: connector, Topics: s.paths, Properties: s.properties}, nil
+}
+
+var errOnNodes = fmt.Errorf("%w: only the nodes can read a source of package filesystem; pass it to holdfast.FromSource", source.ErrPermanent)
+
+// DiscoverSplits implements source.Source. It fails, because the nodes read the source.
+func (s *Source) DiscoverSplits(context.Context, source.DiscoverOptions) ([]source.Split, error) {
+	return nil, errOnNodes
+}
+
+// Open implements source.Source. It fails, because the nodes read the source.
+func (s *Source) Open(context.Context, source.OpenOptions) (source.Reader, error) {
+	return nil, errOnNodes
+}

@@ -1,0 +1,41 @@
+// Package postgres has the sink for PostgreSQL. The nodes connect to the database and write each row exactly once, so the program needs
+// no driver. A job with this sink takes a checkpoint every 10 seconds unless it sets an interval.
+package postgres
+
+import (
+	"context"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/clients/go/sink"
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+)
+
+// Sink writes rows to a table. Its methods return changed copies.
+type Sink struct{ to chain.ConnectorSink }
+
+// NewSink returns a sink that inserts rows into an existing table. The URL has the form postgres://user@host:5432/database, without a
+// password. Serialize its values with holdfast.ToRow.
+func NewSink(url, table string) *Sink {
+	return &Sink{chain.ConnectorSink{Connector: "postgres", Target: table}.With("url", url)}
+}
+
+// With sets any property, such as "time-zone".
+func (s *Sink) With(property, value string) *Sink { return &Sink{s.to.With(property, value)} }
+
+// WithKey makes the sink upsert by columns that have a unique index. A record with a nil value deletes the row that its key names:
+// see holdfast.ToDelete.
+func (s *Sink) WithKey(columns ...string) *Sink { return s.With("key", strings.Join(columns, ",")) }
+
+// WithChangelog makes a sink with a key take values of the type holdfast.Change, and upsert or delete for each.
+func (s *Sink) WithChangelog() *Sink { return s.With("changelog", "true") }
+
+// WithPassword names a secret of the nodes: ${env:HOLDFAST_SECRET_NAME} or ${file:NAME}.
+func (s *Sink) WithPassword(reference string) *Sink { return s.With("password", reference) }
+
+// Spec implements sink.Sink.
+func (s *Sink) Spec() (sink.Spec, error) { return s.to.Spec() }
+
+// Open implements sink.Sink. It fails, because the nodes write the rows.
+func (s *Sink) Open(ctx context.Context, o sink.OpenOptions) (sink.Writer, error) {
+	return s.to.Open(ctx, o)
+}

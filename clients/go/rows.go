@@ -1,0 +1,102 @@
+package holdfast
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"time"
+
+	"github.com/holdfast-io/holdfast/clients/go/sink"
+	"github.com/holdfast-io/holdfast/internal/engine/rowcodec"
+)
+
+// FromRow is the [Deserializer] for files, and for Kafka topics with a format. It works like [JSON], but a numeric field also takes a
+// decimal, NaN or an infinity, which rows have as text.
+//
+// Use json.Number for decimals that must keep their digits, time.Time for instants, and strings for dates and local times. In a
+// map[string]any, all numbers are json.Number.
+func FromRow[T any](r Record) (v T, err error) {
+	if r.Value == nil {
+		return v, errors.New("expected a row, but the record has no value; if the topic has tombstones, handle them in your own deserializer")
+	}
+	return rowcodec.Decode[T](r.Value)
+}
+
+// ToRow is the [Serializer] for files, PostgreSQL, and Kafka topics with a format. It works like [JSONSerializer], but also writes NaN
+// and the infinities. A field that is left out takes its column's default in an insert, and keeps its column in an upsert.
+func ToRow[T any](value T, r *sink.Record) (err error) {
+	r.Value, err = rowcodec.Append(r.Value, value)
+	return err
+}
+
+// ToDelete is the [Serializer] for the deletion of a row in a sink with a key. key has the key columns.
+func ToDelete[K any](key K, r *sink.Record) (err error) {
+	r.Value = nil
+	r.Key, err = rowcodec.Append(nil, key)
+	return err
+}
+
+// Optional is a field of a row that may be absent, which differs from null. Debezium leaves out large values that an update has not
+// changed. Give the field the option omitzero, so that it stays absent:
+//
+//	Notes holdfast.Optional[*string] `json:"notes,omitzero"`
+type Optional[T any] struct {
+	Value   T
+	Present bool
+}
+
+// MarshalJSON implements json.Marshaler.
+func (o Optional[T]) MarshalJSON() ([]byte, error) {
+	if !o.Present {
+		return nil, errors.New("an absent holdfast.Optional has no JSON; give its field the option omitzero")
+	}
+	return rowcodec.Append(nil, o.Value)
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (o *Optional[T]) UnmarshalJSON(b []byte) (err error) {
+	o.Value, err = rowcodec.Decode[T](b)
+	o.Present = true
+	return err
+}
+
+// ValueType returns the type from which format.ColumnsOf derives the column.
+func (Optional[T]) ValueType() reflect.Type { return reflect.TypeFor[T]() }
+
+// ChangeOp says what has happened to a row, with Debezium's letters.
+type ChangeOp string
+
+// The kinds of changes. ChangeRead is a row of the initial snapshot.
+const (
+	ChangeCreate ChangeOp = "c"
+	ChangeUpdate ChangeOp = "u"
+	ChangeDelete ChangeOp = "d"
+	ChangeRead   ChangeOp = "r"
+)
+
+// Change is a change of a row in a database. A source with format.Debezium has such values, and a PostgreSQL sink with WithChangelog
+// takes them.
+type Change[T any] struct {
+	Op ChangeOp `json:"op"`
+	// Key is a row of the key columns.
+	Key json.RawMessage `json:"key"`
+	// Before may be nil or have only the key. After is nil for a deletion.
+	Before *T        `json:"before"`
+	After  *T        `json:"after"`
+	Time   time.Time `json:"time"`
+}
+
+// ChangesAsTable turns changes into the table of a [TableJoin] or [TableJoinAsOf]. key returns the primary key of a row.
+func ChangesAsTable[K Key, T any](changes *DataStream[Change[T]], uid string, key func(T) K) *DataStream[TableRow[K, T]] {
+	return Map(changes, uid, MapFunc[Change[T], TableRow[K, T]](func(c Change[T]) (update TableRow[K, T], err error) {
+		row := cmp.Or(c.After, c.Before)
+		if row == nil {
+			if row, err = rowcodec.Decode[*T](c.Key); err != nil || row == nil {
+				return update, errors.Join(fmt.Errorf("a change of the kind %q has neither a row nor a usable key", c.Op), err)
+			}
+		}
+		return TableRow[K, T]{Key: key(*row), Value: c.After}, nil
+	}))
+}
