@@ -1,6 +1,9 @@
 package rows
 
 import (
+	"encoding/binary"
+	"errors"
+	"fmt"
 	"io"
 	"strconv"
 	"time"
@@ -17,11 +20,59 @@ func (s Settings) Converter() *Converter {
 	return &Converter{Zone: s.Zone, IgnoreUnknown: s.UnknownFields == "ignore"}
 }
 
+// FileSettings are the properties of every file format that has columns.
+type FileSettings struct {
+	Columns Columns `key:"columns" doc:"Names and types in Flink's SQL notation. A source reads only these columns, and converts them."`
+	Settings
+}
+
 // File is a file to read. Text is read in order, 256 KiB at a time.
 type File struct {
 	io.ReaderAt
 	Name string // for messages
 	Size int64
+}
+
+// ReadFull fills b from the offset, which with b must lie within Size. Its error is never io.EOF.
+func (f File) ReadFull(b []byte, offset int64) error {
+	if len(b) == 0 {
+		return nil
+	}
+	n, err := f.ReadAt(b, offset)
+	if n == len(b) {
+		return nil
+	}
+	if err == nil || errors.Is(err, io.EOF) {
+		err = io.ErrUnexpectedEOF
+	}
+	return fmt.Errorf("reading %s: %w", f.Name, err)
+}
+
+// AppendPosition appends the position of a Reader: a version, then numbers that are not negative.
+func AppendPosition(dst []byte, numbers ...int64) []byte {
+	dst = append(dst, positionVersion)
+	for _, n := range numbers {
+		dst = binary.AppendUvarint(dst, uint64(n))
+	}
+	return dst
+}
+
+const positionVersion = 1
+
+// ParsePosition is the reverse of AppendPosition. An empty position leaves the numbers as they are.
+func ParsePosition(position []byte, numbers ...*int64) error {
+	if len(position) == 0 {
+		return nil
+	}
+	rest, ok := position[1:], position[0] == positionVersion
+	for _, number := range numbers {
+		n, size := binary.Uvarint(rest)
+		*number, rest, ok = int64(n), rest[max(size, 0):], ok && size > 0 && int64(n) >= 0
+	}
+	if !ok || len(rest) > 0 {
+		return Mismatched("the position in the checkpoint is of another format; keep the format until the file is finished")
+	}
+	return nil
 }
 
 // Place says where in a file a record begins.

@@ -1,0 +1,132 @@
+package csv
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
+)
+
+var (
+	// datePattern has the first part of a date, its separator, the other two parts, and the time.
+	datePattern = regexp.MustCompile(`(?i)^(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? )?` +
+		`(\d{1,4}|[a-z]{3,9})(?:st|nd|rd|th)?([-/. ]) ?(\d{1,2}|[a-z]{3,9})(?:st|nd|rd|th)?[-/., ] ?(\d{1,4})(?:(?:T|,? +)(.+))?$`)
+	compactDate  = regexp.MustCompile(`^((?:19|20)\d\d)()(\d\d)(\d\d)(?:[T ](.+))?$`)
+	clockPattern = regexp.MustCompile(`(?i)^(\d{1,2})(:\d\d(?::\d\d(?:[.,]\d+)?)?)(?:[ \x{202f}]?([ap])\.?m\.?)?(.*)$`)
+
+	errAmbiguousDate = rows.Reject("the day and the month could be in either order; set date-order to DMY or MDY")
+	errShortYear     = rows.Reject("the year has two digits; write four, or set date-order to read it as 1969 to 2068")
+	errNumberAsDate  = rows.Reject("expected a date or time, got a number, whose unit is unknown; format the cells as dates, or declare a column of numbers")
+)
+
+// dateOrderOf returns the order that the dates with a day above 12 agree on, or "".
+func dateOrderOf(cells []string) string {
+	var dayFirst, monthFirst bool
+	for _, cell := range cells {
+		if strings.IndexAny(cell, "-/. ") > 2 {
+			continue
+		}
+		if m := datePattern.FindStringSubmatch(cell); m != nil && len(m[4]) == 4 {
+			a, b := number(m[1]), number(m[3])
+			dayFirst, monthFirst = dayFirst || a > 12 && b > 0 && b <= 12, monthFirst || b > 12 && a > 0 && a <= 12
+		}
+	}
+	switch {
+	case dayFirst == monthFirst:
+		return ""
+	case dayFirst:
+		return "DMY"
+	}
+	return "MDY"
+}
+
+// number returns the value of digits, or 0.
+func number(digits string) int {
+	n, _ := strconv.Atoi(digits)
+	return n
+}
+
+// monthNamed returns the month with the English name or abbreviation, or 0.
+func monthNamed(name string) int {
+	for month := time.January; month <= time.December; month++ {
+		if full := month.String(); len(name) <= len(full) && strings.EqualFold(full[:len(name)], name) {
+			return int(month)
+		}
+	}
+	return 0
+}
+
+func (r *reader) appendTime(dst []byte, c *column, text []byte) ([]byte, error) {
+	converted, err := r.appendText(dst, c, text)
+	if err == nil {
+		return converted, nil
+	}
+	s := string(text)
+	if c.Type.Kind == rows.Time {
+		return r.appendText(dst, c, []byte(isoClock(s)))
+	}
+	m := datePattern.FindStringSubmatch(s)
+	if m == nil {
+		m = compactDate.FindStringSubmatch(s)
+	}
+	if m == nil && looksNumeric(s) {
+		return dst, errNumberAsDate
+	} else if m == nil {
+		return dst, err
+	}
+	iso, err := r.isoDate([3]string{m[1], m[3], m[4]}, m[2], c.dateOrder)
+	if err != nil {
+		return dst, err
+	}
+	if m[5] != "" {
+		iso += "T" + isoClock(m[5])
+	}
+	return r.appendText(dst, c, []byte(iso))
+}
+
+// isoDate puts the parts of a date in the order of ISO 8601. The converter validates the result.
+func (r *reader) isoDate(parts [3]string, separator, order string) (string, error) {
+	switch a, b := number(parts[0]), number(parts[1]); {
+	case monthNamed(parts[0]) > 0:
+		order = "MDY"
+	case len(parts[0]) == 4:
+		order = "YMD"
+	case len(parts[2]) == 4 && monthNamed(parts[1]) > 0:
+		order = "DMY"
+	case order != "":
+	case a > 12 || a == b || separator == "." || len(parts[2]) != 4:
+		order = "DMY"
+	case b > 12:
+		order = "MDY"
+	default:
+		return "", errAmbiguousDate
+	}
+	part := func(letter string) string { return parts[strings.Index(order, letter)] }
+	year := part("Y")
+	if short, err := time.Parse("06", year); err == nil && r.DateOrder == "" {
+		return "", errShortYear
+	} else if err == nil {
+		year = strconv.Itoa(short.Year())
+	}
+	return fmt.Sprintf("%s-%02d-%02d", year, cmp.Or(number(part("M")), monthNamed(part("M"))), number(part("D"))), nil
+}
+
+// isoClock turns 1:05 PM into 13:05. It returns any other text unchanged.
+func isoClock(s string) string {
+	m := clockPattern.FindStringSubmatch(s)
+	if m == nil || m[3] != "" && number(m[1]) > 12 {
+		return s
+	}
+	hour := number(m[1])
+	if m[3] != "" {
+		hour %= 12
+	}
+	if strings.EqualFold(m[3], "p") {
+		hour += 12
+	}
+	return fmt.Sprintf("%02d%s%s", hour, m[2], m[4])
+}

@@ -1,0 +1,150 @@
+package csv
+
+import (
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+
+	"golang.org/x/text/unicode/norm"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
+	"github.com/holdfast-io/holdfast/internal/rows/textfile"
+)
+
+// searched is the number of records among which the header and the delimiter are searched.
+const searched = 100
+
+// record is a record at the start of a file.
+type record struct {
+	cells      []string // without the empty ones at the end
+	width      int      // with them
+	start, end int
+	afterBlank bool
+}
+
+var looksNumeric = regexp.MustCompile(`^[-+]?\d[\d.,]*$`).MatchString
+
+func (r record) hasNumber() bool { return slices.ContainsFunc(r.cells, looksNumeric) }
+
+// sample returns the first records that have a value. One that does not parse has no cells.
+func (s *splitter) sample(head []byte, eof bool, limit int) (records []record) {
+	for start, afterBlank := 0, false; start < len(head) && len(records) < limit; {
+		n, err := s.split(head[start:], eof)
+		if errors.Is(err, errMore) {
+			break
+		}
+		if err != nil {
+			if _, n = textfile.FirstLine(head[start:], eof); n < 0 {
+				break
+			}
+			s.fields = nil
+		}
+		r, used := record{width: len(s.fields), start: start, end: start + n, afterBlank: afterBlank}, 0
+		for i, f := range s.fields {
+			if r.cells = append(r.cells, strings.TrimSpace(string(f.text))); r.cells[i] != "" {
+				used = i + 1
+			}
+		}
+		if r.cells, start, afterBlank = r.cells[:used], r.end, used == 0 && err == nil; !afterBlank {
+			records = append(records, r)
+		}
+	}
+	return records
+}
+
+// layout is one way to read the start of a file.
+type layout struct {
+	*splitter
+	records []record
+	header  int // index in records
+	score   int
+}
+
+// findLayout returns the layout with the delimiter that fits best. It has no records if the file has no values.
+func (f *Format) findLayout(head []byte, eof bool, delimiters []byte) (best layout, err error) {
+	var rival byte
+	for i, delimiter := range delimiters {
+		l := layout{splitter: f.newSplitter(delimiter)}
+		if l.records = l.sample(head, eof, searched); len(l.records) == 0 && (eof || !f.Header) {
+			return l, nil
+		}
+		if f.rate(&l); i == 0 || l.score > best.score {
+			best, rival = l, 0
+		} else if l.score == best.score && l.score > 0 {
+			rival = delimiter
+		}
+	}
+	switch {
+	case len(best.records) == 0:
+		err = rows.Mismatched("no header ends within the first %d KiB", textfile.HeadSize>>10)
+	case f.Header && f.Columns != nil && best.score == 0:
+		err = rows.Mismatched("found no header with any of the columns %s; check their names, set csv.field-delimiter or encoding, "+
+			"or set csv.header to false if the file has no header", strings.Join(f.Columns.Names(), ", "))
+	case rival != 0 && best.records[best.header].width > 1:
+		err = rows.Mismatched("both %q and %q could separate the fields; set csv.field-delimiter", best.delimiter, rival)
+	case f.Columns == nil && best.records[0].cells == nil:
+		err = rows.Mismatched("in the first line, %v; correct it, or set csv.skip-lines", errAfterQuote)
+	case f.Columns == nil && f.Read.SkipLines < 0:
+		best.header, err = headerByShape(best.records)
+	}
+	return best, err
+}
+
+// rate scores a layout by the declared names in its best header, or else by how many records have the usual width.
+func (f *Format) rate(l *layout) {
+	if !f.Header || f.Columns == nil {
+		width, count := mostCommon(l.records, func(r record) int { return r.width })
+		if width > 1 && (f.Columns == nil || width == len(f.Columns)) {
+			l.score = count
+		}
+		return
+	}
+	declared := map[string]bool{}
+	for _, c := range f.Columns {
+		declared[rows.Fold(norm.NFC.String(c.Name))] = true
+	}
+	for i, r := range l.records {
+		found := map[string]bool{}
+		for _, cell := range r.cells {
+			if name := rows.Fold(norm.NFC.String(cell)); declared[name] {
+				found[name] = true
+			}
+		}
+		if len(found) > l.score {
+			l.score, l.header = len(found), i
+		}
+		if f.Read.SkipLines >= 0 || l.score == len(declared) {
+			return
+		}
+	}
+}
+
+// mostCommon returns the measure that most records have, and their number. Of equally common ones it takes the first.
+func mostCommon(records []record, measure func(record) int) (common, count int) {
+	counts := map[int]int{}
+	for _, r := range records {
+		counts[measure(r)]++
+	}
+	for _, r := range records {
+		if counts[measure(r)] > count {
+			common, count = measure(r), counts[measure(r)]
+		}
+	}
+	return common, count
+}
+
+// headerByShape finds the header when no names are declared. It skips narrower lines above a table only if they are
+// clearly a title: an empty row follows them, or the header is the last line without numbers.
+func headerByShape(records []record) (int, error) {
+	usual, _ := mostCommon(records, func(r record) int { return len(r.cells) })
+	i := slices.IndexFunc(records, func(r record) bool { return len(r.cells) >= max(usual, 1) })
+	header, next := records[i], records[min(i+1, len(records)-1)]
+	certain := i == 0 || !header.hasNumber() && (header.afterBlank || len(records[i-1].cells) == 1 && next.hasNumber())
+	groupNames := slices.Contains(header.cells[1:], "") && !slices.Contains(next.cells, "") && !next.hasNumber()
+	if !certain || groupNames || looksNumeric(header.cells[0]) {
+		return 0, rows.Mismatched("the first line does not look like the header of the lines below it; declare the columns, " +
+			"or set csv.skip-lines to the number of lines above the header, and csv.field-delimiter")
+	}
+	return i, nil
+}

@@ -1,0 +1,143 @@
+package csv
+
+import (
+	"bytes"
+	"regexp"
+	"strings"
+
+	"golang.org/x/text/unicode/norm"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
+)
+
+// numberStyle is a file's decimal separator, 0 if it is unknown, and how certain that is.
+type numberStyle struct {
+	separator byte
+	certainty int
+}
+
+const (
+	assumed  = iota // nothing speaks against the point: 1.234 has a fraction, but 1,234 is ambiguous
+	observed        // other values show it
+	declared        // by decimal-separator: the other one is never accepted
+)
+
+var (
+	// Groups have three digits, or two before the last group as in India.
+	withPoint = regexp.MustCompile(`^[-+]?(\d*|[1-9]\d{0,2}([,' ]\d{2,3})*[,' ]\d{3})(\.\d*)?([eE][-+]?\d+)?$`)
+	withComma = regexp.MustCompile(`^[-+]?(\d*|[1-9]\d{0,2}([.' ]\d{3})+)(,\d*)?([eE][-+]?\d+)?$`)
+	notFinite = regexp.MustCompile(`(?i)^(nan|[-+]?inf(inity)?)$`)
+
+	fromPoint   = strings.NewReplacer(",", "", "'", "", " ", "")
+	fromComma   = strings.NewReplacer(".", "", "'", "", " ", "", ",", ".")
+	typographic = strings.NewReplacer("−", "-", "’", "'")
+
+	errAmbiguousNumber = rows.Reject("the point or comma could mark decimals or thousands; set decimal-separator")
+	errOtherSeparator  = rows.Reject("the number does not fit decimal-separator")
+	errNoNumber        = rows.Reject("expected a number without a unit or other text; if the text means null, set csv.null-literal")
+)
+
+func numberStyleOf(cells []string, delimiter byte) numberStyle {
+	var points, commas bool
+	for _, cell := range cells {
+		if strings.ContainsAny(cell, ".,") {
+			cell = tidyNumber(cell)
+			point, comma := withPoint.MatchString(cell), withComma.MatchString(cell)
+			points, commas = points || point && !comma, commas || comma && !point
+		}
+	}
+	switch {
+	case points && !commas:
+		return numberStyle{'.', observed}
+	case commas && !points:
+		return numberStyle{',', observed}
+	case commas || delimiter == ';': // spreadsheets write semicolons where the comma marks decimals
+		return numberStyle{}
+	}
+	return numberStyle{'.', assumed}
+}
+
+// tidyNumber replaces typographic characters, and the minus signs of accounting: (5) and 5-.
+func tidyNumber(s string) string {
+	s = typographic.Replace(strings.Map(func(r rune) rune {
+		if r >= '！' && r <= '～' || r == '\u00a0' || r == '\u202f' || r == '\u2009' { // full width, and narrow spaces
+			return rune(norm.NFKC.String(string(r))[0])
+		}
+		return r
+	}, s))
+	if len(s) > 2 && s[0] == '(' && s[len(s)-1] == ')' {
+		return "-" + s[1:len(s)-1]
+	}
+	if number, ok := strings.CutSuffix(s, "-"); ok {
+		return "-" + number
+	}
+	return s
+}
+
+// respell returns the number with a decimal point and without groups.
+func (style numberStyle) respell(s string) (string, error) {
+	s = tidyNumber(s)
+	point, comma := withPoint.MatchString(s), withComma.MatchString(s)
+	if !point && !comma || !strings.ContainsAny(s, "0123456789") {
+		if notFinite.MatchString(s) {
+			return s, nil
+		}
+		return "", errNoNumber
+	}
+	if ambiguous := point && comma && strings.ContainsAny(s, ".,"); ambiguous || style.certainty == declared {
+		if style.separator == 0 || style.certainty == assumed && strings.Contains(s, ",") {
+			return "", errAmbiguousNumber
+		}
+		point, comma = point && style.separator == '.', comma && style.separator == ','
+	}
+	switch {
+	case point:
+		return fromPoint.Replace(s), nil
+	case comma:
+		return fromComma.Replace(s), nil
+	}
+	return "", errOtherSeparator
+}
+
+// shape counts the digits around the separator of a number such as -12.50. For any other spelling, whole is 0.
+func shape(text []byte, separator byte) (whole, fraction int) {
+	if text[0] == '-' {
+		text = text[1:]
+	}
+	whole = len(text)
+	for i, c := range text {
+		if c-'0' <= 9 {
+			continue
+		}
+		if c != separator || c == 0 || fraction > 0 || i == len(text)-1 {
+			return 0, 0
+		}
+		whole, fraction = i, len(text)-i-1
+	}
+	return whole, fraction
+}
+
+func (r *reader) appendNumber(dst []byte, c *column, text []byte) ([]byte, error) {
+	whole, fraction := shape(text, r.numbers.separator)
+	if whole == 0 {
+		number, err := r.numbers.respell(string(text))
+		if err != nil {
+			return dst, err
+		}
+		return r.appendText(dst, c, []byte(number))
+	}
+	if fraction > 0 && r.numbers.separator == ',' {
+		r.scratch = appendQuoted(r.scratch[:0], text)
+		r.scratch[len(text)-fraction] = '.'
+		return c.normalize(dst, r.scratch)
+	}
+	// Most numbers are written as a row has them, and are copied.
+	switch t := &c.Type; {
+	case whole > 1 && text[0] == '0' || bytes.HasPrefix(text, []byte("-0")) || whole > 18:
+	case fraction == 0 && (t.Kind == rows.BigInt || t.Kind == rows.Int && whole <= 9), fraction > 0 && t.Kind == rows.Double:
+		return append(dst, text...), nil
+	case t.Kind == rows.Decimal && (t.Precision == 0 || fraction == t.Scale && whole+fraction <= t.Precision):
+		return appendQuoted(dst, text), nil
+	}
+	return r.appendText(dst, c, text)
+}

@@ -1,0 +1,267 @@
+package csv
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/text/unicode/norm"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
+	"github.com/holdfast-io/holdfast/internal/rows/textfile"
+)
+
+type reader struct {
+	*textfile.Input
+	*splitter
+	format       *Format
+	header       []byte // its line, if it has several names
+	named, width int    // fields up to the last one with a name, and all fields
+	columns      []column
+	numbers      numberStyle
+	row, scratch []byte
+}
+
+// column is a field that goes into the row.
+type column struct {
+	rows.Column
+	index     int
+	label     []byte
+	normalize rows.Normalizer
+	dateOrder string
+}
+
+// NewReader implements rows.FileFormat. The layout depends only on the start of the file, so a reader that resumes finds the same.
+func (f *Format) NewReader(file rows.File, position []byte) (rows.Reader, error) {
+	in, err := textfile.Open(file, f.Read.ReadSettings)
+	if err != nil {
+		return nil, err
+	}
+	r := &reader{Input: in, format: f}
+	if err = r.readHead(); err == nil {
+		err = in.Resume(position)
+	}
+	if err == nil {
+		return r, nil
+	}
+	in.Close()
+	if _, ok := errors.AsType[*rows.Mismatch](err); ok {
+		err = rows.Mismatched("%s: %v", file.Name, err)
+	}
+	return nil, err
+}
+
+// excelSeparator matches the first line that tells Excel the delimiter.
+var excelSeparator = regexp.MustCompile(`^"?(?i:sep)=([\t -~])"?(?:\r\n|\r|\n)`)
+
+// skipPreamble consumes the lines before the table, and returns the possible delimiters.
+func (r *reader) skipPreamble() ([]byte, error) {
+	for i := 0; i < r.format.Read.SkipLines && (len(r.Data) > 0 || !r.EOF); i++ {
+		if _, err := r.Line(); errors.Is(err, rows.ErrTooLarge) {
+			continue
+		} else if err != nil && !errors.Is(err, io.EOF) {
+			return nil, err
+		}
+	}
+	delimiters := []byte(",;\t|")
+	if match := excelSeparator.FindSubmatch(r.Data); match != nil {
+		delimiters = slices.Clone(match[1])
+		r.Take(len(match[0]), 1)
+	}
+	if r.format.Delimiter != 0 {
+		delimiters = []byte{r.format.delimiter()}
+	}
+	if len(r.Data) < textfile.HeadSize {
+		return delimiters, r.More()
+	}
+	return delimiters, nil
+}
+
+func (r *reader) readHead() error {
+	delimiters, err := r.skipPreamble()
+	if err != nil {
+		return err
+	}
+	head, eof := r.Data[:min(len(r.Data), textfile.HeadSize)], r.EOF && len(r.Data) <= textfile.HeadSize
+	l, err := r.format.findLayout(head, eof, delimiters)
+	if r.splitter = l.splitter; err != nil || r.format.Header && len(l.records) == 0 {
+		return err
+	}
+	header := record{cells: r.format.Columns.Names(), width: len(r.format.Columns)}
+	if r.format.Header {
+		header = l.records[l.header]
+	}
+	if r.named, r.width = len(header.cells), header.width; r.named > 1 {
+		r.header = slices.Clone(head[header.start:header.end])
+	}
+	if err := r.chooseColumns(header.cells); err != nil {
+		return err
+	}
+	r.Take(header.end, textfile.CountLines(head[:header.end]))
+	if r.format.Columns != nil {
+		r.learnSpellings(r.sample(head[header.end:], eof, len(head)))
+	}
+	return nil
+}
+
+func (r *reader) chooseColumns(names []string) error {
+	if !utf8.ValidString(strings.Join(names, ",")) {
+		return rows.Mismatched("in the header, %v", textfile.ErrEncoding)
+	}
+	s := r.format.FileSettings
+	declared := s.Columns.Names()
+	for i, name := range names {
+		if name == "" { // as pandas writes its index
+			names[i] = fmt.Sprint("column", i+1)
+		} else if !slices.Contains(declared, name) {
+			names[i] = norm.NFC.String(name)
+		}
+		if len(declared) == 0 {
+			s.Columns = append(s.Columns, rows.Column{Name: names[i], Type: rows.Type{Kind: rows.String}})
+		}
+	}
+	indexes, err := s.Match(names)
+	converter := &rows.Converter{Zone: s.Zone, IgnoreUnknown: true}
+	for i, index := range indexes {
+		if c := s.Columns[i]; index >= 0 {
+			r.columns = append(r.columns, column{c, index, rows.Label(c.Name), converter.Normalizer(&c.Type), r.DateOrder})
+		}
+	}
+	return err
+}
+
+// learnSpellings lets the values that can be read in only one way decide how the others are read.
+func (r *reader) learnSpellings(records []record) {
+	var numbers []string
+	for i := range r.columns {
+		c := &r.columns[i]
+		var cells []string
+		for _, rec := range records {
+			if rec.width == r.width && c.index < len(rec.cells) {
+				cells = append(cells, rec.cells[c.index])
+			}
+		}
+		if kind := c.Type.Kind; kind.Numeric() {
+			numbers = append(numbers, cells...)
+		} else if c.dateOrder == "" && (kind == rows.Date || kind == rows.Timestamp || kind == rows.Instant) {
+			c.dateOrder = dateOrderOf(cells)
+		}
+	}
+	if r.numbers = (numberStyle{byte(r.format.DecimalSeparator), declared}); r.numbers.separator == 0 {
+		r.numbers = numberStyleOf(numbers, r.delimiter)
+	}
+}
+
+func (r *reader) Next() ([]byte, error) {
+	for len(r.Data) > 0 || !r.EOF {
+		n, err := r.split(r.Data, r.EOF)
+		if err != nil {
+			if err = r.moreOrFail(err); err != nil {
+				return nil, err
+			}
+		} else if record := r.Take(n, r.lines); !r.blank() {
+			err := r.convert(record)
+			return r.Result(record, r.row, err)
+		}
+	}
+	return nil, io.EOF
+}
+
+// moreOrFail reads more text if the record needs it. Otherwise it fails only the record's first line, so that a stray
+// quote does not swallow the rows after it.
+func (r *reader) moreOrFail(cause error) error {
+	if errors.Is(cause, errMore) {
+		if err := r.More(); !errors.Is(err, rows.ErrTooLarge) {
+			return err
+		}
+		cause = rows.Reject("a quote is not closed within 16 MiB")
+	}
+	line, err := r.Line()
+	if err != nil {
+		return err
+	}
+	return r.Failed(line, cause)
+}
+
+func (r *reader) convert(record []byte) (err error) {
+	if n := len(r.fields); n < r.named || n > r.width || slices.ContainsFunc(r.fields[r.named:], func(f field) bool { return len(f.text) > 0 }) {
+		return rows.Reject("expected %d fields separated by %q, got %d", r.named, r.delimiter, n)
+	}
+	if bytes.Equal(bytes.TrimPrefix(record, []byte("\uFEFF")), r.header) {
+		return rows.Reject("the line repeats the header")
+	}
+	row := append(r.row[:0], '{')
+	for i := range r.columns {
+		c := &r.columns[i]
+		if row, err = r.appendField(append(row, c.label...), c, &r.fields[c.index]); err != nil {
+			if errors.Is(err, rows.ErrNotUTF8) {
+				err = textfile.ErrEncoding
+			}
+			return rows.InColumn(c.Name, err)
+		}
+		row = append(row, ',')
+	}
+	r.row = rows.Close(row, '}')
+	return nil
+}
+
+func (r *reader) appendField(dst []byte, c *column, f *field) ([]byte, error) {
+	text, kind := f.text, c.Type.Kind
+	switch {
+	case !f.quoted && (len(text) == 0 || string(text) == r.format.Null):
+		return c.normalize(dst, nil)
+	case kind == rows.String && c.Type.Precision == 0 && f.plain:
+		return appendQuoted(dst, text), nil
+	case kind == rows.String && c.Type.Precision == 0:
+		return rows.AppendText(dst, text)
+	case kind == rows.String || kind == rows.Bytes:
+		return r.appendText(dst, c, text)
+	}
+	switch text = bytes.TrimSpace(text); {
+	case len(text) == 0:
+		return c.normalize(dst, nil)
+	case kind.Numeric():
+		return r.appendNumber(dst, c, text)
+	case kind == rows.Boolean:
+		return appendBoolean(dst, text)
+	case kind >= rows.Date && kind <= rows.Instant:
+		return r.appendTime(dst, c, text)
+	case kind != rows.UUID:
+		if v, err := rows.ParseValue(text); err == nil {
+			return c.normalize(dst, v)
+		}
+	}
+	return r.appendText(dst, c, text)
+}
+
+func appendQuoted(dst, plain []byte) []byte { return append(append(append(dst, '"'), plain...), '"') }
+
+// appendText converts text as if a row had it in a JSON string.
+func (r *reader) appendText(dst []byte, c *column, text []byte) (_ []byte, err error) {
+	if r.scratch, err = rows.AppendText(r.scratch[:0], text); err != nil {
+		return dst, err
+	}
+	return c.normalize(dst, r.scratch)
+}
+
+func appendBoolean(dst, text []byte) ([]byte, error) {
+	lower := make([]byte, 0, 8)
+	for _, c := range text[:min(len(text), cap(lower))] {
+		if c >= 'A' {
+			c |= 0x20
+		}
+		lower = append(lower, c)
+	}
+	switch string(lower) {
+	case "true", "t", "yes", "y", "1":
+		return append(dst, "true"...), nil
+	case "false", "f", "no", "n", "0":
+		return append(dst, "false"...), nil
+	}
+	return dst, rows.Reject("expected true or false, yes or no, 1 or 0")
+}

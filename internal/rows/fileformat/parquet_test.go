@@ -1,0 +1,85 @@
+package fileformat
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/rows/rowstest"
+)
+
+func TestParquet_GoldenInBothDirections(t *testing.T) {
+	columns, golden := rowstest.Golden(t)
+	for codec, want := range map[string][]string{"gzip": golden, "snappy": slices.Repeat(golden, 120)} { // repeats get dictionaries
+		path := save(t, "golden.parquet", write(t, "parquet&parquet.compression="+codec+"&columns="+columns, want))
+		rowstest.Equal(t, "pyarrow", rowstest.Arrow(t, path), want)
+		rowstest.Equal(t, "DuckDB", rowstest.DuckDB(t, "from read_parquet(?)", path), want)
+		for _, theirs := range rowstest.Python(t, "testdata/rewrite.py", path) {
+			rowstest.Equal(t, theirs, read(source(t, "parquet"), load(t, theirs), 253), want)
+		}
+	}
+}
+
+func TestParquet_StatisticsAreThoseOfArrow(t *testing.T) {
+	columns, golden := rowstest.Golden(t)
+	different := rowstest.Python(t, `import io, sys, pyarrow.parquet as pq
+for path in sys.argv[1:]:
+    pq.write_table(pq.read_table(path), theirs := io.BytesIO(), store_decimal_as_integer=True)
+    for a, b in zip(*(pq.read_metadata(f).row_group(0).to_dict()["columns"] for f in (path, theirs))):
+        if repr(a["statistics"]) != repr(b["statistics"]): print(a["path_in_schema"], a["statistics"]["min"])`,
+		save(t, "golden", write(t, "parquet&columns="+columns, golden)), save(t, "orders", write(t, "parquet"+orderColumns, orders(45000))))
+	rowstest.Equal(t, "only a column with NaN has no bounds", different, []string{"single None"})
+}
+
+func TestParquet_FullDictionaryContinuesPlain(t *testing.T) {
+	var want []string
+	for i := range 9000 {
+		want = append(want, fmt.Sprintf(`{"a":"%0500d","b":null}`, i/3))
+	}
+	data := write(t, "parquet&columns=a STRING, b INT", want)
+	rowstest.Equal(t, "pyarrow", rowstest.Arrow(t, save(t, "f.parquet", data)), want)
+	rowstest.Equal(t, "ours", read(source(t, "parquet"), data, 9999), want)
+}
+
+func TestParquet_DeclaredColumns(t *testing.T) {
+	data := string(write(t, "parquet&columns=X INT, A ARRAY<BYTES>, B STRING", []string{`{"A":["/w==","aGk="],"B":"1"}`, `{"A":["aGk="],"B":"2"}`, `{"B":"x"}`}))
+	expect(t, []string{"parquet&columns=a ARRAY<STRING>, b INT, c INT", data, "row 1: column a: the text is not valid", `{"a":["hi"],"b":2}`, "row 3: column b"}, 9)
+	expect(t, []string{"parquet&columns=c INT", data, "none of the columns"}, 9)
+	expect(t, []string{"parquet", strings.Replace(data, "hi", "ho", 1), "wrong checksum"}, 9)
+}
+
+func TestPublic_Parquet(t *testing.T) {
+	// The reason for each part of a name. The checksums are wrong on purpose.
+	refusals := map[string]string{".encrypted": "encrypted", "corrupt-checksum": "wrong checksum", "large_string_map": "larger than 256 MiB"}
+	counts := map[string]int{}
+	for _, path := range rowstest.PublicFiles(t, "parquet/*.parquet*") {
+		t.Run(filepath.Base(path), func(t *testing.T) {
+			got := read(source(t, "parquet"), load(t, path), 3001)
+			for part, reason := range refusals {
+				if strings.Contains(t.Name(), part) {
+					if counts[reason]++; !strings.Contains(got[len(got)-1], reason) {
+						t.Errorf("got %s, want %q", got[len(got)-1], reason)
+					}
+					return
+				}
+			}
+			if counts["read"]++; strings.Contains(path, "incorrect_map_schema") { // pyarrow refuses it
+				rowstest.Equal(t, "DuckDB", got, rowstest.DuckDB(t, "from read_parquet(?)", path))
+			} else {
+				rowstest.Equal(t, "pyarrow", got, rowstest.Python(t, "testdata/public.py", path))
+			}
+		})
+	}
+	t.Log(counts)
+}
+
+func FuzzParquet(f *testing.F) {
+	// The files of other writers have more encodings, and no checksums to stop the fuzzer.
+	small := write(f, "parquet&columns=a INT, c MAP<STRING, ARRAY<BOOLEAN>>", []string{`{"a":1,"c":{"x":[true,null],"xy":[]}}`, `{}`, `{"a":-70}`, `{"a":9}`})
+	for _, path := range rowstest.Python(f, "testdata/rewrite.py", save(f, "seed", small)) {
+		f.Add(load(f, path))
+	}
+	fuzz(f, "parquet", "&parquet.compression=uncompressed")
+}

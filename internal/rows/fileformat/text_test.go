@@ -1,0 +1,146 @@
+package fileformat
+
+import (
+	"encoding/binary"
+	"strings"
+	"testing"
+	"unicode/utf16"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
+	"github.com/holdfast-io/holdfast/internal/rows/rowstest"
+)
+
+func inUTF16(order binary.AppendByteOrder, text string) string {
+	var b []byte
+	for _, unit := range utf16.Encode([]rune(text)) {
+		b = order.AppendUint16(b, unit)
+	}
+	return string(b)
+}
+
+const (
+	pair    = "csv&columns=a INT, b STRING"
+	numbers = "csv&columns=a DECIMAL"
+	dates   = "csv&columns=b TIMESTAMP"
+	oneX    = `{"a":1,"b":"é"}`
+	textX   = `{"a":"1","b":"é"}`
+)
+
+// savedFiles have properties, a file, and a part of each record or error.
+var savedFiles = [][]string{
+	{pair, "\uFEFFa,b\r\n1,é", oneX},
+	{pair, inUTF16(binary.LittleEndian, "\uFEFFa\tb\r\n1\té\r\n1\té"), oneX, oneX},
+	{pair, inUTF16(binary.BigEndian, "a,b\n1,é\n1,") + "\xd8\x00", oneX, "line 3: the text is not valid"},
+	{pair, "a,b\n1,\xe9\n1,é", "set encoding", oneX},
+	{pair + "&encoding=latin-1", "a,b\n1,\xe9", oneX},
+	{pair, "Orders, 2026\r\r B ;c;A;\r é ;;1;\r;;;\r  \r", oneX},
+	{pair, "sep=:\na:b\n1: \"é\" ", oneX},
+	{pair + "&csv.header=false&csv.allow-comments=true", "#\"\n1|é", oneX},
+	{pair, "1,é", "set csv.header to false"},
+	{pair, "a,b\n1,\"x\ny\"\n1\n1,x,\na,b\n,\"\"", `"x\ny"`, "line 4: expected 2 fields", "got 3", "repeats the header", `{"a":null,"b":""}`},
+	{pair, "a,b\n1,\"open\n1,é\n1,\"é\"\n1,5\" disk", "line 2: a quote is not closed", oneX, oneX, `5\" disk`},
+	{pair, "a,B, B\n1,2,3", "both named"},
+	{pair + " NOT NULL", "a\n1", `Mismatch f: the file has no column "b"`},
+	{pair + ", amount INT", "a,Amount (EUR)\n1,2", `but has "Amount (EUR)"`},
+	{pair + "&csv.null-literal=NA&csv.trim-spaces=false", "a,b\nNA,\"NA\"\n 1, x ", `{"a":null,"b":"NA"}`, `{"a":1,"b":" x "}`},
+	{"csv&columns=firstName BOOLEAN", "First Name\nYES\nmaybe", `{"firstName":true}`, "column firstName"},
+	{"csv", "Orders;\n;\na;b\n1;é", textX},
+	{"csv", "Orders\na,b\n1,é", textX},
+	{"csv", "name\nSmith, J\nDoe, J", "csv.skip-lines"},
+	{"csv&csv.skip-lines=1", "x,y\na,b\n1,é", textX},
+	{"csv", "a,b;c\n1,2;3", "set csv.field-delimiter"},
+	{"csv", ",a\n0,007", `{"column1":"0","a":"007"}`},
+	{"csv", "PK\x03\x04", "Excel"},
+	{numbers, "a;b\n1.234;\n12,5;\n1\u00a0234,5;\n(7);\n−１;\n007;", `"1234"`, `"12.5"`, `"1234.5"`, `"-7"`, `"-1"`, `"7"`},
+	{numbers, "a;b\n1.234;\n1,234;", "set decimal-separator", "set decimal-separator"},
+	{numbers, "a\n1.234\n\"1,234\"\n5 kg\n2²", `"1.234"`, "set decimal-separator", "without a unit", "without a unit"},
+	{numbers, "a\n1.5\n\"1,234\"", `"1.5"`, `"1234"`},
+	{numbers + "&decimal-separator=,", "a;b\n1,234;\n1.5;", `"1.234"`, "does not fit decimal-separator"},
+	{dates, "b\n01/02/2026\n1.2.2026\n\"Feb 1, 2026 12:05 AM\"\n2026/2/1 1:05 pm\n46054\n1/2/26\n20260201",
+		"set date-order", "2026-02-01T", "2026-02-01T00:05", "2026-02-01T13:05", "got a number", "two digits", "2026-02-01T"},
+	{dates, "b\n01/02/2026\n01/13/2026", "2026-01-02", "2026-01-13"},
+	{dates + "&date-order=DMY", "b\n1/2/26\n01/13/2026", "2026-02-01", "line 3: column b"},
+	{"json", "\uFEFF" + oneX + "\r\n \r{\"a\":NaN}\n{\"a\":{\"b\":1,\"b\":2}}\n3\n{\"a\":", oneX, "line 3: the text is not valid JSON at byte 6", "twice", "expected an object", "line 6"},
+	{"json", "[\n " + oneX + ",\n 1,\n {\"}\\\"\":\n[]}\n]\n", oneX, "line 3", `[]}`},
+	{"json", "[" + oneX + ",", oneX, "cut off"},
+	{"json", "{\n \"a\": 1\n}\n{\n \"a\": 2\n}", `"a": 1`, `"a": 2`},
+	{"json&columns=a INT, b STRING", `{"b":"é","c":0,"a":"1"}`, oneX},
+	{"text", "a\"\r\n\n\xff\nb", `"a\""`, `""`, "line 3", `"b"`},
+}
+
+func expect(t *testing.T, c []string, step int) {
+	t.Helper()
+	got, want := read(source(t, c[0]), []byte(c[1]), step), c[2:]
+	ok := len(got) == len(want)
+	for i := 0; ok && i < len(got); i++ {
+		ok = strings.Contains(got[i], want[i])
+	}
+	if !ok {
+		t.Errorf("%s of %.100q:\n got %.200q\nwant %q", c[0], c[1], got, want)
+	}
+}
+
+func TestText_FilesAsPeopleSaveThem(t *testing.T) {
+	for _, c := range savedFiles {
+		expect(t, c, 1)
+		expect(t, c, 99)
+	}
+}
+
+func TestText_OversizedRecordFailsAlone(t *testing.T) {
+	large := strings.Repeat("x", rows.MaxRecord+100)
+	expect(t, []string{pair, "a,b\n1,\"" + large + "\"\r\n1,é\n1", "line 2: the record is larger", oneX, "line 4"}, 9)
+	expect(t, []string{"json", large + large + "\n" + oneX + "\n" + large, "line 1: the record is larger", oneX, "line 3"}, 1)
+	expect(t, []string{pair, "a,b\n1," + large[200:] + "\n1,é", `xx"}`, oneX}, 9)
+}
+
+func TestText_RecordAcrossTheEndOfABlock(t *testing.T) {
+	for n := 256<<10 - 30; n < 256<<10; n++ {
+		expect(t, []string{pair, "a,b\n1," + strings.Repeat("x", n) + "\r\n1,\"\"\"é\r\n\" \r\n1", `xx"}`, `"\"é\r\n"}`, "line 5"}, 9)
+	}
+}
+
+func TestText_WrittenBytes(t *testing.T) {
+	for _, c := range [][3]string{
+		{"csv&csv.escape-formulas=true", `{"=a":"=1+1","b":" @x","c":-1,"d":"-2.50","e":"-2+3"}`, "\"'=a\",b,c,d,e\n\"'=1+1\",\"' @x\",-1,-2.50,\"'-2+3\"\n"},
+		{"csv", `{"a":"=1","b":"","c":null,"d":["x"]}`, "a,b,c,d\n=1,\"\",,\"[\"\"x\"\"]\"\n"},
+		{"csv&columns=a DOUBLE, b STRING, c INT&decimal-separator=,&csv.field-delimiter=\\t&csv.header=false&csv.null-literal=N", `{"a":1.5,"b":"N"}`, "1,5\t\"N\"\tN\n"},
+		{"json", "{\r\n\"a\":1}\n", "{\"a\":1}\n"},
+		{"text", `"a\"b"`, "a\"b\n"},
+	} {
+		if got := string(write(t, c[0], c[1:2])); got != c[2] {
+			t.Errorf("%s: got %q, want %q", c[0], got, c[2])
+		}
+	}
+}
+
+func TestText_ReadsFilesOfDuckDB(t *testing.T) {
+	want := orders(300)
+	from := save(t, "orders.parquet", write(t, "parquet"+orderColumns, want))
+	for name, ending := range map[string]string{"csv": ".csv.zst", "json": ".json.gz"} {
+		rowstest.DuckDB(t, "copy (from read_parquet(?)) to '"+from+ending+"'", from)
+		rowstest.Equal(t, name, read(source(t, name+orderColumns), load(t, from+ending), 99), want)
+	}
+}
+
+func TestPublic_CSV(t *testing.T) {
+	files := rowstest.PublicFiles(t, "csv/*.csv")
+	for _, path := range files {
+		want := rowstest.Python(t, `import sys, csv, rowstest; rowstest.show(csv.DictReader(open(sys.argv[1], newline="")))`, path)
+		rowstest.Equal(t, path, read(source(t, "csv&csv.trim-spaces=false"), load(t, path), 2), want)
+	}
+	t.Logf("%d files read", len(files))
+}
+
+func fuzzText(f *testing.F, name string) {
+	for _, c := range savedFiles {
+		if nameOf(c[0]) == name {
+			f.Add([]byte(c[1]))
+		}
+	}
+	f.Add(write(f, name+"&compression=gzip", []string{oneX}))
+	fuzz(f, name, "")
+}
+
+func FuzzCSV(f *testing.F)       { fuzzText(f, "csv") }
+func FuzzJSONLines(f *testing.F) { fuzzText(f, "json") }

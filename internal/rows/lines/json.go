@@ -1,0 +1,186 @@
+package lines
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
+	"github.com/holdfast-io/holdfast/internal/rows/textfile"
+)
+
+// JSON is JSON Lines. It also reads one array of objects, and objects that are indented over several lines.
+type JSON struct {
+	rows.FileSettings
+	Read  textfile.ReadSettings
+	Write textfile.WriteSettings
+}
+
+var (
+	arrayStart    = regexp.MustCompile(`^\s*\[\s*[{\]]`)
+	indentedStart = regexp.MustCompile(`^\s*\{[ \t]*[\r\n]\s*"`)
+)
+
+// Extension implements rows.FileFormat.
+func (j *JSON) Extension() string { return ".jsonl" + j.Write.Extension() }
+
+// NewReader implements rows.FileFormat.
+func (j *JSON) NewReader(f rows.File, position []byte) (rows.Reader, error) {
+	in, err := textfile.Open(f, j.Read)
+	if err != nil {
+		return nil, err
+	}
+	r := &jsonReader{Input: in, record: in.Line, inArray: arrayStart.Match(in.Data)}
+	if r.inArray || indentedStart.Match(in.Data) {
+		r.record = r.element
+	}
+	if j.Columns != nil {
+		r.normalize = (&rows.Converter{Zone: j.Zone, IgnoreUnknown: true}).RowNormalizer(j.Columns)
+	}
+	if err := in.Resume(position); err != nil {
+		in.Close()
+		return nil, err
+	}
+	return r, nil
+}
+
+type jsonReader struct {
+	*textfile.Input
+	record    func() ([]byte, error)
+	inArray   bool
+	checker   rows.Checker
+	normalize rows.Normalizer // nil without columns
+	row       []byte
+}
+
+func (r *jsonReader) Next() ([]byte, error) {
+	for {
+		record, err := r.record()
+		if err != nil {
+			return nil, err
+		}
+		// Files that were concatenated have a byte order mark in the middle.
+		text := bytes.TrimSpace(bytes.TrimPrefix(record, []byte("\uFEFF")))
+		row := text
+		switch {
+		case len(text) == 0:
+			continue
+		case text[0] != '{':
+			err = rows.Fields(text).Err
+		case r.normalize == nil:
+			err = r.checker.Check(text)
+		default:
+			r.row, err = r.normalize(r.row[:0], text)
+			row = r.row
+		}
+		if err != nil {
+			err = explain(text, err)
+		}
+		return r.Result(record, row, err)
+	}
+}
+
+// explain adds the place and the likely cause to an error of syntax.
+func explain(text []byte, err error) error {
+	syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, new(json.RawMessage)))
+	if !ok || errors.Is(err, rows.ErrTooDeep) {
+		return err
+	}
+	before, rest, hint := bytes.TrimSpace(text[:syntax.Offset-1]), text[syntax.Offset-1:], ""
+	switch {
+	case bytes.HasPrefix(rest, []byte("NaN")) || bytes.HasPrefix(rest, []byte("Infinity")):
+		hint = "; put NaN and Infinity in quotes"
+	case rest[0] == '\'':
+		hint = "; use double quotes"
+	case len(before) == 0:
+		hint = "; each line must be an object, without titles or comments"
+	case string(rest) == "," || before[len(before)-1] == ',' && (rest[0] == '}' || rest[0] == ']'):
+		hint = "; remove the last comma"
+	}
+	return rows.Reject("the text is not valid JSON at byte %d of %d%s", syntax.Offset, len(text), hint)
+}
+
+// element consumes the next value of a file whose values do not end with their lines.
+func (r *jsonReader) element() ([]byte, error) {
+	for {
+		rest := bytes.TrimLeft(r.Data, " \t\r\n,[]")
+		gap := r.Data[:len(r.Data)-len(rest)]
+		if n := elementLength(rest); n > 0 {
+			r.Take(len(gap), textfile.CountLines(gap))
+			return r.Take(n, textfile.CountLines(rest[:n])), nil
+		}
+		if r.EOF && len(rest) == 0 && (!r.inArray || bytes.IndexByte(gap, ']') >= 0) {
+			return nil, io.EOF
+		}
+		if r.EOF {
+			return nil, r.Damaged(fmt.Errorf("the JSON is cut off, or lacks a bracket or quote after line %d", r.Place().Number))
+		}
+		if err := r.More(); errors.Is(err, rows.ErrTooLarge) {
+			return nil, r.Damaged(fmt.Errorf("a value after line %d is larger than 16 MiB; write one object on each line", r.Place().Number))
+		} else if err != nil {
+			return nil, err
+		}
+	}
+}
+
+// elementLength finds the end of a value by its brackets and quotes alone. It returns 0 if more text is needed.
+func elementLength(text []byte) int {
+	depth, quoted := 0, false
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			quoted = !quoted
+		case quoted:
+		case depth == 0 && (c == ',' || c == ']' || c == '\n'):
+			return i
+		case c == '{' || c == '[':
+			depth++
+		case c == '}' || c == ']':
+			if depth--; depth <= 0 {
+				return i + 1
+			}
+		}
+	}
+	return 0
+}
+
+// NewWriter implements rows.FileFormat.
+func (j *JSON) NewWriter(w io.Writer, omit ...string) (rows.Writer, error) {
+	c := j.Converter()
+	convert := func(dst []byte, row rows.Value) ([]byte, error) {
+		return append(dst, bytes.TrimSpace(row)...), c.Check(row)
+	}
+	if j.Columns != nil {
+		convert = c.RowNormalizer(j.Columns.Without(omit))
+	}
+	var kept []byte
+	return j.Write.NewWriter(w, c, nil, func(dst []byte, row rows.Value) (_ []byte, err error) {
+		if len(omit) > 0 {
+			if kept, err = appendWithout(kept[:0], row, omit); err != nil {
+				return dst, err
+			}
+			row = kept
+		}
+		start := len(dst)
+		if dst, err = convert(dst, row); err == nil && hasLineEnd(dst[start:]) { // in valid JSON they are only white space
+			dst = dst[:start+len(slices.DeleteFunc(dst[start:], func(c byte) bool { return c == '\n' || c == '\r' }))]
+		}
+		return dst, err
+	}), nil
+}
+
+func appendWithout(dst, row []byte, omit []string) ([]byte, error) {
+	s := rows.Fields(row)
+	for dst = append(dst, '{'); s.Next(); {
+		if !slices.Contains(omit, string(s.Name)) {
+			dst = append(append(append(append(dst, s.Key...), ':'), s.Value...), ',')
+		}
+	}
+	return rows.Close(dst, '}'), s.Err
+}

@@ -1,0 +1,190 @@
+package parquet
+
+import (
+	"hash/crc32"
+	"math/bits"
+	"slices"
+
+	"github.com/parquet-go/parquet-go/format"
+)
+
+// readAhead is how much of a column is fetched at once, so that small pages do not each cost a request.
+const readAhead = 256 << 10
+
+// columnReader is a cursor over the entries of one leaf column in one row group.
+type columnReader struct {
+	// The current entry. After the last one, definition is -1.
+	definition, repetition int
+	row                    int64
+
+	*node
+	reader *reader
+	size   int // of a value; 0 for BYTE_ARRAY
+
+	codec                    format.CompressionCodec
+	offset, end              int64 // of the bytes after ahead, and of the chunk's end
+	ahead                    input
+	buffer, page             []byte
+	inChunk, inPage          int64 // entries left after the page, and in it
+	definitions, repetitions hybrid
+	dictionary               [][]byte
+	value                    values // must be called once for each entry that has a value
+}
+
+func (c *columnReader) start(chunk *format.ColumnChunk) {
+	m := &chunk.MetaData
+	switch {
+	case chunk.CryptoMetadata.Value != nil:
+		fail("encrypted columns are not supported")
+	case chunk.FilePath != "":
+		fail("columns in other files are not supported")
+	}
+	if c.offset = m.DataPageOffset; m.DictionaryPageOffset > 0 && (m.DictionaryPageOffset < c.offset || c.offset == 0) {
+		c.offset = m.DictionaryPageOffset
+	}
+	if c.offset < 0 || c.offset > c.reader.file.Size || m.Type != c.element.Type.V {
+		fail("column %q has invalid metadata", c.element.Name)
+	}
+	c.codec, c.end, c.inChunk = m.Codec, c.offset+m.TotalCompressedSize, m.NumValues
+	c.ahead, c.page, c.dictionary, c.inPage, c.row, c.definition = nil, nil, nil, 0, -1, 0
+	c.advance()
+}
+
+// advance moves to the next entry.
+func (c *columnReader) advance() {
+	if c.inPage == 0 && !c.nextPage() {
+		return
+	}
+	c.inPage--
+	if c.definition, c.repetition = c.definitions.next(), c.repetitions.next(); c.repetition == 0 {
+		c.row++
+	}
+}
+
+// skipTo moves to the first entry of a row.
+func (c *columnReader) skipTo(row int64) {
+	for c.row < row {
+		if c.definition == c.defined {
+			c.value()
+		}
+		c.advance()
+	}
+}
+
+// nextPage reports whether another page has entries.
+func (c *columnReader) nextPage() bool {
+	if c.definition < 0 {
+		fail("column %q has fewer rows than its row group", c.element.Name)
+	}
+	for c.inPage == 0 {
+		if c.inChunk <= 0 {
+			c.definition, c.repetition, c.row = -1, 0, c.row+1
+			return false
+		}
+		switch h, packed := c.readPage(); h.Type {
+		case format.DictionaryPage:
+			c.readDictionary(h, packed)
+		case format.DataPage:
+			c.startPageV1(h, packed)
+		case format.DataPageV2:
+			c.startPageV2(h, packed)
+		}
+		if c.inChunk -= c.inPage; c.inPage < 0 || c.inChunk < 0 {
+			fail("a page of column %q has an invalid number of values", c.element.Name)
+		}
+	}
+	return true
+}
+
+// fetch extends ahead to at least n bytes. The chunk's end is only a hint, because old writers got it wrong.
+func (c *columnReader) fetch(n int) {
+	missing, left := int64(n-len(c.ahead)), c.reader.file.Size-c.offset
+	if missing <= 0 {
+		return
+	}
+	if missing > left || n > maxPage {
+		panic(cutOff)
+	}
+	more, kept := int(min(left, max(missing, min(c.end-c.offset, missing+readAhead)))), len(c.ahead)
+	c.buffer = slices.Grow(append(c.buffer[:0], c.ahead...), more)[:kept+more]
+	c.reader.readAt(c.buffer[kept:], c.offset)
+	c.ahead, c.offset = c.buffer, c.offset+int64(more)
+}
+
+func (c *columnReader) readPage() (*format.PageHeader, input) {
+	h := &format.PageHeader{}
+	n := unmarshal(c.ahead, h)
+	for ; n == 0; n = unmarshal(c.ahead, h) {
+		c.fetch(len(c.ahead) + 1 + len(c.ahead)/8)
+	}
+	if uint32(h.CompressedPageSize) > maxPage || uint32(h.UncompressedPageSize) > maxPage {
+		fail("a page of column %q is larger than 256 MiB", c.element.Name)
+	}
+	c.ahead.take(n)
+	c.fetch(int(h.CompressedPageSize))
+	packed := c.ahead.take(int(h.CompressedPageSize))
+	if h.CRC != 0 && uint32(h.CRC) != crc32.ChecksumIEEE(packed) {
+		fail("a page of column %q has a wrong checksum", c.element.Name)
+	}
+	return h, packed
+}
+
+// unpacked returns the content of a page, which is valid until the next page.
+func (c *columnReader) unpacked(packed []byte, size int32) input {
+	if c.codec == format.Uncompressed {
+		return packed
+	}
+	if size < 0 {
+		panic(cutOff)
+	}
+	if grown := int(size) - len(c.page); grown > 0 {
+		c.reader.reserve(grown)
+		c.page = make([]byte, size)
+	}
+	unpack(c.codec, c.page[:size], packed)
+	return c.page[:size]
+}
+
+func (c *columnReader) readDictionary(h *format.PageHeader, packed []byte) {
+	const sliceSize = 24
+	count, size := int(h.DictionaryPageHeader.V.NumValues), int(h.UncompressedPageSize)
+	if count < 0 || count > size+1 {
+		panic(cutOff)
+	}
+	c.reader.reserve(size + count*sliceSize)
+	page := make([]byte, size)
+	unpack(c.codec, page, packed)
+	next := c.decoder(format.Plain, page)
+	c.dictionary = make([][]byte, count)
+	for i := range c.dictionary {
+		c.dictionary[i] = next()
+	}
+}
+
+func levelWidth(highest int) uint { return uint(bits.Len(uint(highest))) }
+
+func (c *columnReader) startPageV1(h *format.PageHeader, packed []byte) {
+	v1, in := &h.DataPageHeader.V, c.unpacked(packed, h.UncompressedPageSize)
+	levels := func(highest int, encoding format.Encoding) hybrid {
+		if highest == 0 {
+			return hybrid{}
+		}
+		if encoding != format.RLE {
+			fail("the encoding %v of levels is not supported", encoding)
+		}
+		return hybrid{width: levelWidth(highest), in: in.prefixed()}
+	}
+	c.repetitions = levels(c.repeated, v1.RepetitionLevelEncoding)
+	c.definitions = levels(c.defined, v1.DefinitionLevelEncoding)
+	c.value, c.inPage = c.decoder(v1.Encoding, in), int64(v1.NumValues)
+}
+
+func (c *columnReader) startPageV2(h *format.PageHeader, in input) {
+	v2 := &h.DataPageHeaderV2.V
+	c.repetitions = hybrid{width: levelWidth(c.repeated), in: in.take(int(v2.RepetitionLevelsByteLength))}
+	c.definitions = hybrid{width: levelWidth(c.defined), in: in.take(int(v2.DefinitionLevelsByteLength))}
+	if !v2.IsCompressed.Valid || v2.IsCompressed.V {
+		in = c.unpacked(in, h.UncompressedPageSize-v2.RepetitionLevelsByteLength-v2.DefinitionLevelsByteLength)
+	}
+	c.value, c.inPage = c.decoder(v2.Encoding, in), int64(v2.NumValues)
+}

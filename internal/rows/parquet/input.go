@@ -1,0 +1,131 @@
+package parquet
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/parquet-go/parquet-go/encoding/thrift"
+)
+
+// Damage can show at any value, so decoders unwind with one of these panics, as encoding/gob does. reader.catch
+// turns them into errors.
+type (
+	damage string              // the file is corrupt, or uses a feature that is not supported
+	outage struct{ err error } // the storage has failed
+)
+
+const cutOff = damage("a page or the footer is shorter than its content")
+
+func fail(format string, args ...any) { panic(damage(fmt.Sprintf(format, args...))) }
+
+// input is bytes that remain to be decoded.
+type input []byte
+
+func (in *input) take(n int) []byte {
+	if uint(n) > uint(len(*in)) {
+		panic(cutOff)
+	}
+	taken := (*in)[:n:n]
+	*in = (*in)[n:]
+	return taken
+}
+
+// prefixed takes bytes that follow their length.
+func (in *input) prefixed() []byte { return in.take(int(binary.LittleEndian.Uint32(in.take(4)))) }
+
+func (in *input) uvarint() uint64 {
+	v, n := binary.Uvarint(*in)
+	if n <= 0 {
+		panic(cutOff)
+	}
+	*in = (*in)[n:]
+	return v
+}
+
+func (in *input) varint() int64 {
+	v := in.uvarint()
+	return int64(v>>1) ^ -int64(v&1)
+}
+
+// Types of Thrift's compact protocol.
+const (
+	thriftTrue = iota + 1
+	thriftFalse
+	thriftByte
+	thriftI16
+	thriftI32
+	thriftI64
+	thriftDouble
+	thriftBinary
+	thriftList
+	thriftSet
+	thriftMap
+	thriftStruct
+)
+
+// maxListed bounds the structures in the lists of a footer. Each takes up to 500 bytes when it is decoded.
+const maxListed = 2 << 20
+
+// unmarshal decodes the Thrift structure at the start of b and returns its length, or 0 if b ends within it.
+// It walks over the structure first, because the library allocates whatever a length says.
+func unmarshal(b []byte, v any) (n int) {
+	defer func() {
+		if p := recover(); p != nil && p != cutOff {
+			panic(p)
+		}
+	}()
+	w := thriftWalker{input: b}
+	w.skip(thriftStruct, 0)
+	n = len(b) - len(w.input)
+	if err := thrift.Unmarshal(new(thrift.CompactProtocol), b[:n], v); err != nil {
+		fail("invalid metadata: %v", err)
+	}
+	return n
+}
+
+type thriftWalker struct {
+	input
+	listed int
+}
+
+func (w *thriftWalker) skip(kind byte, depth int) {
+	if depth > 32 || w.listed > maxListed {
+		fail("the metadata is nested too deeply or has more than %d entries", maxListed)
+	}
+	switch kind {
+	case thriftTrue, thriftFalse, thriftByte:
+		w.take(1)
+	case thriftI16, thriftI32, thriftI64:
+		w.uvarint()
+	case thriftDouble:
+		w.take(8)
+	case thriftBinary:
+		w.take(int(w.uvarint()))
+	case thriftList, thriftSet:
+		w.skipList(depth + 1)
+	case thriftStruct:
+		for header := w.take(1)[0]; header != 0; header = w.take(1)[0] {
+			if header>>4 == 0 {
+				w.uvarint()
+			}
+			if field := header & 15; field != thriftTrue && field != thriftFalse {
+				w.skip(field, depth+1)
+			}
+		}
+	default:
+		fail("invalid metadata: unexpected Thrift type %d", kind)
+	}
+}
+
+func (w *thriftWalker) skipList(depth int) {
+	header := w.take(1)[0]
+	n := uint64(header >> 4)
+	if n == 15 {
+		n = w.uvarint()
+	}
+	for range n {
+		if w.skip(header&15, depth); header&15 == thriftStruct {
+			w.listed++
+		}
+	}
+}

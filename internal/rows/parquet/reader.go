@@ -1,0 +1,219 @@
+package parquet
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/parquet-go/parquet-go/format"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
+)
+
+type reader struct {
+	file      rows.File
+	converter rows.Converter
+	groups    []format.RowGroup // not yet started
+	columns   []*columnReader
+	assemble  assembler
+	reserved  int
+
+	// Numbers of rows in the file: the next one, the bounds of the current row group, and the end.
+	next, groupStart, groupEnd, total int64
+
+	row []byte
+	err error // final
+}
+
+// NewReader implements rows.FileFormat. A position is the number of rows before it.
+func (f *Format) NewReader(file rows.File, position []byte) (_ rows.Reader, err error) {
+	r := &reader{file: file, converter: rows.Converter{Zone: f.Zone, IgnoreUnknown: true}}
+	defer r.catch(&err)
+	if err := rows.ParsePosition(position, &r.next); err != nil {
+		return nil, err
+	}
+	if file.Size > 0 {
+		members, err := r.project(r.readFooter(), f.FileSettings)
+		if err != nil {
+			return nil, rows.Mismatched("%s: %v", file.Name, err)
+		}
+		r.assemble = object(members)
+	}
+	if r.next > r.total {
+		fail("it ends before the position in the checkpoint")
+	}
+	if r.total > 0 && len(r.columns) == 0 {
+		fail("it has rows but no columns")
+	}
+	return r, nil
+}
+
+func (r *reader) catch(err *error) {
+	switch p := recover().(type) {
+	case nil:
+		return
+	case outage:
+		r.err = p.err
+	case damage:
+		r.err = &rows.DamagedFile{File: r.file.Name, Err: errors.New(string(p))}
+	default:
+		r.err = &rows.DamagedFile{File: r.file.Name, Err: fmt.Errorf("a decoder panicked: %v", p)}
+	}
+	*err = r.err
+}
+
+func (r *reader) readAt(b []byte, offset int64) {
+	if err := r.file.ReadFull(b, offset); err != nil {
+		panic(outage{err})
+	}
+}
+
+// reserve counts memory that the columns of the row group are about to take.
+func (r *reader) reserve(n int) {
+	if r.reserved += n; r.reserved > maxPages {
+		fail("the pages of one row need more than 1 GiB; declare fewer columns")
+	}
+}
+
+func (r *reader) readFooter() (root *node) {
+	tail := make([]byte, 8)
+	if r.file.Size >= 12 {
+		r.readAt(tail, r.file.Size-8)
+	}
+	size := int64(binary.LittleEndian.Uint32(tail))
+	switch {
+	case string(tail[4:]) == "PARE":
+		fail("encrypted files are not supported")
+	case string(tail[4:]) != magic:
+		fail("it does not end in %s: it is cut off, or is not Parquet", magic)
+	case size > maxPage || size > r.file.Size-12:
+		fail("the footer is larger than the file or than 256 MiB")
+	}
+	var metadata format.FileMetaData
+	footer := make([]byte, size)
+	if r.readAt(footer, r.file.Size-8-size); unmarshal(footer, &metadata) == 0 {
+		panic(cutOff)
+	}
+	p := schemaParser{elements: metadata.Schema}
+	root, r.groups = p.parse(nil, 0), metadata.RowGroups
+	for _, g := range r.groups {
+		if r.total += g.NumRows; g.NumRows < 0 || r.total < 0 || len(g.Columns) != p.leaves {
+			fail("a row group does not fit the schema")
+		}
+	}
+	if r.total < metadata.NumRows {
+		fail("the row groups have %d of %d rows", r.total, metadata.NumRows)
+	}
+	return root
+}
+
+// project returns the declared columns, converted to their types, or else all columns.
+func (r *reader) project(root *node, s rows.FileSettings) (members []member, err error) {
+	if s.Columns == nil {
+		return r.members(root), nil
+	}
+	var names []string
+	for _, child := range root.children {
+		names = append(names, child.element.Name)
+	}
+	indexes, err := s.Match(names)
+	for i, index := range indexes {
+		if c := &s.Columns[i]; index >= 0 {
+			markText(root.children[index], &c.Type)
+			members = append(members, member{c.Name, rows.Label(c.Name), converted(r.field(root.children[index]), r.converter.Normalizer(&c.Type))})
+		}
+	}
+	return members, err
+}
+
+// markText annotates binary columns that are declared as STRING, because Impala and old Hive write text without an annotation.
+func markText(n *node, t *rows.Type) {
+	switch {
+	case n.children == nil && t.Kind == rows.Array:
+		markText(n, t.Elem)
+	case n.children == nil && t.Kind == rows.String && logicalType(n.element) == nil:
+		n.element.LogicalType.Value = &format.StringType{}
+	case t.Kind == rows.Row:
+		for _, child := range n.children {
+			if i := slices.Index(t.Fields.Names(), child.element.Name); i >= 0 {
+				markText(child, &t.Fields[i].Type)
+			}
+		}
+	case len(n.children) != 1:
+	case t.Kind == rows.Map && len(n.children[0].children) == 2:
+		markText(n.children[0].children[0], t.Key)
+		markText(n.children[0].children[1], t.Elem)
+	case t.Kind == rows.Array && len(n.children[0].children) == 1:
+		markText(n.children[0].children[0], t.Elem)
+	case t.Kind == rows.Array:
+		markText(n.children[0], t.Elem)
+	}
+}
+
+func converted(assemble assembler, normalize rows.Normalizer) assembler {
+	var value []byte
+	return func(dst []byte) (_ []byte, err error) {
+		if value, err = assemble(value[:0]); err != nil {
+			return dst, err
+		}
+		return normalize(dst, value)
+	}
+}
+
+func (r *reader) Next() (_ []byte, err error) {
+	if r.err != nil {
+		return nil, r.err
+	}
+	if r.next == r.total {
+		return nil, io.EOF
+	}
+	defer r.catch(&err)
+	if r.next >= r.groupEnd {
+		r.startGroup()
+	}
+	r.row, err = r.assemble(r.row[:0])
+	following := r.next + 1 - r.groupStart
+	for _, c := range r.columns {
+		if err != nil {
+			c.skipTo(following)
+		}
+		if c.row != following || c.repetition != 0 {
+			fail("the levels of column %q contradict those beside it", c.element.Name)
+		}
+	}
+	if r.next++; err != nil {
+		return nil, &rows.FailedRecord{Place: r.Place(), Err: err}
+	}
+	return r.row, nil
+}
+
+// startGroup moves the columns to the next row, which is in a later row group.
+func (r *reader) startGroup() {
+	var g format.RowGroup
+	for r.next >= r.groupEnd {
+		g, r.groups = r.groups[0], r.groups[1:]
+		r.groupStart, r.groupEnd = r.groupEnd, r.groupEnd+g.NumRows
+	}
+	r.reserved = 0
+	for _, c := range r.columns {
+		c.start(&g.Columns[c.leaf])
+		c.skipTo(r.next - r.groupStart)
+	}
+}
+
+func (r *reader) Place() rows.Place {
+	return rows.Place{File: r.file.Name, Unit: "row", Number: r.next}
+}
+
+func (r *reader) AppendPosition(dst []byte) []byte { return rows.AppendPosition(dst, r.next) }
+
+func (r *reader) Consumed() int64 {
+	if r.next == r.total {
+		return r.file.Size
+	}
+	return int64(float64(r.file.Size) * float64(r.next) / float64(r.total))
+}
+
+func (r *reader) Close() { r.groups, r.columns, r.assemble, r.err = nil, nil, nil, io.ErrClosedPipe }

@@ -1,0 +1,211 @@
+// Package textfile reads and writes the bytes below the text formats: compression, encodings, lines and positions.
+package textfile
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
+)
+
+const (
+	blockSize = 256 << 10
+	// HeadSize is how much of a file's start a format may examine to find its layout.
+	HeadSize = 128 << 10
+	// keptOfOversized is how much of a record above the limit goes into its dead letter.
+	keptOfOversized = 64 << 10
+)
+
+// Input is a window on the unpacked UTF-8 text of a file. It has every method of rows.Reader but Next.
+type Input struct {
+	Data []byte // text that has been read but not consumed
+	EOF  bool   // nothing follows Data
+
+	stream
+	buffer []byte
+	err    error // follows Data
+	offset int64 // of Data in the text
+	lines  int64 // before Data
+	line   int64 // where the last record began
+}
+
+// Open returns an Input whose Data has the start of the text.
+func Open(f rows.File, s ReadSettings) (*Input, error) {
+	in := &Input{}
+	err := in.open(f, s.Encoding)
+	if err == nil {
+		err = in.More()
+	}
+	if err == nil && len(in.Data) <= HeadSize {
+		err = in.err
+	}
+	if err != nil {
+		in.Close()
+		return nil, err
+	}
+	return in, nil
+}
+
+// More extends Data or sets EOF. It returns rows.ErrTooLarge if Data already exceeds the limit of a record.
+func (in *Input) More() error {
+	const most = rows.MaxRecord + len("\r\n")
+	if len(in.Data) >= most {
+		return rows.ErrTooLarge
+	}
+	if in.err != nil {
+		return in.err
+	}
+	if size := min(max(blockSize, 4*len(in.Data)), most); size > len(in.buffer) || size < len(in.buffer)/8 {
+		in.buffer = make([]byte, size)
+	}
+	filled := copy(in.buffer, in.Data)
+	for filled < len(in.buffer) && in.err == nil && !in.EOF {
+		n, err := in.text.Read(in.buffer[filled:])
+		if filled, in.EOF = filled+n, errors.Is(err, io.EOF); err != nil && !in.EOF {
+			in.err = in.classify(err)
+		}
+	}
+	in.Data = in.buffer[:filled]
+	return nil
+}
+
+// Take consumes and returns a record of n bytes that has the given number of line ends.
+func (in *Input) Take(n, lines int) []byte {
+	record := in.Data[:n]
+	in.Data, in.offset = in.Data[n:], in.offset+int64(n)
+	in.line, in.lines = in.lines+1, in.lines+int64(lines)
+	return record
+}
+
+// Line consumes a line and returns it without its end. A line above the limit is a *rows.FailedRecord.
+func (in *Input) Line() ([]byte, error) {
+	var oversized []byte
+	for {
+		if in.EOF && len(in.Data) == 0 {
+			return nil, io.EOF
+		}
+		if length, next := FirstLine(in.Data, in.EOF); next >= 0 {
+			line := in.Take(next, 1)[:length]
+			if oversized != nil {
+				return nil, in.Failed(oversized, rows.ErrTooLarge)
+			}
+			return line, nil
+		}
+		if err := in.More(); errors.Is(err, rows.ErrTooLarge) {
+			if passed := in.Take(len(in.Data)-1, 0); oversized == nil {
+				oversized = slices.Clone(passed[:keptOfOversized])
+			}
+		} else if err != nil {
+			return nil, err
+		}
+	}
+}
+
+// FirstLine returns the length of the first line and the start of the next, which is -1 if more text is needed.
+// LF, CRLF and CR each end a line.
+func FirstLine(text []byte, eof bool) (length, next int) {
+	for length < len(text) { // in steps, so that a file without LF is not searched to its end for each line
+		step := text[length:min(len(text), length+1024)]
+		end := bytes.IndexByte(step, '\n')
+		if end < 0 {
+			end = len(step)
+		}
+		if cr := bytes.IndexByte(step[:end], '\r'); cr >= 0 {
+			end = cr
+		}
+		if length += end; end < len(step) {
+			break
+		}
+	}
+	return length, SkipLineEnd(text, length, eof)
+}
+
+// SkipLineEnd returns the index after the line end or file end at text[i], or -1 if more text is needed.
+func SkipLineEnd(text []byte, i int, eof bool) int {
+	switch {
+	case i+1 < len(text) && text[i] == '\r' && text[i+1] == '\n':
+		return i + 2
+	case i+1 < len(text) || i < len(text) && text[i] == '\n':
+		return i + 1
+	case eof:
+		return len(text)
+	}
+	return -1
+}
+
+// CountLines returns the number of line ends in the text.
+func CountLines(text []byte) int {
+	n := bytes.Count(text, []byte("\n"))
+	if returns := bytes.Count(text, []byte("\r")); returns > 0 {
+		n += returns - bytes.Count(text, []byte("\r\n"))
+	}
+	return n
+}
+
+// Result returns the row that was made of the last record, or the record's failure.
+func (in *Input) Result(record, row []byte, err error) ([]byte, error) {
+	switch {
+	case in.transcoded && bytes.Contains(record, []byte("\uFFFD")): // decoders replace invalid bytes silently
+		err = rows.Reject("the text is not valid in the file's encoding")
+	case err == nil && len(row) > rows.MaxRecord:
+		err = rows.ErrTooLarge
+	case err == nil:
+		return row, nil
+	}
+	return nil, in.Failed(record, err)
+}
+
+// ErrEncoding is rows.ErrNotUTF8 with the remedy for a file.
+var ErrEncoding = rows.Reject("%v; save the file as UTF-8, or set encoding, for example to windows-1252", rows.ErrNotUTF8)
+
+// Failed returns the *rows.FailedRecord of the last record.
+func (in *Input) Failed(record []byte, err error) error {
+	if errors.Is(err, rows.ErrNotUTF8) {
+		err = ErrEncoding
+	}
+	return &rows.FailedRecord{Place: in.Place(), Raw: slices.Clone(bytes.TrimRight(record, "\r\n")), Err: err}
+}
+
+// Resume moves forward to a position, if there is one. Packed or transcoded text is read up to there.
+func (in *Input) Resume(position []byte) error {
+	offset, lines := in.offset, in.lines
+	if err := rows.ParsePosition(position, &offset, &lines); err != nil || offset <= in.offset {
+		return err
+	}
+	if in.direct() && offset-in.offset > int64(len(in.Data)) && offset <= in.file.Size-in.mark {
+		in.seek(offset)
+		in.Data, in.offset = nil, offset
+	}
+	for offset-in.offset > int64(len(in.Data)) {
+		if in.EOF {
+			return in.Damaged(errors.New("it ends before the position in the checkpoint"))
+		}
+		in.Take(len(in.Data), 0)
+		if err := in.More(); err != nil {
+			return err
+		}
+	}
+	in.Take(int(offset-in.offset), 0)
+	in.lines = lines
+	return nil
+}
+
+// Place implements rows.Reader.
+func (in *Input) Place() rows.Place {
+	return rows.Place{File: in.file.Name, Unit: "line", Number: in.line}
+}
+
+// AppendPosition implements rows.Reader.
+func (in *Input) AppendPosition(dst []byte) []byte {
+	return rows.AppendPosition(dst, in.offset, in.lines)
+}
+
+// Consumed implements rows.Reader.
+func (in *Input) Consumed() int64 {
+	if in.direct() {
+		return in.mark + in.offset
+	}
+	return in.file.next - int64(in.raw.Buffered())
+}

@@ -1,0 +1,183 @@
+package textfile
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"strings"
+
+	"github.com/klauspost/compress/gzip"
+	"github.com/klauspost/compress/zstd"
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/htmlindex"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/encoding/unicode/utf32"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
+)
+
+// ReadSettings are the properties of every source of text files.
+type ReadSettings struct {
+	Encoding Encoding `key:"encoding" doc:"The encoding of files without a byte order mark, such as windows-1252 or shift_jis. UTF-8 and UTF-16 need no setting."`
+}
+
+// Encoding is a character encoding, named as in the WHATWG Encoding Standard.
+type Encoding struct{ encoding.Encoding }
+
+// UnmarshalText looks up the encoding by its name.
+func (e *Encoding) UnmarshalText(name []byte) (err error) {
+	if e.Encoding, err = htmlindex.Get(strings.Replace(string(name), "latin-", "latin", 1)); err != nil {
+		return fmt.Errorf("must be an encoding such as utf-8, windows-1252 or shift_jis, got %.100q", name)
+	}
+	return nil
+}
+
+// maxWindow is the limit that the zstd command also has by default.
+const maxWindow = 128 << 20
+
+var (
+	utf16LE = unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)
+	utf16BE = unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)
+
+	byteOrderMarks = []struct {
+		bytes    string
+		encoding encoding.Encoding
+	}{
+		{"\xff\xfe\x00\x00", utf32.UTF32(utf32.LittleEndian, utf32.IgnoreBOM)},
+		{"\x00\x00\xfe\xff", utf32.UTF32(utf32.BigEndian, utf32.IgnoreBOM)},
+		{"\xff\xfe", utf16LE}, {"\xfe\xff", utf16BE}, {"\xef\xbb\xbf", unicode.UTF8},
+	}
+
+	// notText has the first bytes of files that people mistake for text.
+	notText = map[string]string{
+		"PAR1\x15":         "a Parquet file; set format to parquet",
+		"PK\x03\x04":       "a ZIP archive or an Excel workbook; unpack it, or save it as CSV",
+		"\xd0\xcf\x11\xe0": "an Excel workbook; save it as CSV",
+		"Obj\x01":          "an Avro container file, which is not supported",
+		"BZh91AY&":         "packed with bzip2; use gzip or zstd",
+		"\xfd7zXZ":         "packed with xz; use gzip or zstd",
+	}
+)
+
+// sequence reads a file in order, and remembers its error so that an outage is not taken for damage.
+type sequence struct {
+	rows.File
+	next int64
+	err  error
+}
+
+func (s *sequence) Read(b []byte) (int, error) {
+	if s.next >= s.Size {
+		return 0, io.EOF
+	}
+	if b = b[:min(int64(len(b)), s.Size-s.next)]; s.err == nil {
+		s.err = s.ReadFull(b, s.next)
+	}
+	if s.err != nil {
+		return 0, s.err
+	}
+	s.next += int64(len(b))
+	return len(b), nil
+}
+
+// stream unpacks and transcodes a file.
+type stream struct {
+	file       sequence
+	raw        *bufio.Reader
+	unpacker   io.ReadCloser // or nil
+	text       io.Reader
+	transcoded bool
+	mark       int64 // length of the byte order mark
+}
+
+func (s *stream) open(f rows.File, declared Encoding) error {
+	s.file.File = f
+	s.raw = bufio.NewReaderSize(&s.file, int(min(f.Size, blockSize)))
+	if err := s.unpack(); err != nil {
+		return s.classify(err)
+	}
+	unpacked := s.raw
+	if s.unpacker != nil {
+		unpacked = bufio.NewReader(s.unpacker)
+	}
+	start, err := unpacked.Peek(8)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return s.classify(err)
+	}
+	for magic, what := range notText {
+		if bytes.HasPrefix(start, []byte(magic)) {
+			return s.Damaged(errors.New("it is " + what))
+		}
+	}
+	found, mark := detectEncoding(start, declared.Encoding)
+	if s.text, s.mark, s.transcoded = unpacked, int64(mark), found != unicode.UTF8; s.transcoded {
+		s.text = found.NewDecoder().Reader(unpacked)
+	}
+	_, err = unpacked.Discard(mark)
+	return err
+}
+
+func (s *stream) unpack() error {
+	start, _ := s.raw.Peek(4) // s.file keeps the error
+	switch extension := strings.ToLower(path.Ext(s.file.Name)); {
+	case len(start) == 0:
+	case bytes.HasPrefix(start, []byte("\x1f\x8b")) || extension == ".gz":
+		r, err := gzip.NewReader(s.raw)
+		if err != nil {
+			return err
+		}
+		s.unpacker = r
+	case string(start) == "\x28\xb5\x2f\xfd" || extension == ".zst":
+		r, err := zstd.NewReader(s.raw, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxWindow))
+		if err != nil {
+			return err
+		}
+		s.unpacker = r.IOReadCloser()
+	}
+	return nil
+}
+
+func detectEncoding(start []byte, declared encoding.Encoding) (found encoding.Encoding, mark int) {
+	for _, m := range byteOrderMarks {
+		if bytes.HasPrefix(start, []byte(m.bytes)) {
+			return m.encoding, len(m.bytes)
+		}
+	}
+	switch {
+	case declared != nil:
+		return declared, 0
+	case len(start) >= 4 && start[0] != 0 && start[1] == 0 && start[2] != 0 && start[3] == 0:
+		return utf16LE, 0
+	case len(start) >= 4 && start[0] == 0 && start[1] != 0 && start[2] == 0 && start[3] != 0:
+		return utf16BE, 0
+	}
+	return unicode.UTF8, 0
+}
+
+// direct reports whether the text is the file's own bytes, so that seek works.
+func (s *stream) direct() bool { return s.unpacker == nil && !s.transcoded }
+
+func (s *stream) seek(offset int64) {
+	s.file.next = s.mark + offset
+	s.raw.Reset(&s.file)
+}
+
+func (s *stream) classify(err error) error {
+	if s.file.err != nil {
+		return s.file.err
+	}
+	return s.Damaged(errors.New("the compressed data is damaged or cut off: " + err.Error())) // not wrapped: it may be io.EOF
+}
+
+// Damaged returns a *rows.DamagedFile.
+func (s *stream) Damaged(err error) error { return &rows.DamagedFile{File: s.file.Name, Err: err} }
+
+// Close implements rows.Reader.
+func (s *stream) Close() {
+	if s.unpacker != nil {
+		_ = s.unpacker.Close() // repeats the error of a read
+	}
+}
