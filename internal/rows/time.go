@@ -25,6 +25,22 @@ func (c *Converter) Instant(v Value) (time.Time, error) {
 	return inZone(t, c.Zone)
 }
 
+// EventTime returns a column of a row in ms since 1970. The column has an Instant, or that number itself.
+func (c *Converter) EventTime(row []byte, column string) (int64, error) {
+	v, err := Field(row, column)
+	if err != nil {
+		return 0, err
+	}
+	if ms, ok := smallInt(c.bare(v)); ok {
+		return ms, nil
+	}
+	t, err := c.Instant(v)
+	if err != nil {
+		return 0, InColumn(column, err)
+	}
+	return t.UnixMilli(), nil
+}
+
 // inZone returns the only instant at which the clocks of a zone show the local time.
 func inZone(local time.Time, zone *time.Location) (time.Time, error) {
 	offset := func(t time.Time) time.Duration {

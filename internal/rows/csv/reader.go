@@ -213,6 +213,8 @@ func (r *reader) convert(record []byte) (err error) {
 func (r *reader) appendField(dst []byte, c *column, f *field) ([]byte, error) {
 	text, kind := f.text, c.Type.Kind
 	switch {
+	case len(text) == 0 && kind == rows.String && c.Type.NotNull:
+		return append(dst, `""`...), nil
 	case !f.quoted && (len(text) == 0 || string(text) == r.format.Null):
 		return c.normalize(dst, nil)
 	case kind == rows.String && c.Type.Precision == 0 && f.plain:

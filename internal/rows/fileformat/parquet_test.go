@@ -67,6 +67,8 @@ func TestPublic_Parquet(t *testing.T) {
 			}
 			if counts["read"]++; strings.Contains(path, "incorrect_map_schema") { // pyarrow refuses it
 				rowstest.Equal(t, "DuckDB", got, rowstest.DuckDB(t, "from read_parquet(?)", path))
+			} else if strings.Contains(path, "int96_from_spark") { // pyarrow misreads the last row; the file's page has its value
+				rowstest.Equal(t, "pyarrow", got, append(rowstest.Python(t, "testdata/public.py", path)[:5], `{"a":"+290000-12-30T23:00:00Z"}`))
 			} else {
 				rowstest.Equal(t, "pyarrow", got, rowstest.Python(t, "testdata/public.py", path))
 			}

@@ -40,6 +40,7 @@ var savedFiles = [][]string{
 	{pair, "a,b\n1,\"x\ny\"\n1\n1,x,\na,b\n,\"\"", `"x\ny"`, "line 4: expected 2 fields", "got 3", "repeats the header", `{"a":null,"b":""}`},
 	{pair, "a,b\n1,\"open\n1,é\n1,\"é\"\n1,5\" disk", "line 2: a quote is not closed", oneX, oneX, `5\" disk`},
 	{pair, "a,B, B\n1,2,3", "both named"},
+	{pair + " NOT NULL", "a,b\n1,", `{"a":1,"b":""}`},
 	{pair + " NOT NULL", "a\n1", `Mismatch f: the file has no column "b"`},
 	{pair + ", amount INT", "a,Amount (EUR)\n1,2", `but has "Amount (EUR)"`},
 	{pair + "&csv.null-literal=NA&csv.trim-spaces=false", "a,b\nNA,\"NA\"\n 1, x ", `{"a":null,"b":"NA"}`, `{"a":1,"b":" x "}`},

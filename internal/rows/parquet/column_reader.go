@@ -31,7 +31,7 @@ type columnReader struct {
 	value                    values // must be called once for each entry that has a value
 }
 
-func (c *columnReader) start(chunk *format.ColumnChunk) {
+func (c *columnReader) start(chunk *columnChunk) {
 	m := &chunk.MetaData
 	switch {
 	case chunk.CryptoMetadata.Value != nil:

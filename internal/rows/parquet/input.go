@@ -63,7 +63,7 @@ const (
 	thriftStruct
 )
 
-// maxListed bounds the structures in the lists of a footer. Each takes up to 500 bytes when it is decoded.
+// maxListed bounds the structures in the lists of a footer. Each takes up to 100 bytes when it is decoded.
 const maxListed = 2 << 20
 
 // unmarshal decodes the Thrift structure at the start of b and returns its length, or 0 if b ends within it.

@@ -15,7 +15,7 @@ import (
 type reader struct {
 	file      rows.File
 	converter rows.Converter
-	groups    []format.RowGroup // not yet started
+	groups    []rowGroup // not yet started
 	columns   []*columnReader
 	assemble  assembler
 	reserved  int
@@ -91,9 +91,9 @@ func (r *reader) readFooter() (root *node) {
 	case size > maxPage || size > r.file.Size-12:
 		fail("the footer is larger than the file or than 256 MiB")
 	}
-	var metadata format.FileMetaData
-	footer := make([]byte, size)
-	if r.readAt(footer, r.file.Size-8-size); unmarshal(footer, &metadata) == 0 {
+	var metadata footer
+	encoded := make([]byte, size)
+	if r.readAt(encoded, r.file.Size-8-size); unmarshal(encoded, &metadata) == 0 {
 		panic(cutOff)
 	}
 	p := schemaParser{elements: metadata.Schema}
@@ -191,7 +191,7 @@ func (r *reader) Next() (_ []byte, err error) {
 
 // startGroup moves the columns to the next row, which is in a later row group.
 func (r *reader) startGroup() {
-	var g format.RowGroup
+	var g rowGroup
 	for r.next >= r.groupEnd {
 		g, r.groups = r.groups[0], r.groups[1:]
 		r.groupStart, r.groupEnd = r.groupEnd, r.groupEnd+g.NumRows
