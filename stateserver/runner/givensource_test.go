@@ -1,0 +1,11 @@
+package runner
+
+import (
+	"testing"
+
+	"github.com/holdfast-io/holdfast/clients/go/source/sourcetest"
+)
+
+func TestGiven_PassesTheSuite(t *testing.T) {
+	sourcetest.Run(t, given{{Value: []byte("a")}, {Offset: 1, Value: []byte("b")}, {Offset: 2, Value: []byte("c")}}, []string{"a", "b", "c"})
+}
