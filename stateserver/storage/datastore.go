@@ -1,0 +1,85 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"io"
+	"iter"
+	"strings"
+)
+
+// DataStore is a directory of users' files, which connectors read and write. Unlike those of a [Storage], its files have any names, and
+// others may change them. Names are relative, with slashes. All methods may be called concurrently, and their errors are those of a Storage.
+type DataStore interface {
+	// List yields the files below dir ("" for all), in no order, and passes over hidden names. depth limits the elements of a name below dir;
+	// 0 means any number.
+	List(ctx context.Context, dir string, depth int) iter.Seq2[DataFile, error]
+	// Stat describes a file, or fails with ErrNotFound, also for a directory.
+	Stat(ctx context.Context, name string) (DataFile, error)
+	// Open reads a file from an offset below its size to its end. It fails with ErrChanged if the file has another version now.
+	Open(ctx context.Context, f DataFile, offset int64) (io.ReadCloser, error)
+	// PutIfAbsent creates a small file atomically and durably, or fails with ErrExists.
+	PutIfAbsent(ctx context.Context, name string, content []byte) error
+	// Delete removes a file if it exists.
+	Delete(ctx context.Context, name string) error
+
+	// Stage begins a file that stays invisible until Reveal. The last element of its name must be unique.
+	Stage(ctx context.Context, name string) (Stager, error)
+	// Reveal makes a staged file visible. It fails with ErrNotFound if the file is no longer staged.
+	Reveal(ctx context.Context, f StagedFile) error
+	// Sweep removes the staged files for whose last name element obsolete returns true.
+	Sweep(ctx context.Context, obsolete func(base string) bool) error
+
+	Close() error
+}
+
+// DataScheme is a scheme that has data stores.
+type DataScheme interface {
+	// OpenData is like [Scheme.Open]. temp is a local directory for buffers.
+	OpenData(root, dir Location, temp string) (DataStore, error)
+}
+
+// DataFile describes a file of a data store.
+type DataFile struct {
+	Name string
+	Size int64
+	// Version changes when the content does.
+	Version string
+}
+
+// Stager writes one staged file.
+type Stager interface {
+	io.Writer
+	// Finish makes the staged file durable.
+	Finish() (StagedFile, error)
+	// Abort removes the staged file, even after Finish. Whatever it cannot remove is left to Sweep.
+	Abort()
+}
+
+// StagedFile has what any process needs to reveal a file. It is stored as JSON.
+type StagedFile struct {
+	Name string `json:"name"`
+	// Upload and ETags identify a multipart upload and its parts.
+	Upload string   `json:"upload,omitempty"`
+	ETags  []string `json:"etags,omitempty"`
+}
+
+// PrivateDir is the directory of a data store in which sinks keep their own files.
+const PrivateDir = "_holdfast"
+
+// More kinds of errors, which only data stores have.
+var (
+	ErrChanged = errors.New("changed")
+	ErrExists  = errors.New("exists")
+)
+
+// Hidden reports whether any element of a name begins with a dot or an underscore.
+func Hidden(name string) bool {
+	return strings.Contains("/"+name, "/.") || strings.Contains("/"+name, "/_")
+}
+
+// DataScheme returns the scheme of a name, if it has data stores.
+func (r *Registry) DataScheme(name string) (DataScheme, bool) {
+	s, ok := r.schemes[name].(DataScheme)
+	return s, ok
+}
