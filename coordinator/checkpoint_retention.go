@@ -301,7 +301,7 @@ func (m *Machine) orphan(j jobState, file string, needed map[string]bool) bool {
 			return false
 		}
 	}
-	return !needed[file]
+	return !needed[file] && !packMayCome(j, file)
 }
 
 // OrphansOfEnded is like Orphans for a job that has ended and keeps its checkpoints. The machine no longer knows their files, so the caller

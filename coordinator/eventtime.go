@@ -243,7 +243,7 @@ func newestWritten(j jobState, sinkUID string) (newest *holdfastv1.Checkpoint, a
 		case s.Spec != nil: // taken over from another job: it comes before every checkpoint of this one
 			return nil, false
 		default:
-			waits = min(waits, s.Units[0].CheckpointId)
+			waits = min(waits, firstCheckpoint(s.Units[0]))
 		}
 	}
 	for _, c := range slices.Backward(j.History) {

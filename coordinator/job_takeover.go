@@ -138,7 +138,7 @@ func standsStill(j jobState) bool {
 	return still
 }
 
-// missingTopic is set in the metadata of a sink's problem if its topic is not there.
+// missingTopic is set in the metadata of a sink's problem if its topic or table is not there, or if the rows do not fit its columns.
 const missingTopic = "missing_topic"
 
 // withoutTopic returns the sinks of a job whose topic is not there, by their ids.
@@ -161,11 +161,11 @@ func correctSinks(j jobState, missing map[string]bool) {
 			continue
 		}
 		was, is := sinkSpec(j, s), j.Spec.Operators[i].Sink
-		if is.GetConnector() != KafkaConnector || len(is.Topics) != len(was.Topics) {
+		if is.GetConnector() != was.Connector || len(is.Topics) != len(was.Topics) {
 			continue
 		}
 		begun := s.Opened || s.OpenedUnknown || s.Published > 0
-		if begun && (!missing[s.Id] || slices.Equal(is.Topics, was.Topics) || was.Properties[bootstrapServers] != is.Properties[bootstrapServers]) {
+		if begun && (!missing[s.Id] || !Gathered(was) && slices.Equal(is.Topics, was.Topics) || MarkerPlace(was) != MarkerPlace(is)) {
 			continue
 		}
 		to := proto.CloneOf(is)

@@ -320,10 +320,8 @@ func (m *Machine) sinkMetrics() (out []prometheus.Metric) {
 			by[j.Spec.Name], names = w, append(names, j.Spec.Name)
 		}
 		for _, s := range j.Sinks {
-			w.units += uint64(len(s.Units))
-			for _, u := range s.Units {
-				w.bytes += u.Size
-			}
+			units, _, bytes := Backlog(s.Units)
+			w.units, w.bytes = w.units+units, w.bytes+bytes
 			if s.Problem != nil {
 				w.problems++
 			}

@@ -56,10 +56,8 @@ func storedBytes(j jobState) (n uint64) {
 		}
 	}
 	for _, s := range j.Sinks {
-		for _, u := range s.Units {
-			if u.Content.GetFile() != nil {
-				n += u.Size
-			}
+		for _, f := range unitFiles(s.Units...) {
+			n += f.Size
 		}
 	}
 	return n

@@ -11,7 +11,7 @@ import (
 )
 
 // What a person decides about output that waits and that nobody takes where it is to go (rule E16 of
-// docs/exactly-once.md; stateserver/publish/DESIGN.md has the cases).
+// docs/exactly-once.md; stateserver/connector/kafka/DESIGN.md has the cases).
 
 // maxDiscarded bounds the records of one unit that are given up one by one: they are in the log, and in each snapshot.
 const maxDiscarded = 10_000
@@ -28,13 +28,13 @@ func (m *Machine) applyRedirectSink(index uint64, c *internalv1.RedirectSink) *i
 		return refusal(e)
 	}
 	old, begun := sinkSpec(j, s), s.Opened || s.OpenedUnknown || s.Published > 0
-	moves := old.Properties[bootstrapServers] != c.Spec.GetProperties()[bootstrapServers]
+	moves := MarkerPlace(old) != MarkerPlace(c.Spec)
 	switch {
-	case c.Spec.GetConnector() != KafkaConnector || len(c.Spec.Topics) != len(old.Topics):
+	case c.Spec.GetConnector() != old.Connector || len(c.Spec.Topics) != len(old.Topics):
 		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("the sink %s has %d topics, and its records refer to them by position, so their number cannot change", Quote(s.Id), len(old.Topics)), "field", "topics"))
 	case moves && begun && len(s.Units) > 0 && !c.AcceptRepeated:
 		return refusal(jobStateError(j, fmt.Sprintf("the sink %s has published to %s, and some of the waiting output may be there too, or may still arrive; with --yes it is published to %s anyway",
-			Quote(s.Id), Quote(old.Properties[bootstrapServers]), Quote(c.Spec.Properties[bootstrapServers]))))
+			Quote(s.Id), Quote(MarkerPlace(old)), Quote(MarkerPlace(c.Spec)))))
 	}
 	redirect(s, old, c.Spec)
 	return m.decided(index, key, j, s)
@@ -44,10 +44,10 @@ func (m *Machine) applyRedirectSink(index uint64, c *internalv1.RedirectSink) *i
 func redirect(s sinkState, old, spec *holdfastv1.SinkSpec) {
 	switch first := old.Topics[0]; {
 	case !s.Opened && !s.OpenedUnknown && s.Published == 0:
-	case old.Properties[bootstrapServers] != spec.Properties[bootstrapServers]:
+	case MarkerPlace(old) != MarkerPlace(spec):
 		s.Resolved, s.Opened, s.OpenedUnknown = proto.Uint64(s.Published), true, false
 		s.MarkerTopics = nil // on the new brokers there are none, and asking may need rights that nobody has there
-	case first != spec.Topics[0] && !slices.Contains(s.MarkerTopics, first):
+	case !Gathered(old) && first != spec.Topics[0] && !slices.Contains(s.MarkerTopics, first):
 		s.MarkerTopics = append(slices.Clip(s.MarkerTopics), first)
 	}
 	s.Redirected = spec
@@ -101,10 +101,18 @@ func (m *Machine) discardUnits(j jobState, s sinkState, checkpoint uint64) *hold
 		m.dropTakenOver(j, s, true)
 		return nil
 	}
-	if through == 0 {
+	var last *holdfastv1.OutputUnit
+	switch inPack := through < len(s.Units) && EntryOf(s.Units, checkpoint) == through && checkpoint > s.Published; {
+	case inPack && s.Problem.GetMetadata()["checkpoint"] == fmt.Sprint(checkpoint): // the publisher has seen that this unit exists
+		last = &holdfastv1.OutputUnit{CheckpointId: checkpoint}
+	case inPack:
+		return Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("the output of checkpoints %d to %d is packed together; discard up to the last of them, or up to the checkpoint that the sink has stopped at",
+			firstCheckpoint(s.Units[through]), s.Units[through].CheckpointId), "field", "checkpoint")
+	case through == 0:
 		return noOutput(s, checkpoint)
+	default:
+		last = s.Units[through-1]
 	}
-	last := s.Units[through-1]
 	m.releaseUnits(j, s, s.Units[:through])
 	s.Units = slices.Clone(s.Units[through:])
 	s.Published, s.PublishedSequenceSha256 = last.CheckpointId, last.SequenceSha256
@@ -118,24 +126,24 @@ func noOutput(s sinkState, checkpoint uint64) *holdfastv1.Error {
 
 // discardRecords marks records of a unit that are not to be published.
 func discardRecords(s sinkState, checkpoint uint64, records []uint64) *holdfastv1.Error {
-	i := slices.IndexFunc(s.Units, func(u *holdfastv1.OutputUnit) bool { return u.CheckpointId == checkpoint })
-	if i < 0 {
+	i := EntryOf(s.Units, checkpoint)
+	if i < 0 || checkpoint <= s.Published {
 		return noOutput(s, checkpoint)
 	}
-	u := proto.CloneOf(s.Units[i]) // snapshots that are being written have the other
+	u := s.Units[i]
 	for _, n := range records {
 		if n == 0 || n > u.Records {
 			return Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("the output of checkpoint %d has the records 1 to %d, so there is no record %d", checkpoint, u.Records, n), "field", "records")
 		}
 	}
-	u.Discarded = append(u.Discarded, records...)
-	slices.Sort(u.Discarded)
-	u.Discarded = slices.Compact(u.Discarded)
-	if len(u.Discarded) > maxDiscarded {
-		return Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("%d records of checkpoint %d would be given up one by one, but the limit is %d; give up the whole checkpoint", len(u.Discarded), checkpoint, maxDiscarded), "field", "records")
+	all := slices.Concat(discardedOf(s.Units, checkpoint), records)
+	slices.Sort(all)
+	all = slices.Compact(all)
+	if len(all) > maxDiscarded {
+		return Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("%d records of checkpoint %d would be given up one by one, but the limit is %d; give up the whole checkpoint", len(all), checkpoint, maxDiscarded), "field", "records")
 	}
 	s.Units = slices.Clone(s.Units)
-	s.Units[i] = u
+	s.Units[i] = withDiscarded(u, checkpoint, all)
 	return nil
 }
 
@@ -151,15 +159,10 @@ func inherit(s sinkState, same []sinkState) {
 				s.MarkerTopics = append(slices.Clip(s.MarkerTopics), topic)
 			}
 		}
-		for _, u := range was.Units {
-			if i := slices.IndexFunc(s.Units, func(x *holdfastv1.OutputUnit) bool { return x.CheckpointId == u.CheckpointId }); i >= 0 && len(u.Discarded) > len(s.Units[i].Discarded) {
-				x := proto.CloneOf(s.Units[i])
-				x.Discarded = u.Discarded
-				s.Units[i] = x
+		for _, u := range Discards(was.Units) {
+			if i := EntryOf(s.Units, u.CheckpointId); i >= 0 && len(u.Discarded) > len(discardedOf(s.Units, u.CheckpointId)) {
+				s.Units[i] = withDiscarded(s.Units[i], u.CheckpointId, u.Discarded)
 			}
 		}
 	}
 }
-
-// bootstrapServers is the property that says to which brokers a sink writes.
-const bootstrapServers = "bootstrap.servers"

@@ -93,7 +93,7 @@ func joinOutputs(have, more []*internalv1.SinkOutputHandle) []*internalv1.SinkOu
 	if len(content) != 1 {
 		return append(slices.Clip(have), more...)
 	}
-	joined := &internalv1.SinkOutputHandle{OperatorUid: last.OperatorUid, Records: last.Records, Content: content[0]}
+	joined := &internalv1.SinkOutputHandle{OperatorUid: last.OperatorUid, Records: last.Records, WatermarkMs: last.WatermarkMs, Content: content[0]}
 	return append(append(slices.Clip(have[:len(have)-1]), joined), more[1:]...)
 }
 
@@ -118,7 +118,7 @@ func checkOutputSize(ref SubtaskRef, all []*internalv1.SinkOutputHandle, more ui
 			"bytes", fmt.Sprint(mine), "limit", fmt.Sprint(MaxInlineBytes))
 	case total > maxOutputInline:
 		return Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE,
-			fmt.Sprintf("the output of the job that is not published has %d bytes in the log, at most %d are allowed; is Kafka there? Else %s", total, maxOutputInline, remedy),
+			fmt.Sprintf("the output of the job that is not published has %d bytes in the log, at most %d are allowed; is the sink's target reachable? Else %s", total, maxOutputInline, remedy),
 			"bytes", fmt.Sprint(total), "limit", fmt.Sprint(maxOutputInline))
 	}
 	return nil

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -25,6 +26,7 @@ func (m *Machine) applyAssignPublishers(index uint64, c *internalv1.AssignPublis
 			continue
 		}
 		s.NodeId, s.Incarnation, s.Token, s.Problem = t.NodeId, t.Incarnation, index, nil
+		s.MaxBacklogBytes = cmp.Or(c.MaxBacklogBytes, s.MaxBacklogBytes)
 		given = true
 	}
 	if !given {
@@ -49,7 +51,9 @@ func (m *Machine) applyRecordSink(c *internalv1.RecordSink) *internalv1.CommandR
 		changed = !s.Opened || s.Resolved != nil
 		m.opened(s)
 	case *internalv1.RecordSink_Published:
-		e, changed = m.published(j, s, w.Published)
+		e, changed = m.published(j, s, c)
+	case *internalv1.RecordSink_Packed:
+		return m.packed(j, s, w.Packed)
 	case *internalv1.RecordSink_Closed:
 		e, changed = m.closed(j, s)
 	case *internalv1.RecordSink_Problem:
@@ -80,8 +84,9 @@ func (m *Machine) applyRecordSink(c *internalv1.RecordSink) *internalv1.CommandR
 // published records that everything of a sink up to a unit is in the topics. It only
 // rises, and only to a unit that there is; or, where another job goes on with the sink,
 // to anything after the border.
-func (m *Machine) published(j jobState, s sinkState, n uint64) (e *holdfastv1.Error, changed bool) {
-	known := IsTakenOver(s) && n >= s.Border || slices.ContainsFunc(s.Units, func(u *holdfastv1.OutputUnit) bool { return u.CheckpointId == n })
+func (m *Machine) published(j jobState, s sinkState, c *internalv1.RecordSink) (e *holdfastv1.Error, changed bool) {
+	n := c.GetPublished()
+	known := IsTakenOver(s) && n >= s.Border || EntryOf(s.Units, n) >= 0
 	switch {
 	case n <= s.Published:
 		changed = s.Resolved != nil || !s.Opened
@@ -94,14 +99,14 @@ func (m *Machine) published(j jobState, s sinkState, n uint64) (e *holdfastv1.Er
 	if through < 0 {
 		through = len(s.Units)
 	}
-	s.PublishedSequenceSha256 = nil // another job has published after the border
+	s.PublishedSequenceSha256 = c.PublishedSequenceSha256 // nil if another job has published after the border
 	if through > 0 && s.Units[through-1].CheckpointId == n {
 		s.PublishedSequenceSha256 = s.Units[through-1].SequenceSha256
 	}
 	m.releaseUnits(j, s, s.Units[:through])
 	// Whoever looks at the units goes on to see them.
 	s.Units = slices.Clone(s.Units[through:])
-	s.Published = n
+	s.Published, s.RejectedRows, s.DroppedFields = n, s.RejectedRows+c.RejectedRows, s.DroppedFields+c.DroppedFields
 	m.opened(s)
 	return nil, true
 }

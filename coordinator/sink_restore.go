@@ -23,7 +23,7 @@ func forks(r *internalv1.Restore) bool {
 // checkOutputMode refuses a restore that leaves open who publishes what the snapshot has.
 // Whether the job that made it has ended the machine knows of its own jobs alone.
 func (m *Machine) checkOutputMode(r *internalv1.Restore) *holdfastv1.Error {
-	if e := checkSinkSnapshots(r); e != nil || len(r.Sinks) == 0 {
+	if e := m.checkSinkSnapshots(r); e != nil || len(r.Sinks) == 0 {
 		return e
 	}
 	path, from := Quote(r.From.Path), m.byID[r.JobId]
@@ -109,15 +109,15 @@ func restoreRefused(jobID, why string) *holdfastv1.Error {
 }
 
 // checkSinkSnapshots refuses what no manifest has.
-func checkSinkSnapshots(r *internalv1.Restore) *holdfastv1.Error {
+func (m *Machine) checkSinkSnapshots(r *internalv1.Restore) *holdfastv1.Error {
 	ids := map[string]bool{}
 	ok := r.From.OutputMode >= 0 && r.From.OutputMode <= holdfastv1.OutputMode_OUTPUT_MODE_FORK
 	for _, s := range r.Sinks {
-		ok = ok && s.Id != "" && !ids[s.Id] && s.Spec.GetConnector() == KafkaConnector && len(s.Spec.GetTopics()) > 0
+		ok = ok && s.Id != "" && !ids[s.Id] && m.publishable(s.Spec) && len(s.Spec.GetTopics()) > 0
 		ids[s.Id] = true
 		last := s.Published
 		for _, u := range s.Units {
-			ok = ok && u.CheckpointId > last && u.CheckpointId <= r.CheckpointId && len(u.Sha256) == hashBytes && len(u.SequenceSha256) == hashBytes && u.Content != nil
+			ok = ok && u.CheckpointId > last && u.CheckpointId <= r.CheckpointId && len(u.Sha256) == hashBytes && len(u.SequenceSha256) == hashBytes && len(Contents(u)) > 0
 			last = u.CheckpointId
 		}
 	}

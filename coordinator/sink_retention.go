@@ -17,9 +17,11 @@ func (m *Machine) releaseUnits(j jobState, s sinkState, units []*holdfastv1.Outp
 		return
 	}
 	for _, u := range units {
-		j.OutputInlineBytes -= uint64(len(u.Content.GetInline()))
-		if file := u.Content.GetFile().GetPath(); file != "" {
-			s.Kept = append(s.Kept, &internalv1.KeptOutput{File: file, From: u.CheckpointId, Through: j.LatestCompleted})
+		for _, c := range Contents(u) {
+			j.OutputInlineBytes -= uint64(len(c.GetInline()))
+		}
+		for _, f := range unitFiles(u) {
+			s.Kept = append(s.Kept, &internalv1.KeptOutput{File: f.Path, From: u.CheckpointId, Through: j.LatestCompleted})
 		}
 	}
 	releaseKept(j, newDeletionList(j), s)
@@ -59,8 +61,8 @@ func outputFiles(j jobState, needed map[string]bool) {
 		if IsTakenOver(s) {
 			continue
 		}
-		for _, u := range s.Units {
-			needed[u.Content.GetFile().GetPath()] = true
+		for _, f := range unitFiles(s.Units...) {
+			needed[f.Path] = true
 		}
 		for _, k := range s.Kept {
 			needed[k.File] = true
@@ -91,9 +93,8 @@ func (m *Machine) unpublishedIn(path, owner string) jobState {
 	for _, j := range m.jobs {
 		for _, s := range j.Sinks {
 			base := baseURL(j, s)
-			if slices.ContainsFunc(s.Units, func(u *holdfastv1.OutputUnit) bool {
-				file := u.Content.GetFile().GetPath()
-				return file != "" && strings.HasPrefix(UnitURL(base, file), directory+"/")
+			if slices.ContainsFunc(unitFiles(s.Units...), func(f *holdfastv1.FileHandle) bool {
+				return strings.HasPrefix(UnitURL(base, f.Path), directory+"/")
 			}) {
 				return j
 			}

@@ -32,6 +32,8 @@ type OutputBounds struct {
 	// Full: what of the job's output is in the log took half of its bound. What can goes
 	// into a file, and where nothing can, the host lets its clients wait.
 	Full bool
+	// Rolls is set if output waits for a file sink to roll. It then goes into files, or each manifest would copy it.
+	Rolls bool
 }
 
 // OutputBoundsOf returns the bounds of a subtask's output.
@@ -44,6 +46,9 @@ func (m *Machine) OutputBoundsOf(subtask uint64) OutputBounds {
 	return OutputBounds{
 		Inline: outputInlineOf(j), Files: j.Spec.Checkpoint.GetStorage() == holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM,
 		Threshold: int(j.Spec.Checkpoint.GetInlineThreshold()), Full: j.OutputInlineBytes >= maxOutputInline/2,
+		Rolls: slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool {
+			return o.Sink.GetConnector() == FilesystemConnector && slices.Contains(ref.Vertex.Chain, o.Uid)
+		}),
 	}
 }
 
@@ -64,10 +69,17 @@ func outputInlineOf(j jobState) int {
 // Publication is what the publisher of a sink needs to know. What it points to is shared
 // with the machine and must not be changed.
 type Publication struct {
-	JobID, SinkID string
+	JobID, SinkID        string
+	JobName, OperatorUID string
+	// OnError is the job's action for failed records.
+	OnError holdfastv1.RecordErrorAction
+	// Urgent is set if no more output will come, or if there is little room for it. Finished is set if the job has read all of its input.
+	Urgent, Finished bool
 	// Token is that of the assignment: what the publisher says is judged by it.
 	Token uint64
-	Spec  *holdfastv1.SinkSpec
+	// NodeID is the node that the sink is assigned to.
+	NodeID string
+	Spec   *holdfastv1.SinkSpec
 	// Opened: the beginning is marked.
 	Opened bool
 	// OpenedUnknown: the marker of the beginning proves nothing (rule E13).
@@ -120,9 +132,11 @@ func (m *Machine) PublicationOf(jobID, sinkID string, token uint64) (Publication
 
 func publicationOf(j jobState, s sinkState) Publication {
 	p := Publication{
-		JobID: j.JobId, SinkID: s.Id, Token: s.Token, Spec: sinkSpec(j, s), Opened: s.Opened, Published: s.Published,
+		JobID: j.JobId, SinkID: s.Id, Token: s.Token, NodeID: s.NodeId, Spec: sinkSpec(j, s), Opened: s.Opened, Published: s.Published,
 		OpenedUnknown: s.OpenedUnknown, PublishedHash: s.PublishedSequenceSha256,
 		Newest: newestUnit(s), Border: s.Border, Close: s.Close, BaseURL: baseURL(j, s), Problem: s.Problem, MarkerTopics: s.MarkerTopics,
+		JobName: j.Spec.Name, OperatorUID: s.OperatorUid, OnError: j.Spec.RecordErrorAction, Finished: ranOut(j),
+		Urgent: Ended(j.Status) || j.OutputInlineBytes >= maxOutputInline/4 || backlogAbove(s, 2),
 	}
 	if handedOut(j, s) {
 		p.Units = s.Units
@@ -166,16 +180,35 @@ func snapshotSinks(j jobState, checkpoint uint64) []*holdfastv1.SinkSnapshot {
 	return out
 }
 
-// absolute returns a unit whose file, if it has one, is named by its URL.
+// absolute returns a unit whose files are named by their URLs.
 func absolute(base string, u *holdfastv1.OutputUnit) *holdfastv1.OutputUnit {
-	f := u.Content.GetFile()
-	if f == nil {
-		return u
+	if len(unitFiles(u)) > 0 {
+		u = proto.CloneOf(u)
 	}
-	return &holdfastv1.OutputUnit{
-		CheckpointId: u.CheckpointId, Prev: u.Prev, Records: u.Records, Size: u.Size, Sha256: u.Sha256, SequenceSha256: u.SequenceSha256, Discarded: u.Discarded,
-		Content: &holdfastv1.Content{Handle: &holdfastv1.Content_File{File: &holdfastv1.FileHandle{Path: UnitURL(base, f.Path), Size: f.Size, Sha256: f.Sha256}}},
+	for _, f := range unitFiles(u) {
+		f.Path, f.Tail = UnitURL(base, f.Path), nil
 	}
+	return u
+}
+
+// WaitingOutput returns all entries of a sink that are not published, with the directory of their files. They are shared with the machine.
+func (m *Machine) WaitingOutput(jobID, sinkID string) (entries []*holdfastv1.OutputUnit, base string) {
+	if s := sinkOf(m.byID[jobID], sinkID); s != nil {
+		return s.Units, baseURL(m.byID[jobID], s)
+	}
+	return nil, ""
+}
+
+// ProgramSinks lists the sinks whose output goes to a program's function: those of the named job's operator, in all of its generations.
+func (m *Machine) ProgramSinks(jobName, operatorUID string) (out []Publication) {
+	for _, j := range m.jobs {
+		for _, s := range j.Sinks {
+			if j.Spec.Name == jobName && s.OperatorUid == operatorUID && sinkSpec(j, s).GetConnector() == ProgramConnector && Publishes(j, s) {
+				out = append(out, publicationOf(j, s))
+			}
+		}
+	}
+	return out
 }
 
 // SinkSpecOf returns the current specification of a job's sink, or nil if there is no such unfinished sink.
@@ -191,17 +224,16 @@ func (m *Machine) SinkSpecOf(jobID, sinkID string) *holdfastv1.SinkSpec {
 func (m *Machine) describeSinks(j jobState) []*holdfastv1.SinkDescription {
 	var out []*holdfastv1.SinkDescription
 	for _, s := range j.Sinks {
+		spec := sinkSpec(j, s)
+		units, records, bytes := Backlog(s.Units)
 		d := &holdfastv1.SinkDescription{
 			Id: s.Id, OperatorUid: s.OperatorUid, SubtaskIndex: s.SubtaskIndex, Opened: s.Opened, Published: s.Published,
-			Units: uint32(len(s.Units)), NodeId: s.NodeId, NodeName: m.NodeName(s.NodeId), Problem: proto.CloneOf(s.Problem), Border: s.Border,
-			Topics: sinkSpec(j, s).GetTopics(), BootstrapServers: sinkSpec(j, s).GetProperties()[bootstrapServers],
+			Units: uint32(units), Records: records, Bytes: bytes, NodeId: s.NodeId, NodeName: m.NodeName(s.NodeId), Problem: proto.CloneOf(s.Problem), Border: s.Border,
+			Topics: spec.GetTopics(), BootstrapServers: spec.GetProperties()[bootstrapServers], Connector: spec.GetConnector(), Url: spec.GetProperties()[databaseURL],
+			RejectedRows: s.RejectedRows, DroppedFields: s.DroppedFields,
 		}
 		if len(s.Units) > 0 {
 			d.Newest = newestUnit(s)
-		}
-		for _, u := range s.Units {
-			d.Bytes += u.Size
-			d.Records += u.Records
 		}
 		out = append(out, d)
 	}
@@ -210,12 +242,18 @@ func (m *Machine) describeSinks(j jobState) []*holdfastv1.SinkDescription {
 
 // held returns the sink for which no periodic checkpoint begins; nil: there is none.
 func held(j jobState) sinkState {
-	if i := slices.IndexFunc(j.Sinks, func(s sinkState) bool { return len(s.Units) >= MaxUnits }); i >= 0 {
+	if i := slices.IndexFunc(j.Sinks, func(s sinkState) bool { return backlogAbove(s, 1) }); i >= 0 {
 		return j.Sinks[i]
 	}
 	return nil
 }
 
-// OutputBacklog reports whether so many units of a sink wait for Kafka that no more should be made. Output then collects in the spools, and
+// OutputBacklog reports whether so much output of a sink waits that no more units should be made. Output then collects in the spools, and
 // clients wait.
 func OutputBacklog(j jobState) bool { return held(j) != nil }
+
+// backlogAbove reports whether a sink has reached 1/divisor of its limit of entries or bytes (rule K7).
+func backlogAbove(s sinkState, divisor uint64) bool {
+	_, _, bytes := Backlog(s.Units)
+	return uint64(len(s.Units)) >= MaxUnits/divisor || s.MaxBacklogBytes > 0 && bytes >= s.MaxBacklogBytes/divisor
+}

@@ -28,7 +28,8 @@ func summary(j jobState) *holdfastv1.JobSummary {
 		Generation: GenerationOf(j), Release: j.Release,
 	}
 	if k := held(j); k != nil && !Ended(j.Status) && j.Spec.Checkpoint.GetIntervalMs() > 0 {
-		s.CheckpointsHeld = fmt.Sprintf("no periodic checkpoint begins: the output of %d checkpoints waits in the sink %s", len(k.Units), k.Id)
+		units, _, _ := Backlog(k.Units)
+		s.CheckpointsHeld = fmt.Sprintf("no periodic checkpoint begins: the output of %d checkpoints waits in the sink %s", units, k.Id)
 		if k.Problem != nil {
 			s.CheckpointsHeld += ": " + k.Problem.Message
 		}

@@ -37,6 +37,8 @@ type Config struct {
 	// ScaleUp and ScaleDown are how long the slots of a job must allow a higher parallelism, or a lower one, before it gets that, if
 	// its program leaves it to the cluster.
 	ScaleUp, ScaleDown time.Duration
+	// MaxBacklogBytes is how much output may wait in one sink; 0 means no limit.
+	MaxBacklogBytes uint64
 }
 
 // DefaultConfig returns the limits of protocol.md.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 )
 
@@ -13,7 +14,10 @@ import (
 // the one with the fewest sinks.
 func (d *Driver) assignPublishers(now time.Time, m *coordinator.Machine) (out []*internalv1.Command) {
 	var nodes []*internalv1.Node
-	load := map[string]int{}
+	load, backlog := map[string]int{}, uint64(0)
+	if m.Has(feature.Packs) {
+		backlog = d.cfg.MaxBacklogBytes
+	}
 	for _, j := range m.JobRecords() {
 		var targets []*internalv1.PublisherTarget
 		for _, s := range j.Sinks {
@@ -32,7 +36,7 @@ func (d *Driver) assignPublishers(now time.Time, m *coordinator.Machine) (out []
 		}
 		for chunk := range slices.Chunk(targets, maxTargets) {
 			out = append(out, &internalv1.Command{Command: &internalv1.Command_AssignPublishers{AssignPublishers: &internalv1.AssignPublishers{
-				JobId: j.JobId, Targets: chunk, TimeMs: now.UnixMilli(),
+				JobId: j.JobId, Targets: chunk, TimeMs: now.UnixMilli(), MaxBacklogBytes: backlog,
 			}}})
 		}
 	}

@@ -62,14 +62,17 @@ func checkPublished(o *holdfastv1.Operator, field string) *holdfastv1.Error {
 		bytes += len(name) + len(value)
 	}
 	switch {
+	case len(k.Properties) > maxProperties || bytes > maxPropertyBytes:
+		return invalid(field, fmt.Sprintf("sink %q has %d properties of %d bytes, at most %d of %d bytes are allowed", o.Uid, len(k.Properties), bytes, maxProperties, maxPropertyBytes))
+	case coordinator.Gathered(k) && (len(k.Topics) != 1 || k.Topics[0] == "" || k.Managed):
+		return invalid(field, fmt.Sprintf("sink %q must name exactly one table or directory, which cannot be managed", o.Uid))
+	case coordinator.Gathered(k):
 	case k.Connector != coordinator.KafkaConnector:
-		return invalid(field, fmt.Sprintf("sink %q has the guarantee EXACTLY_ONCE, which the nodes offer only for the connector %s, not for %s; use AT_LEAST_ONCE or NONE", o.Uid, coordinator.KafkaConnector, coordinator.Quote(k.Connector)))
+		return invalid(field, fmt.Sprintf("sink %q has the guarantee EXACTLY_ONCE, which the nodes offer only for the connectors kafka, postgres, filesystem and program, not for %s; use AT_LEAST_ONCE or NONE", o.Uid, coordinator.Quote(k.Connector)))
 	case len(k.Topics) == 0:
 		return invalid(field, fmt.Sprintf("sink %q has the guarantee EXACTLY_ONCE and no topic; it needs at least one, where it records what is published", o.Uid))
 	case slices.ContainsFunc(k.Topics, func(t string) bool { return !topicRE.MatchString(t) }):
 		return invalid(field, fmt.Sprintf("sink %q has the guarantee EXACTLY_ONCE and an invalid topic name; a Kafka topic has 1 to 249 of the characters A-Z a-z 0-9 . _ -", o.Uid))
-	case len(k.Properties) > maxProperties || bytes > maxPropertyBytes:
-		return invalid(field, fmt.Sprintf("sink %q has %d properties of %d bytes, at most %d of %d bytes are allowed", o.Uid, len(k.Properties), bytes, maxProperties, maxPropertyBytes))
 	}
 	return nil
 }

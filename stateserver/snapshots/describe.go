@@ -58,13 +58,15 @@ func (r *Reader) Describe(ctx context.Context) (*holdfastv1.SnapshotDescription,
 // describeSink counts what of a sink is not published, and how much of it the manifest
 // has itself.
 func describeSink(s *holdfastv1.SinkSnapshot) (d *holdfastv1.SinkDescription, inline uint64) {
+	units, records, bytes := coordinator.Backlog(s.Units)
 	d = &holdfastv1.SinkDescription{
-		Id: s.Id, OperatorUid: s.OperatorUid, SubtaskIndex: s.SubtaskIndex, Opened: s.Opened, Published: s.Published, Units: uint32(len(s.Units)),
+		Id: s.Id, OperatorUid: s.OperatorUid, SubtaskIndex: s.SubtaskIndex, Opened: s.Opened, Published: s.Published,
+		Units: uint32(units), Records: records, Bytes: bytes,
 	}
 	for _, u := range s.Units {
-		d.Bytes += u.Size
-		d.Records += u.Records
-		inline += uint64(len(u.GetContent().GetInline()))
+		for _, c := range coordinator.Contents(u) {
+			inline += uint64(len(c.GetInline()))
+		}
 	}
 	return d, inline
 }

@@ -33,57 +33,50 @@ func putOutput(ctx context.Context, to Target, snap *coordinator.Snapshot, src S
 	g.SetLimit(writers)
 	room := int64(maxInlineOutput)
 	for _, s := range snap.Sinks {
-		s = withOwnUnits(s)
+		s = proto.CloneOf(s) // the machine shares its units
 		m.Sinks = append(m.Sinks, s)
 		for _, u := range s.Units {
-			file := u.GetContent().GetFile()
-			stays := file != nil && !coordinator.IsURL(file.Path) && to.Kind == holdfastv1.SnapshotKind_SNAPSHOT_KIND_CHECKPOINT
-			small := file == nil || u.Size <= uint64(to.Inline)
-			switch {
-			case stays:
-				continue
-			case small && int64(u.Size) <= room:
-				room -= int64(u.Size)
-				if file == nil {
+			for part, c := range coordinator.Contents(u) {
+				copied, inline := placeOutput(to, c, &room)
+				if !copied {
 					continue
 				}
-			default:
-				small = false
+				g.Go(func() error {
+					from := &holdfastv1.OutputUnit{CheckpointId: u.CheckpointId, Size: coordinator.ContentSize(c), Content: c}
+					moved, err := copyUnit(ctx, to, unitName(s.Id, u, part), from, src, inline)
+					if err != nil {
+						return fmt.Errorf("the output of checkpoint %d for sink %s: %w", u.CheckpointId, s.Id, err)
+					}
+					c.Handle = moved.Handle
+					return nil
+				})
 			}
-			g.Go(func() (err error) {
-				if u.Content, err = copyUnit(ctx, to, s, u, src, small); err != nil {
-					return fmt.Errorf("the output of checkpoint %d for sink %s: %w", u.CheckpointId, s.Id, err)
-				}
-				return nil
-			})
 		}
 	}
 	return g.Wait()
 }
 
-// withOwnUnits copies a sink whose units are shared with the machine. Contents stay
-// shared.
-func withOwnUnits(s *holdfastv1.SinkSnapshot) *holdfastv1.SinkSnapshot {
-	out := &holdfastv1.SinkSnapshot{
-		Id: s.Id, OperatorUid: s.OperatorUid, SubtaskIndex: s.SubtaskIndex, Spec: proto.CloneOf(s.Spec), Opened: s.Opened, Published: s.Published, Close: s.Close,
-		PublishedSequenceSha256: s.PublishedSequenceSha256, MarkerTopics: s.MarkerTopics,
+// placeOutput decides whether a content must be copied, and whether it goes into the manifest, which has room for so many more bytes.
+func placeOutput(to Target, c *holdfastv1.Content, room *int64) (copied, inline bool) {
+	file, size := c.GetFile(), int64(coordinator.ContentSize(c))
+	switch {
+	case file != nil && !coordinator.IsURL(file.Path) && to.Kind == holdfastv1.SnapshotKind_SNAPSHOT_KIND_CHECKPOINT:
+		return false, false
+	case (file == nil || size <= to.Inline) && size <= *room:
+		*room -= size
+		return file != nil, true
 	}
-	for _, u := range s.Units {
-		out.Units = append(out.Units, &holdfastv1.OutputUnit{
-			CheckpointId: u.CheckpointId, Prev: u.Prev, Records: u.Records, Size: u.Size, Sha256: u.Sha256, SequenceSha256: u.SequenceSha256, Content: u.Content, Discarded: u.Discarded,
-		})
-	}
-	return out
+	return true, false
 }
 
 // copyUnit copies the content of a unit into the manifest, or into a file. Whoever
 // does it again writes the same name and bytes.
-func copyUnit(ctx context.Context, to Target, s *holdfastv1.SinkSnapshot, u *holdfastv1.OutputUnit, src Source, inline bool) (*holdfastv1.Content, error) {
+func copyUnit(ctx context.Context, to Target, name string, u *holdfastv1.OutputUnit, src Source, inline bool) (*holdfastv1.Content, error) {
 	threshold := int64(-1)
 	if inline {
 		threshold = int64(u.Size)
 	}
-	h, err := storage.PutHandle(ctx, to.Files, join(to.Dir, unitName(s.Id, u.CheckpointId)), threshold, to.Retry, func(w io.Writer) error {
+	h, err := storage.PutHandle(ctx, to.Files, join(to.Dir, name), threshold, to.Retry, func(w io.Writer) error {
 		in, err := src.Output(ctx, u)
 		if err != nil {
 			return err
@@ -100,9 +93,12 @@ func copyUnit(ctx context.Context, to Target, s *holdfastv1.SinkSnapshot, u *hol
 
 // unitName is short, since a restore has the names of all units in one entry of the
 // log. The manifest says which sink it is.
-func unitName(sink string, unit uint64) string {
+func unitName(sink string, u *holdfastv1.OutputUnit, part int) string {
+	if len(u.Parts) > 0 || u.Pack != nil {
+		sink = fmt.Sprint(sink, "/", part, "/", u.Pack.GetUnits())
+	}
 	sum := sha256.Sum256([]byte(sink))
-	return fmt.Sprintf("%s/%x-%d", outputDir, sum[:6], unit)
+	return fmt.Sprintf("%s/%x-%d", outputDir, sum[:6], u.CheckpointId)
 }
 
 // OpenOutput opens the content of a unit, whose file is in the directory dir or named by a URL. The content is verified only once it has been

@@ -18,8 +18,8 @@ const (
 
 	// formatVersion is that of the frame and of what the fields mean. A manifest has the lowest one that it can be
 	// read by: 2 where a state has migrations, so that versions stand before its values, or records were in flight; 3 where
-	// lists or maps are kept by entry.
-	formatVersion = 3
+	// lists or maps are kept by entry; 4 where a sink is gathered or has packs.
+	formatVersion = 4
 
 	frameSize = len(magic) + 4 + 8 // before the payload
 
@@ -49,6 +49,9 @@ func Encode(m *holdfastv1.CheckpointMetadata) ([]byte, error) {
 }
 
 func versionOf(m *holdfastv1.CheckpointMetadata) uint32 {
+	if HasGatheredOrPacked(m) {
+		return 4
+	}
 	for _, o := range m.GetOperators() {
 		for _, s := range o.GetSubtasks() {
 			if slices.ContainsFunc(s.GetSnapshots(), (*holdfastv1.StateSnapshot).GetDivided) {

@@ -2,9 +2,11 @@ package metadata
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -30,7 +32,7 @@ func checkSinks(m *holdfastv1.CheckpointMetadata) error {
 func checkSink(m *holdfastv1.CheckpointMetadata, s *holdfastv1.SinkSnapshot) error {
 	job, rest, _ := strings.Cut(s.GetId(), "/")
 	switch {
-	case job == "" || s.GetOperatorUid() == "" || rest != fmt.Sprintf("%s/%d", s.GetOperatorUid(), s.GetSubtaskIndex()):
+	case job == "" || s.GetOperatorUid() == "" || !gathered(s) && rest != fmt.Sprintf("%s/%d", s.GetOperatorUid(), s.GetSubtaskIndex()):
 		return fmt.Errorf("its id does not match subtask %d of operator %q", s.GetSubtaskIndex(), s.GetOperatorUid())
 	case len(s.GetSpec().GetTopics()) == 0:
 		return errors.New("it has no topic")
@@ -54,24 +56,64 @@ func checkSink(m *holdfastv1.CheckpointMetadata, s *holdfastv1.SinkSnapshot) err
 	return nil
 }
 
+// gathered reports whether a sink has one id for all of its subtasks.
+func gathered(s *holdfastv1.SinkSnapshot) bool {
+	_, rest, _ := strings.Cut(s.GetId(), "/")
+	return rest == s.GetOperatorUid()+"/all"
+}
+
+// HasGatheredOrPacked reports whether a manifest has a gathered sink or a pack, which came with format 4.
+func HasGatheredOrPacked(m *holdfastv1.CheckpointMetadata) bool {
+	return slices.ContainsFunc(m.GetSinks(), func(s *holdfastv1.SinkSnapshot) bool {
+		return gathered(s) || slices.ContainsFunc(s.GetUnits(), func(u *holdfastv1.OutputUnit) bool { return u.GetPack() != nil })
+	})
+}
+
 func checkUnit(m *holdfastv1.CheckpointMetadata, u *holdfastv1.OutputUnit) error {
-	h, err := ContentOf(u)
+	handles, err := contentsOf(u)
 	if err != nil {
 		return err
 	}
-	sum := sha256.Sum256(h.Inline)
-	if h.File != nil {
-		sum = h.File.SHA256
+	var size int64
+	var sums []byte
+	for _, h := range handles {
+		sum := sha256.Sum256(h.Inline)
+		if h.File != nil {
+			sum, err = h.File.SHA256, cmp.Or(err, checkPlace(m, h.File.Path, isShared(h.File.Path)))
+		}
+		size, sums = size+h.Size(), append(sums, sum[:]...)
+	}
+	if len(u.GetParts()) > 0 {
+		sum := sha256.Sum256(sums)
+		sums = sum[:]
 	}
 	switch {
-	case h.Size() != int64(u.GetSize()):
-		return fmt.Errorf("its content has %d bytes, but should have %d", h.Size(), u.GetSize())
-	case !bytes.Equal(u.GetSha256(), sum[:]):
+	case size != int64(u.GetSize()):
+		return fmt.Errorf("its content has %d bytes, but should have %d", size, u.GetSize())
+	case !bytes.Equal(u.GetSha256(), sums):
 		return errors.New("its content has the wrong SHA-256")
-	case h.File == nil:
-		return nil
+	case u.GetPack().GetIndexSize() > u.GetSize():
+		return errors.New("its index is larger than its pack")
+	case len(u.GetParts()) > 0 && (u.GetContent() != nil || u.GetPack() != nil):
+		return errors.New("it has both parts and a content")
 	}
-	return checkPlace(m, h.File.Path, isShared(h.File.Path))
+	return err
+}
+
+// contentsOf returns the parts of a unit, or its one content.
+func contentsOf(u *holdfastv1.OutputUnit) (handles []storage.Handle, err error) {
+	if len(u.GetParts()) == 0 {
+		h, err := ContentOf(u)
+		return []storage.Handle{h}, err
+	}
+	for _, part := range u.GetParts() {
+		h, err := storage.HandleOf(part)
+		if err != nil {
+			return nil, err
+		}
+		handles = append(handles, h)
+	}
+	return handles, nil
 }
 
 // ContentOf returns the content of a unit of output.
@@ -89,13 +131,15 @@ func isShared(file string) bool { return strings.HasPrefix(file, storage.SharedD
 func outputFiles(m *holdfastv1.CheckpointMetadata) (files []File) {
 	for _, s := range m.GetSinks() {
 		for _, u := range s.GetUnits() {
-			h, err := ContentOf(u)
-			if err != nil || h.File == nil {
-				continue // Check has refused the error
+			handles, _ := contentsOf(u) // Check has refused the error
+			for _, h := range handles {
+				if h.File == nil {
+					continue
+				}
+				files = append(files, File{
+					Handle: *h.File, Shared: isShared(h.File.Path), OperatorUID: s.GetOperatorUid(), Subtask: s.GetSubtaskIndex(), Output: u.GetCheckpointId(),
+				})
 			}
-			files = append(files, File{
-				Handle: *h.File, Shared: isShared(h.File.Path), OperatorUID: s.GetOperatorUid(), Subtask: s.GetSubtaskIndex(), Output: u.GetCheckpointId(),
-			})
 		}
 	}
 	return files

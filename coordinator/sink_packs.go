@@ -1,0 +1,117 @@
+package coordinator
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+	"sort"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-io/holdfast/coordinator/feature"
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// A pack is one entry and one file for many consecutive units, so that the job's record and its manifests stay small while output waits
+// (rule K6).
+
+const packName = "pack-"
+
+// PackFile names the file of a pack that ends with a checkpoint, relative to the job's directory.
+func PackFile(token, last uint64, unique string) string {
+	return SharedDir + FilePrefix(token, last, 0) + packName + unique
+}
+
+// packMayCome reports whether a file is a pack that may yet be recorded, so that it is no orphan.
+func packMayCome(j jobState, file string) bool {
+	token, last, _, _ := parseFile(file)
+	return strings.HasPrefix(file, PackFile(token, last, "")) &&
+		slices.ContainsFunc(j.Sinks, func(s sinkState) bool { return !IsTakenOver(s) && s.Published < last })
+}
+
+// firstCheckpoint returns the lowest checkpoint whose output an entry may have.
+func firstCheckpoint(u *holdfastv1.OutputUnit) uint64 {
+	if u.Pack != nil {
+		return u.Prev + 1
+	}
+	return u.CheckpointId
+}
+
+// EntryOf returns the index of the unit of a checkpoint, or of the pack that spans the checkpoint; -1 if there is neither.
+func EntryOf(entries []*holdfastv1.OutputUnit, checkpoint uint64) int {
+	return slices.IndexFunc(entries, func(u *holdfastv1.OutputUnit) bool {
+		return firstCheckpoint(u) <= checkpoint && checkpoint <= u.CheckpointId
+	})
+}
+
+// packable returns the entries of a sink that may be packed. A snapshot must be able to name exactly the output up to its checkpoint, so they
+// end at the oldest retained one.
+func (m *Machine) packable(j jobState, s sinkState) []*holdfastv1.OutputUnit {
+	if !m.Has(feature.Packs) || IsTakenOver(s) || Ended(j.Status) || j.Spec.Checkpoint.GetStorage() != holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM {
+		return nil
+	}
+	oldest := slices.Min(append(kept(j), j.LatestCompleted))
+	return s.Units[:sort.Search(len(s.Units), func(i int) bool { return s.Units[i].CheckpointId > oldest })]
+}
+
+// Packable returns the entries of a sink that its publisher may pack now. They are shared with the machine.
+func (m *Machine) Packable(jobID, sinkID string) []*holdfastv1.OutputUnit {
+	if s := sinkOf(m.byID[jobID], sinkID); s != nil {
+		return m.packable(m.byID[jobID], s)
+	}
+	return nil
+}
+
+// packed replaces entries of a sink by their pack.
+func (m *Machine) packed(j jobState, s sinkState, pack *holdfastv1.OutputUnit) *internalv1.CommandResult {
+	entries := m.packable(j, s)
+	first := slices.IndexFunc(entries, func(u *holdfastv1.OutputUnit) bool { return u.Prev == pack.GetPrev() })
+	last := slices.IndexFunc(entries, func(u *holdfastv1.OutputUnit) bool { return u.CheckpointId == pack.GetCheckpointId() })
+	if first < 0 || last <= first || pack.Pack == nil || !bytes.Equal(pack.SequenceSha256, entries[last].SequenceSha256) ||
+		!strings.HasPrefix(pack.Content.GetFile().GetPath(), PackFile(s.Token, pack.CheckpointId, "")) {
+		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf("the pack does not match waiting output of the sink %s", Quote(s.Id)), "field", "packed"))
+	}
+	for _, d := range Discards(entries[first : last+1]) {
+		pack = withDiscarded(pack, d.CheckpointId, d.Discarded)
+	}
+	m.releaseUnits(j, s, entries[first:last+1])
+	s.Units = slices.Concat(s.Units[:first], []*holdfastv1.OutputUnit{pack}, s.Units[last+1:])
+	m.touch(j)
+	return &internalv1.CommandResult{FencingToken: s.Token}
+}
+
+// Discards returns the units that have discarded records, including those in packs.
+func Discards(entries []*holdfastv1.OutputUnit) (units []*holdfastv1.OutputUnit) {
+	for _, u := range entries {
+		if units = append(units, u.Pack.GetDiscarded()...); len(u.Discarded) > 0 {
+			units = append(units, u)
+		}
+	}
+	return units
+}
+
+// discardedOf returns the discarded records of a checkpoint.
+func discardedOf(entries []*holdfastv1.OutputUnit, checkpoint uint64) []uint64 {
+	all := Discards(entries)
+	if i := EntryOf(all, checkpoint); i >= 0 {
+		return all[i].Discarded
+	}
+	return nil
+}
+
+// withDiscarded returns a copy of an entry in which a checkpoint has these discarded records. Snapshots that are being written share the original.
+func withDiscarded(u *holdfastv1.OutputUnit, checkpoint uint64, records []uint64) *holdfastv1.OutputUnit {
+	if u = proto.CloneOf(u); u.Pack == nil {
+		u.Discarded = records
+		return u
+	}
+	i, found := slices.BinarySearchFunc(u.Pack.Discarded, checkpoint, func(d *holdfastv1.OutputUnit, n uint64) int { return cmp.Compare(d.CheckpointId, n) })
+	if !found {
+		u.Pack.Discarded = slices.Insert(u.Pack.Discarded, i, &holdfastv1.OutputUnit{CheckpointId: checkpoint})
+	}
+	u.Pack.Discarded[i].Discarded = records
+	return u
+}

@@ -1,0 +1,153 @@
+package coordinator
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/coordinator/feature"
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// emptyBehind is how many units of a sink may wait before no more empty ones are made: they would fill MaxUnits while
+// there is hardly any output. Nobody needs them, since each unit names the one before it.
+const emptyBehind = 64
+
+// makeUnits makes the unit of a completed checkpoint for each sink (rule E6): nothing else can be published.
+func (m *Machine) makeUnits(j jobState, p *holdfastv1.Checkpoint) {
+	outputs := m.takeOutputs(j, p)
+	for _, s := range j.Sinks {
+		parts := outputs[s.Id]
+		if len(parts) == 0 {
+			continue
+		}
+		u := unitOf(p.Id, newestUnit(s), newestHash(s), parts)
+		if u.Records == 0 && len(s.Units) >= emptyBehind && m.Has(feature.FewerEmptyUnits) {
+			continue
+		}
+		if Gathered(sinkSpec(j, s)) {
+			u.CompletedMs, u.WatermarkMs = p.EndedMs, lowestWatermark(j, s, parts)
+		}
+		s.Units = append(s.Units, u)
+	}
+}
+
+// takeOutputs removes the acknowledged outputs from a job, and returns the complete ones by sink id, in the order of the subtasks.
+func (m *Machine) takeOutputs(j jobState, p *holdfastv1.Checkpoint) map[string][]*internalv1.SinkOutputHandle {
+	acked := j.AckedOutputs
+	if j.AckedOutputs = nil; len(acked) == 0 {
+		return nil
+	}
+	acks := make(map[uint64]*holdfastv1.SubtaskAck, len(p.Acks))
+	for _, a := range p.Acks {
+		acks[a.SubtaskId] = a
+	}
+	slices.SortStableFunc(acked, func(a, b *internalv1.AckedOutput) int {
+		return cmp.Compare(acks[a.SubtaskId].GetSubtaskIndex(), acks[b.SubtaskId].GetSubtaskIndex())
+	})
+	outputs := make(map[string][]*internalv1.SinkOutputHandle, len(j.Sinks))
+	for _, o := range acked {
+		if !o.Complete {
+			j.OutputInlineBytes -= outputInline(o.Outputs)
+			continue
+		}
+		ref, ack := m.bySubtask[o.SubtaskId], acks[o.SubtaskId]
+		for i, sink := range sinksOf(j, ref.Vertex) {
+			id, x := sinkIDOf(j, sink, ref.Subtask.Index), o.Outputs[i]
+			outputs[id] = append(outputs[id], x)
+			ack.OutputRecords += x.Records
+			ack.OutputBytes += x.Content.Size
+		}
+	}
+	return outputs
+}
+
+// lowestWatermark returns the data time that all subtasks of a gathered sink have passed, or nil if that is unknown, as while one is absent.
+func lowestWatermark(j jobState, s sinkState, parts []*internalv1.SinkOutputHandle) (lowest *int64) {
+	unfinished := 0
+	ForSubtasks(j, func(v vertexState, st subtaskState) {
+		if st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED && slices.Contains(v.Chain, s.OperatorUid) {
+			unfinished++
+		}
+	})
+	if len(parts) < unfinished {
+		return nil
+	}
+	for _, x := range parts {
+		if x.WatermarkMs != nil && (lowest == nil || *x.WatermarkMs < *lowest) {
+			lowest = x.WatermarkMs
+		}
+	}
+	return lowest
+}
+
+// sequenceHash is that of a sequence up to unit n, which follows one with the hash before
+// (rule E10). Two clusters that were made from one backup give their units the same ids, and
+// empty ones the same content: only what came before tells them apart.
+func sequenceHash(before []byte, n uint64, content []byte) []byte {
+	h := sha256.New()
+	h.Write(before)
+	h.Write(binary.BigEndian.AppendUint64(nil, n))
+	h.Write(content)
+	return h.Sum(nil)
+}
+
+// unitOf joins the outputs of a sink's subtasks into unit n, and leaves out empty ones (rule K1).
+func unitOf(n, prev uint64, before []byte, outputs []*internalv1.SinkOutputHandle) *holdfastv1.OutputUnit {
+	u := &holdfastv1.OutputUnit{CheckpointId: n, Prev: prev}
+	only, hashes := outputs[0].Content, sha256.New()
+	for _, o := range outputs {
+		if o.Records > 0 {
+			u.Records, u.Size, only = u.Records+o.Records, u.Size+o.Content.Size, o.Content
+			u.Parts = append(u.Parts, contentOf(o.Content))
+			hashes.Write(o.Content.Sha256)
+		}
+	}
+	if u.Sha256 = hashes.Sum(nil); len(u.Parts) <= 1 {
+		u.Parts, u.Content, u.Sha256 = nil, contentOf(only), only.Sha256
+	}
+	u.SequenceSha256 = sequenceHash(before, n, u.Sha256)
+	return u
+}
+
+func contentOf(h *holdfastv1.StateHandle) *holdfastv1.Content {
+	if h.File == "" {
+		return &holdfastv1.Content{Handle: &holdfastv1.Content_Inline{Inline: h.Inline}}
+	}
+	return &holdfastv1.Content{Handle: &holdfastv1.Content_File{File: &holdfastv1.FileHandle{Path: h.File, Size: h.Size, Sha256: h.Sha256}}}
+}
+
+// Contents returns the parts of a unit, or its one content.
+func Contents(u *holdfastv1.OutputUnit) []*holdfastv1.Content {
+	if u.Content != nil {
+		return []*holdfastv1.Content{u.Content}
+	}
+	return u.Parts
+}
+
+// ContentSize returns the number of bytes that a content stands for.
+func ContentSize(c *holdfastv1.Content) uint64 {
+	return c.GetFile().GetSize() + uint64(len(c.GetInline()))
+}
+
+// unitFiles returns the files of units.
+func unitFiles(units ...*holdfastv1.OutputUnit) (files []*holdfastv1.FileHandle) {
+	for _, u := range units {
+		for _, c := range Contents(u) {
+			if f := c.GetFile(); f != nil {
+				files = append(files, f)
+			}
+		}
+	}
+	return files
+}
+
+// Backlog sums up entries that wait. A pack counts in full until its last unit is published.
+func Backlog(entries []*holdfastv1.OutputUnit) (units, records, bytes uint64) {
+	for _, u := range entries {
+		units, records, bytes = units+max(u.Pack.GetUnits(), 1), records+u.Records, bytes+u.Size-u.Pack.GetIndexSize()
+	}
+	return units, records, bytes
+}
