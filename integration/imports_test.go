@@ -69,16 +69,17 @@ var serverRooms = map[string][]string{
 	"spool":     {},
 	"backend":   {"storage"},
 	"snapshots": {"storage", "backend"},
-	"publish":   {"spool"},
+	"publish":   {"spool", "connector"}, // only its test suite imports a connector
+	"connector": {"publish", "storage"},
 	"failure":   {"storage", "backend"},
 	"link":      {"failure"},
-	"access":    {"failure", "link"},
+	"access":    {"connector", "failure", "link"},
 	"backup":    {"failure", "link", "storage", "snapshots"},
 	"jobfiles":  {"failure", "link", "storage", "backend"},
 	"hosting":   {"failure", "link", "jobfiles", "storage", "backend", "snapshots"},
-	"output":    {"failure", "link", "jobfiles", "storage", "spool", "publish"},
+	"output":    {"connector", "failure", "link", "jobfiles", "storage", "spool", "publish"},
 	"leader":    {"failure", "link", "jobfiles", "storage", "snapshots", "watermark"},
-	"admin":     {"failure", "link", "access", "jobfiles", "hosting", "output", "storage", "backend", "snapshots"},
+	"admin":     {"connector", "failure", "link", "access", "jobfiles", "hosting", "output", "storage", "backend", "snapshots"},
 	"watermark": {},
 	"values":    {},
 	"jobview":   {},
@@ -86,10 +87,10 @@ var serverRooms = map[string][]string{
 	"exchange":  {"failure", "link", "watermark"},
 	"stream":    {"failure", "link", "hosting", "output", "exchange", "watermark", "backend", "spool", "storage"},
 	"tracing":   {},
-	"runner":    {},
+	"runner":    {"connector"},
 	"intake":    {"failure", "link"},
 	"rest":      {"access", "failure", "intake", "jobview"},
-	"daemon":    {"", "runner", "rest", "console", "output", "storage", "backend"},
+	"daemon":    {"", "connector", "runner", "rest", "console", "output", "storage", "backend"},
 }
 
 // serverDirs have what is shipped: it is built with CGO_ENABLED=0, and has nothing that only cgo can do.
@@ -280,7 +281,7 @@ func violations(f sourceFile) []string {
 			other, _, _ := strings.Cut(rest, "/")
 			inside := other == top || slices.Contains(allowed, other) || other == "internal" && top != "proto" ||
 				under(f.name, engineDir) && (other == "proto" || slices.Contains(connectorInterfaces, rest)) ||
-				under(f.name, runnerDir) && (rest == kafkaConnector || slices.Contains(connectorInterfaces, rest))
+				under(f.name, runnerDir) && rest == kafkaConnector || top == "stateserver" && slices.Contains(connectorInterfaces, rest)
 			if !inside {
 				bad("imports %s; %s may import %s", imp, top, strings.Join(append([]string{top}, allowed...), ", "))
 			}

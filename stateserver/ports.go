@@ -17,7 +17,6 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/intake"
 	"github.com/holdfast-io/holdfast/stateserver/link"
-	"github.com/holdfast-io/holdfast/stateserver/output"
 )
 
 // Local returns an in-process connection to all public services of this node. Its calls are authorized like those on the client port, with the
@@ -47,7 +46,7 @@ func (s *Server) makePorts() (err error) {
 	s.access, err = access.New(s.node, access.Config{
 		Settings: s.cfg.Access, Certificates: s.cfg.ClientCertificates, CaughtUp: s.caughtUp, AwaitCaughtUp: s.awaitCaughtUp,
 		ClusterVersion: s.admin.SettledVersion, Logger: s.log,
-		SecretsOf: func(sink *holdfastv1.SinkSpec) []string { return output.SecretsOf(sink, s.cfg.SecretsDir) },
+		NeedsOf: s.cfg.Connectors.NeedsOf,
 	})
 	if err != nil {
 		return err
@@ -60,6 +59,9 @@ func (s *Server) makePorts() (err error) {
 		LaterLimits: map[string]int{simplev1.SimpleService_Run_FullMethodName: maxAnswerBytes}}
 	s.public = s.newPublic(clients, access.FromConnection, intake.Throttle(s.cfg.Credentials)...)
 	s.local = s.newPublic(&intake.Port{Gate: s.gate, Paid: true, Received: s.metrics.received}, access.FromLocal)
+	if s.cfg.Delivery != nil {
+		simplev1.RegisterDeliveryServiceServer(s.public, s.cfg.Delivery)
+	}
 	if s.cfg.Simple != nil {
 		simplev1.RegisterSimpleServiceServer(s.public, s.cfg.Simple)
 	}

@@ -25,6 +25,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/admin"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 	"github.com/holdfast-io/holdfast/stateserver/backup"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/exchange"
 	"github.com/holdfast-io/holdfast/stateserver/hosting"
 	"github.com/holdfast-io/holdfast/stateserver/intake"
@@ -91,8 +92,11 @@ type Config struct {
 	// SpoolBytes is what a subtask may have put out after the newest completed
 	// checkpoint before the host holds its answers back. 0: 64 MiB.
 	SpoolBytes int64
-	// SecretsDir has the files that properties of sinks may name; empty: none.
-	SecretsDir string
+	// BacklogBytes is how much output may wait in one sink; 0 means no limit.
+	BacklogBytes uint64
+	// Connectors are the node's sources and sinks. Delivery is the service of the sinks that programs have.
+	Connectors *connector.Table
+	Delivery   simplev1.DeliveryServiceServer
 	// Simple serves programs in the simple mode, with the Server as its node. nil: there is no such mode.
 	Simple simplev1.SimpleServiceServer
 	// Publish publishes the output of completed checkpoints. nil: into Kafka.
@@ -189,15 +193,16 @@ func New(store *raftstore.Store, cfg Config) (*Server, error) {
 		cancel()
 		return nil, err
 	}
-	s.publishers = output.NewPublishers(s.node, s.incarnation, s.directories, s.log, cfg.Publish, cfg.SecretsDir, s.tracer.Committed)
+	s.publishers = output.NewPublishers(s.node, s.incarnation, s.directories, s.log, cfg.Publish, cfg.Connectors, s.tracer.Committed)
 	s.exchange = exchange.New(exchange.Config{Context: ctx, NodeID: s.node.ID(), Connect: s.node.RecordsConn, Memory: cfg.Memory, Logger: s.log})
 	s.lead = leader.NewLeadership(store, driver.Config{
 		SessionTimeout: cfg.SessionTimeout, ReconnectGrace: cfg.ReconnectGrace, NodeSilence: 4 * cfg.StatusInterval, KeepState: cfg.KeepState,
 		TakeOver: cfg.TakeOverTimeout, Unattended: cfg.StandByTime, ScaleUp: cfg.ScaleUpDelay, ScaleDown: cfg.ScaleDownDelay, AgentTimeout: cfg.AgentTimeout,
+		MaxBacklogBytes: cfg.BacklogBytes,
 	}, cfg.Logger, s.node.Now)
 	s.exporter = leader.NewExporter(s.node, s.lead, s.directories, s.states.Source, s.publishers.DeleteTopics, s.log)
 	s.admin = admin.New(s.node, admin.Config{
-		States: s.states, Storages: cfg.Storages, Limits: stream.Limits(), MetricsAddress: cfg.MetricsAddress,
+		States: s.states, Storages: cfg.Storages, Connectors: cfg.Connectors, Publishers: s.publishers, Limits: stream.Limits(), MetricsAddress: cfg.MetricsAddress,
 		StandbySlots: s.lead.StandbySlots, Missing: s.lead.Missing, ShortOf: s.lead.ShortOf, DescribeFlow: s.lead.DescribeFlow, ProcessExited: s.sessions.ProcessExited, FindOffsets: s.sessions.FindOffsets,
 		SilentAgents: s.lead.SilentAgents, Silence: s.lead.Silence,
 		ListBackups: func(ctx context.Context) *holdfastv1.ListBackupsResponse { return s.backups.List(ctx) },

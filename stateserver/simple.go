@@ -7,11 +7,9 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
-	"github.com/holdfast-io/holdfast/stateserver/output"
 )
 
 // DialFor opens a connection for a program in the simple mode. ctx is the context of the program's stream or derives from it, and the
@@ -51,14 +49,4 @@ func (s *Server) DialFor(ctx context.Context, address string, opts ...grpc.DialO
 // MayRun refuses the stream of ctx unless its caller may run the job of this name, and ends it when that no longer holds.
 func (s *Server) MayRun(ctx context.Context, job string) error {
 	return failure.Status(access.Require(ctx, access.RunJobs, job))
-}
-
-// Secrets replaces the references to secrets in Kafka properties, if the named job may use those secrets. The rules are the same as for
-// exactly-once sinks.
-func (s *Server) Secrets(ctx context.Context, job string, properties map[string]string) (map[string]string, error) {
-	as := &holdfastv1.SinkSpec{DeliveryGuarantee: holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE, Properties: properties}
-	if e := access.RequireSecrets(ctx, job, as); e != nil {
-		return nil, failure.Status(e)
-	}
-	return output.Resolve(properties, s.cfg.SecretsDir)
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -59,7 +58,7 @@ func (b *SinkBroker) Err() error {
 }
 
 // Publish is a stateserver.PublishFunc.
-func (b *SinkBroker) Publish(ctx context.Context, id string, topics []string, _ *publish.Client, s publish.Sink, _ *slog.Logger) error {
+func (b *SinkBroker) Publish(ctx context.Context, id string, topics []string, s publish.Sink) error {
 	for {
 		changed := s.Changed()
 		b.mu.Lock()
@@ -140,6 +139,13 @@ func (b *SinkBroker) round(ctx context.Context, sink string, topics []string, s 
 
 // follow goes on behind a marker.
 func (b *SinkBroker) follow(ctx context.Context, id string, topics []string, s publish.Sink, seq publish.Sequence, marker uint64) (again bool, err error) {
+	if len(seq.Units) > 0 && seq.Units[0].Packed {
+		inside, err := s.Unpack(ctx, seq.Units[0])
+		if err != nil {
+			return false, err
+		}
+		seq.Units = slices.DeleteFunc(slices.Concat(inside, seq.Units[1:]), func(u publish.Unit) bool { return u.ID <= seq.Published })
+	}
 	known := slices.ContainsFunc(seq.Units, func(u publish.Unit) bool { return u.ID == marker })
 	switch {
 	case marker != seq.Published && !known:
@@ -180,7 +186,7 @@ func (b *SinkBroker) transact(ctx context.Context, id string, topics []string, s
 	if errors.Is(err, storage.ErrNotFound) {
 		// It may be published and gone meanwhile.
 		seq, ok, confirmed := s.Confirmed(ctx)
-		if confirmed == nil && ok && slices.Contains(seq.Units, u) {
+		if confirmed == nil && ok && slices.ContainsFunc(seq.Units, func(x publish.Unit) bool { return x.ID == u.ID && !x.Packed }) {
 			return b.fail("unit %d of %s is not there: %v", u.ID, id, err)
 		}
 	}

@@ -56,13 +56,14 @@ type Node struct {
 	InsecureListen bool   `key:"insecure-listen" default:"false" about:"Allow ports without TLS on addresses other than loopback. Only for networks where everybody may read and change all state."`
 	MaxStreams     uint32 `key:"max-streams" default:"4096" min:"1" about:"Client streams that the node accepts at a time. Each slot of a worker needs one, and so does each watched job. A client that is refused tries another node."`
 
-	TLS     TLS
-	Access  Access
-	State   State
-	Storage Storage
-	S3      S3
-	Sink    Sink
-	Backup  Backup
+	TLS       TLS
+	Access    Access
+	State     State
+	Storage   Storage
+	S3        S3
+	Sink      Sink
+	Connector Connector
+	Backup    Backup
 
 	HeartbeatInterval time.Duration `key:"heartbeat-interval" group:"Timing" default:"3 s" min:"1 ms" about:"Interval of heartbeats from workers (processes of programs)."`
 	SessionTimeout    time.Duration `key:"session-timeout" default:"15 s" min:"1 ms" about:"Silence after which a process or host is given up. Its subtasks then move to others. At least twice heartbeat-interval."`
@@ -128,7 +129,10 @@ func (c Config) AllowedRoots() []string {
 	if strings.TrimSpace(list) == "" {
 		list = c.Job.Checkpointing.Dir + "," + c.Job.Checkpointing.SavepointDir + "," + c.Node.Backup.Directory
 	}
-	var roots []string
+	return splitRoots(list)
+}
+
+func splitRoots(list string) (roots []string) {
 	for r := range strings.SplitSeq(list, ",") {
 		if r = strings.TrimSpace(r); r != "" {
 			roots = append(roots, r)
@@ -157,9 +161,19 @@ type S3 struct {
 
 // Sink configures how the node publishes the output of jobs; see docs/exactly-once.md.
 type Sink struct {
-	SecretsDirectory string          `key:"sink.secrets.directory" derived:"none" about:"Directory of secrets for Kafka. A property of an exactly-once sink, of a source on the nodes or of the simple mode names one as ${file:NAME}. Rules say which jobs may use which file; without any, all may use all."`
+	SecretsDirectory string          `key:"sink.secrets.directory" derived:"none" about:"Directory of secrets for connectors. A property of an exactly-once sink, of a source on the nodes or of the simple mode names one as ${file:NAME}. Rules say which jobs may use which file; without any, all may use all."`
 	SpoolMaxSize     flinkunits.Size `key:"sink.spool.max-size" default:"64 mb" min:"1 mb" max:"64 gb" about:"Exactly-once output that a subtask may write between checkpoints. It is buffered on the host's disk, in state.directory. At half of this size a checkpoint starts early; at the full size the subtask waits."`
+	BacklogMaxSize   flinkunits.Size `key:"sink.backlog.max-size" default:"10 gb" min:"1 mb" max:"64 tb" about:"Exactly-once output that may wait for its target, for each sink and for each subtask of a Kafka sink. At this size periodic checkpoints pause, and the job then waits. The leader's value applies when it assigns the sink to a node."`
 }
+
+// Connector is connector.*: what the sources and sinks of jobs may reach from this node.
+type Connector struct {
+	AllowedRoots string `key:"connector.allowed-roots" derived:"none" about:"Directories below which jobs may read and write files, comma-separated. For example file:///mnt/data,s3://lake/tables. Those of file:// must be the same on every node. None may overlap the node's data, secrets or checkpoints."`
+	AllowNoLogin bool   `key:"connector.allow-no-login" default:"false" about:"Let jobs use a database that asks this node for no password or certificate. Any job could then log in as any user."`
+}
+
+// Roots returns the URLs of connector.allowed-roots.
+func (c Connector) Roots() []string { return splitRoots(c.AllowedRoots) }
 
 // Raft configures the replicated log of a node. A derived field that is zero gets the value that its tag describes.
 type Raft struct {

@@ -59,14 +59,6 @@ func Require(ctx context.Context, role Role, job string) *holdfastv1.Error {
 	return nil
 }
 
-// RequireSecrets refuses the call of ctx unless the job of this name may use every secret that a sink refers to.
-func RequireSecrets(ctx context.Context, job string, sink *holdfastv1.SinkSpec) *holdfastv1.Error {
-	if c := callerOf(ctx); c != nil {
-		return c.guard.forbiddenSecret(c.guard.rules(), job, sink)
-	}
-	return nil
-}
-
 // User returns the name of the caller of ctx, empty if nobody has signed in.
 func User(ctx context.Context) string {
 	if c := callerOf(ctx); c != nil && !c.identity().Anonymous {
@@ -87,21 +79,6 @@ func NoTakeOver(ctx context.Context, job string) *holdfastv1.Error {
 		e.Message = "this program is another version than the one that runs, and would take the job over: " + e.Message
 	}
 	return e
-}
-
-func (g *Guard) forbiddenSecret(r *holdfastv1.Rules, job string, sink *holdfastv1.SinkSpec) *holdfastv1.Error {
-	if !g.restricts(r) {
-		return nil
-	}
-	for _, secret := range g.cfg.SecretsOf(sink) {
-		if !rules.MayUse(r.GetSecrets(), job, secret) {
-			secret, job := failure.Cut(secret, failure.MaxShownBytes), failure.Cut(job, failure.MaxShownBytes)
-			return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_PERMISSION_DENIED,
-				fmt.Sprintf("job %q may not use the secret %q; an administrator allows it with `holdfast rules grant --secret %s --jobs %s`", job, secret, shellWord(secret), shellWord(job)),
-				"secret", secret, "job", job)
-		}
-	}
-	return nil
 }
 
 func (c *caller) identity() Identity {

@@ -12,6 +12,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/access/rules"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
@@ -28,9 +29,9 @@ type Config struct {
 	AwaitCaughtUp func(ctx context.Context) *holdfastv1.Error
 	// ClusterVersion waits for a version that is about to be raised.
 	ClusterVersion func(ctx context.Context) (uint32, *holdfastv1.Error)
-	// SecretsOf names the secrets that a sink refers to, each as env:NAME or file:NAME.
-	SecretsOf func(*holdfastv1.SinkSpec) []string
-	Logger    *slog.Logger
+	// NeedsOf returns what a node would use to publish a sink.
+	NeedsOf func(*holdfastv1.SinkSpec) connector.Needs
+	Logger  *slog.Logger
 }
 
 // Guard authenticates and authorizes the calls to one node. It is safe for concurrent use.

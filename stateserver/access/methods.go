@@ -135,7 +135,7 @@ func submission(ctx context.Context, c *caller, request any) *holdfastv1.Error {
 		return e
 	}
 	for _, o := range r.GetSpec().GetOperators() {
-		if e := RequireSecrets(ctx, name, o.GetSink()); e != nil {
+		if e := RequireSink(ctx, name, o.GetSink()); e != nil {
 			return e
 		}
 	}

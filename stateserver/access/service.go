@@ -78,7 +78,7 @@ func (s *service) SetRules(ctx context.Context, r *holdfastv1.SetRulesRequest) (
 	if err != nil {
 		return nil, failure.InvalidRequest("rules", err.Error())
 	}
-	if e := s.checkVersion(ctx); e != nil {
+	if e := s.checkVersion(ctx, next); e != nil {
 		return nil, failure.Status(e)
 	}
 	before, e := s.committed(ctx)
@@ -103,18 +103,22 @@ func (s *service) SetRules(ctx context.Context, r *holdfastv1.SetRulesRequest) (
 	if e != nil {
 		return nil, failure.Status(e)
 	}
-	set := &holdfastv1.Rules{Revision: next.Revision + 1, Grants: next.Grants, Secrets: next.Secrets}
+	set := &holdfastv1.Rules{Revision: next.Revision + 1, Grants: next.Grants, Secrets: next.Secrets, Places: next.Places}
 	return &holdfastv1.SetRulesResponse{Rules: set, Warnings: s.secretsInUse(set)}, nil
 }
 
 // checkVersion refuses rules while a node might not know them, and so would let everybody in.
-func (s *service) checkVersion(ctx context.Context) *holdfastv1.Error {
+func (s *service) checkVersion(ctx context.Context, r *holdfastv1.Rules) *holdfastv1.Error {
+	needed := feature.AccessRules
+	if len(r.Places) > 0 {
+		needed = feature.Connectors
+	}
 	v, e := s.g.cfg.ClusterVersion(ctx)
-	if e != nil || feature.AccessRules.EnabledAt(v) {
+	if e != nil || needed.EnabledAt(v) {
 		return e
 	}
 	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
-		fmt.Sprintf("rules need cluster version %d, but the cluster is at version %d until all of its nodes are upgraded", feature.AccessRules, v))
+		fmt.Sprintf("these rules need cluster version %d, but the cluster is at version %d until all of its nodes are upgraded", needed, v))
 }
 
 // locksOut says why rules are refused that are valid, "" if they are not.
@@ -144,7 +148,7 @@ func (s *service) secretsInUse(r *holdfastv1.Rules) (warnings []string) {
 	})
 	for _, spec := range specs {
 		for _, o := range spec.GetOperators() {
-			if e := s.g.forbiddenSecret(r, spec.Name, o.GetSink()); e != nil {
+			if e := s.g.forbidden(r, spec.Name, s.g.cfg.NeedsOf(o.GetSink())); e != nil {
 				warnings = append(warnings, e.Message+". It keeps publishing until it ends, but no process of its program can start")
 			}
 		}

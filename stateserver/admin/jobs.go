@@ -112,6 +112,9 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 			fmt.Sprintf("the submission id has %d characters, at most %d are allowed", len(r.SubmissionId), link.MaxIDBytes), "field", "submission_id"))
 	}
 	warnings, e := output.CheckProperties(spec, version)
+	if e == nil {
+		e = j.s.checkSinks(ctx, spec)
+	}
 	if e != nil {
 		return nil, failure.Status(e)
 	}

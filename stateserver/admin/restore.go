@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -32,7 +33,7 @@ func (s *Services) restore(ctx context.Context, spec *holdfastv1.JobSpec, from *
 	defer r.Close()
 	m := r.Metadata()
 	takes := from.ClaimMode == holdfastv1.ClaimMode_CLAIM_MODE_CLAIM || len(m.Sinks) > 0 && from.OutputMode != holdfastv1.OutputMode_OUTPUT_MODE_FORK
-	if e := access.RequireRestore(ctx, spec.Name, m.JobName, takes); e != nil {
+	if e := cmp.Or(access.RequireRestore(ctx, spec.Name, m.JobName, takes), s.admitSnapshotSinks(ctx, spec.Name, m)); e != nil {
 		e.Message = what + ": " + e.Message
 		return nil, nil, e
 	}

@@ -10,8 +10,10 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/hosting"
 	"github.com/holdfast-io/holdfast/stateserver/link"
+	"github.com/holdfast-io/holdfast/stateserver/output"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
@@ -21,6 +23,9 @@ type Config struct {
 	States *hosting.States
 	// Storages opens the directories of checkpoints and savepoints; nil: this node has none.
 	Storages *storage.Registry
+	// Connectors validate sinks, and Publishers read their waiting output.
+	Connectors *connector.Table
+	Publishers *output.Publishers
 	// Limits are those that operators are told.
 	Limits *holdfastv1.Limits
 	// MetricsAddress is told to who asks for it; empty: there is none.

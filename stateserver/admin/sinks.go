@@ -9,13 +9,16 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/access"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 	"github.com/holdfast-io/holdfast/stateserver/output"
+	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
 
 // ResolveSink implements holdfastv1.JobService.
@@ -46,7 +49,7 @@ func (j *jobService) RedirectSink(ctx context.Context, r *holdfastv1.RedirectSin
 	if e == nil {
 		var name string
 		j.s.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { name = m.JobName(id) })
-		e = access.RequireSecrets(ctx, name, spec)
+		e = j.s.admitSink(ctx, name, spec)
 	}
 	if e != nil {
 		return nil, failure.Status(e)
@@ -128,4 +131,66 @@ func redirected(r *holdfastv1.RedirectSinkRequest, k *holdfastv1.SinkSpec, versi
 		return nil, invalid("properties", "%s", err)
 	}
 	return k, nil
+}
+
+// admitSink validates a sink that comes from a redirection or a snapshot, and checks that the named job may use its secrets and places.
+func (s *Services) admitSink(ctx context.Context, job string, k *holdfastv1.SinkSpec) *holdfastv1.Error {
+	if _, err := s.cfg.Connectors.CheckSink(k); err != nil {
+		return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, err.Error(), "field", "properties")
+	}
+	return access.RequireSink(ctx, job, k)
+}
+
+// admitSnapshotSinks checks the sinks that a job takes over from a snapshot. Plain Kafka sinks need no grant there.
+func (s *Services) admitSnapshotSinks(ctx context.Context, job string, m *holdfastv1.CheckpointMetadata) *holdfastv1.Error {
+	if v := s.node.ClusterVersion(); metadata.HasGatheredOrPacked(m) && !feature.Packs.EnabledAt(v) {
+		return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED, fmt.Sprintf("its sinks need cluster version %d, but the cluster is at version %d", feature.Packs, v))
+	}
+	for _, x := range m.Sinks {
+		if !coordinator.Gathered(x.Spec) && x.Spec.GetProperties()["format"] == "" {
+			continue
+		}
+		x.Spec.DeliveryGuarantee = holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE // it is published, whatever the manifest says
+		if e := s.admitSink(ctx, job, x.Spec); e != nil {
+			return e
+		}
+	}
+	return nil
+}
+
+// checkSinks lets the connectors validate the sinks of a submission. For a new job they also look at their targets (rule K9). A process that
+// joins a running job must be able to start whatever the state of the target.
+func (s *Services) checkSinks(ctx context.Context, spec *holdfastv1.JobSpec) *holdfastv1.Error {
+	for _, o := range spec.Operators {
+		if !connector.Published(o.Sink) {
+			continue
+		}
+		_, err := s.cfg.Connectors.CheckSink(o.Sink)
+		if err == nil && !s.goesOn(spec.Name) {
+			err = s.cfg.Connectors.Probe(ctx, o.Sink)
+		}
+		if err != nil {
+			return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_JOB_SPEC, fmt.Sprintf("sink %q: %s", o.Uid, err), "field", "operators.sink.properties")
+		}
+	}
+	return nil
+}
+
+// ReadOutput implements holdfastv1.JobService.
+func (j *jobService) ReadOutput(ctx context.Context, r *holdfastv1.ReadOutputRequest) (*holdfastv1.ReadOutputResponse, error) {
+	id, err := j.find(ctx, r.Job)
+	if err == nil {
+		_, err = j.sinkSpec(ctx, id, r.SinkId)
+	}
+	if err != nil {
+		return nil, err
+	}
+	switch row, err := j.s.cfg.Publishers.ReadRecord(ctx, id, r.SinkId, r.Checkpoint, r.Record); {
+	case err != nil:
+		return nil, failure.Status(failure.FromStorage("the record cannot be read", err))
+	case row == nil:
+		return nil, failure.InvalidRequest("record", fmt.Sprintf("the sink has no waiting record %d of checkpoint %d", r.Record, r.Checkpoint))
+	default:
+		return &holdfastv1.ReadOutputResponse{Key: row.Key, Value: row.Value, TimestampMs: row.TimestampMs}, nil
+	}
 }

@@ -64,6 +64,10 @@ type Config struct {
 	// AllowedRoots are URLs of the directories below which checkpoints and
 	// savepoints may live.
 	AllowedRoots []string
+	// Connector says what the connectors may reach.
+	Connector config.Connector
+	// BacklogBytes is how much output may wait in one sink.
+	BacklogBytes int64
 	// S3 says where s3:// is.
 	S3 config.S3
 
@@ -157,7 +161,7 @@ func FromSettings(n config.Node) Config {
 		HeartbeatInterval: n.HeartbeatInterval, SessionTimeout: n.SessionTimeout,
 		ReconnectGrace: n.ReconnectGrace, TakeOverTimeout: n.TakeOverTimeout, StandByTime: n.StandByTime, DrainTimeout: n.DrainTimeout, ScaleUpDelay: n.ScaleUpDelay, ScaleDownDelay: n.ScaleDownDelay, StatusInterval: 500 * time.Millisecond,
 		StateDir: n.State.Directory, StateCacheBytes: int64(n.State.CacheSize), StateDiskBytes: int64(n.State.DiskMaxSize), MemoryBudget: int64(n.State.MemoryBudget), StateOption: stateOptions(n.State), KeepState: n.State.KeepEnded,
-		SpoolBytes: int64(n.Sink.SpoolMaxSize), SecretsDir: n.Sink.SecretsDirectory,
+		SpoolBytes: int64(n.Sink.SpoolMaxSize), SecretsDir: n.Sink.SecretsDirectory, BacklogBytes: int64(n.Sink.BacklogMaxSize), Connector: n.Connector,
 		MaxClusterVersion: n.MaxClusterVersion,
 		MaxStreams:        n.MaxStreams,
 		S3:                n.S3,
@@ -174,7 +178,8 @@ func (c Config) settings() config.Node {
 		RESTListen: c.RESTListen, ConsoleListen: c.ConsoleListen, Tracing: c.Tracing,
 		MetricsListen:     c.MetricsListen,
 		State:             c.stateSettings(),
-		Sink:              config.Sink{SpoolMaxSize: flinkunits.Size(c.SpoolBytes), SecretsDirectory: c.SecretsDir},
+		Sink:              config.Sink{SpoolMaxSize: flinkunits.Size(c.SpoolBytes), BacklogMaxSize: flinkunits.Size(c.BacklogBytes), SecretsDirectory: c.SecretsDir},
+		Connector:         c.Connector,
 		MaxClusterVersion: c.MaxClusterVersion,
 		Storage:           config.Storage{AllowedRoots: strings.Join(c.AllowedRoots, ",")}, S3: c.S3,
 		HeartbeatInterval: c.HeartbeatInterval, SessionTimeout: c.SessionTimeout, ReconnectGrace: c.ReconnectGrace, TakeOverTimeout: c.TakeOverTimeout, StandByTime: c.StandByTime, DrainTimeout: c.DrainTimeout, ScaleUpDelay: c.ScaleUpDelay, ScaleDownDelay: c.ScaleDownDelay, MaxStreams: c.MaxStreams,

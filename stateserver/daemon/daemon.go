@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/stateserver"
+	"github.com/holdfast-io/holdfast/stateserver/connector/program"
 	"github.com/holdfast-io/holdfast/stateserver/runner"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 	"github.com/holdfast-io/holdfast/stateserver/storage/schemes"
@@ -95,6 +96,10 @@ func start(ctx context.Context, cfg Config, clients []net.Listener, web *webPort
 	if err != nil {
 		return nil, err
 	}
+	env, err := cfg.connectorEnv(storages)
+	if err != nil {
+		return nil, err
+	}
 	rc := cfg.Raft
 	rc.PeerTLS = peerFiles(cfg.TLS.Peer)
 	rc.DataDir, rc.NodeName, rc.InitialCluster = cfg.DataDir, cfg.Name, cfg.initialMembers()
@@ -117,6 +122,7 @@ func start(ctx context.Context, cfg Config, clients []net.Listener, web *webPort
 	if d.stateLock, err = lockStateDir(cfg.stateDir()); err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
+	delivery := program.NewSink(func(ctx context.Context, job, uid string) { d.server.ClaimSinks(ctx, job, uid) })
 	d.server, err = stateserver.New(store, stateserver.Config{
 		Memory:        memory,
 		ClientAddress: d.ClientAddress(), Credentials: creds, HeartbeatInterval: cfg.HeartbeatInterval, SessionTimeout: cfg.SessionTimeout,
@@ -124,7 +130,7 @@ func start(ctx context.Context, cfg Config, clients []net.Listener, web *webPort
 		MetricsAddress: d.MetricsAddress(), Metrics: registry, Tracing: cfg.Tracing,
 		Backends: cfg.Backends, StateDir: cfg.stateDir(), StateCacheBytes: cfg.StateCacheBytes, StateDiskBytes: cfg.StateDiskBytes, StateOption: cfg.StateOption, Storages: storages, KeepState: cfg.KeepState,
 		Backup: cfg.Backup, Access: cfg.Access, ClientCertificates: cfg.TLS.Client.CAFile != "",
-		SpoolBytes: cfg.SpoolBytes, SecretsDir: cfg.SecretsDir, Publish: cfg.Publish,
+		SpoolBytes: cfg.SpoolBytes, BacklogBytes: uint64(cfg.BacklogBytes), Connectors: newConnectors(env, delivery), Delivery: delivery, Publish: cfg.Publish,
 		Simple: runner.New(runner.Config{
 			Node: func() runner.Node { return d.server }, Memory: memory, HeartbeatInterval: cfg.HeartbeatInterval, SessionTimeout: cfg.SessionTimeout, Logger: cfg.Logger,
 		}),

@@ -46,6 +46,9 @@ type Attempt struct {
 	// the attempt was failed.
 	written, told uint64
 	broken        bool
+	// cutTime is the data time at the newest cut, which is for the checkpoint cut.
+	cut     uint64
+	cutTime *int64
 
 	full atomic.Bool  // more than half of what it may have
 	size atomic.Int64 // of the spool
@@ -176,9 +179,10 @@ func (o *Attempt) Append(seq uint64, sink, bytes int, b *holdfastv1.OutputBatch)
 	})
 }
 
-// Cut notes that all output so far belongs to a checkpoint.
-func (o *Attempt) Cut(checkpoint uint64) {
+// Cut notes that all output so far belongs to a checkpoint. dataTime is how far the output is complete; nil if the subtask has no event time.
+func (o *Attempt) Cut(checkpoint uint64, dataTime *int64) {
 	o.submit(0, func() {
+		o.cut, o.cutTime = checkpoint, dataTime
 		if err := o.spool.Cut(checkpoint); err != nil && !o.broken {
 			o.fail(spoolError(err))
 		}

@@ -33,8 +33,8 @@ func (m *publishMetrics) all() []prometheus.Collector {
 }
 
 func (m *publishMetrics) published(u *holdfastv1.OutputUnit, took time.Duration) {
-	m.units.Inc()
+	m.units.Add(float64(max(u.Pack.GetUnits(), 1)))
 	m.records.Add(float64(u.Records))
-	m.bytes.Add(float64(u.Size))
+	m.bytes.Add(float64(u.Size - u.Pack.GetIndexSize()))
 	m.seconds.Observe(took.Seconds())
 }

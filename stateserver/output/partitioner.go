@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
 )
 
 // partitionerProperty names how a sink chooses partitions.
@@ -38,7 +39,7 @@ func SinksIn(operators []*holdfastv1.Operator) SinksOf {
 func SettlePartitioners(spec *holdfastv1.JobSpec, takes bool, before ...SinksOf) (warnings []string) {
 	for _, o := range spec.Operators {
 		k := o.Sink
-		if k.GetConnector() != coordinator.KafkaConnector || !takes && !exactlyOnce(k) {
+		if k.GetConnector() != coordinator.KafkaConnector || !takes && !connector.Published(k) {
 			continue
 		}
 		old := firstSink(o.Uid, before)
@@ -52,7 +53,7 @@ func SettlePartitioners(spec *holdfastv1.JobSpec, takes bool, before ...SinksOf)
 		if properties == nil {
 			properties = map[string]string{}
 		}
-		absent := exactlyOnce(k) && old == nil || old != nil && old.Properties[partitionerProperty] == ""
+		absent := connector.Published(k) && old == nil || old != nil && old.Properties[partitionerProperty] == ""
 		if delete(properties, partitionerProperty); !absent || p != partitionerOf(&holdfastv1.SinkSpec{DeliveryGuarantee: k.DeliveryGuarantee}) {
 			properties[partitionerProperty] = p
 		}
@@ -75,12 +76,8 @@ func partitionerOf(k *holdfastv1.SinkSpec) string {
 	switch {
 	case k == nil:
 		return ""
-	case exactlyOnce(k):
+	case connector.Published(k):
 		return cmp.Or(k.Properties[partitionerProperty], kafkaconf.DefaultPartitioner)
 	}
 	return cmp.Or(k.Properties[partitionerProperty], kafkaconf.LibrdkafkaPartitioner)
-}
-
-func exactlyOnce(k *holdfastv1.SinkSpec) bool {
-	return k.GetDeliveryGuarantee() == holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE
 }

@@ -1,25 +1,23 @@
 package output
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
-	"path"
-	"strings"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
-	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
 // publication is one assignment of a sink to this process. It implements [publish.Sink].
@@ -32,8 +30,13 @@ type publication struct {
 	// troubled: the last that was recorded is a problem.
 	troubled atomic.Bool
 
+	// These belong to the publisher's goroutine.
+	units *unitStore
+	// readers has a place for each unit that is being read for the same target.
+	readers           chan struct{}
+	rejected, dropped uint64
+
 	mu      sync.Mutex
-	client  *kafkaClient
 	changed chan struct{} // closed at the next change
 	last    sequenceMark
 	seen    map[uint64]time.Time // when this process first saw a unit
@@ -41,22 +44,16 @@ type publication struct {
 
 // sequenceMark is what of a publication a publisher waits for.
 type sequenceMark struct {
-	first, last, published, resolved uint64
-	units                            int
-	opened, hasResolved, problem     bool
-}
-
-func (w *publication) use(c *kafkaClient) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.client = c
+	first, newest, published, resolved   uint64
+	units                                int
+	opened, hasResolved, problem, urgent bool
 }
 
 // saw takes what the log says now.
 func (w *publication) saw(d coordinator.Publication) {
-	m := sequenceMark{published: d.Published, units: len(d.Units), opened: d.Opened, problem: d.Problem != nil}
-	if n := len(d.Units); n > 0 {
-		m.first, m.last = d.Units[0].CheckpointId, d.Units[n-1].CheckpointId
+	m := sequenceMark{published: d.Published, units: len(d.Units), opened: d.Opened, problem: d.Problem != nil, newest: d.Newest, urgent: d.Urgent}
+	if len(d.Units) > 0 {
+		m.first = d.Units[0].CheckpointId
 	}
 	if d.Resolved != nil {
 		m.resolved, m.hasResolved = *d.Resolved, true
@@ -68,6 +65,12 @@ func (w *publication) saw(d coordinator.Publication) {
 	if n := len(d.Units); n > 0 && news {
 		for i := n - 1; i >= 0 && w.seen[d.Units[i].CheckpointId].IsZero(); i-- {
 			w.seen[d.Units[i].CheckpointId] = time.Now()
+		}
+		if len(w.seen) > 2*n { // units were packed or discarded
+			maps.DeleteFunc(w.seen, func(id uint64, _ time.Time) bool {
+				_, waits := searchUnits(d.Units, id)
+				return !waits && id > d.Published
+			})
 		}
 	}
 	w.mu.Unlock()
@@ -108,19 +111,14 @@ func (w *publication) Sequence() (publish.Sequence, bool) {
 	}
 	s := publish.Sequence{
 		Opened: d.Opened, OpenedUnknown: d.OpenedUnknown, Published: d.Published, PublishedHash: d.PublishedHash,
-		Border: d.Border, Close: d.Close, Resolved: d.Resolved, Problem: d.Problem, MarkerTopics: d.MarkerTopics,
+		Border: d.Border, Close: d.Close, Resolved: d.Resolved, Problem: d.Problem, MarkerTopics: d.MarkerTopics, Urgent: d.Urgent, Finished: d.Finished,
 	}
 	for _, u := range d.Units {
-		x := publish.Unit{ID: u.CheckpointId, Prev: u.Prev, Records: u.Records, Size: u.Size}
-		copy(x.Hash[:], u.Sha256)
-		copy(x.SequenceHash[:], u.SequenceSha256)
-		s.Units = append(s.Units, x)
-		if len(u.Discarded) > 0 {
-			if s.Discarded == nil {
-				s.Discarded = map[uint64][]uint64{}
-			}
-			s.Discarded[x.ID] = u.Discarded
-		}
+		s.Units = append(s.Units, unitOf(u))
+	}
+	s.Discarded = map[uint64][]uint64{}
+	for _, u := range coordinator.Discards(d.Units) {
+		s.Discarded[u.CheckpointId] = u.Discarded
 	}
 	return s, true
 }
@@ -138,65 +136,33 @@ func (w *publication) Confirmed(ctx context.Context) (publish.Sequence, bool, er
 	return s, ok, nil
 }
 
-// Open implements [publish.Sink].
+// Open implements [publish.Sink]. It waits for a free place among the target's readers.
 func (w *publication) Open(ctx context.Context, u publish.Unit) (io.ReadCloser, error) {
-	d, ok := w.read()
-	if !ok {
+	if _, ok := w.read(); !ok {
 		return nil, publish.ErrNotCurrent
 	}
-	for _, x := range d.Units {
-		if x.CheckpointId != u.ID {
-			continue
-		}
-		f := x.Content.GetFile()
-		if f == nil {
-			return io.NopCloser(bytes.NewReader(x.Content.GetInline())), nil
-		}
-		return w.openFile(ctx, coordinator.UnitURL(d.BaseURL, f.Path))
-	}
-	return nil, fmt.Errorf("the output of checkpoint %d no longer needs to be published", u.ID)
-}
-
-// openFile opens a unit in the checkpoint storage, once there is a place for it.
-func (w *publication) openFile(ctx context.Context, url string) (io.ReadCloser, error) {
-	w.mu.Lock()
-	places := w.client.open
-	w.mu.Unlock()
 	select {
-	case places <- struct{}{}:
+	case w.readers <- struct{}{}:
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	dir, name := path.Split(url)
-	st, release, err := w.p.storages.get(dir, func() (storage.Storage, error) {
-		return w.p.directories.Open(context.WithoutCancel(ctx), strings.TrimSuffix(dir, "/"))
-	})
+	release := sync.OnceFunc(func() { <-w.readers })
+	r, err := w.units.Open(ctx, u)
 	if err != nil {
-		<-places
+		release()
 		return nil, err
 	}
-	r, err := st.Open(ctx, name, 0, -1) // not storage.Open: the publisher compares size and hash
-	if err != nil {
-		release()
-		<-places
-		return nil, fmt.Errorf("open %s: %w", url, err)
-	}
-	return &unitReader{ReadCloser: r, done: sync.OnceFunc(func() {
-		release()
-		<-places
-	})}, nil
+	return releasingReader{r, release}, nil
 }
 
-// unitReader gives its place back.
-type unitReader struct {
-	io.ReadCloser
-	done func()
+// Unpack implements [publish.Sink].
+func (w *publication) Unpack(ctx context.Context, pack publish.Unit) ([]publish.Unit, error) {
+	return w.units.Unpack(ctx, pack)
 }
 
-// Close implements io.Closer.
-func (r *unitReader) Close() error {
-	defer r.done()
-	return r.ReadCloser.Close()
+// Count implements [publish.Sink].
+func (w *publication) Count(rejected, dropped uint64) {
+	w.rejected, w.dropped = w.rejected+rejected, w.dropped+dropped
 }
 
 // record proposes what was found or done, and waits until this node shows it.
@@ -221,10 +187,16 @@ func (w *publication) Opened(ctx context.Context) error {
 func (w *publication) Published(ctx context.Context, id uint64) error {
 	committed := time.Now()
 	before, _ := w.read()
-	if err := w.record(ctx, &internalv1.RecordSink{What: &internalv1.RecordSink_Published{Published: id}}); err != nil {
+	r := &internalv1.RecordSink{What: &internalv1.RecordSink_Published{Published: id}, RejectedRows: w.rejected, DroppedFields: w.dropped}
+	if feature.Packs.EnabledAt(w.p.node.ClusterVersion()) { // the unit may be in a pack when the entry is applied
+		u, _ := w.units.find(ctx, id) // without the hash, only the marker's number is compared
+		r.PublishedSequenceSha256 = u.GetSequenceSha256()
+	}
+	if err := w.record(ctx, r); err != nil {
 		return err
 	}
 	w.troubled.Store(false)
+	w.rejected, w.dropped = 0, 0
 	now := time.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -238,8 +210,8 @@ func (w *publication) Published(ctx context.Context, id uint64) error {
 		}
 		w.p.metrics.published(u, now.Sub(seen))
 		w.p.committed(w.key.sink, w.spec.GetTopics(), u, seen, committed)
-		delete(w.seen, u.CheckpointId)
 	}
+	maps.DeleteFunc(w.seen, func(unit uint64, _ time.Time) bool { return unit <= id })
 	return nil
 }
 

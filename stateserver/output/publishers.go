@@ -2,11 +2,9 @@ package output
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"log/slog"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -14,17 +12,20 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/refcount"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/connector/kafka"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 	"github.com/holdfast-io/holdfast/stateserver/jobfiles"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
-// The publishers of a node put into Kafka what the state machine says is to be published
+// The publishers of a node commit what the state machine says is to be published
 // by this process (rules E7 to E14 of docs/exactly-once.md). They keep nothing: another
-// node continues where the log and the markers in Kafka are.
+// node continues where the log and the markers are.
 
 const (
 	// publishTick is how often the publishers are compared with the log at least.
@@ -32,12 +33,12 @@ const (
 	// publishPause is what a publisher waits that cannot begin, and how often one that
 	// has a problem looks whether its properties have changed.
 	publishPause = 5 * time.Second
-	// openUnits is how many units are read at a time for one cluster of Kafka.
+	// openUnits is how many units are read at a time for one Kafka cluster, database or directory.
 	openUnits = 8
 )
 
-// PublishFunc publishes the output of a sink, as [publish.Run] does.
-type PublishFunc func(ctx context.Context, id string, topics []string, client *publish.Client, s publish.Sink, log *slog.Logger) error
+// PublishFunc publishes the output of a Kafka sink in place of [publish.Run]. It is for tests.
+type PublishFunc func(ctx context.Context, id string, topics []string, s publish.Sink) error
 
 // CommittedFunc is called when a unit has reached the topics of its sink, with the time when this node first knew of the unit. It must not
 // block.
@@ -53,10 +54,9 @@ type Publishers struct {
 	metrics     *publishMetrics
 	publish     PublishFunc
 	committed   CommittedFunc
-	// resolve fills references in properties.
-	resolve  resolver
-	clients  shared[*kafkaClient]
-	storages shared[storage.Storage]
+	connectors  *connector.Table
+	readers     refcount.Map[chan struct{}]
+	storages    refcount.Map[storage.Storage]
 
 	mu      sync.Mutex
 	running map[publicationKey]*publication
@@ -68,25 +68,14 @@ type publicationKey struct {
 	token     uint64
 }
 
-// kafkaClient is a connection to a cluster of Kafka with one set of properties.
-type kafkaClient struct {
-	*publish.Client
-	// open has a place for each unit that is read.
-	open chan struct{}
-}
-
-// NewPublishers creates the publishers of a process. If do is nil they publish to Kafka. secrets is the directory of the files that sink
-// properties may refer to, or "" for none.
-func NewPublishers(node Node, incarnation string, directories *jobfiles.Directories, log *slog.Logger, do PublishFunc, secrets string, committed CommittedFunc) *Publishers {
-	if do == nil {
-		do = publish.Run
-	}
+// NewPublishers creates the publishers of a process. do is nil outside of tests.
+func NewPublishers(node Node, incarnation string, directories *jobfiles.Directories, log *slog.Logger, do PublishFunc, connectors *connector.Table, committed CommittedFunc) *Publishers {
 	return &Publishers{
 		node: node, directories: directories, log: log, incarnation: incarnation, metrics: newPublishMetrics(), publish: do, committed: committed,
-		resolve: resolver{directory: secrets}, running: map[publicationKey]*publication{},
-		clients: newShared(func(c *kafkaClient) { c.Close() }),
-		storages: newShared(func(st storage.Storage) {
-			_ = st.Close() // it was only read
+		connectors: connectors, running: map[publicationKey]*publication{},
+		readers: refcount.New(func(chan struct{}) {}),
+		storages: refcount.New(func(st storage.Storage) {
+			_ = st.Close() // its files are committed
 		}),
 	}
 }
@@ -141,14 +130,15 @@ func (p *Publishers) begin(ctx context.Context, k publicationKey, d coordinator.
 	ctx, cancel := context.WithCancel(ctx)
 	w := &publication{
 		p: p, key: k, spec: d.Spec, cancel: cancel, changed: make(chan struct{}), seen: map[uint64]time.Time{},
-		log: p.log.With("job", k.job, "sink", k.sink, "token", k.token),
+		log: p.log.With("job", k.job, "sink", k.sink, "token", k.token), units: &unitStore{p: p, job: k.job, sink: k.sink},
 	}
 	p.running[k] = w
 	w.log.Info("publishing a sink")
 	p.node.Go(func() {
 		defer cancel()
-		w.run(ctx)
+		w.run(ctx, d)
 	})
+	p.node.Go(func() { w.packAll(ctx) })
 	return w
 }
 
@@ -156,10 +146,8 @@ func (p *Publishers) begin(ctx context.Context, k publicationKey, d coordinator.
 func (p *Publishers) Usage() (units, bytes, problems int) {
 	p.node.Read(func(m *coordinator.Machine, _ *keyed.Store) {
 		for _, d := range m.Publications(p.node.ID(), p.incarnation) {
-			for _, u := range d.Units {
-				units++
-				bytes += int(u.Size)
-			}
+			n, _, size := coordinator.Backlog(d.Units)
+			units, bytes = units+int(n), bytes+int(size)
 			if d.Problem != nil {
 				problems++
 			}
@@ -169,9 +157,16 @@ func (p *Publishers) Usage() (units, bytes, problems int) {
 }
 
 // run publishes until the assignment has ended, again whenever the properties have changed.
-func (w *publication) run(ctx context.Context) {
+func (w *publication) run(ctx context.Context, d coordinator.Publication) {
+	place := coordinator.MarkerPlace(d.Spec)
+	if d.Spec.GetConnector() == coordinator.ProgramConnector {
+		place = d.SinkID
+	}
+	readers, release, _ := w.p.readers.Get(place, func() (chan struct{}, error) { return make(chan struct{}, openUnits), nil })
+	defer release()
+	w.readers = readers
 	for ctx.Err() == nil {
-		err := w.once(ctx)
+		err := w.once(ctx, d)
 		switch {
 		case ctx.Err() != nil:
 		case err == nil:
@@ -193,27 +188,22 @@ func (w *publication) run(ctx context.Context) {
 // errPropertiesChanged ends a connection whose secrets are not what they were.
 var errPropertiesChanged = errors.New("the properties have changed")
 
-// client connects with the properties of a sink as they are now. They are known by key. release is called once, if there is no error.
-func (p *Publishers) client(spec *holdfastv1.SinkSpec) (client *kafkaClient, key string, release func(), err error) {
-	props, err := p.resolve.properties(spec.GetProperties())
-	if err != nil {
-		return nil, "", nil, err
-	}
-	key = propertiesKey(props)
-	client, release, err = p.clients.get(key, func() (*kafkaClient, error) {
-		c, err := publish.NewClient(props, publish.OnFenced(p.metrics.fenced.Inc), publish.From("node "+p.node.Name()))
-		return &kafkaClient{Client: c, open: make(chan struct{}, openUnits)}, err
-	})
-	return client, key, release, err
+// storage opens a directory of the checkpoint storage.
+func (p *Publishers) storage(ctx context.Context, url string) (_ storage.Storage, release func(), _ error) {
+	return p.storages.Get(url, func() (storage.Storage, error) { return p.directories.Open(context.WithoutCancel(ctx), url) })
 }
 
 // DeleteTopics deletes those topics of a sink that are among created. stays explains why a topic will never be deleted; after err, try again.
 func (p *Publishers) DeleteTopics(ctx context.Context, spec *holdfastv1.SinkSpec, created []*holdfastv1.CreatedTopic) (stays, err error) {
-	client, _, release, err := p.client(spec)
+	properties, err := p.connectors.Env.Secrets.Resolve(spec.GetProperties())
 	if err != nil {
 		return nil, err
 	}
-	defer release()
+	client, err := kafka.NewClient(properties)
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
 	for _, name := range spec.GetTopics() {
 		var ids [][16]byte
 		for _, t := range created {
@@ -221,7 +211,7 @@ func (p *Publishers) DeleteTopics(ctx context.Context, spec *holdfastv1.SinkSpec
 				ids = append(ids, [16]byte(t.TopicId))
 			}
 		}
-		if err := client.DeleteTopic(ctx, name, ids); errors.Is(err, publish.ErrTopicStays) {
+		if err := client.DeleteTopic(ctx, name, ids); errors.Is(err, kafka.ErrTopicStays) {
 			stays = err
 		} else if err != nil {
 			return nil, err
@@ -230,22 +220,44 @@ func (p *Publishers) DeleteTopics(ctx context.Context, spec *holdfastv1.SinkSpec
 	return stays, nil
 }
 
-// once publishes with the properties as they are now.
-func (w *publication) once(ctx context.Context) error {
-	client, key, release, err := w.p.client(w.spec)
+// once publishes with the secrets as they are now.
+func (w *publication) once(ctx context.Context, d coordinator.Publication) error {
+	resolved, err := w.p.connectors.Env.Secrets.Resolve(w.spec.GetProperties())
 	if err != nil {
 		return err
 	}
-	defer release()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	w.use(client)
-	go w.watchProperties(ctx, key, cancel)
-	err = w.p.publish(ctx, w.key.sink, w.spec.GetTopics(), client.Client, w, w.log)
+	go w.watchProperties(ctx, connector.Fingerprint(resolved), cancel)
+	err = w.publish(ctx, d)
 	if cause := context.Cause(ctx); errors.Is(cause, errPropertiesChanged) {
 		return cause
 	}
 	return err
+}
+
+// publish opens the sink's target and runs a publisher on it.
+func (w *publication) publish(ctx context.Context, d coordinator.Publication) error {
+	policy, err := connector.PolicyOf(w.spec.GetProperties())
+	if err != nil {
+		return err
+	}
+	policy.Action = d.OnError
+	target, err := w.p.connectors.OpenSink(ctx, connector.Assignment{
+		SinkID: d.SinkID, JobName: d.JobName, OperatorUID: d.OperatorUID, Node: w.p.node.Name(), Fenced: w.p.metrics.fenced.Inc, Log: w.log,
+		Current: func(ctx context.Context) bool {
+			_, ok, err := w.Confirmed(ctx)
+			return ok && err == nil
+		},
+	}, w.spec)
+	if err != nil {
+		return err
+	}
+	defer target.Close()
+	if w.p.publish != nil && !coordinator.Gathered(w.spec) {
+		return w.p.publish(ctx, d.SinkID, w.spec.GetTopics(), w)
+	}
+	return publish.Run(ctx, d.SinkID, target, w, policy, w.log)
 }
 
 // watchProperties ends the connection of a sink that has a problem once its properties are
@@ -262,23 +274,11 @@ func (w *publication) watchProperties(ctx context.Context, key string, changed f
 		if !w.troubled.Load() {
 			continue
 		}
-		if props, err := w.p.resolve.properties(w.spec.GetProperties()); err == nil && propertiesKey(props) != key {
+		if props, err := w.p.connectors.Env.Secrets.Resolve(w.spec.GetProperties()); err == nil && connector.Fingerprint(props) != key {
 			changed(errPropertiesChanged)
 			return
 		}
 	}
-}
-
-// propertiesKey tells properties apart without keeping secrets.
-func propertiesKey(props map[string]string) string {
-	h := sha256.New()
-	for _, k := range slices.Sorted(maps.Keys(props)) {
-		for _, s := range []string{k, props[k]} {
-			sum := sha256.Sum256([]byte(s))
-			h.Write(sum[:])
-		}
-	}
-	return string(h.Sum(nil))
 }
 
 // cannotBegin tells people why nothing is published, once as long as it is the same.

@@ -1,64 +1,11 @@
 package output
 
 import (
-	"errors"
-	"os"
-	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 
-	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
-
-// TestResolver_GivesOutWhatIsMeantForIt and nothing else of the node.
-func TestResolver_GivesOutWhatIsMeantForIt(t *testing.T) {
-	outside := t.TempDir()
-	dir := filepath.Join(outside, "secrets")
-	for name, content := range map[string]string{"outside": "o", "secrets/user": "alice\n", "secrets/sub/pass": "p\r\n", "secrets/large": strings.Repeat("x", maxSecretBytes+1)} {
-		path := filepath.Join(outside, name)
-		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
-		require.NoError(t, os.WriteFile(path, []byte(content), 0o600))
-	}
-	require.NoError(t, os.Symlink("../outside", filepath.Join(dir, "link")))
-	t.Setenv("HOLDFAST_SECRET_PASSWORD", "hunter2")
-	t.Setenv("OTHER", "mine")
-	r := resolver{directory: dir}
-	for value, want := range map[string]string{
-		"plain": "plain", "$" + "{other:x}": "$" + "{other:x}",
-		"${env:HOLDFAST_SECRET_PASSWORD}":                                "hunter2",
-		"user=${file:user} pass=${file:sub/pass}":                        "user=alice pass=p",
-		"${file:" + dir + "/user}":                                       "alice",
-		"${env:HOLDFAST_SECRET_PASSWORD}${env:HOLDFAST_SECRET_PASSWORD}": "hunter2hunter2",
-	} {
-		got, err := r.properties(map[string]string{"p": value})
-		if err != nil || got["p"] != want {
-			t.Errorf("%s: %q, %v; want %q", value, got["p"], err, want)
-		}
-	}
-	for value, want := range map[string]string{
-		"${env:OTHER}":                    "may not be used",
-		"${env:HOLDFAST_SECRET_ABSENT}":   "HOLDFAST_SECRET_ABSENT is not set",
-		"${file:../outside}":              "sink.secrets.directory",
-		"${file:link}":                    "sink.secrets.directory",
-		"${file:" + outside + "/outside}": "sink.secrets.directory",
-		"${file:absent}":                  "no such file",
-		"${file:large}":                   "more than 65536 bytes",
-		"${file:sub}":                     "sink.secrets.directory",
-	} {
-		_, err := r.properties(map[string]string{"a": "${env:HOLDFAST_SECRET_PASSWORD}", "p": value})
-		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "property p") {
-			t.Errorf("%s: %v, want %q", value, err, want)
-		}
-		if err != nil && strings.Contains(err.Error(), "hunter2") {
-			t.Errorf("a secret is in %v", err)
-		}
-	}
-	if _, err := (resolver{}).properties(map[string]string{"p": "${file:user}"}); err == nil || !strings.Contains(err.Error(), "sink.secrets.directory is not set") {
-		t.Errorf("without a directory: %v", err)
-	}
-}
 
 func TestCheckSinkProperties(t *testing.T) {
 	spec := func(guarantee holdfastv1.DeliveryGuarantee, props map[string]string) *holdfastv1.JobSpec {
@@ -101,55 +48,5 @@ func TestCheckSinkProperties_AllAtOnce(t *testing.T) {
 	_, e = CheckProperties(spec, 2)
 	if m := e.GetMessage(); !strings.Contains(m, `sink "a": acks = "1"`) || !strings.Contains(m, `; sink "b": partitioner needs cluster version 3`) {
 		t.Errorf("the error is %v", e)
-	}
-}
-
-// TestShared_OpensOnceAndClosesWithTheLast among users who come and go at once.
-func TestShared_OpensOnceAndClosesWithTheLast(t *testing.T) {
-	type thing struct{ open bool }
-	var mu sync.Mutex
-	opened, closed := 0, 0
-	s := newShared(func(x *thing) {
-		mu.Lock()
-		defer mu.Unlock()
-		x.open = false
-		closed++
-	})
-	var wg sync.WaitGroup
-	for range 8 {
-		wg.Go(func() {
-			for range 200 {
-				x, release, err := s.get("k", func() (*thing, error) {
-					mu.Lock()
-					defer mu.Unlock()
-					opened++
-					return &thing{open: true}, nil
-				})
-				if err != nil {
-					t.Error(err)
-					return
-				}
-				mu.Lock()
-				if !x.open {
-					t.Error("it was closed under a user")
-				}
-				mu.Unlock()
-				release()
-				release() // does no harm
-			}
-		})
-	}
-	wg.Wait()
-	if opened != closed || opened == 0 || len(s.open) != 0 {
-		t.Errorf("opened %d times, closed %d times, %d left", opened, closed, len(s.open))
-	}
-	away := errors.New("away")
-	if _, _, err := s.get("k", func() (*thing, error) { return nil, away }); !errors.Is(err, away) {
-		t.Errorf("got %v", err)
-	}
-	if _, release, err := s.get("k", func() (*thing, error) { return &thing{open: true}, nil }); err != nil {
-		t.Errorf("behind one that failed: %v", err)
-	} else {
-		release()
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/crashpoint"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -25,13 +26,17 @@ func (o *Attempt) Ready(checkpoint uint64) {
 		if !ok || o.broken || o.pendingID() != checkpoint {
 			return
 		}
+		var dataTime *int64
+		if o.cut == checkpoint && feature.Connectors.EnabledAt(o.spools.node.ClusterVersion()) {
+			dataTime = o.cutTime
+		}
 		o.uploads.Begin(o.ctx, checkpoint, func(ctx context.Context) {
 			outputs, err := o.write(ctx, checkpoint, units)
 			if err != nil {
 				o.cannotWrite(ctx, checkpoint, err)
 				return
 			}
-			o.ackWritten(ctx, checkpoint, outputs)
+			o.ackWritten(ctx, checkpoint, dataTime, outputs)
 		})
 	})
 }
@@ -54,7 +59,7 @@ func (o *Attempt) write(ctx context.Context, checkpoint uint64, units []spool.Un
 	if err != nil {
 		return nil, err
 	}
-	if b.Files && b.Full {
+	if b.Files && (b.Full || b.Rolls) {
 		files.Threshold = 0
 	}
 	var steps []func() ([]*holdfastv1.StateHandle, error)
@@ -127,8 +132,11 @@ func (o *Attempt) cannotWrite(ctx context.Context, checkpoint uint64, err error)
 var errOutputRefused = errors.New("the ack of the output was refused")
 
 // ackWritten proposes what was written, in as many parts as it needs.
-func (o *Attempt) ackWritten(ctx context.Context, checkpoint uint64, outputs []*internalv1.SinkOutputHandle) {
+func (o *Attempt) ackWritten(ctx context.Context, checkpoint uint64, dataTime *int64, outputs []*internalv1.SinkOutputHandle) {
 	for i, p := range splitOutputs(outputs) {
+		for _, x := range p.outputs {
+			x.WatermarkMs = dataTime
+		}
 		ack := &internalv1.AckOutput{
 			SubtaskId: o.Subtask, FencingToken: o.Token, CheckpointId: checkpoint,
 			Part: uint32(i), Outputs: p.outputs, Last: p.last, TimeMs: o.spools.node.Now().UnixMilli(),

@@ -6,16 +6,17 @@ import (
 	"time"
 )
 
-// pause is a wait that doubles, spread by chance.
-type pause struct{ first, next, most time.Duration }
+// Pause is a wait that doubles, spread by chance.
+type Pause struct{ first, next, most time.Duration }
 
-func newPause(first, most time.Duration) *pause { return &pause{first, first, most} }
+// NewPause returns a pause that starts at first and grows up to most.
+func NewPause(first, most time.Duration) *Pause { return &Pause{first, first, most} }
 
-func (p *pause) reset() { p.next = p.first }
+func (p *Pause) reset() { p.next = p.first }
 
-// wait waits between a half and the whole of the next length, and returns early only with
+// Wait waits between a half and the whole of the next length, and returns early only with
 // the error of the context.
-func (p *pause) wait(ctx context.Context) error {
+func (p *Pause) Wait(ctx context.Context) error {
 	d := p.next/2 + rand.N(p.next/2+1)
 	p.next = min(2*p.next, p.most)
 	t := time.NewTimer(d)

@@ -1,21 +1,18 @@
 package publish
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"hash"
 	"io"
-
-	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
-	"github.com/holdfast-io/holdfast/stateserver/spool"
 )
 
-// keptInMemory is up to which size the contents of a unit are read only once.
-const keptInMemory = 4 << 20
+// Opener opens the contents of units.
+type Opener interface {
+	Open(ctx context.Context, u Unit) (io.ReadCloser, error)
+}
 
 // contentsError is a unit whose contents cannot be read, or are not those that were
 // acknowledged.
@@ -28,111 +25,67 @@ type contentsError struct {
 func (e *contentsError) Error() string {
 	return fmt.Sprintf("the output of checkpoint %d: %v", e.unit, e.err)
 }
+
 func (e *contentsError) Unwrap() error { return e.err }
 
-// contents are those of a unit whose hash was found right.
-type contents struct {
-	sink Sink
-	unit Unit
-	kept []byte
-	// without are records, counted from 1, that are not published.
-	without []uint64
+// Copy writes the contents of a unit to w, and then fails if they are not what the checkpoint recorded.
+func Copy(ctx context.Context, w io.Writer, from Opener, u Unit) error {
+	return readChecked(ctx, from, u, func(r io.Reader) error {
+		if _, err := io.Copy(w, r); err != nil {
+			return &contentsError{unit: u.ID, err: err}
+		}
+		return nil
+	})
 }
 
-// openContents reads the whole unit and compares its hash, before anything of it is sent.
-func openContents(ctx context.Context, sink Sink, u Unit) (*contents, error) {
-	c := &contents{sink: sink, unit: u}
-	if u.Size == 0 {
-		return c, c.check(0, sha256.New())
+// readChecked lets read consume the contents of a unit, and then compares their size and hash.
+func readChecked(ctx context.Context, from Opener, u Unit, read func(io.Reader) error) error {
+	d := &digest{hash: sha256.New(), parts: u.Parts}
+	if u.Size > 0 {
+		r, err := from.Open(ctx, u)
+		if err != nil {
+			return &contentsError{unit: u.ID, err: err}
+		}
+		defer r.Close()
+		if err := read(io.TeeReader(io.LimitReader(r, int64(u.Size)+1), d)); err != nil {
+			return err
+		}
 	}
-	r, err := sink.Open(ctx, u)
-	if err != nil {
-		return nil, &contentsError{unit: u.ID, err: err}
-	}
-	defer r.Close()
-	kept, sum := bytes.Buffer{}, sha256.New()
-	to := io.MultiWriter(sum)
-	if u.Size <= keptInMemory {
-		kept.Grow(int(u.Size))
-		to = io.MultiWriter(sum, &kept)
-	}
-	n, err := io.Copy(to, io.LimitReader(r, int64(u.Size)+1))
-	if err != nil {
-		return nil, &contentsError{unit: u.ID, err: err}
-	}
-	if u.Size <= keptInMemory {
-		c.kept = kept.Bytes()
-	}
-	return c, c.check(uint64(n), sum)
-}
-
-// check compares what was read with what the log says.
-func (c *contents) check(size uint64, sum hash.Hash) error {
 	switch {
-	case size != c.unit.Size:
-		return &contentsError{c.unit.ID, true, fmt.Errorf("%d bytes were read, but it should have %d", size, c.unit.Size)}
-	case !bytes.Equal(sum.Sum(nil), c.unit.Hash[:]):
-		return &contentsError{c.unit.ID, true, errors.New("its hash differs from the one in the checkpoint")}
+	case d.size != u.Size:
+		return &contentsError{u.ID, true, fmt.Errorf("%d bytes were read, but it should have %d", d.size, u.Size)}
+	case d.sum() != u.Hash:
+		return &contentsError{u.ID, true, errors.New("its hash differs from the one in the checkpoint")}
 	}
 	return nil
 }
 
-// batches calls f with each batch in order. What is read again is compared again: an
-// error may come behind the last batch.
-func (c *contents) batches(ctx context.Context, topics int, f func(*holdfastv1.OutputBatch) error) error {
-	if c.unit.Size == 0 {
-		return nil
-	}
-	if c.kept != nil {
-		_, err := c.frames(bytes.NewReader(c.kept), topics, f)
-		return err
-	}
-	r, err := c.sink.Open(ctx, c.unit)
-	if err != nil {
-		return &contentsError{unit: c.unit.ID, err: err}
-	}
-	defer r.Close()
-	sum := sha256.New()
-	size, err := c.frames(io.TeeReader(bufio.NewReaderSize(r, 256<<10), sum), topics, f)
-	if err != nil {
-		return err
-	}
-	return c.check(size, sum)
+// digest computes [Unit.Hash].
+type digest struct {
+	hash        hash.Hash
+	size, start uint64   // bytes so far, and where the current part starts
+	parts       []uint64 // sizes of the remaining parts
+	sums        []byte   // hashes of the finished parts
 }
 
-func (c *contents) frames(r io.Reader, topics int, f func(*holdfastv1.OutputBatch) error) (size uint64, err error) {
-	counted := &countingReader{r: r}
-	frames := spool.NewReader(counted)
-	records := uint64(0)
-	for {
-		b, err := frames.Next()
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err == nil {
-			err = spool.CheckBatch(b, topics)
-		}
-		if err != nil {
-			return 0, &contentsError{c.unit.ID, errors.Is(err, spool.ErrDamaged), err}
-		}
-		if err := f(b); err != nil {
-			return 0, err
-		}
-		records += uint64(len(b.GetKeyLengths()))
+func (d *digest) Write(p []byte) (int, error) {
+	written := len(p)
+	for len(d.parts) > 0 && d.size+uint64(len(p)) >= d.start+d.parts[0] {
+		n := d.start + d.parts[0] - d.size
+		d.hash.Write(p[:n])
+		d.sums, d.parts, p = d.hash.Sum(d.sums), d.parts[1:], p[n:]
+		d.hash.Reset()
+		d.size += n
+		d.start = d.size
 	}
-	if records != c.unit.Records {
-		return 0, &contentsError{c.unit.ID, true, fmt.Errorf("it has %d records, but %d were acknowledged", records, c.unit.Records)}
-	}
-	return counted.n, nil
+	d.hash.Write(p)
+	d.size += uint64(len(p))
+	return written, nil
 }
 
-type countingReader struct {
-	r io.Reader
-	n uint64
-}
-
-func (c *countingReader) Read(p []byte) (int, error) {
-	n, err := c.r.Read(p)
-	c.n += uint64(n)
-	return n, err
+func (d *digest) sum() [32]byte {
+	if d.sums != nil {
+		return sha256.Sum256(d.sums)
+	}
+	return [32]byte(d.hash.Sum(nil))
 }

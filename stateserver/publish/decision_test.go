@@ -1,14 +1,17 @@
 package publish
 
-import "testing"
+import (
+	"io"
+	"testing"
+)
 
 func TestDecide_Table(t *testing.T) {
 	u := func(id, prev uint64) Unit {
 		return Unit{ID: id, Prev: prev, Hash: [32]byte{1}, SequenceHash: [32]byte{byte(id)}}
 	}
-	at := func(n uint64) found { return found{marker: &marker{n: n}} }
-	of := func(x Unit) found { m := markerOf(x); return found{marker: &m} }
-	closed := func(n uint64) found { return found{marker: &marker{n: n, closed: true}} }
+	at := func(n uint64) Found { return Found{Marker: &Marker{N: n}} }
+	of := func(x Unit) Found { m := markerOf(x); return Found{Marker: &m} }
+	closed := func(n uint64) Found { return Found{Marker: &Marker{N: n, Closed: true}} }
 	two, five := uint64(2), uint64(5)
 	open := Sequence{Opened: true, Published: 2, Units: []Unit{u(4, 2), u(5, 4)}}
 	resolved := open
@@ -29,7 +32,7 @@ func TestDecide_Table(t *testing.T) {
 	for _, c := range []struct {
 		name      string
 		s         Sequence
-		f         found
+		f         Found
 		confirmed bool
 		want      deed
 		n         uint64 // of the unit or the marker
@@ -43,9 +46,9 @@ func TestDecide_Table(t *testing.T) {
 		{"published, its hash is not known", done, at(2), true, publishUnits, 4},
 		{"at the border, of another sequence", border, of(other), true, ask, 0},
 		{"all is published, of another sequence", empty, of(u(4, 2)), true, ask, 0},
-		{"closed, of another sequence", closes, found{marker: &marker{n: 4, prev: 2, hash: other.SequenceHash[:], closed: true}}, true, ask, 0},
+		{"closed, of another sequence", closes, Found{Marker: &Marker{N: 4, Prev: 2, Hash: other.SequenceHash[:], Closed: true}}, true, ask, 0},
 		{"the beginning, and another cluster may know of it", unknown, at(0), true, ask, 0},
-		{"none, and another cluster may know of one", unknown, found{}, true, ask, 0},
+		{"none, and another cluster may know of one", unknown, Found{}, true, ask, 0},
 		{"a unit, and another cluster knows of it", unknown, of(u(4, 0)), true, recordPublished, 4},
 		{"ahead of what is known", open, at(6), false, confirm, 0},
 		{"ahead, confirmed", open, at(6), true, ask, 0},
@@ -54,15 +57,15 @@ func TestDecide_Table(t *testing.T) {
 		{"everything is published", Sequence{Opened: true, Published: 2}, at(2), false, rest, 0},
 		{"the beginning is there", Sequence{Units: []Unit{u(1, 0)}}, at(0), false, recordOpened, 0},
 		{"the first unit", Sequence{Opened: true, Units: []Unit{u(1, 0)}}, at(0), false, publishUnits, 1},
-		{"nothing, not asked", Sequence{}, found{}, false, confirm, 0},
-		{"nothing, never opened", Sequence{Units: []Unit{u(1, 0)}}, found{}, true, mark, 0},
-		{"nothing, all is published", Sequence{Opened: true, Published: 7}, found{}, true, mark, 7},
-		{"nothing, output is open", open, found{}, true, ask, 0},
-		{"nothing, a person has answered", resolved, found{}, true, mark, 2},
-		{"nothing, the answer is another unit", stale, found{}, true, mark, 5},
+		{"nothing, not asked", Sequence{}, Found{}, false, confirm, 0},
+		{"nothing, never opened", Sequence{Units: []Unit{u(1, 0)}}, Found{}, true, mark, 0},
+		{"nothing, all is published", Sequence{Opened: true, Published: 7}, Found{}, true, mark, 7},
+		{"nothing, output is open", open, Found{}, true, ask, 0},
+		{"nothing, a person has answered", resolved, Found{}, true, mark, 2},
+		{"nothing, the answer is another unit", stale, Found{}, true, mark, 5},
 		{"the answer is in the marker", resolved, at(2), false, recordPublished, 2},
-		{"foreign", open, found{foreign: errUnstable}, true, ask, 0},
-		{"foreign, answered", resolved, found{foreign: errUnstable}, true, mark, 2},
+		{"foreign", open, Found{Doubt: io.EOF}, true, ask, 0},
+		{"foreign, answered", resolved, Found{Doubt: io.EOF}, true, mark, 2},
 		{"below the border", border, at(2), false, publishUnits, 4},
 		{"at the border", border, of(u(4, 2)), false, recordPublished, 4},
 		{"above the border", border, at(9), false, recordPublished, 9},
@@ -70,13 +73,14 @@ func TestDecide_Table(t *testing.T) {
 		{"at the border, closed", closes, closed(4), false, recordClosed, 0},
 		{"a fork finds it closed", border, closed(4), false, recordClosed, 0},
 		{"closed below the border", closes, closed(2), true, ask, 0},
-		{"no marker of one taken over", border, found{}, true, ask, 0},
-		{"no marker, nothing is left", Sequence{Opened: true, Published: 4, Border: 4, Close: true}, found{}, true, mark, 4},
+		{"no marker of one taken over", border, Found{}, true, ask, 0},
+		{"no marker, nothing is left", Sequence{Opened: true, Published: 4, Border: 4, Close: true}, Found{}, true, mark, 4},
 		{"closed by a restore", open, closed(2), false, recordClosed, 0},
 		{"closed, whatever a person says", resolved, closed(2), true, recordClosed, 0},
 	} {
+		c.f.MayExpire = true
 		d := decide("j/op/0", c.s, c.f, c.confirmed)
-		n := d.marker.n
+		n := d.marker.N
 		if d.deed == publishUnits {
 			n = d.units[0].ID
 		}
@@ -89,10 +93,9 @@ func TestDecide_Table(t *testing.T) {
 	}
 }
 
-// What follows each other goes together, up to a size; a large unit goes alone.
-func TestTogether(t *testing.T) {
+func TestFitting_ConsecutiveUnitsUpToASize(t *testing.T) {
 	unit := func(id, prev, size uint64) Unit { return Unit{ID: id, Prev: prev, Size: size} }
-	const most = togetherBytes
+	const most = 100
 	for _, c := range []struct {
 		name  string
 		units []Unit
@@ -104,8 +107,8 @@ func TestTogether(t *testing.T) {
 		{"a large one first", []Unit{unit(4, 2, 2*most), unit(5, 4, 1)}, 1},
 		{"a unit is missing", []Unit{unit(4, 2, 9), unit(6, 5, 9)}, 1},
 	} {
-		if got := together(c.units); len(got) != c.want {
-			t.Errorf("%s: %d go together, want %d", c.name, len(got), c.want)
+		if got := Fitting(c.units, most); got != c.want {
+			t.Errorf("%s: %d go together, want %d", c.name, got, c.want)
 		}
 	}
 }

@@ -1,4 +1,3 @@
-// Package publish puts the output of completed checkpoints into Kafka, each unit in one
-// transaction with a marker that tells that it is there. It knows neither the log nor
-// the machine: see DESIGN.md, and docs/exactly-once.md for the rules.
+// Package publish commits the output of completed checkpoints to a [Target], exactly once. It follows the rules of docs/exactly-once.md, and
+// knows neither the log, which it sees as a [Sink], nor any particular target.
 package publish

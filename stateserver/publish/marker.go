@@ -13,19 +13,18 @@ const markerFormat = 1
 // it.
 const maxMetadata = 4096
 
-// marker is the offset that the group of a sink has committed: which unit is the newest
-// in the topics.
-type marker struct {
-	n    uint64
-	prev uint64
-	// hash of the sequence up to the unit; nil where it was not known.
-	hash   []byte
-	closed bool
+// Marker names the newest unit of a sink that its target has. It is committed together with that unit.
+type Marker struct {
+	N, Prev uint64
+	// Hash covers the sequence up to the unit; nil if it was not known.
+	Hash []byte
+	// Closed is set once another job has taken the sink over (rule E15).
+	Closed bool
 }
 
-func markerOf(u Unit) marker { return marker{n: u.ID, prev: u.Prev, hash: u.SequenceHash[:]} }
+func markerOf(u Unit) Marker { return Marker{N: u.ID, Prev: u.Prev, Hash: u.SequenceHash[:]} }
 
-// markerText is the metadata of the offset.
+// markerText is the stored form of a marker.
 type markerText struct {
 	Format int    `json:"format"`
 	Sink   string `json:"sink"`
@@ -35,8 +34,9 @@ type markerText struct {
 	Closed bool   `json:"closed,omitempty"`
 }
 
-func (m marker) text(sink string) string {
-	t := markerText{Format: markerFormat, Sink: sink, N: m.n, Prev: m.prev, Hash: hex.EncodeToString(m.hash), Closed: m.closed}
+// Text returns the stored form of the marker.
+func (m Marker) Text(sink string) string {
+	t := markerText{Format: markerFormat, Sink: sink, N: m.N, Prev: m.Prev, Hash: hex.EncodeToString(m.Hash), Closed: m.Closed}
 	raw, err := json.Marshal(t)
 	if err != nil {
 		panic(err) // numbers and strings
@@ -44,30 +44,30 @@ func (m marker) text(sink string) string {
 	return string(raw)
 }
 
-// parseMarker reads what the group of a sink has committed. An error says what is wrong
-// with it, and that it is of somebody else or of another version.
-func parseMarker(sink string, offset int64, metadata string) (marker, error) {
+// ParseMarker reads a marker's text. offset is the unit that the target stores beside that text. An error means that the marker belongs to
+// somebody else or to another version.
+func ParseMarker(sink string, offset int64, metadata string) (Marker, error) {
 	if len(metadata) > maxMetadata {
-		return marker{}, fmt.Errorf("its metadata has %d bytes", len(metadata))
+		return Marker{}, fmt.Errorf("its metadata has %d bytes", len(metadata))
 	}
 	var t markerText
 	if err := json.Unmarshal([]byte(metadata), &t); err != nil {
-		return marker{}, fmt.Errorf("its metadata %.100q is not a marker", metadata)
+		return Marker{}, fmt.Errorf("its metadata %.100q is not a marker", metadata)
 	}
 	switch {
 	case t.Format != markerFormat:
-		return marker{}, fmt.Errorf("its format is %d, but this version reads %d", t.Format, markerFormat)
+		return Marker{}, fmt.Errorf("its format is %d, but this version reads %d", t.Format, markerFormat)
 	case t.Sink != sink:
-		return marker{}, fmt.Errorf("it belongs to the sink %.200q", t.Sink)
+		return Marker{}, fmt.Errorf("it belongs to the sink %.200q", t.Sink)
 	case offset < 0 || uint64(offset) != t.N:
-		return marker{}, fmt.Errorf("the offset is %d, but the metadata says %d", offset, t.N)
+		return Marker{}, fmt.Errorf("the offset is %d, but the metadata says %d", offset, t.N)
 	}
 	hash, err := hex.DecodeString(t.Hash)
 	if err != nil || len(hash) != 0 && len(hash) != 32 {
-		return marker{}, fmt.Errorf("its hash %.100q is invalid", t.Hash)
+		return Marker{}, fmt.Errorf("its hash %.100q is invalid", t.Hash)
 	}
 	if len(hash) == 0 {
 		hash = nil
 	}
-	return marker{n: t.N, prev: t.Prev, hash: hash, closed: t.Closed}, nil
+	return Marker{N: t.N, Prev: t.Prev, Hash: hash, Closed: t.Closed}, nil
 }

@@ -1,55 +1,74 @@
 package publish
 
 import (
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
-	"strings"
+	"maps"
+	"strconv"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfast-io/holdfast/internal/kafkaconf"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// stepError is a request that failed: which, for which sink id and topic.
-type stepError struct {
-	step, id, topic string
-	detail          string // what a broker says besides
-	err             error
+// Problem is a failure that a target has explained for users. Its message stays the same while the cause does, and quotes no value of a row.
+type Problem struct {
+	Message  string
+	Metadata map[string]string
+	// Transient is set if the failure may end without anybody's help. Users then hear of it only if it lasts, or if Prompt is set.
+	Transient, Prompt bool
+	Err               error
 }
 
-func (e *stepError) Error() string {
-	text := e.step
-	if e.topic != "" {
-		text += " (topic " + e.topic + ")"
-	}
-	text += ": " + e.err.Error()
-	if e.detail != "" {
-		text += ": " + e.detail
-	}
-	return text
+func (p *Problem) Error() string { return p.Message }
+func (p *Problem) Unwrap() error { return p.Err }
+
+// Problemf returns a problem that a person has to fix.
+func Problemf(format string, args ...any) *Problem {
+	return &Problem{Message: fmt.Sprintf(format, args...)}
 }
 
-func (e *stepError) Unwrap() error { return e.err }
-
-// inTopic adds a topic to a failed step.
-func inTopic(err error, topic string) error {
-	var step *stepError
-	if errors.As(err, &step) && step.topic == "" {
-		step.topic = topic
+// explain converts the error of a round into the sink's problem. A lasting problem needs a person, and has the outcome FINAL.
+func explain(id string, err error) (e *holdfastv1.Error, lasting bool) {
+	e = &holdfastv1.Error{
+		Reason: holdfastv1.ErrorReason_ERROR_REASON_EXTERNAL, Message: err.Error(), Metadata: map[string]string{"sink": id},
+		Outcome: holdfastv1.Outcome_OUTCOME_UNKNOWN,
 	}
-	return err
+	if contents, ok := errors.AsType[*contentsError](err); ok {
+		e.Reason, e.Message, lasting = holdfastv1.ErrorReason_ERROR_REASON_STORAGE_UNAVAILABLE, contents.Error(), contents.damaged
+		if contents.damaged {
+			e.Reason = holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED
+		}
+	} else if p, ok := errors.AsType[*Problem](err); ok {
+		maps.Copy(e.Metadata, p.Metadata)
+		e.Message, lasting = p.Message, !p.Transient
+	}
+	if unit := unitOf(err); unit != 0 {
+		e.Metadata["checkpoint"] = fmt.Sprint(unit)
+	}
+	if lasting {
+		e.Outcome = holdfastv1.Outcome_OUTCOME_FINAL
+	}
+	return e, lasting
+}
+
+// unitOf returns the unit that a commit failed on, or 0 if no single unit is to blame.
+func unitOf(err error) uint64 {
+	if contents, ok := errors.AsType[*contentsError](err); ok && contents.damaged {
+		return contents.unit
+	}
+	if p, ok := errors.AsType[*Problem](err); ok {
+		unit, _ := strconv.ParseUint(p.Metadata["checkpoint"], 10, 64) // 0 if there is none
+		return unit
+	}
+	return 0
 }
 
 // uncertain returns the problem that a person decides (E10, E13).
 func uncertain(id string, s Sequence, why string) *holdfastv1.Error {
 	e := &holdfastv1.Error{
 		Reason:   holdfastv1.ErrorReason_ERROR_REASON_SINK_MARKER_LOST,
-		Message:  why + "; publishing has stopped until you decide: look at the end of the topics, then run `holdfast sink resolve JOB SINK --published` or `--not-published`",
+		Message:  why + "; publishing has stopped until you decide: look at the target's newest output, then run `holdfast sink resolve JOB SINK --published` or `--not-published`",
 		Metadata: map[string]string{"sink": id},
 		Outcome:  holdfastv1.Outcome_OUTCOME_FINAL,
 	}
@@ -72,139 +91,6 @@ func closedElsewhere(id, why string) *holdfastv1.Error {
 // asks reports whether a problem is one that only a person's answer ends.
 func asks(e *holdfastv1.Error) bool {
 	return e.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_SINK_MARKER_LOST
-}
-
-// explain makes a problem of what ended a round. Named: a person must mend something, and
-// knows from the text what. The text is the same as long as the cause is.
-func (c *Client) explain(id string, err error) (e *holdfastv1.Error, named bool) {
-	e = &holdfastv1.Error{
-		Reason: holdfastv1.ErrorReason_ERROR_REASON_EXTERNAL, Metadata: map[string]string{"sink": id},
-		Outcome: holdfastv1.Outcome_OUTCOME_UNKNOWN,
-	}
-	if e.Message = forbidden(id, err); e.Message != "" {
-		return e, true
-	}
-	var refused *refusedError
-	if errors.As(err, &refused) && len(refused.records) > 0 {
-		e.Message = refused.message()
-		refused.metadata(e.Metadata)
-		return e, true
-	}
-	if e.Message = unusable(err); e.Message != "" {
-		if topic := missingTopic(err); topic != "" {
-			e.Metadata["missing_topic"] = topic // by which a new version of the program may correct it
-		}
-		return e, !young(err)
-	}
-	var contents *contentsError
-	if errors.As(err, &contents) {
-		e.Reason, e.Message = holdfastv1.ErrorReason_ERROR_REASON_STORAGE_UNAVAILABLE, contents.Error()
-		if contents.damaged {
-			e.Reason = holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED
-		}
-		return e, contents.damaged
-	}
-	if strings.Contains(err.Error(), olderThanNeeded) {
-		e.Message = fmt.Sprintf("the brokers %s are older than Kafka 2.5, which exactly-once output needs; upgrade them, or use the guarantee at-least-once", c.settings.Servers())
-		return e, true
-	}
-	e.Message = fmt.Sprintf("%s cannot publish to %s: %s", c.node, c.settings.Servers(), err)
-	if errors.Is(err, io.EOF) {
-		e.Message += "; brokers that close connections at once expect another security.protocol, or refuse the credentials"
-	}
-	return e, false
-}
-
-// olderThanNeeded is what kgo says, in words alone, where a broker does not have the least version of a request.
-const olderThanNeeded = "below the user defined min"
-
-// forbidden names the right that is missing.
-func forbidden(id string, err error) string {
-	var step *stepError
-	errors.As(err, &step)
-	job, _, _ := strings.Cut(id, "/")
-	grant := func(operations, resource, name, prefix string) string {
-		return fmt.Sprintf("the principal of the sink may not %s of %s %q (%s); grant it %s, on the prefix %q to cover all sinks of the job",
-			step.step, resource, name, kafkaName(err), operations, prefix)
-	}
-	switch {
-	case step == nil:
-		return ""
-	case errors.Is(err, kerr.TransactionalIDAuthorizationFailed):
-		return grant("Write and Describe", "TransactionalId", id, job+"/")
-	case errors.Is(err, kerr.GroupAuthorizationFailed):
-		return grant("Read and Describe", "Group", id, job+"/")
-	case errors.Is(err, kerr.TopicAuthorizationFailed):
-		return fmt.Sprintf("the principal of the sink may not %s of the topic %q (%s); grant it Write, Read and Describe", step.step, step.topic, kafkaName(err))
-	case errors.Is(err, kerr.ClusterAuthorizationFailed):
-		return fmt.Sprintf("the principal of the sink may not %s of the cluster (%s)", step.step, kafkaName(err))
-	}
-	return ""
-}
-
-// unusable names what else a person has to mend.
-func unusable(err error) string {
-	var step *stepError
-	var partition *partitionError
-	var slow *tooSlowError
-	errors.As(err, &step)
-	switch {
-	case errors.As(err, &partition):
-		return fmt.Sprintf("a record goes to partition %d of the topic %q, which has %d; add partitions", partition.partition, partition.topic, partition.have)
-	case errors.As(err, &slow):
-		return slow.Error()
-	case step != nil && step.topic != "" && errors.Is(err, kerr.UnknownTopicOrPartition):
-		return fmt.Sprintf("the topic %q does not exist; create it", step.topic)
-	case step != nil && errors.Is(err, kerr.InvalidTopicException):
-		return fmt.Sprintf("the topic %q has a name that Kafka does not allow", step.topic)
-	case kafkaconf.RefusedLogin(err):
-		return "the login is refused: " + kafkaName(err) + "; look at the sasl properties, and at the secrets that they name"
-	case isCertificate(err):
-		return "no TLS with the brokers: " + innermost(err).Error() + "; look at security.protocol and the ssl properties"
-	}
-	return ""
-}
-
-// missingTopic returns the topic that is not there, if that is what is wrong.
-func missingTopic(err error) string {
-	var step *stepError
-	if young(err) && errors.As(err, &step) {
-		return step.topic
-	}
-	return ""
-}
-
-// young reports whether an error is that of a topic which was only just created, as well.
-func young(err error) bool {
-	var partition *partitionError
-	return errors.Is(err, kerr.UnknownTopicOrPartition) && !errors.As(err, &partition)
-}
-
-func isCertificate(err error) bool {
-	var verification *tls.CertificateVerificationError
-	var header tls.RecordHeaderError
-	var alert tls.AlertError
-	return errors.As(err, &verification) || errors.As(err, &header) || errors.As(err, &alert) ||
-		errors.As(err, &x509.UnknownAuthorityError{}) || errors.As(err, &x509.HostnameError{})
-}
-
-func innermost(err error) error {
-	for {
-		next := errors.Unwrap(err)
-		if next == nil {
-			return err
-		}
-		err = next
-	}
-}
-
-// kafkaName returns the name of an error code.
-func kafkaName(err error) string {
-	var code *kerr.Error
-	if errors.As(err, &code) {
-		return code.Message
-	}
-	return innermost(err).Error()
 }
 
 // sameProblem reports whether a person would read the same.

@@ -1,16 +1,14 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfast-io/holdfast/internal/crashpoint"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -24,50 +22,33 @@ const (
 	patient = 3 * time.Second
 )
 
-// Run publishes the output of a sink as it arrives, until the context ends, the assignment ends or the sink is finished. topics are the sink's
-// topics; the marker is on partition 0 of the first. Run returns the context's error, or nil if the assignment has ended.
+// Run publishes the output of a sink as it arrives, until the context ends, the assignment ends or the sink is finished. It returns the
+// context's error, or nil if the assignment has ended.
 //
-// Any number of calls with the same id may run at once, anywhere: they do no harm to each
-// other, but cost time.
-func Run(ctx context.Context, id string, topics []string, client *Client, s Sink, log *slog.Logger) error {
-	if id == "" || len(topics) == 0 {
-		return fmt.Errorf("publish %q: a sink needs an id and topics", id)
-	}
-	p := &publisher{
-		coordinators: coordinators{c: client, id: id}, topics: topics, sink: s, log: log.With("sink", id),
-		wait: newPause(firstWait, longestWait), limit: client.settings.maxRequest - requestRoom, together: mostTogether,
-		timeout: timeout{now: client.settings.transactionTimeout},
-	}
-	err := p.run(ctx)
-	var killed *killedError
-	switch {
+// Any number of calls with the same id may run at once, anywhere. They slow each other down, but do no harm.
+func Run(ctx context.Context, id string, target Target, s Sink, policy Policy, log *slog.Logger) error {
+	p := &publisher{id: id, target: target, sink: s, tolerance: tolerance{Policy: policy}, log: log.With("sink", id), wait: NewPause(firstWait, longestWait)}
+	switch err := p.run(ctx); {
 	case errors.Is(err, errOver), errors.Is(err, ErrNotCurrent):
 		return nil
-	case errors.As(err, &killed):
-		return err
-	case ctx.Err() != nil:
+	case ctx.Err() != nil && !errors.Is(err, ErrKilled):
 		return ctx.Err()
+	default:
+		return err
 	}
-	return err
 }
-
-// requestRoom is what a request has beside its batches, roughly.
-const requestRoom = 512
 
 // errOver: the assignment is over.
 var errOver = errors.New("the assignment is over")
 
 // publisher is one call of Run.
 type publisher struct {
-	coordinators
-	topics  []string
-	sink    Sink
-	log     *slog.Logger
-	timeout timeout
-	limit   int // bytes of a batch
-	// together is how many units may be in a transaction now.
-	together int
-	wait     *pause
+	id        string
+	target    Target
+	sink      Sink
+	tolerance tolerance
+	log       *slog.Logger
+	wait      *Pause
 	// failures in a row, and when the first of them was.
 	failures int
 	failing  time.Time
@@ -81,12 +62,11 @@ type publisher struct {
 	// applied yet.
 	done   uint64
 	opened bool
-	// tried: the topics are there, and the principal has the rights.
-	tried bool
-	ahead *ahead // nil: nothing is prepared
-	// refused is why the last transaction that had records ended, if its topics do not take one of
-	// them.
-	refused *refusedError
+	// ahead is a marker that was read while nothing was due, so that the next commit need not wait for a read. If the marker has moved
+	// since, that commit fails and the next round reads it again.
+	ahead *Found
+	// culprit is the unit that the last commit failed on, or 0. It is committed alone, so that it holds up no earlier unit.
+	culprit uint64
 }
 
 // sequence returns what is known here.
@@ -100,49 +80,40 @@ func (p *publisher) known(s Sequence) Sequence {
 	return s.published(p.done)
 }
 
-// run returns the loop around rounds.
+// run repeats rounds until the assignment ends.
 func (p *publisher) run(ctx context.Context) error {
 	for {
 		changed := p.sink.Changed()
-		again, err := p.round(ctx)
+		next, err := p.round(ctx)
 		var asked *askError
 		switch {
-		case err == nil && again:
-			p.wait.reset()
-			p.failures = 0
 		case err == nil:
 			p.wait.reset()
 			p.failures = 0
-			atMost := time.Duration(0)
 			if p.untold {
-				atMost = patient
+				next.atMost = min(cmp.Or(next.atMost, patient), patient)
 			}
-			if err := p.rest(ctx, changed, atMost, nil); err != nil {
-				return err
+			if !next.now {
+				err = p.rest(ctx, changed, next.atMost, next.since)
 			}
 		case stops(ctx, err):
-			return err
-		case errors.Is(err, errUnstable), errors.Is(err, errSmaller), errors.Is(err, errTaken):
-			if err := p.wait.wait(ctx); err != nil {
-				return err
-			}
+		case errors.Is(err, ErrRetry):
+			err = p.wait.Wait(ctx)
 		case errors.As(err, &asked):
 			p.tell(ctx, asked.problem)
-			if err := p.rest(ctx, changed, lookAgain, &asked.sequence); err != nil {
-				return err
-			}
+			err = p.rest(ctx, changed, lookAgain, &asked.sequence)
 		default:
-			if err := p.failed(ctx, err); err != nil {
-				return err
-			}
+			err = p.failed(ctx, err)
+		}
+		if err != nil {
+			return err
 		}
 	}
 }
 
 // stops reports whether an error ends Run.
 func stops(ctx context.Context, err error) bool {
-	var killed *killedError
-	return errors.Is(err, errOver) || errors.Is(err, ErrNotCurrent) || errors.As(err, &killed) || ctx.Err() != nil
+	return errors.Is(err, errOver) || errors.Is(err, ErrNotCurrent) || errors.Is(err, ErrKilled) || ctx.Err() != nil
 }
 
 // failed is E11: what is known is thrown away, a while passes, and the leader is asked
@@ -152,14 +123,14 @@ func (p *publisher) failed(ctx context.Context, err error) error {
 		p.failing = time.Now()
 	}
 	level := slog.LevelInfo
-	if problem, named := p.c.explain(p.id, err); named || time.Since(p.failing) >= patient {
+	explained, _ := errors.AsType[*Problem](err)
+	if problem, lasting := explain(p.id, err); lasting || explained != nil && explained.Prompt || time.Since(p.failing) >= patient {
 		p.tell(ctx, problem)
 		level = slog.LevelWarn
 	}
 	p.log.Log(ctx, level, "output is not published yet", "err", err, "attempt", p.failures)
-	p.c.topics.forget(p.topics)
 	for {
-		if err := p.wait.wait(ctx); err != nil {
+		if err := p.wait.Wait(ctx); err != nil {
 			return err
 		}
 		_, ok, err := p.sink.Confirmed(ctx)
@@ -227,135 +198,4 @@ func (p *publisher) tell(ctx context.Context, problem *holdfastv1.Error) {
 		return // the next round tells it, and learns of another assignment
 	}
 	p.answered, p.problem, p.untold = true, proto.CloneOf(problem), false
-}
-
-// askError ends a round with a question.
-type askError struct {
-	problem  *holdfastv1.Error
-	sequence Sequence
-}
-
-func (e *askError) Error() string { return e.problem.GetMessage() }
-
-// round is E8 to E13 under one epoch, which may have been taken ahead. again: there may be more to do at once.
-func (p *publisher) round(ctx context.Context) (again bool, err error) {
-	s, ok := p.sequence()
-	if !ok {
-		return false, errOver
-	}
-	if len(s.Units) > 0 {
-		if err := p.c.at(ctx, crashpoint.UnitCompleted); err != nil {
-			return false, err
-		}
-	}
-	if a := p.takeAhead(s); a != nil {
-		return p.act(ctx, a.producer, s, a.found)
-	}
-	producer, f, err := p.begin(ctx)
-	if err != nil {
-		return false, err
-	}
-	if !p.tried { // before there is output
-		if err := p.c.tryTopics(ctx, p.topics); err != nil {
-			return false, err
-		}
-		p.tried = true
-	}
-	if err := p.c.at(ctx, crashpoint.MarkerRead); err != nil {
-		return false, err
-	}
-	return p.act(ctx, producer, s, f)
-}
-
-// newProducer takes a new epoch with a time-out that the brokers allow.
-func (p *publisher) newProducer(ctx context.Context) (*producer, error) {
-	for {
-		producer, err := p.initProducer(ctx, p.timeout.now)
-		if errors.Is(err, kerr.InvalidTransactionTimeout) && p.timeout.now > time.Millisecond {
-			p.timeout.invalid()
-			continue
-		}
-		if err != nil {
-			return nil, err
-		}
-		p.timeout.accepted()
-		return producer, p.c.at(ctx, crashpoint.ProducerInitialized)
-	}
-}
-
-// act does what follows from the marker, until a transaction has used the epoch up.
-func (p *publisher) act(ctx context.Context, producer *producer, s Sequence, f found) (again bool, err error) {
-	for confirmed := false; ; {
-		d := decide(p.id, s, f, confirmed)
-		if d.deed != confirm && d.deed != ask && asks(p.recorded(s)) {
-			p.tell(ctx, nil)
-		}
-		switch d.deed {
-		case rest:
-			p.tell(ctx, nil)
-			p.ahead = &ahead{producer, f}
-			return false, nil
-		case confirm:
-			var ok bool
-			if s, ok, err = p.sink.Confirmed(ctx); err != nil {
-				return false, fmt.Errorf("ask the leader what is to be published: %w", err)
-			} else if !ok {
-				return false, errOver
-			}
-			s, confirmed = p.known(s), true
-		case ask:
-			return false, &askError{d.problem, s}
-		case recordOpened:
-			if err := p.recordOpened(ctx); err != nil {
-				return false, err
-			}
-			s.Opened = true
-		case recordPublished:
-			if err := p.recordPublished(ctx, d.marker.n); err != nil {
-				return false, err
-			}
-			if s.Border > 0 && d.marker.n >= s.Border {
-				return false, errOver
-			}
-			s = s.published(d.marker.n)
-			s.Resolved = nil
-		case recordClosed:
-			if err := p.sink.Closed(ctx); err == nil || errors.Is(err, ErrNotCurrent) {
-				return false, errOver
-			} else if s.Border > 0 {
-				return false, fmt.Errorf("record that the sink is closed: %w", err)
-			}
-			return false, &askError{d.problem, s}
-		case mark:
-			return true, p.mark(ctx, producer, d.marker)
-		case publishUnits:
-			return true, p.publish(ctx, producer, d.units)
-		}
-	}
-}
-
-// recorded returns the problem that the log has, as far as is known here.
-func (p *publisher) recorded(s Sequence) *holdfastv1.Error {
-	if p.answered {
-		return p.problem
-	}
-	return s.Problem
-}
-
-func (p *publisher) recordOpened(ctx context.Context) error {
-	if err := p.sink.Opened(ctx); err != nil {
-		return fmt.Errorf("record that the sink is opened: %w", err)
-	}
-	p.opened = true
-	p.untold = p.untold || p.problem != nil
-	return p.c.at(ctx, crashpoint.OpenedRecorded)
-}
-
-func (p *publisher) recordPublished(ctx context.Context, n uint64) error {
-	if err := p.sink.Published(ctx, n); err != nil {
-		return fmt.Errorf("record that checkpoint %d is published: %w", n, err)
-	}
-	p.done = max(p.done, n)
-	p.untold = p.untold || p.problem != nil
-	return p.c.at(ctx, crashpoint.PublishedRecorded)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"time"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -21,6 +22,13 @@ type Unit struct {
 	Hash          [32]byte
 	// SequenceHash is over that of the unit before it, the id and Hash: the marker has it.
 	SequenceHash [32]byte
+	// Parts are the sizes of the subtasks' parts, if the unit has several. Hash is then taken over their hashes (rule K1).
+	Parts []uint64
+	// Packed is set if this entry stands for all units after Prev up to ID. [Sink.Unpack] lists them (rule K6).
+	Packed bool
+	// Watermark is the data time at the cut, if there is one, and Completed is when the checkpoint completed. Only gathered sinks have them.
+	Watermark *int64
+	Completed time.Time
 }
 
 // Sequence lists the units of a sink id that may be published, as the log records them.
@@ -30,7 +38,7 @@ type Sequence struct {
 	// OpenedUnknown: another cluster may have opened it and published since, so the marker
 	// of the beginning proves nothing.
 	OpenedUnknown bool
-	// Published is the newest unit that is known to be in the topics; 0: none.
+	// Published is the newest unit that is known to be in the target; 0: none.
 	Published uint64
 	// PublishedHash is the SequenceHash of that unit; nil where it is not known.
 	PublishedHash []byte
@@ -51,16 +59,20 @@ type Sequence struct {
 	Resolved *uint64
 	// Problem is the one that is recorded; nil: none.
 	Problem *holdfastv1.Error
+	// Urgent is set if units must not wait for more output: none will come, or the log has no room for it.
+	Urgent bool
+	// Finished is set if the job has reached the end of its input.
+	Finished bool
 }
 
 // same reports whether two sequences say the same, but for the problem.
 func (s Sequence) same(o Sequence) bool {
 	resolved := s.Resolved == nil && o.Resolved == nil || s.Resolved != nil && o.Resolved != nil && *s.Resolved == *o.Resolved
 	return resolved && s.Opened == o.Opened && s.OpenedUnknown == o.OpenedUnknown && s.Published == o.Published && s.Border == o.Border && s.Close == o.Close &&
-		slices.Equal(s.Units, o.Units)
+		s.Urgent == o.Urgent && slices.EqualFunc(s.Units, o.Units, func(a, b Unit) bool { return a.SequenceHash == b.SequenceHash })
 }
 
-// published returns the sequence once n is known to be in the topics.
+// published returns the sequence once n is known to be in the target.
 func (s Sequence) published(n uint64) Sequence {
 	if n > s.Published {
 		s.Published, s.PublishedHash = n, nil
@@ -94,9 +106,13 @@ type Sink interface {
 	Confirmed(ctx context.Context) (Sequence, bool, error)
 	// Open reads the contents of a unit: frames of the package spool.
 	Open(ctx context.Context, u Unit) (io.ReadCloser, error)
+	// Unpack lists the units of a packed entry.
+	Unpack(ctx context.Context, pack Unit) ([]Unit, error)
+	// Count adds rejected rows and dropped fields to the next call of Published.
+	Count(rejected, dropped uint64)
 	// Opened records that the marker of the beginning is there.
 	Opened(ctx context.Context) error
-	// Published records that the topics have everything up to a unit.
+	// Published records that the target has everything up to a unit.
 	Published(ctx context.Context, id uint64) error
 	// Closed records that the marker that closes the sink is there.
 	Closed(ctx context.Context) error

@@ -151,7 +151,7 @@ func (bs *barriers) passed(f *holdfastv1.BarrierPassed) {
 		}
 	}
 	if h.output.host != nil {
-		h.output.host.Cut(n)
+		h.output.host.Cut(n, h.time.outputTime())
 	}
 }
 

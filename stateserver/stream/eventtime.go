@@ -266,6 +266,14 @@ func (t *heldTime) atCut(f *holdfastv1.BarrierPassed) *watermark.Mark {
 	return new(t.cutAt)
 }
 
+// outputTime returns the data time up to which the subtask has emitted its results, or nil if it has no input that could hold time back.
+func (t *heldTime) outputTime() *int64 {
+	if t == nil || t.passed.Idle && t.passed.Time == watermark.None {
+		return nil
+	}
+	return new(t.passed.DataTime())
+}
+
 // putTimes gives positions the times of their splits at the cut. What this stream did not see of it stays open: the splits tell it
 // again.
 func (t *heldTime) putTimes(checkpoint uint64, positions []*holdfastv1.Position) {

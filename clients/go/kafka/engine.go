@@ -188,7 +188,7 @@ type cluster interface {
 	// committed are the group's offsets, where it has some.
 	committed(ctx context.Context, splits []source.Split) (map[TopicPartition]int64, error)
 	// wake makes the coordinator of a group without members write. After it became the coordinator it may
-	// else wait for ever before it reads the group's offsets: stateserver/publish/DESIGN.md tells why.
+	// else wait for ever before it reads the group's offsets: stateserver/connector/kafka/DESIGN.md tells why.
 	wake(ctx context.Context, topics []string) error
 	// commit commits offsets for the group. Any goroutine may call it.
 	commit(splits []source.Split, positions []source.Position) error

@@ -248,7 +248,7 @@ class Client:
         config = self.source.config(self.outage)
         if self._asleep > 1:
             # A coordinator may wait for ever until something is written to its partition, if it is asked for offsets that no
-            # transaction is about to change (stateserver/publish/DESIGN.md).
+            # transaction is about to change (stateserver/connector/kafka/DESIGN.md).
             config["isolation.level"] = "read_uncommitted"
         consumer = connect(Consumer, config, self.outage, self.stopped)
         wanted = [TopicPartition(split.topic, split.partition) for split in splits]

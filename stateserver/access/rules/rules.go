@@ -20,7 +20,7 @@ const Any = "*"
 
 // Bounds of rules: all of them are one entry of the log.
 const (
-	// MaxGrants is the most grants that a cluster keeps, counting roles and secrets together.
+	// MaxGrants is the most grants that a cluster keeps, counting roles, secrets and places together.
 	MaxGrants = 2000
 	// MaxNameBytes bounds a name or a pattern.
 	MaxNameBytes = 256
@@ -64,7 +64,12 @@ func GiveSome(grants []*holdfastv1.Grant, role holdfastv1.Role) bool {
 }
 
 // Empty reports whether there is no rule at all.
-func Empty(r *holdfastv1.Rules) bool { return len(r.GetGrants())+len(r.GetSecrets()) == 0 }
+func Empty(r *holdfastv1.Rules) bool { return Count(r) == 0 }
+
+// Count returns the number of grants of all kinds.
+func Count(r *holdfastv1.Rules) int {
+	return len(r.GetGrants()) + len(r.GetSecrets()) + len(r.GetPlaces())
+}
 
 // Administrators returns grants of the role administer for a comma-separated list of users and groups. A group is written group:NAME.
 func Administrators(list string) (grants []*holdfastv1.Grant, err error) {
@@ -86,10 +91,14 @@ func Administrators(list string) (grants []*holdfastv1.Grant, err error) {
 
 // Normalize checks rules, and returns them in order and without repetitions.
 func Normalize(r *holdfastv1.Rules) (*holdfastv1.Rules, error) {
-	if n := len(r.GetGrants()) + len(r.GetSecrets()); n > MaxGrants {
+	if n := Count(r); n > MaxGrants {
 		return nil, fmt.Errorf("there are %d rules, at most %d are allowed; use groups and patterns", n, MaxGrants)
 	}
-	out := &holdfastv1.Rules{Revision: r.GetRevision()}
+	places, err := normalizePlaces(r.GetPlaces())
+	if err != nil {
+		return nil, err
+	}
+	out := &holdfastv1.Rules{Revision: r.GetRevision(), Places: places}
 	for _, g := range r.GetGrants() {
 		if err := checkGrant(g); err != nil {
 			return nil, err
@@ -177,6 +186,9 @@ func lines(r *holdfastv1.Rules) (out []string) {
 	}
 	for _, s := range r.GetSecrets() {
 		out = append(out, fmt.Sprintf("secret %q for the jobs %q", s.Secret, s.Jobs))
+	}
+	for _, g := range r.GetPlaces() {
+		out = append(out, placeLine(g))
 	}
 	return out
 }

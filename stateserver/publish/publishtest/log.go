@@ -10,7 +10,9 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
@@ -21,6 +23,10 @@ import (
 type Log struct {
 	ID     string
 	Topics []string
+	// Policy is given to publishers when they start.
+	Policy publish.Policy
+	// Rejected and Dropped are the sums of what publishers have counted.
+	Rejected, Dropped atomic.Uint64
 
 	mu       sync.Mutex
 	s        publish.Sequence
@@ -31,6 +37,7 @@ type Log struct {
 	newest   uint64
 	sequence [32]byte // the hash of all units
 	contents map[uint64][]byte
+	units    []publish.Unit      // unit n has the index n-1
 	problems []*holdfastv1.Error // nil: none
 	recorded []uint64
 	changed  chan struct{}
@@ -63,10 +70,19 @@ func (l *Log) Complete(t testing.TB, batches ...*holdfastv1.OutputBatch) publish
 	l.sequence = sha256.Sum256(append(binary.BigEndian.AppendUint64(slices.Clone(before), u.ID), u.Hash[:]...))
 	u.SequenceHash = l.sequence
 	l.newest = u.ID
-	l.contents[u.ID] = raw
+	u.Completed = time.Now()
+	l.contents[u.ID], l.units = raw, append(l.units, u)
 	l.s.Units = append(slices.Clone(l.s.Units), u)
 	l.notify()
 	return u
+}
+
+// Pack replaces all waiting units by one entry.
+func (l *Log) Pack() {
+	l.Change(func(s *publish.Sequence) {
+		first, last := s.Units[0], s.Units[len(s.Units)-1]
+		s.Units = []publish.Unit{{ID: last.ID, Prev: first.Prev, SequenceHash: last.SequenceHash, Completed: first.Completed, Packed: true}}
+	})
 }
 
 // Change changes the sequence by hand.
@@ -93,7 +109,7 @@ func (l *Log) Heir(closes bool) *Log {
 	h := NewLog(l.ID, l.Topics...)
 	h.s = l.s
 	h.s.Border, h.s.Close, h.s.Problem, h.s.Resolved = l.newest, closes, nil, nil
-	h.newest, h.sequence = l.newest, l.sequence
+	h.newest, h.sequence, h.units = l.newest, l.sequence, slices.Clip(l.units)
 	for id, raw := range l.contents {
 		h.contents[id] = raw
 	}
@@ -280,6 +296,19 @@ func (a *Assignment) Open(_ context.Context, u publish.Unit) (io.ReadCloser, err
 	return io.NopCloser(bytes.NewReader(raw)), nil
 }
 
+// Unpack implements publish.Sink.
+func (a *Assignment) Unpack(_ context.Context, pack publish.Unit) ([]publish.Unit, error) {
+	a.log.mu.Lock()
+	defer a.log.mu.Unlock()
+	return a.log.units[pack.Prev:pack.ID], nil
+}
+
+// Count implements publish.Sink.
+func (a *Assignment) Count(rejected, dropped uint64) {
+	a.log.Rejected.Add(rejected)
+	a.log.Dropped.Add(dropped)
+}
+
 func (a *Assignment) propose(f func(l *Log)) error {
 	a.mu.Lock()
 	deaf, trusting := a.deaf, a.trusting
@@ -309,7 +338,7 @@ func (a *Assignment) Published(_ context.Context, id uint64) error {
 		if id > l.s.Published {
 			l.s.Published, l.s.PublishedHash = id, nil
 		}
-		for _, u := range l.s.Units {
+		for _, u := range l.units {
 			if u.ID == id {
 				l.s.PublishedHash = u.SequenceHash[:]
 			}

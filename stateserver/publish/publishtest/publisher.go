@@ -10,6 +10,8 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/await"
 	"github.com/holdfast-io/holdfast/internal/crashpoint"
+	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/stateserver/connector/kafka"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
@@ -41,32 +43,44 @@ type Order struct {
 	Pauses bool
 }
 
-// Start starts a publisher for an assignment.
+// Start starts a publisher that writes to Kafka.
 func Start(t testing.TB, servers string, l *Log, a *Assignment, o Order, properties ...string) *Publisher {
 	t.Helper()
-	p := &Publisher{
-		t: t, Sink: a, done: make(chan struct{}), point: o.Point, nth: max(o.Nth, 1), pauses: o.Pauses,
-		met: map[crashpoint.Point]int{}, there: make(chan struct{}), goOn: make(chan struct{}),
-	}
 	given := map[string]string{"bootstrap.servers": servers}
 	for i := 0; i+1 < len(properties); i += 2 {
 		given[properties[i]] = properties[i+1]
 	}
-	if _, err := publish.CheckProperties(given); err != nil {
-		t.Fatal(err)
+	_, err := kafka.CheckProperties(given)
+	require.NoError(t, err)
+	p := newPublisher(t, a, o)
+	client, err := kafka.NewClient(given, kafka.WithHook(p.hook), kafka.OnFenced(func() { p.fenced.Add(1) }))
+	require.NoError(t, err)
+	return p.start(client.Target(l.ID, l.Topics, logger(t), client.Close))
+}
+
+// StartOn starts a publisher that writes to any target, and closes the target when it ends.
+func StartOn(t testing.TB, target publish.Target, a *Assignment, o Order) *Publisher {
+	return newPublisher(t, a, o).start(target)
+}
+
+func logger(t testing.TB) *slog.Logger { return slog.New(slog.NewTextHandler(t.Output(), nil)) }
+
+func newPublisher(t testing.TB, a *Assignment, o Order) *Publisher {
+	return &Publisher{
+		t: t, Sink: a, done: make(chan struct{}), point: o.Point, nth: max(o.Nth, 1), pauses: o.Pauses,
+		met: map[crashpoint.Point]int{}, there: make(chan struct{}), goOn: make(chan struct{}),
 	}
-	ctx, cancel := context.WithCancel(context.Background())
+}
+
+func (p *Publisher) start(target publish.Target) *Publisher {
+	ctx, cancel := context.WithCancel(publish.WithHook(context.Background(), p.hook))
 	p.cancel = cancel
-	client, err := publish.NewClient(given, publish.WithHook(p.hook), publish.OnFenced(func() { p.fenced.Add(1) }))
-	if err != nil {
-		t.Fatal(err)
-	}
 	go func() {
 		defer close(p.done)
-		defer client.Close()
-		p.err = publish.Run(ctx, l.ID, l.Topics, client, a, slog.New(slog.NewTextHandler(t.Output(), nil)))
+		defer target.Close()
+		p.err = publish.Run(ctx, p.Sink.log.ID, target, p.Sink, p.Sink.log.Policy, logger(p.t))
 	}()
-	t.Cleanup(p.Stop)
+	p.t.Cleanup(p.Stop)
 	return p
 }
 

@@ -77,6 +77,14 @@ func (a *Commands) printRules(w io.Writer, got *holdfastv1.GetRulesResponse) err
 		fmt.Fprintln(w)
 		err = a.Table(w, t)
 	}
+	if places := got.GetRules().GetPlaces(); len(places) > 0 && err == nil {
+		t := render.Table{Header: []string{"PLACE", "ACCESS", "JOBS"}}
+		for _, p := range places {
+			t.Add(p.Place, rules.Verb(p.Write), p.Jobs)
+		}
+		fmt.Fprintln(w)
+		err = a.Table(w, t)
+	}
 	var who []string
 	for _, g := range got.NodeGrants {
 		who = append(who, rules.Subject(g))
@@ -170,6 +178,7 @@ func (a *Commands) doRules(cmd *cobra.Command, plan func(args []string) (change 
 // grantFlags name rules.
 type grantFlags struct {
 	user, group, secret string
+	reads, writes       string
 	roles, jobs         []string
 }
 
@@ -178,6 +187,8 @@ func (f *grantFlags) register(cmd *cobra.Command, without string) {
 	flags.StringVar(&f.user, "user", "", "`name` of a user; names from OIDC start with oidc:")
 	flags.StringVar(&f.group, "group", "", "`name` of a group; names from OIDC start with oidc:")
 	flags.StringVar(&f.secret, "secret", "", "`name` of a secret, as env:VARIABLE or file:NAME")
+	flags.StringVar(&f.reads, "read", "", "`URL` of files or a registry to read")
+	flags.StringVar(&f.writes, "write", "", "`URL` of a database, directory or registry to write")
 	flags.StringSliceVar(&f.roles, "role", nil, "`roles`, comma separated")
 	flags.StringSliceVar(&f.jobs, "jobs", nil, "`names` of jobs, comma separated (default: "+without+")")
 	core.CompleteFlag(cmd, "role", core.FixedWords(strings.Split(rules.RoleNames, ", ")...))
@@ -185,11 +196,13 @@ func (f *grantFlags) register(cmd *cobra.Command, without string) {
 
 // read checks the flags, and gives the roles.
 func (f *grantFlags) read(cmd *cobra.Command) (roles []holdfastv1.Role, err error) {
-	switch named := slices.DeleteFunc([]string{f.user, f.group, f.secret}, func(s string) bool { return s == "" }); {
+	switch named := slices.DeleteFunc([]string{f.user, f.group, f.secret, f.reads, f.writes}, func(s string) bool { return s == "" }); {
 	case len(named) != 1:
-		return nil, exit.Errorf(exit.Usage, "one of --user, --group and --secret is needed")
+		return nil, exit.Errorf(exit.Usage, "one of --user, --group, --secret, --read and --write is needed")
 	case f.secret != "" && len(f.roles) > 0:
 		return nil, exit.Errorf(exit.Usage, "--secret cannot be combined with --role, because secrets are granted to jobs")
+	case f.reads+f.writes != "" && len(f.roles) > 0:
+		return nil, exit.Errorf(exit.Usage, "--read and --write cannot be combined with --role, because places are granted to jobs")
 	case cmd.Flags().Changed("jobs") && len(f.jobs) == 0, cmd.Flags().Changed("role") && len(f.roles) == 0: // an empty variable must not mean all
 		return nil, exit.Errorf(exit.Usage, "--jobs and --role must not be empty; --jobs '*' means all jobs")
 	}
@@ -212,15 +225,15 @@ func (f *grantFlags) read(cmd *cobra.Command) (roles []holdfastv1.Role, err erro
 func (a *Commands) rulesGrantCommand() *cobra.Command {
 	var f grantFlags
 	cmd := &cobra.Command{
-		Use: "grant", Short: "Give a role to a user or a group, or a secret to jobs", Args: core.Exactly(),
+		Use: "grant", Short: "Give a role to a user or a group, or a secret or a place to jobs", Args: core.Exactly(),
 		Long: "The first rule must grant the role administer. `holdfast rules --help` describes the roles.",
 		Example: "  holdfast rules grant --group oidc:shop --role look\n  holdfast rules grant --user ci --role run-jobs,operate --jobs 'orders-*'\n" +
-			"  holdfast rules grant --secret file:shop/kafka --jobs 'orders-*'",
+			"  holdfast rules grant --secret file:shop/kafka --jobs 'orders-*'\n  holdfast rules grant --write postgres://db:5432/shop --jobs 'orders-*'",
 	}
 	f.register(cmd, "all")
 	a.doRules(cmd, func([]string) (func(*holdfastv1.Rules) error, error) {
 		roles, err := f.read(cmd)
-		if err == nil && f.secret == "" && len(roles) == 0 {
+		if err == nil && f.user+f.group != "" && len(roles) == 0 {
 			err = exit.Errorf(exit.Usage, "--role is needed: %s", rules.RoleNames)
 		}
 		if len(f.jobs) == 0 {
@@ -230,6 +243,9 @@ func (a *Commands) rulesGrantCommand() *cobra.Command {
 			for _, jobs := range f.jobs {
 				for _, role := range roles {
 					r.Grants = append(r.Grants, &holdfastv1.Grant{User: f.user, Group: f.group, Role: role, Jobs: jobs})
+				}
+				if place := f.reads + f.writes; place != "" {
+					r.Places = append(r.Places, &holdfastv1.PlaceGrant{Place: place, Write: f.writes != "", Jobs: jobs})
 				}
 				if f.secret != "" {
 					r.Secrets = append(r.Secrets, &holdfastv1.SecretGrant{Secret: f.secret, Jobs: jobs})
@@ -255,12 +271,15 @@ second.`,
 		roles, err := f.read(cmd)
 		jobs := func(pattern string) bool { return len(f.jobs) == 0 || slices.Contains(f.jobs, pattern) }
 		return func(r *holdfastv1.Rules) error {
-			before := len(r.Grants) + len(r.Secrets)
+			before := rules.Count(r)
 			r.Grants = slices.DeleteFunc(r.Grants, func(g *holdfastv1.Grant) bool {
 				return g.User == f.user && g.Group == f.group && jobs(g.Jobs) && (len(roles) == 0 || slices.Contains(roles, g.Role))
 			})
 			r.Secrets = slices.DeleteFunc(r.Secrets, func(s *holdfastv1.SecretGrant) bool { return s.Secret == f.secret && jobs(s.Jobs) })
-			if len(r.Grants)+len(r.Secrets) == before {
+			r.Places = slices.DeleteFunc(r.Places, func(p *holdfastv1.PlaceGrant) bool {
+				return p.Place == f.reads+f.writes && p.Write == (f.writes != "") && jobs(p.Jobs)
+			})
+			if rules.Count(r) == before {
 				return exit.Errorf(exit.NotFound, "there is no such rule, so nothing was revoked; `holdfast rules list` shows them")
 			}
 			return nil
@@ -278,13 +297,15 @@ func (a *Commands) rulesApplyCommand() *cobra.Command {
     - {group: administrators, role: administer, jobs: "*"}
     - {user: ci, role: run-jobs, jobs: "orders-*"}
   secrets:
-    - {secret: "file:shop/kafka", jobs: "orders-*"}`,
+    - {secret: "file:shop/kafka", jobs: "orders-*"}
+  places:
+    - {place: "s3://lake/in/*", access: read, jobs: "orders-*"}`,
 		Example: "  holdfast rules apply rules.yaml",
 	}
 	a.doRules(cmd, func(args []string) (func(*holdfastv1.Rules) error, error) {
 		wanted, err := readRules(args[0])
 		return func(r *holdfastv1.Rules) error {
-			r.Grants, r.Secrets = wanted.Grants, wanted.Secrets
+			r.Grants, r.Secrets, r.Places = wanted.Grants, wanted.Secrets, wanted.Places
 			return nil
 		}, err
 	})

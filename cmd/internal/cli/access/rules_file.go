@@ -18,6 +18,7 @@ type rulesView struct {
 	Revision   uint64       `json:"revision" yaml:"revision"`
 	Grants     []grantView  `json:"grants" yaml:"grants"`
 	Secrets    []secretView `json:"secrets" yaml:"secrets"`
+	Places     []placeView  `json:"places,omitempty" yaml:"places"`
 	NodeGrants []grantView  `json:"node_grants" yaml:"node_grants"`
 }
 
@@ -33,6 +34,12 @@ type secretView struct {
 	Jobs   string `json:"jobs" yaml:"jobs"`
 }
 
+type placeView struct {
+	Place  string `json:"place" yaml:"place"`
+	Access string `json:"access" yaml:"access"`
+	Jobs   string `json:"jobs" yaml:"jobs"`
+}
+
 func viewGrants(grants []*holdfastv1.Grant) []grantView {
 	views := []grantView{}
 	for _, g := range grants {
@@ -45,6 +52,9 @@ func viewRules(got *holdfastv1.GetRulesResponse) rulesView {
 	v := rulesView{Revision: got.GetRules().GetRevision(), Grants: viewGrants(got.GetRules().GetGrants()), Secrets: []secretView{}, NodeGrants: viewGrants(got.NodeGrants)}
 	for _, s := range got.GetRules().GetSecrets() {
 		v.Secrets = append(v.Secrets, secretView{s.Secret, s.Jobs})
+	}
+	for _, p := range got.GetRules().GetPlaces() {
+		v.Places = append(v.Places, placeView{p.Place, rules.Verb(p.Write), p.Jobs})
 	}
 	return v
 }
@@ -85,6 +95,12 @@ func readRules(file string) (*holdfastv1.Rules, error) {
 	}
 	for _, s := range v.Secrets {
 		r.Secrets = append(r.Secrets, &holdfastv1.SecretGrant{Secret: s.Secret, Jobs: s.Jobs})
+	}
+	for i, p := range v.Places {
+		if p.Access != "read" && p.Access != "write" {
+			return nil, exit.Errorf(exit.Usage, "%s, place %d: access must be read or write, got %q", file, i+1, p.Access)
+		}
+		r.Places = append(r.Places, &holdfastv1.PlaceGrant{Place: p.Place, Write: p.Access == "write", Jobs: p.Jobs})
 	}
 	return r, nil
 }

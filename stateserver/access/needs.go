@@ -1,0 +1,51 @@
+package access
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/access/rules"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/failure"
+)
+
+// RequireSink refuses the call of ctx unless the named job may use every secret and place of a sink.
+func RequireSink(ctx context.Context, job string, sink *holdfastv1.SinkSpec) *holdfastv1.Error {
+	if c := callerOf(ctx); c != nil {
+		return RequireNeeds(ctx, job, c.guard.cfg.NeedsOf(sink))
+	}
+	return nil
+}
+
+// RequireNeeds refuses the call of ctx unless the named job may use these secrets and places.
+func RequireNeeds(ctx context.Context, job string, needs connector.Needs) *holdfastv1.Error {
+	if c := callerOf(ctx); c != nil {
+		return c.guard.forbidden(c.guard.rules(), job, needs)
+	}
+	return nil
+}
+
+func (g *Guard) forbidden(r *holdfastv1.Rules, job string, needs connector.Needs) *holdfastv1.Error {
+	if !g.restricts(r) {
+		return nil
+	}
+	for _, secret := range needs.Secrets {
+		if !rules.MayUse(r.GetSecrets(), job, secret) {
+			secret, job := failure.Cut(secret, failure.MaxShownBytes), failure.Cut(job, failure.MaxShownBytes)
+			return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_PERMISSION_DENIED,
+				fmt.Sprintf("job %q may not use the secret %q; an administrator allows it with `holdfast rules grant --secret %s --jobs %s`", job, secret, shellWord(secret), shellWord(job)),
+				"secret", secret, "job", job)
+		}
+	}
+	for _, p := range needs.Places {
+		if !rules.MayAccess(r.GetPlaces(), job, p.URL, p.Write) {
+			url, job, verb := failure.Cut(p.URL, rules.MaxNameBytes), failure.Cut(job, failure.MaxShownBytes), rules.Verb(p.Write)
+			return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_PERMISSION_DENIED,
+				fmt.Sprintf("job %q may not %s %s; an administrator allows it with `holdfast rules grant --%s %s --jobs %s`", job, verb, url, verb, shellWord(url), shellWord(job)),
+				"place", url, "job", job)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,46 @@
+package rules
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// MayAccess reports whether a job may read or write a place. A directory, whose URL ends with a slash, also matches a grant without that slash.
+func MayAccess(grants []*holdfastv1.PlaceGrant, job, url string, write bool) bool {
+	return slices.ContainsFunc(grants, func(g *holdfastv1.PlaceGrant) bool {
+		return g.Write == write && Match(g.Jobs, job) && (Match(g.Place, url) || Match(g.Place+"/", url))
+	})
+}
+
+// Verb returns "write" or "read".
+func Verb(write bool) string {
+	if write {
+		return "write"
+	}
+	return "read"
+}
+
+// normalizePlaces checks grants of places, and returns them in order and without repetitions.
+func normalizePlaces(grants []*holdfastv1.PlaceGrant) (out []*holdfastv1.PlaceGrant, err error) {
+	for _, g := range grants {
+		_, rest, isURL := strings.Cut(g.GetPlace(), "://")
+		if host, _, _ := strings.Cut(rest, "/"); !isURL && g.GetPlace() != Any || strings.Contains(host, "@") || CheckName(g.GetPlace()) != nil {
+			return nil, errors.New("a place must be a URL without a user, with * for any characters, such as postgres://db:5432/shop or s3://lake/in/*")
+		}
+		if err := checkJobs(g.Jobs); err != nil {
+			return nil, err
+		}
+		out = append(out, &holdfastv1.PlaceGrant{Place: g.Place, Write: g.Write, Jobs: g.Jobs})
+	}
+	slices.SortFunc(out, func(a, b *holdfastv1.PlaceGrant) int { return cmp.Compare(placeLine(a), placeLine(b)) })
+	return slices.CompactFunc(out, equal), nil
+}
+
+func placeLine(g *holdfastv1.PlaceGrant) string {
+	return fmt.Sprintf("%s access to %q for the jobs %q", Verb(g.Write), g.Place, g.Jobs)
+}

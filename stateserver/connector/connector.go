@@ -1,0 +1,72 @@
+// Package connector defines the sources and sinks that nodes run for jobs. Each kind has a package below this one, and the daemon lists them
+// in a [Table]. DESIGN.md has the rules.
+package connector
+
+import (
+	"context"
+	"log/slog"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/stateserver/publish"
+)
+
+// Spec is a job's description of one source or sink.
+type Spec struct {
+	Connector string
+	// Topics are Kafka topics, a table, or URLs of files.
+	Topics []string
+	// Properties may refer to secrets.
+	Properties map[string]string
+}
+
+// Place is a database, a registry or a set of files. If the cluster has rules, a job needs a grant for each place.
+type Place struct {
+	// URL is built from the parsed address, without a user or a query. That URL ends with a slash if it names a directory.
+	URL   string
+	Write bool
+}
+
+// Needs are the secrets and places that a node uses for a source or sink.
+type Needs struct {
+	// Secrets are written env:NAME or file:NAME.
+	Secrets []string
+	Places  []Place
+}
+
+// Kind is the common part of sources and sinks.
+type Kind interface {
+	// Settings returns pointers to the tagged structs that describe the properties, for the reference page.
+	Settings() []any
+	// Check validates a specification without any I/O, and returns the places that it uses.
+	Check(Spec, *Env) ([]Place, error)
+}
+
+// Source is a kind of source.
+type Source interface {
+	Kind
+	// Open returns the source of a specification that has passed Check.
+	Open(context.Context, Spec, *Env) (source.Source, error)
+}
+
+// Sink is a kind of exactly-once sink.
+type Sink interface {
+	Kind
+	// Open returns the target of one sink id. It need not connect yet.
+	Open(context.Context, Assignment, Spec, *Env) (publish.Target, error)
+}
+
+// Prober is a sink that looks at its target when a job is submitted (rule K9).
+type Prober interface {
+	// Probe returns an error if the target is reachable and cannot take the sink's output.
+	Probe(context.Context, Spec, *Env) error
+}
+
+// Assignment describes the publisher that opens a target.
+type Assignment struct {
+	SinkID, JobName, OperatorUID, Node string
+	// Current asks the leader whether the sink is still assigned to this publisher.
+	Current func(context.Context) bool
+	// Fenced is called when another publisher's commit or epoch has made a commit fail.
+	Fenced func()
+	Log    *slog.Logger
+}

@@ -1,0 +1,158 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/holdfast-io/holdfast/internal/crashpoint"
+	"github.com/holdfast-io/holdfast/stateserver/publish"
+)
+
+// Client holds the connections to one Kafka cluster under one principal. Any number of sinks with the same properties may share it, and it is
+// safe for concurrent use.
+type Client struct {
+	kafka    *kgo.Client
+	settings settings
+	topics   topicCache
+	buffers  buffers
+	hook     publish.Hook
+	fenced   func()
+	node     string
+	// throttled is until when brokers are sent nothing because of a quota, by their ids.
+	throttled sync.Map
+}
+
+// Option changes a client.
+type Option func(*Client)
+
+// WithHook is for tests: see [publish.Hook].
+func WithHook(h publish.Hook) Option { return func(c *Client) { c.hook = h } }
+
+// From sets the name of the publishing node, which appears in error messages.
+func From(node string) Option { return func(c *Client) { c.node = node } }
+
+// OnFenced calls f whenever a broker refuses a request because its epoch is over: another
+// publisher has a newer one (E8), or the transaction has expired. f may be called concurrently.
+func OnFenced(f func()) Option { return func(c *Client) { c.fenced = f } }
+
+// NewClient creates a client from a producer's properties, whose references to secrets must be resolved. It does not wait for a connection.
+// Errors never contain a secret.
+func NewClient(resolved map[string]string, opts ...Option) (*Client, error) {
+	c := &Client{settings: defaultSettings(), fenced: func() {}, node: "a node"}
+	resolved = maps.Clone(resolved)
+	maps.DeleteFunc(resolved, ignored)
+	if err := c.settings.table().Parse(resolved); err != nil {
+		return nil, err
+	}
+	for _, o := range opts {
+		o(c)
+	}
+	kafkaOpts, err := c.settings.Options()
+	if err != nil {
+		return nil, err
+	}
+	kafkaOpts = append(kafkaOpts,
+		kgo.MaxVersions(newest()),
+		kgo.MinVersions(oldest()),
+		kgo.RequestRetries(2),
+		kgo.RetryTimeout(c.settings.RequestTimeout),
+		kgo.WithHooks(writes{c}),
+	)
+	if c.kafka, err = kgo.NewClient(kafkaOpts...); err != nil {
+		return nil, fmt.Errorf("the properties of the producer: %w", err)
+	}
+	return c, nil
+}
+
+// Close closes the connections. Calls that are still running fail.
+func (c *Client) Close() { c.kafka.Close() }
+
+// The keys of the requests whose versions are pinned: see DESIGN.md.
+const (
+	keyProduce         = 0
+	keyOffsetFetch     = 9
+	keyFindCoordinator = 10
+	keyInitProducerID  = 22
+	keyAddPartitions   = 24
+	keyAddOffsets      = 25
+	keyEndTxn          = 26
+	keyTxnOffsetCommit = 28
+)
+
+// newest returns the versions without the implicit steps of KIP-890's second part.
+func newest() *kversion.Versions {
+	v := kversion.Stable()
+	v.SetMaxKeyVersion(keyProduce, 11)
+	v.SetMaxKeyVersion(keyOffsetFetch, 7)
+	v.SetMaxKeyVersion(keyFindCoordinator, 3)
+	v.SetMaxKeyVersion(keyInitProducerID, 4)
+	v.SetMaxKeyVersion(keyAddPartitions, 3)
+	v.SetMaxKeyVersion(keyAddOffsets, 3)
+	v.SetMaxKeyVersion(keyEndTxn, 4)
+	v.SetMaxKeyVersion(keyTxnOffsetCommit, 4)
+	return v
+}
+
+// oldest: before version 7 a broker does not know require-stable, and kgo would leave it
+// out; before version 3 of Produce there are no transactions.
+func oldest() *kversion.Versions {
+	v := new(kversion.Versions)
+	v.SetMaxKeyVersion(keyProduce, 3)
+	v.SetMaxKeyVersion(keyOffsetFetch, 7)
+	return v
+}
+
+// send sends a request once to a broker. After an error nobody knows whether it was
+// executed. What a quota makes it wait before it is sent does not count.
+func (c *Client) send(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error) {
+	limit := c.settings.RequestTimeout
+	if req.Key() == keyOffsetFetch {
+		limit = max(limit, sleepingAnswer)
+	}
+	if until, ok := c.throttled.Load(broker); ok {
+		limit += max(time.Until(until.(time.Time)), 0)
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	return c.kafka.Broker(int(broker)).Request(ctx, req)
+}
+
+// errorOf returns the error of an answer, nil for 0.
+func (c *Client) errorOf(code int16) error {
+	err := kerr.ErrorForCode(code)
+	if errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidProducerEpoch) {
+		c.fenced()
+	}
+	return err
+}
+
+// at reports a crash point.
+func (c *Client) at(ctx context.Context, p crashpoint.Point) error {
+	return publish.At(publish.WithHook(ctx, c.hook), p)
+}
+
+// writes hears of what is written: the crash point between a commit and its answer, and quotas.
+type writes struct{ c *Client }
+
+// OnBrokerThrottle implements kgo.HookBrokerThrottle.
+func (w writes) OnBrokerThrottle(b kgo.BrokerMetadata, interval time.Duration, after bool) {
+	if after {
+		w.c.throttled.Store(b.NodeID, time.Now().Add(interval))
+	}
+}
+
+// OnBrokerWrite implements kgo.HookBrokerWrite.
+func (w writes) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
+	if key == keyEndTxn && err == nil {
+		_ = w.c.at(context.Background(), crashpoint.CommitSent) // the hook of a test ends the context of its publisher
+	}
+}

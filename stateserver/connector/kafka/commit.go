@@ -1,0 +1,135 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/holdfast-io/holdfast/internal/crashpoint"
+	"github.com/holdfast-io/holdfast/internal/kafkaconf"
+	"github.com/holdfast-io/holdfast/stateserver/publish"
+)
+
+// errSmaller: a batch was too large, and the next ones are smaller.
+var errSmaller = errors.New("a batch was larger than its topic accepts")
+
+// publish puts units and their marker into the topics (E7).
+func (p *target) publish(ctx context.Context, producer *producer, next publish.Marker, out *publish.Output) error {
+	if err := out.Verify(ctx); err != nil {
+		return err
+	}
+	if p.refused != nil && out.Units[0].ID == p.refused.records[0].unit {
+		err := p.tryRefused(ctx, producer, out)
+		if errors.Is(err, errTaken) {
+			p.refused = nil
+		}
+		return p.judge(ctx, producer, out, err)
+	}
+	if err := p.transact(ctx, producer, next, out); err != nil {
+		p.together = max(len(out.Units)/2, 1) // a unit that cannot be published must not hold up earlier ones
+		return p.judge(ctx, producer, out, err)
+	}
+	p.together = min(2*p.together, mostTogether)
+	return nil
+}
+
+// mostTogether is how many units are in one transaction.
+const mostTogether = 1024
+
+// judge learns from a transaction that failed, and ends it.
+func (p *target) judge(ctx context.Context, producer *producer, out *publish.Output, err error) error {
+	if errors.Is(err, publish.ErrKilled) {
+		return err
+	}
+	producer.abort(ctx)
+	var refused *refusedError
+	if errors.As(err, &refused) {
+		if len(refused.records) == 0 {
+			p.divide(ctx, refused)
+			return errSmaller
+		}
+		p.complete(ctx, out, refused)
+		p.refused = refused
+		return err
+	}
+	if !p.timeout.failed(producer.began, err) {
+		return &tooSlowError{out.Units[len(out.Units)-1], p.timeout.now, err}
+	}
+	return err
+}
+
+// divide makes batches smaller: as small as the topic takes them, where it says, else half of what they were. Those of one
+// record name the one that is refused.
+func (p *target) divide(ctx context.Context, refused *refusedError) {
+	were := min(p.limit, p.c.settings.maxRequest, refused.size)
+	p.limit = max(were/2, 1)
+	// Batches that were no larger than the topic's bound are halved all the same: compression has added to them.
+	if most, err := strconv.Atoi(p.c.settingOf(ctx, refused.topic, "max.message.bytes")); err == nil && tooLarge(refused) && most < were {
+		p.limit = max(most, 1)
+	}
+}
+
+// mark writes a marker alone.
+func (p *target) mark(ctx context.Context, producer *producer, m publish.Marker) error {
+	if err := producer.writeMarker(ctx, p.topics[0], m); err != nil {
+		producer.abort(ctx)
+		return err
+	}
+	return producer.commit(ctx)
+}
+
+// produce sends the records of units, in the transaction of the producer. marker is called
+// once all of them are on their way, whose answers are awaited behind it.
+func (p *target) produce(ctx context.Context, producer *producer, output *publish.Output, marker func() error) error {
+	if output.Records() == 0 {
+		return marker()
+	}
+	all, err := p.c.leadersOf(ctx, p.topics)
+	if err != nil {
+		return err
+	}
+	compressor, err := kgo.DefaultCompressor(p.c.settings.codec)
+	if err != nil {
+		return err
+	}
+	out := newOutlet(ctx, producer, p.topics)
+	w := &window{
+		p: producer, out: out, topics: p.topics, encoder: &encoder{compressor: compressor},
+		limit: p.limit, most: p.c.settings.window,
+	}
+	defer w.release()
+	placing := kafkaconf.PlacingOf(p.c.settings.partitioner)
+	for i, l := range all {
+		w.by = append(w.by, partitioner{topic: p.topics[i], placing: placing, nodes: l.nodes, sticky: -1})
+		w.builders = append(w.builders, make([]builder, len(l.nodes)))
+	}
+	err = output.Batches(ctx, len(p.topics), func(b publish.Batch) error {
+		w.next, w.without = place{b.Unit, b.First}, b.Discarded
+		return w.add(out.ctx, b.OutputBatch)
+	})
+	if err == nil {
+		err = w.flush(out.ctx)
+	}
+	if err == nil && out.ctx.Err() == nil {
+		err = marker() // not under out.ctx: what was sent is answered before the transaction is aborted
+	}
+	if sent := out.wait(); sent != nil {
+		return sent // it is why the rest could not be sent
+	}
+	return err
+}
+
+// transact runs the one transaction of units: their records, and the marker, which is sent while the last records are in flight. It returns
+// nil when the commit is answered.
+func (p *target) transact(ctx context.Context, producer *producer, next publish.Marker, out *publish.Output) error {
+	write := func() error { return producer.writeMarker(ctx, p.topics[0], next) }
+	if err := p.produce(ctx, producer, out, write); err != nil {
+		return err
+	}
+	if err := p.c.at(ctx, crashpoint.OffsetsSent); err != nil {
+		return err
+	}
+	return producer.commit(ctx)
+}

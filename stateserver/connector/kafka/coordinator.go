@@ -1,0 +1,113 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/holdfast-io/holdfast/stateserver/publish"
+)
+
+// The types of coordinators, as FindCoordinator numbers them.
+const (
+	groupCoordinator int8 = 0
+	txnCoordinator   int8 = 1
+)
+
+// coordinators remembers which brokers coordinate the group and the transactions of one
+// sink id.
+type coordinators struct {
+	c     *Client
+	id    string
+	nodes [2]int32 // by type; meaningful where known
+	known [2]bool
+}
+
+// sleeping is how long a broker that is named as the coordinator of a group may refuse to read
+// its offsets before it is taken for one that sleeps: see wake.
+const sleeping = time.Second
+
+// sleepingAnswer is how long such a broker may take to say so: its offsets.commit.timeout.ms, which is
+// 5 s where nobody has changed it.
+const sleepingAnswer = 7 * time.Second
+
+// request sends a request to a coordinator. It is repeated while the broker says that it
+// was not executed, for at most the time of one request, and never else: see E11. code
+// finds the error of an answer.
+func (k *coordinators) request(ctx context.Context, typ int8, req kmsg.Request, code func(kmsg.Response) int16) (kmsg.Response, error) {
+	step := kmsg.NameForKey(req.Key())
+	patience := publish.NewPause(5*time.Millisecond, 200*time.Millisecond)
+	var refused time.Time // since when it is said to be elsewhere; zero: it is not
+	for began := time.Now(); ; {
+		asked := time.Now()
+		resp, err := k.once(ctx, typ, req)
+		if err == nil {
+			if err = k.c.errorOf(code(resp)); err == nil {
+				return resp, nil
+			}
+		}
+		switch {
+		case !errors.Is(err, kerr.NotCoordinator):
+			refused = time.Time{}
+		case refused.IsZero():
+			refused = asked
+		}
+		sleeps := req.Key() == keyOffsetFetch && !refused.IsZero() && time.Since(refused) > sleeping
+		if !notExecuted(err) || sleeps || time.Since(began) > k.c.settings.RequestTimeout {
+			return nil, &stepError{step: step, id: k.id, err: err}
+		}
+		if elsewhere(err) {
+			k.known[typ] = false
+		}
+		if err := patience.Wait(ctx); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func (k *coordinators) once(ctx context.Context, typ int8, req kmsg.Request) (kmsg.Response, error) {
+	if !k.known[typ] {
+		node, err := k.find(ctx, typ)
+		if err != nil {
+			return nil, err
+		}
+		k.nodes[typ], k.known[typ] = node, true
+	}
+	resp, err := k.c.send(ctx, k.nodes[typ], req)
+	if err != nil {
+		k.known[typ] = false
+	}
+	return resp, err
+}
+
+func (k *coordinators) find(ctx context.Context, typ int8) (int32, error) {
+	req := kmsg.NewPtrFindCoordinatorRequest()
+	req.CoordinatorType, req.CoordinatorKey = typ, k.id
+	if typ == groupCoordinator {
+		req.CoordinatorKey = k.id
+	}
+	ctx, cancel := context.WithTimeout(ctx, k.c.settings.RequestTimeout)
+	defer cancel()
+	resp, err := req.RequestWith(ctx, k.c.kafka)
+	if err != nil {
+		return 0, fmt.Errorf("find its coordinator: %w", err)
+	}
+	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+		return 0, fmt.Errorf("find its coordinator: %w", err)
+	}
+	return resp.NodeID, nil
+}
+
+// elsewhere: the coordinator has to be looked for again.
+func elsewhere(err error) bool {
+	return errors.Is(err, kerr.NotCoordinator) || errors.Is(err, kerr.CoordinatorNotAvailable)
+}
+
+// notExecuted reports whether a broker has answered, and that it did nothing.
+func notExecuted(err error) bool {
+	return elsewhere(err) || errors.Is(err, kerr.CoordinatorLoadInProgress) || errors.Is(err, kerr.ConcurrentTransactions)
+}

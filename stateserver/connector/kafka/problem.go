@@ -1,0 +1,168 @@
+package kafka
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/holdfast-io/holdfast/internal/kafkaconf"
+	"github.com/holdfast-io/holdfast/stateserver/publish"
+)
+
+// stepError is a request that failed: which, for which sink id and topic.
+type stepError struct {
+	step, id, topic string
+	detail          string // what a broker says besides
+	err             error
+}
+
+func (e *stepError) Error() string {
+	text := e.step
+	if e.topic != "" {
+		text += " (topic " + e.topic + ")"
+	}
+	text += ": " + e.err.Error()
+	if e.detail != "" {
+		text += ": " + e.detail
+	}
+	return text
+}
+
+func (e *stepError) Unwrap() error { return e.err }
+
+// inTopic adds a topic to a failed step.
+func inTopic(err error, topic string) error {
+	var step *stepError
+	if errors.As(err, &step) && step.topic == "" {
+		step.topic = topic
+	}
+	return err
+}
+
+// explain describes the error of a round for users.
+func (c *Client) explain(id string, err error) *publish.Problem {
+	e := &publish.Problem{Metadata: map[string]string{}, Err: err}
+	if e.Message = forbidden(id, err); e.Message != "" {
+		return e
+	}
+	var refused *refusedError
+	if errors.As(err, &refused) && len(refused.records) > 0 {
+		e.Message = refused.message()
+		refused.metadata(e.Metadata)
+		return e
+	}
+	if e.Message = unusable(err); e.Message != "" {
+		if topic := missingTopic(err); topic != "" {
+			e.Metadata["missing_topic"] = topic // by which a new version of the program may correct it
+		}
+		e.Transient = young(err)
+		return e
+	}
+	if strings.Contains(err.Error(), olderThanNeeded) {
+		e.Message = fmt.Sprintf("the brokers %s are older than Kafka 2.5, which exactly-once output needs; upgrade them, or use the guarantee at-least-once", c.settings.Servers())
+		return e
+	}
+	e.Message = fmt.Sprintf("%s cannot publish to %s: %s", c.node, c.settings.Servers(), err)
+	if errors.Is(err, io.EOF) {
+		e.Message += "; brokers that close connections at once expect another security.protocol, or refuse the credentials"
+	}
+	e.Transient = true
+	return e
+}
+
+// olderThanNeeded is what kgo says, in words alone, where a broker does not have the least version of a request.
+const olderThanNeeded = "below the user defined min"
+
+// forbidden names the right that is missing.
+func forbidden(id string, err error) string {
+	var step *stepError
+	errors.As(err, &step)
+	job, _, _ := strings.Cut(id, "/")
+	grant := func(operations, resource, name, prefix string) string {
+		return fmt.Sprintf("the principal of the sink may not %s of %s %q (%s); grant it %s, on the prefix %q to cover all sinks of the job",
+			step.step, resource, name, kafkaName(err), operations, prefix)
+	}
+	switch {
+	case step == nil:
+		return ""
+	case errors.Is(err, kerr.TransactionalIDAuthorizationFailed):
+		return grant("Write and Describe", "TransactionalId", id, job+"/")
+	case errors.Is(err, kerr.GroupAuthorizationFailed):
+		return grant("Read and Describe", "Group", id, job+"/")
+	case errors.Is(err, kerr.TopicAuthorizationFailed):
+		return fmt.Sprintf("the principal of the sink may not %s of the topic %q (%s); grant it Write, Read and Describe", step.step, step.topic, kafkaName(err))
+	case errors.Is(err, kerr.ClusterAuthorizationFailed):
+		return fmt.Sprintf("the principal of the sink may not %s of the cluster (%s)", step.step, kafkaName(err))
+	}
+	return ""
+}
+
+// unusable names what else a person has to mend.
+func unusable(err error) string {
+	var step *stepError
+	var partition *partitionError
+	var slow *tooSlowError
+	errors.As(err, &step)
+	switch {
+	case errors.As(err, &partition):
+		return fmt.Sprintf("a record goes to partition %d of the topic %q, which has %d; add partitions", partition.partition, partition.topic, partition.have)
+	case errors.As(err, &slow):
+		return slow.Error()
+	case step != nil && step.topic != "" && errors.Is(err, kerr.UnknownTopicOrPartition):
+		return fmt.Sprintf("the topic %q does not exist; create it", step.topic)
+	case step != nil && errors.Is(err, kerr.InvalidTopicException):
+		return fmt.Sprintf("the topic %q has a name that Kafka does not allow", step.topic)
+	case kafkaconf.RefusedLogin(err):
+		return "the login is refused: " + kafkaName(err) + "; look at the sasl properties, and at the secrets that they name"
+	case isCertificate(err):
+		return "no TLS with the brokers: " + innermost(err).Error() + "; look at security.protocol and the ssl properties"
+	}
+	return ""
+}
+
+// missingTopic returns the topic that is not there, if that is what is wrong.
+func missingTopic(err error) string {
+	var step *stepError
+	if young(err) && errors.As(err, &step) {
+		return step.topic
+	}
+	return ""
+}
+
+// young reports whether an error is that of a topic which was only just created, as well.
+func young(err error) bool {
+	var partition *partitionError
+	return errors.Is(err, kerr.UnknownTopicOrPartition) && !errors.As(err, &partition)
+}
+
+func isCertificate(err error) bool {
+	var verification *tls.CertificateVerificationError
+	var header tls.RecordHeaderError
+	var alert tls.AlertError
+	return errors.As(err, &verification) || errors.As(err, &header) || errors.As(err, &alert) ||
+		errors.As(err, &x509.UnknownAuthorityError{}) || errors.As(err, &x509.HostnameError{})
+}
+
+func innermost(err error) error {
+	for {
+		next := errors.Unwrap(err)
+		if next == nil {
+			return err
+		}
+		err = next
+	}
+}
+
+// kafkaName returns the name of an error code.
+func kafkaName(err error) string {
+	var code *kerr.Error
+	if errors.As(err, &code) {
+		return code.Message
+	}
+	return innermost(err).Error()
+}

@@ -1,0 +1,115 @@
+package kafka
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/holdfast-io/holdfast/internal/kafkaconf"
+)
+
+// settings are the properties of a producer that mean something here.
+type settings struct {
+	kafkaconf.Connection
+	codec              kgo.CompressionCodec
+	transactionTimeout time.Duration
+	maxRequest         int
+	window             int
+	partitioner        string
+}
+
+func defaultSettings() settings {
+	return settings{
+		Connection: kafkaconf.NewConnection(), codec: kgo.NoCompression(),
+		transactionTimeout: time.Minute, maxRequest: 1 << 20, window: windowBytes,
+		partitioner: kafkaconf.DefaultPartitioner,
+	}
+}
+
+// table has the names that are understood: those of Kafka's Java producer, and those of
+// librdkafka where they differ.
+func (s *settings) table() kafkaconf.Table {
+	t := kafkaconf.Table{
+		Client: "producer", Reader: "the host", Brokers: "the brokers that the output goes to",
+		Setters: s.Setters(), Refused: maps.Clone(refused),
+	}
+	codec := kafkaconf.Codec(&s.codec)
+	maxRequest := kafkaconf.Number(&s.maxRequest, "bytes", leastRequest, 64<<20)
+	maps.Copy(t.Setters, s.JavaSetters())
+	maps.Copy(t.Setters, map[string]kafkaconf.Setter{
+		"compression.type":       codec,
+		"compression.codec":      codec,
+		"transaction.timeout.ms": kafkaconf.Milliseconds(&s.transactionTimeout),
+		"max.request.size":       maxRequest,
+		"message.max.bytes":      maxRequest,
+
+		"acks":               kafkaconf.Only("all", "exactly-once output needs all", "-1"),
+		"enable.idempotence": kafkaconf.Only("true", "exactly-once output needs it"),
+		"linger.ms":          kafkaconf.Only("0", "a unit is sent as a whole"),
+		"partitioner":        kafkaconf.Partitioner(&s.partitioner),
+	})
+	return t
+}
+
+// leastRequest is what a request needs to have something in it.
+const leastRequest = 2 * requestRoom
+
+// refused are names of which somebody may think that they would work, with what to write
+// instead.
+var refused = with(kafkaconf.JavaOnly, map[string]string{
+	"transactional.id":        "it is the id of the sink, which the cluster chooses",
+	"transactional.id.prefix": "it is the id of the sink, which the cluster chooses",
+	"ssl.key.password":        "a node cannot ask for a passphrase; give it a key without one",
+	"ssl.keystore.password":   "only PEM is read, without a passphrase",
+	"isolation.level":         "it is a property of consumers",
+	"group.id":                "it is a property of consumers",
+})
+
+func with(a, b map[string]string) map[string]string {
+	out := maps.Clone(a)
+	maps.Copy(out, b)
+	return out
+}
+
+// tunes are properties beside those of [kafkaconf.TuningOnly] that a unit has no use for: it is sent as a whole, and again
+// until it is published.
+var tunes = []string{
+	"batch.size", "retries", "message.send.max.retries", "delivery.timeout.ms", "message.timeout.ms",
+	"max.in.flight", "max.in.flight.requests.per.connection", "queue.buffering.max.ms", "queue.buffering.max.messages", "queue.buffering.max.kbytes",
+	"socket.timeout.ms", "client.dns.lookup", "broker.address.family", "api.version.request", "enable.metrics.push", "compression.level",
+}
+
+// ignored reports whether a property only tunes what is not tuned here. What earlier releases took stays where it is, so that their
+// jobs have the specification that they had.
+func ignored(name, value string) bool {
+	s := defaultSettings()
+	known := s.table().Setters[name] != nil
+	return name == "linger.ms" && value != "0" || !known && (kafkaconf.TuningOnly(name) || slices.Contains(tunes, name))
+}
+
+// files are properties that name a file of the program, by what has its text. No host reads one.
+var files = map[string]string{
+	"ssl.ca.location": "ssl.ca.pem", "ssl.certificate.location": "ssl.certificate.pem", "ssl.key.location": "ssl.key.pem",
+	"ssl.truststore.location": "ssl.truststore.certificates", "ssl.keystore.location": "ssl.keystore.certificate.chain and ssl.keystore.key",
+}
+
+// CheckProperties validates the names and values of a sink's properties, and reports all problems at once. It also returns the properties that
+// have no effect and should be left out. Values that still contain a reference (${env:NAME}, ${file:PATH}) are not checked.
+func CheckProperties(given map[string]string) (without []string, err error) {
+	given = maps.Clone(given)
+	for _, name := range slices.Sorted(maps.Keys(given)) {
+		if ignored(name, given[name]) {
+			without = append(without, name)
+			delete(given, name)
+		}
+	}
+	s := defaultSettings()
+	t := s.table()
+	for name, instead := range files {
+		delete(t.Setters, name)
+		t.Refused[name] = "it names a file, and nodes do not read a program's files; write the PEM itself, or " + instead + " = ${file:PATH} with a file below their sink.secrets.directory"
+	}
+	return without, t.Check(given)
+}

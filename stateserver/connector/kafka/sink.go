@@ -1,0 +1,40 @@
+// Package kafka is the connector that publishes exactly-once output to Kafka.
+package kafka
+
+import (
+	"context"
+
+	"github.com/holdfast-io/holdfast/internal/refcount"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/publish"
+)
+
+// Sink implements [connector.Sink]. Sinks with the same properties share their connections.
+type Sink struct{ clients refcount.Map[*Client] }
+
+// NewSink returns the connector.
+func NewSink() *Sink { return &Sink{refcount.New((*Client).Close)} }
+
+// Settings implements [connector.Sink]. The properties are Kafka's own, which docs/kafka.md lists.
+func (*Sink) Settings() []any { return nil }
+
+// Check implements [connector.Sink]. Brokers need no grant.
+func (*Sink) Check(spec connector.Spec, _ *connector.Env) ([]connector.Place, error) {
+	_, err := CheckProperties(spec.Properties)
+	return nil, err
+}
+
+// Open implements [connector.Sink].
+func (s *Sink) Open(_ context.Context, a connector.Assignment, spec connector.Spec, env *connector.Env) (publish.Target, error) {
+	properties, err := env.Secrets.Resolve(spec.Properties)
+	if err != nil {
+		return nil, err
+	}
+	client, release, err := s.clients.Get(connector.Fingerprint(properties), func() (*Client, error) {
+		return NewClient(properties, OnFenced(a.Fenced), From("node "+a.Node))
+	})
+	if err != nil {
+		return nil, err
+	}
+	return client.Target(a.SinkID, spec.Topics, a.Log, release), nil
+}

@@ -1,0 +1,82 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/holdfast-io/holdfast/stateserver/publish"
+)
+
+// togetherBytes is how much may be in one transaction with other units. Nearly all that a small unit costs is its transaction, so this lets a
+// publisher catch up (E7).
+const togetherBytes = 4 << 20
+
+// requestRoom is what a request has beside its batches, roughly.
+const requestRoom = 512
+
+// target publishes one sink id to Kafka.
+type target struct {
+	coordinators
+	topics  []string
+	log     *slog.Logger
+	release func()
+	timeout timeout
+	limit   int // bytes of a batch
+	// together is how many units may be in a transaction now.
+	together int
+	// tried is set once the topics are known to exist, with the necessary permissions.
+	tried bool
+	// producer has the epoch under which the marker was last read.
+	producer *producer
+	// refused is why the last transaction with records failed, if a topic refused one of them.
+	refused *refusedError
+}
+
+// Target returns the target of a sink id. Its marker is on partition 0 of the first topic. Closing it calls release.
+func (c *Client) Target(id string, topics []string, log *slog.Logger, release func()) publish.Target {
+	return &target{
+		coordinators: coordinators{c: c, id: id}, topics: topics, log: log, release: release,
+		limit: c.settings.maxRequest - requestRoom, together: mostTogether, timeout: timeout{now: c.settings.transactionTimeout},
+	}
+}
+
+// Marker implements [publish.Target]. It takes the epoch for the next commit.
+func (p *target) Marker(ctx context.Context, s publish.Sequence) (f publish.Found, err error) {
+	if p.producer, f, err = p.begin(ctx, s); err == nil && !p.tried {
+		err = p.c.tryTopics(ctx, p.topics)
+		p.tried = err == nil
+	}
+	f.MayExpire = true
+	return f, p.explained(err)
+}
+
+// Due implements [publish.Target].
+func (p *target) Due(waiting []publish.Unit, _ bool) (int, time.Duration) {
+	return min(publish.Fitting(waiting, togetherBytes), p.together), 0
+}
+
+// Commit implements [publish.Target]. The epoch takes the place of comparing the marker.
+func (p *target) Commit(ctx context.Context, _ publish.Found, next publish.Marker, out *publish.Output) error {
+	if len(out.Units) == 0 {
+		return p.explained(p.mark(ctx, p.producer, next))
+	}
+	return p.explained(p.publish(ctx, p.producer, next, out))
+}
+
+// Close implements [publish.Target].
+func (p *target) Close() { p.release() }
+
+// explained converts an error for the publisher.
+func (p *target) explained(err error) error {
+	if _, ok := errors.AsType[*publish.Problem](err); ok || err == nil {
+		return err
+	}
+	if errors.Is(err, errUnstable) || errors.Is(err, errSmaller) || errors.Is(err, errTaken) {
+		return fmt.Errorf("%w: %w", publish.ErrRetry, err)
+	}
+	p.c.topics.forget(p.topics)
+	return p.c.explain(p.id, err)
+}

@@ -1,0 +1,183 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// metadataAge is how long the partitions of a topic are believed (metadata.max.age.ms).
+const metadataAge = 5 * time.Minute
+
+// topicCache has the leaders of the partitions of topics.
+type topicCache struct {
+	mu  sync.Mutex
+	all map[string]leaders
+}
+
+// leaders are the brokers that lead the partitions of a topic, by their numbers.
+type leaders struct {
+	nodes []int32 // -1: nobody now
+	read  time.Time
+	may   int32 // the bits of the operations that the principal may do
+}
+
+// allows reports whether the principal may do something to the topic. A broker that does not
+// say is believed to allow it, and refuses later.
+func (l leaders) allows(op kmsg.ACLOperation) bool {
+	return l.may == math.MinInt32 || l.may&(1<<op) != 0
+}
+
+// tryTopics looks for the topics and for the rights that a unit will need (KIP-430).
+func (c *Client) tryTopics(ctx context.Context, topics []string) error {
+	all, err := c.leadersOf(ctx, topics)
+	if err != nil {
+		return err
+	}
+	for i, l := range all {
+		if !l.allows(kmsg.ACLOperationWrite) {
+			return &stepError{step: "Produce", topic: topics[i], err: kerr.TopicAuthorizationFailed}
+		}
+	}
+	if !all[0].allows(kmsg.ACLOperationRead) {
+		return &stepError{step: "TxnOffsetCommit", topic: topics[0], err: kerr.TopicAuthorizationFailed}
+	}
+	return nil
+}
+
+// leadersOf looks up topics. They are asked for anew if one is not known or is too old.
+func (c *Client) leadersOf(ctx context.Context, topics []string) ([]leaders, error) {
+	if out := c.topics.get(topics); out != nil {
+		return out, nil
+	}
+	req := kmsg.NewPtrMetadataRequest()
+	req.IncludeTopicAuthorizedOperations = true
+	for _, name := range topics {
+		t := kmsg.NewMetadataRequestTopic()
+		t.Topic = kmsg.StringPtr(name)
+		req.Topics = append(req.Topics, t)
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.settings.RequestTimeout)
+	defer cancel()
+	resp, err := req.RequestWith(ctx, c.kafka)
+	if err != nil {
+		return nil, &stepError{step: "Metadata", err: err}
+	}
+	found := map[string]leaders{}
+	for _, t := range resp.Topics {
+		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
+			return nil, &stepError{step: "Metadata", topic: *t.Topic, err: err}
+		}
+		l := leaders{nodes: make([]int32, len(t.Partitions)), read: time.Now(), may: t.AuthorizedOperations}
+		for i := range l.nodes {
+			l.nodes[i] = -1
+		}
+		for _, p := range t.Partitions {
+			if int(p.Partition) < len(l.nodes) && p.Partition >= 0 {
+				l.nodes[p.Partition] = p.Leader
+			}
+		}
+		found[*t.Topic] = l
+	}
+	out := make([]leaders, len(topics))
+	for i, name := range topics {
+		l, ok := found[name]
+		if !ok || len(l.nodes) == 0 {
+			return nil, &stepError{step: "Metadata", topic: name, err: kerr.UnknownTopicOrPartition}
+		}
+		out[i] = l
+	}
+	c.topics.put(found)
+	return out, nil
+}
+
+func (t *topicCache) get(topics []string) []leaders {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	out := make([]leaders, len(topics))
+	for i, name := range topics {
+		l, ok := t.all[name]
+		if !ok || time.Since(l.read) > metadataAge {
+			return nil
+		}
+		out[i] = l
+	}
+	return out
+}
+
+func (t *topicCache) put(found map[string]leaders) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.all == nil {
+		t.all = map[string]leaders{}
+	}
+	for name, l := range found {
+		t.all[name] = l
+	}
+}
+
+// forget makes the next look-up ask.
+func (t *topicCache) forget(topics []string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, name := range topics {
+		delete(t.all, name)
+	}
+}
+
+// ErrTopicStays says that a topic is not deleted, and that trying again is of no use.
+var ErrTopicStays = errors.New("the topic stays")
+
+// DeleteTopic deletes a topic if its id is one of created. The request names the id, so it cannot hit a topic that somebody creates
+// under that name meanwhile. A topic that does not exist is no error. Errors: [ErrTopicStays]; after any other one, try again.
+func (c *Client) DeleteTopic(ctx context.Context, name string, created [][16]byte) error {
+	if len(created) == 0 {
+		return fmt.Errorf("%w: there is no record that the job created %q: it existed before the job, or an earlier release of Holdfast created it", ErrTopicStays, name)
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.settings.RequestTimeout)
+	defer cancel()
+	lookUp := kmsg.NewPtrMetadataRequest()
+	lookUp.Topics = []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr(name)}}
+	found, err := lookUp.RequestWith(ctx, c.kafka)
+	if err != nil {
+		return &stepError{step: "Metadata", topic: name, err: err}
+	}
+	switch {
+	case len(found.Topics) == 0:
+		return nil
+	case found.Topics[0].ErrorCode != 0:
+		return deletionError("Metadata", name, found.Topics[0].ErrorCode)
+	case !slices.Contains(created, found.Topics[0].TopicID):
+		return fmt.Errorf("%w: %q is not the topic that the job created: somebody has deleted it and created it again", ErrTopicStays, name)
+	}
+	req := kmsg.NewPtrDeleteTopicsRequest()
+	req.TimeoutMillis = int32(c.settings.RequestTimeout.Milliseconds())
+	req.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: found.Topics[0].TopicID}}
+	resp, err := req.RequestWith(ctx, c.kafka)
+	if err != nil {
+		return &stepError{step: "DeleteTopics", topic: name, err: err}
+	}
+	if len(resp.Topics) == 0 {
+		return fmt.Errorf("%w: the brokers cannot delete %q by its id, which takes Kafka 2.8 or later", ErrTopicStays, name)
+	}
+	return deletionError("DeleteTopics", name, resp.Topics[0].ErrorCode)
+}
+
+// deletionError turns a broker's answer into an error of DeleteTopic.
+func deletionError(step, topic string, code int16) error {
+	switch err := kerr.ErrorForCode(code); {
+	case err == nil, errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.UnknownTopicID):
+		return nil
+	case kerr.IsRetriable(err):
+		return &stepError{step: step, topic: topic, err: err}
+	default:
+		return fmt.Errorf("%w: %w", ErrTopicStays, &stepError{step: step, topic: topic, err: err})
+	}
+}

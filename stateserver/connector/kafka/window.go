@@ -1,0 +1,170 @@
+package kafka
+
+import (
+	"context"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// windowBytes is how much of a unit is collected before it is sent, so that few requests have
+// the batches of many partitions.
+const windowBytes = 4 << 20
+
+// window collects the records of a unit by partition, and hands them on as batches.
+type window struct {
+	p       *producer
+	out     *outlet
+	topics  []string
+	by      []partitioner
+	encoder *encoder
+	// builders are those of the partitions of a topic, by the topic, and are kept from window to
+	// window; order has those that have records.
+	builders [][]builder
+	order    []topicPartition
+	bytes    int // in builders
+	closed   []batch
+	next     place    // where the next record is
+	without  []uint64 // records of the unit that are not published
+	limit    int      // bytes of a batch before compression
+	most     int      // bytes of a window
+}
+
+// eachRecord takes a batch of output apart. r is used again.
+func eachRecord(b *holdfastv1.OutputBatch, f func(i int, r *record) error) error {
+	keys, values, headers := b.GetKeys(), b.GetValues(), b.GetHeaders()
+	var r record
+	for i, length := range b.GetKeyLengths() {
+		r.key, r.nullKey, keys = cut(keys, length)
+		r.value, r.nullValue, values = cut(values, b.ValueLengths[i])
+		r.timestamp, r.headers = b.TimestampsMs[i], nil
+		if len(headers) > 0 && int(headers[0].GetRecord()) == i {
+			r.headers, headers = headers[0].GetHeaders(), headers[1:]
+		}
+		if err := f(i, &r); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// add puts the records of a batch of output to their partitions.
+func (w *window) add(ctx context.Context, b *holdfastv1.OutputBatch) error {
+	err := eachRecord(b, func(i int, r *record) error {
+		at := w.next
+		w.next.record++
+		if len(w.without) > 0 && slices.Contains(w.without, at.record) {
+			return nil
+		}
+		topic, explicit := 0, int32(-1)
+		if len(b.Topics) > 0 {
+			topic = int(b.Topics[i])
+		}
+		if len(b.Partitions) > 0 {
+			explicit = b.Partitions[i]
+		}
+		partition, err := w.by[topic].partition(r.key, r.nullKey, explicit)
+		if err != nil {
+			return err
+		}
+		return w.record(topicPartition{topic, partition}, r, at)
+	})
+	if err != nil {
+		return err
+	}
+	if w.bytes < w.most {
+		return nil
+	}
+	return w.flush(ctx)
+}
+
+// cut takes a value of a column from its bytes.
+func cut(column []byte, length uint32) (value []byte, null bool, rest []byte) {
+	if length == 0 {
+		return nil, true, column
+	}
+	return column[:length-1], false, column[length-1:]
+}
+
+func (w *window) record(to topicPartition, r *record, at place) error {
+	b := &w.builders[to.topic][to.partition]
+	if b.records == nil {
+		b.records = w.p.c.buffers.get()
+	}
+	if b.count > 0 && b.size()+r.room() > w.limit {
+		if err := w.close(to, b); err != nil {
+			return err
+		}
+	}
+	if b.count == 0 {
+		w.order = append(w.order, to)
+	}
+	before := len(b.records)
+	b.add(r, at)
+	w.bytes += len(b.records) - before
+	return nil
+}
+
+// close finishes the batch of a builder.
+func (w *window) close(at topicPartition, b *builder) error {
+	if b.count == 0 {
+		return nil
+	}
+	out := batch{at: at, records: b.count, places: b.places}
+	sequence := w.p.sequences[at]
+	var err error
+	if out.bytes, err = w.encoder.encode(w.p.c.buffers.get(), b, w.p.pid, w.p.epoch, sequence); err != nil {
+		return err
+	}
+	b.places = w.p.c.buffers.getPlaces()
+	w.p.sequences[at] = nextSequence(sequence, out.records)
+	w.closed = append(w.closed, out)
+	if by := &w.by[at.topic]; by.sticky == at.partition {
+		by.sticky = -1
+	}
+	return nil
+}
+
+// flush hands on everything that was collected. New partitions are made part of the
+// transaction first.
+func (w *window) flush(ctx context.Context) error {
+	for _, at := range w.order {
+		if err := w.close(at, &w.builders[at.topic][at.partition]); err != nil {
+			return err
+		}
+	}
+	w.order, w.bytes = w.order[:0], 0
+	var added []topicPartition
+	seen := map[topicPartition]bool{}
+	for _, b := range w.closed {
+		if w.by[b.at.topic].nodes[b.at.partition] < 0 {
+			return &stepError{step: "Produce", topic: w.topics[b.at.topic], err: kerr.LeaderNotAvailable}
+		}
+		if !w.p.added[b.at] && !seen[b.at] {
+			seen[b.at] = true
+			added = append(added, b.at)
+		}
+	}
+	if len(added) > 0 {
+		if err := w.p.addPartitions(ctx, w.topics, added); err != nil {
+			return err
+		}
+	}
+	batches := w.closed
+	w.closed = nil
+	return w.out.send(batches, func(at topicPartition) int32 { return w.by[at.topic].nodes[at.partition] })
+}
+
+// release gives the buffers of the builders back.
+func (w *window) release() {
+	for _, topic := range w.builders {
+		for _, b := range topic {
+			if b.records != nil {
+				w.p.c.buffers.put(b.records)
+			}
+		}
+	}
+	w.builders = nil
+}

@@ -1,0 +1,91 @@
+package connector
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/publish"
+)
+
+// probeTimeout bounds how long a submission waits for a target.
+const probeTimeout = 3 * time.Second
+
+// Table lists the connectors of a node by their names.
+type Table struct {
+	Env     *Env
+	Sources map[string]Source
+	Sinks   map[string]Sink
+}
+
+func find[K Kind](kinds map[string]K, name string) (K, error) {
+	k, ok := kinds[name]
+	if !ok {
+		return k, fmt.Errorf("the connector %.64q is unknown; use %s", name, strings.Join(slices.Sorted(maps.Keys(kinds)), ", "))
+	}
+	return k, nil
+}
+
+// CheckSource validates a source, and returns its places.
+func (t *Table) CheckSource(spec Spec) ([]Place, error) {
+	k, err := find(t.Sources, spec.Connector)
+	if err != nil {
+		return nil, err
+	}
+	return k.Check(spec, t.Env)
+}
+
+// sinkSpec returns the part of a sink's specification that concerns its connector.
+func sinkSpec(k *holdfastv1.SinkSpec) Spec {
+	return Spec{Connector: k.GetConnector(), Topics: k.GetTopics(), Properties: WithoutPolicy(k.GetProperties())}
+}
+
+// CheckSink validates an exactly-once sink, and returns its places.
+func (t *Table) CheckSink(spec *holdfastv1.SinkSpec) ([]Place, error) {
+	k, err := find(t.Sinks, spec.GetConnector())
+	if err != nil {
+		return nil, err
+	}
+	if _, err := PolicyOf(spec.GetProperties()); err != nil {
+		return nil, err
+	}
+	return k.Check(sinkSpec(spec), t.Env)
+}
+
+// NeedsOf returns what a node would use to publish a sink. An invalid sink has no places, because [Table.CheckSink] refuses it.
+func (t *Table) NeedsOf(spec *holdfastv1.SinkSpec) Needs {
+	if !Published(spec) {
+		return Needs{}
+	}
+	places, _ := t.CheckSink(spec)
+	return Needs{Secrets: t.Env.Secrets.Named(spec.Properties), Places: places}
+}
+
+// Published reports whether the nodes publish a sink. Programs write all other sinks themselves.
+func Published(spec *holdfastv1.SinkSpec) bool {
+	return spec.GetDeliveryGuarantee() == holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE
+}
+
+// Probe asks the target of a valid sink whether it can take the output. A target that does not answer in time passes.
+func (t *Table) Probe(ctx context.Context, spec *holdfastv1.SinkSpec) error {
+	p, ok := t.Sinks[spec.GetConnector()].(Prober)
+	if !ok {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	return p.Probe(ctx, sinkSpec(spec), t.Env)
+}
+
+// OpenSink returns the target of a sink id.
+func (t *Table) OpenSink(ctx context.Context, a Assignment, spec *holdfastv1.SinkSpec) (publish.Target, error) {
+	k, err := find(t.Sinks, spec.GetConnector())
+	if err != nil {
+		return nil, err
+	}
+	return k.Open(ctx, a, sinkSpec(spec), t.Env)
+}

@@ -1,0 +1,48 @@
+package stateserver
+
+import (
+	"context"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/stateserver/access"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/failure"
+)
+
+// Connectors returns the sources and sinks of this node.
+func (s *Server) Connectors() *connector.Table { return s.cfg.Connectors }
+
+// MayUse returns a gRPC status unless the named job may use these places, and the secrets that these properties refer to. ctx is the context
+// of a program's stream.
+func (s *Server) MayUse(ctx context.Context, job string, properties map[string]string, places ...connector.Place) error {
+	return failure.Status(access.RequireNeeds(ctx, job, connector.Needs{Secrets: s.cfg.Connectors.Env.Secrets.Named(properties), Places: places}))
+}
+
+// Secrets replaces the references to secrets in properties, if the named job may use those secrets.
+func (s *Server) Secrets(ctx context.Context, job string, properties map[string]string) (map[string]string, error) {
+	if err := s.MayUse(ctx, job, properties); err != nil {
+		return nil, err
+	}
+	return s.cfg.Connectors.Env.Secrets.Resolve(properties)
+}
+
+// Source opens a source for the named job, if the job may use its secrets and places.
+func (s *Server) Source(ctx context.Context, job string, spec connector.Spec) (source.Source, error) {
+	table := s.cfg.Connectors
+	places, err := table.CheckSource(spec)
+	if err == nil {
+		err = s.MayUse(ctx, job, spec.Properties, places...)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return table.Sources[spec.Connector].Open(ctx, spec, table.Env)
+}
+
+// ClaimSinks draws the sinks of a program's function to this node, until ctx ends or the node stops.
+func (s *Server) ClaimSinks(ctx context.Context, jobName, operatorUID string) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(s.ctx, cancel)()
+	s.publishers.Claim(ctx, jobName, operatorUID)
+}

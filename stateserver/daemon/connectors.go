@@ -1,0 +1,38 @@
+package daemon
+
+import (
+	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/connector/kafka"
+	"github.com/holdfast-io/holdfast/stateserver/connector/program"
+	"github.com/holdfast-io/holdfast/stateserver/storage"
+)
+
+// newConnectors lists the connectors of this build.
+func newConnectors(env *connector.Env, delivery *program.Sink) *connector.Table {
+	return &connector.Table{
+		Env: env,
+
+		Sources: map[string]connector.Source{},
+
+		Sinks: map[string]connector.Sink{
+			coordinator.KafkaConnector:   kafka.NewSink(),
+			coordinator.ProgramConnector: delivery,
+		},
+	}
+}
+
+// connectorEnv returns what connectors may use of the node.
+func (c Config) connectorEnv(storages *storage.Registry) (*connector.Env, error) {
+	private := append([]string{
+		c.DataDir, c.stateDir(), c.SecretsDir, c.Access.TokensFile, c.Access.AuditFile,
+		c.TLS.Client.CertFile, c.TLS.Client.KeyFile, c.TLS.Client.CAFile, c.TLS.Peer.CertFile, c.TLS.Peer.KeyFile, c.TLS.Peer.CAFile,
+	}, c.AllowedRoots...)
+	roots, err := connector.ParseRoots(c.Connector.Roots(), private)
+	if err != nil {
+		return nil, err
+	}
+	return &connector.Env{
+		Secrets: connector.Secrets{Directory: c.SecretsDir}, Roots: roots, Storages: storages, TempDir: c.stateDir(), AllowNoLogin: c.Connector.AllowNoLogin,
+	}, nil
+}

@@ -1,0 +1,46 @@
+package output
+
+import (
+	"context"
+	"time"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	"github.com/holdfast-io/holdfast/raftstore/keyed"
+	"github.com/holdfast-io/holdfast/stateserver/connector/program"
+)
+
+// Claim draws the sinks of a program's function to this node, which has a stream of that program, until ctx ends (rule K17). It takes a sink
+// once while nothing waits, and otherwise only from a publisher that has no stream.
+func (p *Publishers) Claim(ctx context.Context, jobName, operatorUID string) {
+	changes, stop := p.node.Watch("")
+	defer stop()
+	tick := time.NewTicker(publishTick)
+	defer tick.Stop()
+	for seen := map[string]bool{}; ctx.Err() == nil; {
+		var sinks []coordinator.Publication
+		p.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { sinks = m.ProgramSinks(jobName, operatorUID) })
+		for _, d := range sinks {
+			if d.Token == 0 {
+				continue // the leader assigns it first, and sets its limit
+			}
+			if d.Problem.GetMetadata()[program.NoProgram] != "" || !seen[d.SinkID] && len(d.Units) == 0 && d.NodeID != p.node.ID() {
+				p.assignHere(ctx, d)
+			}
+			seen[d.SinkID] = true
+		}
+		select {
+		case <-changes:
+		case <-tick.C:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (p *Publishers) assignHere(ctx context.Context, d coordinator.Publication) {
+	target := &internalv1.PublisherTarget{SinkId: d.SinkID, ExpectedToken: d.Token, NodeId: p.node.ID(), Incarnation: p.incarnation}
+	c := &internalv1.AssignPublishers{JobId: d.JobID, Targets: []*internalv1.PublisherTarget{target}, TimeMs: p.node.Now().UnixMilli()}
+	if _, _, e := p.node.Do(ctx, &internalv1.Command{Command: &internalv1.Command_AssignPublishers{AssignPublishers: c}}); e != nil {
+		p.log.Debug("a program's sink was not moved to this node", "sink", d.SinkID, "err", e.Message)
+	}
+}

@@ -1,0 +1,131 @@
+package output
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"io"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/raftstore/keyed"
+	"github.com/holdfast-io/holdfast/stateserver/link"
+	"github.com/holdfast-io/holdfast/stateserver/publish"
+	"github.com/holdfast-io/holdfast/stateserver/storage"
+)
+
+const (
+	// packEntries is how many entries must wait before any are packed.
+	packEntries = 32
+	// packBytes bounds a pack. An entry above half of that is not worth copying.
+	packBytes = 64 << 20
+	// indexEntryBytes is roughly what a unit adds to a pack's index.
+	indexEntryBytes = 100
+)
+
+// packAll packs the sink's waiting output as it piles up, until ctx ends (rule K6). It runs beside the publisher, which may be stuck.
+func (w *publication) packAll(ctx context.Context) {
+	pause := publish.NewPause(time.Second, publishPause)
+	for ctx.Err() == nil {
+		changed := w.Changed()
+		var entries []*holdfastv1.OutputUnit
+		w.p.node.Read(func(m *coordinator.Machine, _ *keyed.Store) { entries = m.Packable(w.key.job, w.key.sink) })
+		if entries = choosePack(entries); entries == nil {
+			select {
+			case <-changed:
+			case <-ctx.Done():
+			}
+		} else if err := w.pack(ctx, entries); err != nil && pause.Wait(ctx) == nil {
+			w.log.Info("waiting output was not packed", "err", err)
+		}
+	}
+}
+
+// choosePack returns the newest run of entries that is worth packing, or nil.
+func choosePack(entries []*holdfastv1.OutputUnit) []*holdfastv1.OutputUnit {
+	if len(entries) < packEntries {
+		return nil
+	}
+	for end := len(entries); end > 1; {
+		start, size := end, uint64(0)
+		for ; start > 0 && joinsPack(entries[start-1], size); start-- {
+			size += entries[start-1].Size + indexEntryBytes
+		}
+		if n := end - start; n >= packEntries/2 || n > 1 && (size > packBytes/2 || end < len(entries) && entries[end].Size > packBytes/2) {
+			return entries[start:end]
+		}
+		end = min(start, end-1)
+	}
+	return nil
+}
+
+// joinsPack reports whether an entry goes into a pack with the size bytes that follow it. A pack is copied again only into one that is at
+// least half as large again, so each byte is copied a logarithmic number of times.
+func joinsPack(u *holdfastv1.OutputUnit, size uint64) bool {
+	return u.Size <= packBytes/2 && size+u.Size <= packBytes && (u.Pack == nil || u.Size <= 2*size)
+}
+
+// pack copies entries into one file, and proposes it. A pack that the log refuses is collected as an orphan.
+func (w *publication) pack(ctx context.Context, entries []*holdfastv1.OutputUnit) error {
+	from, first, last := &unitStore{p: w.p, job: w.key.job, sink: w.key.sink}, entries[0], entries[len(entries)-1]
+	_, base, err := from.entry(last.CheckpointId)
+	if err != nil {
+		return err
+	}
+	dir, release, err := w.p.storage(ctx, base)
+	if err != nil {
+		return err
+	}
+	defer release()
+	file, err := storage.Create(ctx, dir, coordinator.PackFile(w.key.token, last.CheckpointId, link.RandomID()[:12]))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = file.Abort() }() // what is left is collected by age
+	pack, err := writePack(ctx, bufio.NewWriterSize(file, 256<<10), from, entries)
+	if err != nil {
+		return err
+	}
+	h, err := file.Commit()
+	if err != nil {
+		return err
+	}
+	_, records, _ := coordinator.Backlog(entries)
+	h.Tail = "" // the index has a hash of its own
+	return w.record(ctx, &internalv1.RecordSink{What: &internalv1.RecordSink_Packed{Packed: &holdfastv1.OutputUnit{
+		CheckpointId: last.CheckpointId, SequenceSha256: last.SequenceSha256, WatermarkMs: last.WatermarkMs, Prev: first.Prev, CompletedMs: first.CompletedMs,
+		Records: records, Size: uint64(h.Size), Sha256: h.SHA256[:], Content: storage.Handle{File: &h}.Proto(), Pack: pack,
+	}}})
+}
+
+// writePack writes the verified contents of the entries' units, and then their index.
+func writePack(ctx context.Context, to *bufio.Writer, from *unitStore, entries []*holdfastv1.OutputUnit) (*holdfastv1.Pack, error) {
+	var index holdfastv1.PackIndex
+	for _, e := range entries {
+		units, err := from.Unpack(ctx, unitOf(e))
+		if err != nil {
+			return nil, err
+		}
+		for _, u := range units {
+			sum := sha256.New()
+			if err := publish.Copy(ctx, io.MultiWriter(to, sum), from, u); err != nil {
+				return nil, err
+			}
+			index.Units = append(index.Units, &holdfastv1.OutputUnit{
+				CheckpointId: u.ID, Prev: u.Prev, Records: u.Records, Size: u.Size, Sha256: sum.Sum(nil), SequenceSha256: u.SequenceHash[:],
+				WatermarkMs: u.Watermark, CompletedMs: u.Completed.UnixMilli(),
+			})
+		}
+	}
+	raw, err := proto.Marshal(&index)
+	if err == nil {
+		_, err = to.Write(raw)
+	}
+	sum := sha256.Sum256(raw)
+	return &holdfastv1.Pack{Units: uint64(len(index.Units)), IndexSize: uint64(len(raw)), IndexSha256: sum[:]}, cmp.Or(err, to.Flush())
+}

@@ -1,0 +1,251 @@
+package publish
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/crashpoint"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/spool"
+)
+
+// nextRound says when the next round begins: now, or after [publisher.rest] with these arguments.
+type nextRound struct {
+	now    bool
+	atMost time.Duration
+	since  *Sequence
+}
+
+// round reads the marker and makes at most one commit (rules E8 to E13).
+func (p *publisher) round(ctx context.Context) (next nextRound, err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			p.log.Error("publishing panicked", "panic", r, "stack", string(debug.Stack()))
+			err = Problemf("the node failed while it published the output; its log has the details")
+		}
+	}()
+	s, ok := p.sequence()
+	if !ok {
+		return next, errOver
+	}
+	if len(s.Units) > 0 {
+		if err := At(ctx, crashpoint.UnitCompleted); err != nil {
+			return next, err
+		}
+	}
+	if f, ok := p.takeAhead(s); ok {
+		return p.act(ctx, s, f)
+	}
+	f, err := p.target.Marker(ctx, s)
+	if err != nil {
+		return next, err
+	}
+	if err := At(ctx, crashpoint.MarkerRead); err != nil {
+		return next, err
+	}
+	return p.act(ctx, s, f)
+}
+
+// takeAhead returns the marker that was read ahead, once, if it leads to publishing or resting. Any other decision needs a fresh marker.
+func (p *publisher) takeAhead(s Sequence) (Found, bool) {
+	f := p.ahead
+	if p.ahead = nil; f == nil {
+		return Found{}, false
+	}
+	d := decide(p.id, s, *f, false)
+	return *f, d.deed == publishUnits || d.deed == rest
+}
+
+// act does what follows from the marker, up to the first commit.
+func (p *publisher) act(ctx context.Context, s Sequence, f Found) (next nextRound, err error) {
+	for confirmed := false; err == nil; {
+		entries := s
+		if s, err = p.unpackNeeded(ctx, s, f); err != nil {
+			break
+		}
+		d := decide(p.id, s, f, confirmed)
+		if d.deed != confirm && d.deed != ask && asks(p.recorded(s)) {
+			p.tell(ctx, nil)
+		}
+		switch d.deed {
+		case rest:
+			p.idle(ctx, f)
+			return next, nil
+		case confirm:
+			s, err = p.confirm(ctx, f)
+			confirmed = true
+		case ask:
+			err = &askError{d.problem, entries}
+		case recordOpened:
+			s.Opened, err = true, p.recordOpened(ctx)
+		case recordPublished:
+			if err = p.recordPublished(ctx, d.marker.N); err == nil && s.Border > 0 && d.marker.N >= s.Border {
+				err = errOver
+			}
+			s = s.published(d.marker.N)
+			s.Resolved = nil
+		case recordClosed:
+			err = p.recordClosed(ctx, entries, d.problem)
+		case mark:
+			return nextRound{now: true}, p.mark(ctx, f, d.marker)
+		case publishUnits:
+			due, wait := p.due(s)
+			if len(due) > 0 {
+				return nextRound{now: true}, p.publish(ctx, s, f, due)
+			}
+			p.idle(ctx, f)
+			return nextRound{atMost: wait, since: &entries}, nil
+		}
+	}
+	return next, err
+}
+
+// idle ends a round in which nothing is due.
+func (p *publisher) idle(ctx context.Context, f Found) {
+	p.tell(ctx, nil)
+	p.ahead = &f
+}
+
+// confirm returns the sequence as the leader has it. Unless other publishers are fenced, the marker may have moved in the meantime, so it
+// is read again (rule K3).
+func (p *publisher) confirm(ctx context.Context, f Found) (Sequence, error) {
+	s, ok, err := p.sink.Confirmed(ctx)
+	switch {
+	case err != nil:
+		return s, fmt.Errorf("ask the leader what is to be published: %w", err)
+	case !ok:
+		return s, errOver
+	}
+	if s = p.known(s); f.Version == "" {
+		return s, nil
+	}
+	again, err := p.target.Marker(ctx, s)
+	if err == nil && (again.Version != f.Version || (again.Doubt == nil) != (f.Doubt == nil)) {
+		err = ErrRetry
+	}
+	return s, err
+}
+
+// unpackNeeded unpacks the packs that a decision must look into: one that is partly published, and one that contains the marker's unit.
+func (p *publisher) unpackNeeded(ctx context.Context, s Sequence, f Found) (_ Sequence, err error) {
+	s.Units, err = p.unpack(ctx, s.Units, func(u Unit) bool {
+		return u.Prev < s.Published || f.Marker != nil && u.Prev < f.Marker.N && f.Marker.N <= u.ID
+	})
+	return s.published(s.Published), err
+}
+
+// unpack replaces the chosen packs by their units.
+func (p *publisher) unpack(ctx context.Context, entries []Unit, chosen func(Unit) bool) ([]Unit, error) {
+	units := make([]Unit, 0, len(entries))
+	for _, u := range entries {
+		if !u.Packed || !chosen(u) {
+			units = append(units, u)
+			continue
+		}
+		inside, err := p.sink.Unpack(ctx, u)
+		if err != nil {
+			return nil, &contentsError{u.ID, errors.Is(err, spool.ErrDamaged), err}
+		}
+		units = append(units, inside...)
+	}
+	return units, nil
+}
+
+// due returns the entries to commit now, or none and when to look again.
+func (p *publisher) due(s Sequence) ([]Unit, time.Duration) {
+	n, wait := p.target.Due(s.Units, s.Urgent || s.Border > 0 || p.culprit > s.Published)
+	return s.Units[:n], wait
+}
+
+// publish commits as many of the due units as the target takes at once, and records that (rules E7 and E12).
+func (p *publisher) publish(ctx context.Context, s Sequence, f Found, due []Unit) error {
+	units, err := p.unpack(ctx, due, func(u Unit) bool { return u.ID != p.culprit || u.ID == due[0].ID })
+	if err != nil {
+		p.culprit = unitOf(err)
+		return err
+	}
+	if i := slices.IndexFunc(units, func(u Unit) bool { return u.ID == p.culprit }); i >= 0 {
+		units = units[:max(i, 1)]
+	}
+	n, _ := p.target.Due(units, true) // a pack may be larger than a commit
+	last := units[n-1]
+	out := NewOutput(p.sink, units[:n])
+	out.discarded, out.tolerance, out.Last = s.Discarded, p.tolerance, s.Finished && last.ID == s.Units[len(s.Units)-1].ID && s.Border == 0
+	if err := p.target.Commit(ctx, f, markerOf(last), out); err != nil {
+		p.culprit = cmp.Or(unitOf(err), p.culprit)
+		return err
+	}
+	if err := At(ctx, crashpoint.CommitAnswered); err != nil {
+		return err
+	}
+	p.tolerance.committed(out, time.Now())
+	p.sink.Count(uint64(len(out.rejected)), out.DroppedFields)
+	if err := p.recordPublished(ctx, last.ID); err != nil {
+		return err
+	}
+	p.tell(ctx, nil)
+	return nil
+}
+
+// mark commits a marker without output.
+func (p *publisher) mark(ctx context.Context, f Found, m Marker) error {
+	switch err := p.target.Commit(ctx, f, m, NewOutput(p.sink, nil)); {
+	case err != nil:
+		return err
+	case m.Closed:
+		return At(ctx, crashpoint.ClosedWritten)
+	case m.N == 0:
+		return At(ctx, crashpoint.BeginningWritten)
+	}
+	return nil
+}
+
+// recordClosed records that the sink is closed, which ends the assignment. The log refuses that for a running job, which gets the problem.
+func (p *publisher) recordClosed(ctx context.Context, s Sequence, problem *holdfastv1.Error) error {
+	switch err := p.sink.Closed(ctx); {
+	case err == nil, errors.Is(err, ErrNotCurrent):
+		return errOver
+	case s.Border > 0:
+		return fmt.Errorf("record that the sink is closed: %w", err)
+	}
+	return &askError{problem, s}
+}
+
+// askError ends a round with a question.
+type askError struct {
+	problem  *holdfastv1.Error
+	sequence Sequence
+}
+
+func (e *askError) Error() string { return e.problem.GetMessage() }
+
+// recorded returns the problem that the log has, as far as is known here.
+func (p *publisher) recorded(s Sequence) *holdfastv1.Error {
+	if p.answered {
+		return p.problem
+	}
+	return s.Problem
+}
+
+func (p *publisher) recordOpened(ctx context.Context) error {
+	if err := p.sink.Opened(ctx); err != nil {
+		return fmt.Errorf("record that the sink is opened: %w", err)
+	}
+	p.opened = true
+	p.untold = p.untold || p.problem != nil
+	return At(ctx, crashpoint.OpenedRecorded)
+}
+
+func (p *publisher) recordPublished(ctx context.Context, n uint64) error {
+	if err := p.sink.Published(ctx, n); err != nil {
+		return fmt.Errorf("record that checkpoint %d is published: %w", n, err)
+	}
+	p.done = max(p.done, n)
+	p.untold = p.untold || p.problem != nil
+	return At(ctx, crashpoint.PublishedRecorded)
+}

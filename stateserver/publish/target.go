@@ -1,0 +1,45 @@
+package publish
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// Target is where the output of one sink id goes. One goroutine uses it, but zombies elsewhere may use the same place at the same time.
+type Target interface {
+	// Marker completes whatever an earlier commit has decided, and then reads the marker.
+	Marker(ctx context.Context, s Sequence) (Found, error)
+	// Due returns how many of the waiting units to commit now, or 0 and when to ask again. If urgent is set, it returns at least 1.
+	Due(waiting []Unit, urgent bool) (units int, wait time.Duration)
+	// Commit writes the output, which may have no units, and the next marker: both or neither, and only if the marker is still the expected
+	// one (rule K2). Otherwise it returns [ErrRetry]. After any other error the outcome is unknown. Each call follows a call of Marker.
+	Commit(ctx context.Context, expected Found, next Marker, out *Output) error
+	// Close releases the target's connections.
+	Close()
+}
+
+// ErrRetry ends a round without a problem, so that the next round reads the marker again.
+var ErrRetry = errors.New("the marker must be read again")
+
+// Found is the result of reading a marker.
+type Found struct {
+	// Marker is nil if the target has none.
+	Marker *Marker
+	// Doubt says why a person must decide what the target has.
+	Doubt error
+	// Version changes with every commit. It is empty if the target has fenced all other publishers instead (rule E8).
+	Version string
+	// MayExpire is set if the target deletes unused markers by itself (rule E13).
+	MayExpire bool
+}
+
+// Fitting returns how many of the first units fit into a commit of this many bytes; at least 1.
+func Fitting(units []Unit, bytes uint64) int {
+	n, size := 1, units[0].Size
+	for n < len(units) && units[n].Prev == units[n-1].ID && size+units[n].Size <= bytes {
+		size += units[n].Size
+		n++
+	}
+	return n
+}
