@@ -186,6 +186,16 @@ func (c *Cluster) CheckpointDir(name string) string { return checkpointRoot(c.di
 // checkpointRoot returns the root that nodes allow.
 func checkpointRoot(dir string) string { return "file://" + filepath.Join(dir, "checkpoints") }
 
+// FilesDir returns the path of the directory in which jobs may read and write files. Processes need Options.Files.
+func (c *Cluster) FilesDir() string {
+	if err := os.MkdirAll(filesDir(c.dir), 0o700); err != nil {
+		c.t.Fatal(err)
+	}
+	return filesDir(c.dir)
+}
+
+func filesDir(dir string) string { return filepath.Join(dir, "files") }
+
 // Dir returns the cluster's directory: data of the nodes, and their logs.
 func (c *Cluster) Dir() string { return c.dir }
 

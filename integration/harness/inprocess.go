@@ -42,6 +42,8 @@ type Options struct {
 	// Env are more variables of processes, Flags more flags of them, and Roots more directories below which
 	// checkpoints of theirs may go.
 	Env, Flags, Roots []string
+	// Files is for processes, of which earlier releases lack the flag: it lets jobs use Cluster.FilesDir.
+	Files bool
 	// Tune changes the configuration of a node in process before each start;
 	// processes run with the configuration that users get.
 	Tune func(n Node, cfg *daemon.Config)
@@ -131,6 +133,7 @@ func (b *inProcess) config(n Node, initialCluster string, log *os.File) daemon.C
 	}
 	cfg.MetricsListen, cfg.KeepState = "127.0.0.1:0", b.keepState
 	cfg.AllowedRoots = []string{checkpointRoot(b.dir)}
+	cfg.Connector.AllowedRoots = "file://" + filesDir(b.dir)
 	if b.security != nil {
 		cfg.TLS = b.security.config(n.Name)
 	}

@@ -28,7 +28,7 @@ func Processes(t testing.TB, o Options) *Cluster {
 		env = append(env, fmt.Sprintf("HOLDFAST_STATE_KEEP_ENDED=%d ms", o.KeepState.Milliseconds()))
 	}
 	c := newCluster(t, o, func(c *Cluster) Backend {
-		return &processes{binary: binary, builds: map[int]string{}, dir: c.dir, security: c.security, flags: o.flags(), env: append(env, o.Env...), running: map[int]*Process{}, roots: o.Roots, dataLimit: o.DataLimit}
+		return &processes{binary: binary, builds: map[int]string{}, dir: c.dir, security: c.security, flags: o.flags(), env: append(env, o.Env...), running: map[int]*Process{}, roots: o.Roots, files: o.Files, dataLimit: o.DataLimit}
 	})
 	c.SessionTimeout, c.ElectionTimeout = 15*time.Second, raftstore.DefaultConfig().HeartbeatTimeout
 	if o.SessionTimeout > 0 {
@@ -57,6 +57,7 @@ func (o Options) program() string {
 
 // processes runs nodes as child processes.
 type processes struct {
+	files       bool
 	binary, dir string
 	security    *Security
 	flags, env  []string
@@ -86,6 +87,9 @@ func (b *processes) Start(n Node, initialCluster string) error {
 		flags = append(slices.Clone(flags), b.security.flags(n.Name)...)
 	}
 	path, args := withDataLimit(b.dataLimit, b.build(n))
+	if b.files {
+		args = append(args, "--connector-allowed-roots", "file://"+filesDir(b.dir))
+	}
 	p, err := Spawn(Command{
 		Path: path, Env: b.env,
 		Args: append(append(args,
@@ -264,6 +268,9 @@ const ChaosOperator = "holdfast-chaos-operator"
 // TimeOperator has the programs of integration/eventtime.
 const TimeOperator = "holdfast-time-operator"
 
+// SourcesOperator counts the rows of files, or of a source with a cursor.
+const SourcesOperator = "holdfast-sources-operator"
+
 // PaymentsOperator has the two programs in Go of a job of three.
 const PaymentsOperator = "holdfast-payments-operator"
 
@@ -285,6 +292,7 @@ var programs = map[string]program{
 	ChaosOperator:                 {pkg: "./integration/chaos/operator", tags: "crashpoints", unshipped: true},
 	TimeOperator:                  {pkg: "./integration/eventtime/operator", unshipped: true},
 	PaymentsOperator:              {pkg: "./integration/e2e/payments", unshipped: true},
+	SourcesOperator:               {pkg: "./integration/e2e/sources", unshipped: true},
 	Interpreter:                   {pkg: "./integration/generated/interpreters/go", unshipped: true},
 	NextBuild:                     {pkg: "./cmd/holdfastd", patch: "next-release"},
 	CustomBuild:                   {pkg: "./stateserver/backend/example/holdfastd-bolt", unshipped: true},

@@ -33,10 +33,11 @@ const job = "job"
 
 func newRig(t *testing.T) *rig {
 	t.Parallel()
-	r := &rig{t: t, dir: t.TempDir()}
+	r := &rig{t: t}
 	r.cluster = harness.InProcess(t, harness.Options{Size: 1, KeepState: time.Hour, Tune: func(_ harness.Node, cfg *daemon.Config) {
 		cfg.SessionTimeout = 20 * time.Second
 	}})
+	r.dir = r.cluster.FilesDir()
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("the program's log:\n%s", r.log)

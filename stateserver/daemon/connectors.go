@@ -3,6 +3,7 @@ package daemon
 import (
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/connector/filesystem/filesource"
 	"github.com/holdfast-io/holdfast/stateserver/connector/kafka"
 	"github.com/holdfast-io/holdfast/stateserver/connector/program"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
@@ -13,7 +14,7 @@ func newConnectors(env *connector.Env, delivery *program.Sink) *connector.Table 
 	return &connector.Table{
 		Env: env,
 
-		Sources: map[string]connector.Source{},
+		Sources: map[string]connector.Source{coordinator.FilesystemConnector: filesource.Connector{}},
 
 		Sinks: map[string]connector.Sink{
 			coordinator.KafkaConnector:   kafka.NewSink(),

@@ -15,11 +15,13 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/engine/job"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
 )
 
 // Node is the runner's view of its node. Each ctx derives from the context of a program's stream, and the node acts with that
@@ -36,6 +38,9 @@ type Node interface {
 	//
 	// A gRPC status if the job may not use a secret, and another error if the node does not have it.
 	Secrets(ctx context.Context, job string, properties map[string]string) (map[string]string, error)
+	// Source returns a source of one of the node's connectors. Its errors are a gRPC status if the job may not use the source's places,
+	// and another error if the specification is invalid.
+	Source(ctx context.Context, job string, spec connector.Spec) (source.Source, error)
 }
 
 // Config holds the runner's settings.

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/rounds"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
 )
 
 // source adds step i, which is a source of any kind.
@@ -41,11 +42,27 @@ func (b *planner) sourceOf(i int, s *simplev1.Step, uid string) (source.Source, 
 		return b.kafkaSource(kind.KafkaSource)
 	case *simplev1.Step_GivenSource:
 		return newGiven(kind.GivenSource.GetRecords())
+	case *simplev1.Step_ConnectorSource:
+		return b.connectorSource(kind.ConnectorSource)
 	case *simplev1.Step_ProgramSource:
 		return b.programSource(i, uid, kind.ProgramSource)
 	}
 	return nil, errors.New("the step must be a source")
 }
+
+func (b *planner) connectorSource(c *simplev1.ConnectorSource) (source.Source, error) {
+	src, err := b.session.cfg.Node().Source(b.session.ctx, b.job, connector.Spec{Connector: c.GetConnector(), Topics: c.GetPaths(), Properties: c.GetProperties()})
+	if stateful, ok := src.(source.Stateful); ok && c.GetWatermarks() != nil {
+		src = ordered{stateful}
+	}
+	return src, err
+}
+
+// ordered is a source for which the program has set watermarks, and so has promised an order.
+type ordered struct{ source.Stateful }
+
+// HoldsTime implements source.Stateful.
+func (ordered) HoldsTime() bool { return false }
 
 // withTimestamps reports whether a step is a source whose functions get its timestamps.
 func withTimestamps(s *simplev1.Step) bool {

@@ -83,7 +83,7 @@ func (e *Environment) runWithSources(ctx context.Context, spec *holdfastv1.JobSp
 	err := e.runSlots(ctx, spec, e.Nodes, r, max(streams-int(plan.GetSubmitted().GetSlots()), 1))
 	cancel()
 	if f, ok := errors.AsType[*slot.FatalError](<-refused); ok && errors.Is(err, context.Canceled) {
-		return refusedError("run on the nodes the sources of", spec.GetName(), f)
+		return refusedError("run the sources of", spec.GetName(), f)
 	}
 	return err
 }

@@ -46,6 +46,9 @@ type reporter struct {
 func (r *reporter) beside(ctx context.Context, work func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+	if r.boundedFiles {
+		r.retryInput(ctx)
+	}
 	go func() { cancel(r.run(ctx)) }()
 	err := work(ctx)
 	if obstacle, ok := errors.AsType[*obstacleError](context.Cause(ctx)); ok && errors.Is(err, context.Canceled) {

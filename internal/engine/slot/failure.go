@@ -54,7 +54,7 @@ func userFailure(err error) *failure {
 		reason = holdfastv1.ErrorReason_ERROR_REASON_VALUE_TOO_LARGE
 	case errors.As(err, new(*source.UnreadableError)): // another attempt would read the same, so the job is suspended
 		reason = holdfastv1.ErrorReason_ERROR_REASON_TOO_MANY_FAILED_RECORDS
-		err = fmt.Errorf("%w. Correct the input or the format, or set execution.record-errors.action to skip or dead-letter; then start the program again", err)
+		err = fmt.Errorf("%w. Correct the input or the format, or set execution.record-errors.action to skip or dead-letter; then start the program again, or run `holdfast resume`", err)
 	case errors.Is(err, ErrKeySpread): // rule 4.9
 		return &failure{
 			class: holdfastv1.FailureClass_FAILURE_CLASS_EXTERNAL, reason: holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE,

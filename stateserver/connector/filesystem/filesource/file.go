@@ -1,0 +1,110 @@
+package filesource
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"io"
+	"strings"
+	"sync"
+
+	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/storage"
+)
+
+// file is a file that a listing has found.
+type file struct {
+	storage.DataFile
+	env *connector.Env
+	// dir is the directory to which Name is relative, and url is for people.
+	dir, url string
+	id       fileID
+}
+
+// fileID is a hash of a file's URL.
+type fileID uint64
+
+func newFile(env *connector.Env, dir string, f storage.DataFile) *file {
+	url := storage.JoinURL(dir, f.Name)
+	return &file{DataFile: f, env: env, dir: dir, url: strings.ToValidUTF8(url, "?"), id: fileID(hash(url))}
+}
+
+func hash(s string) uint64 {
+	sum := sha256.Sum256([]byte(s))
+	return binary.BigEndian.Uint64(sum[:])
+}
+
+// content reads one version of a file. Consecutive reads share a request.
+type content struct {
+	ctx   context.Context
+	store storage.DataStore
+	file  storage.DataFile
+
+	mu sync.Mutex
+	// body is nil, or continues at offset.
+	body   io.ReadCloser
+	offset int64
+	// err is the store's last error. A format may report it as damage, which it is not.
+	err error
+}
+
+// ReadAt implements io.ReaderAt.
+func (c *content) ReadAt(p []byte, offset int64) (int, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	n := int(max(min(int64(len(p)), c.file.Size-offset), 0))
+	if offset < 0 {
+		return 0, errors.New("the file refers to a place before its start")
+	}
+	// A request may have timed out while the job was not taking records, so its error only leads to a new one.
+	if n > 0 && (c.body == nil || c.offset != offset || c.fill(p[:n]) != nil) {
+		if err := c.request(p[:n], offset); err != nil {
+			c.err = err
+			return 0, err
+		}
+	}
+	if n < len(p) {
+		return n, io.EOF
+	}
+	return n, nil
+}
+
+// request fills p with a new request.
+func (c *content) request(p []byte, offset int64) error {
+	c.closeBody()
+	body, err := c.store.Open(c.ctx, c.file, offset)
+	if err != nil {
+		return err
+	}
+	c.body, c.offset = body, offset
+	return c.fill(p)
+}
+
+func (c *content) fill(p []byte) error {
+	n, err := io.ReadFull(c.body, p)
+	if c.offset += int64(n); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return errors.New("the store sent fewer bytes than the file has")
+	}
+	return err
+}
+
+func (c *content) storeError() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.err
+}
+
+func (c *content) closeBody() {
+	if c.body != nil {
+		_ = c.body.Close() // it was only read
+		c.body = nil
+	}
+}
+
+func (c *content) close() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.closeBody()
+	_ = c.store.Close() // it was only read
+}

@@ -1,0 +1,117 @@
+package filesource
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+)
+
+const (
+	// rememberedDays is how long a finished file is remembered after it has vanished.
+	rememberedDays = 7
+	// cursorRoom is the part of a subtask's operator state that finished files leave free.
+	cursorRoom = 8 << 10
+)
+
+// list fills the queue with the reader's files that are not finished.
+func (r *reader) list(ctx context.Context) error {
+	found, most := map[fileID]*file{}, (r.options.StateBytes-cursorRoom)/entryBytes
+	for _, p := range r.paths {
+		err := p.list(ctx, func(f *file) error {
+			if f.Size > 0 && r.splitOf(f.id) >= 0 { // an empty file may be about to get its content
+				found[f.id] = f
+			}
+			if len(found) > most {
+				return fmt.Errorf("%w: a subtask can remember %d files, and this one has more; move finished files away, raise the parallelism, "+
+					"or use a state backend other than memory", source.ErrStateTooLarge, most)
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	r.listings++
+	if err := r.checkCursors(found); err != nil {
+		return err
+	}
+	r.forgetMissing(found, most-len(found))
+	r.enqueue(found)
+	if r.listings == 1 && r.bounded() && len(found) > len(r.queue) {
+		r.options.Logger.Info("files that the job has already read are not read again; `holdfast run --fresh` starts from scratch", "files", len(found)-len(r.queue))
+	}
+	r.updateEnds()
+	return nil
+}
+
+// checkCursors reports a gap if a file has vanished of which a part has been read.
+func (r *reader) checkCursors(found map[fileID]*file) error {
+	for id, c := range r.cursors {
+		if found[id] != nil {
+			continue
+		}
+		if err := r.gap(id, gapChanged, c.URL+" has vanished before all of it was read"); err != nil {
+			return err
+		}
+		delete(r.cursors, id)
+		r.finished.set(id, finished{version: uint16(hash(c.Version))})
+	}
+	return nil
+}
+
+// forgetMissing forgets finished files a week after they have vanished. If there is no room for all, the oldest go sooner.
+func (r *reader) forgetMissing(found map[fileID]*file, room int) {
+	today, byID := uint16(r.now().Unix()/(24*3600)), r.finished.byID
+	var missing []fileID
+	for id, f := range byID {
+		if found[id] != nil {
+			continue
+		}
+		if missing = append(missing, id); f.missingSince == 0 {
+			r.finished.set(id, finished{f.version, today})
+		}
+	}
+	slices.SortFunc(missing, func(a, b fileID) int { return int(byID[b].missingSince) - int(byID[a].missingSince) })
+	for i, id := range missing {
+		if i >= room || byID[id].missingSince+rememberedDays < today {
+			r.finished.forget(id)
+		}
+	}
+}
+
+// enqueue puts the new files into the queue, in the order of their names, and reports finished files that have changed.
+func (r *reader) enqueue(found map[fileID]*file) {
+	var changed []string
+	for id, f := range found {
+		was, done := r.finished.byID[id]
+		if !done {
+			r.queue = append(r.queue, f)
+			continue
+		}
+		version := uint16(hash(f.Version))
+		if r.finished.set(id, finished{version: version}); version != was.version {
+			changed = append(changed, f.url)
+		}
+	}
+	slices.SortFunc(r.queue, func(a, b *file) int { return strings.Compare(a.url, b.url) })
+	if len(changed) > 0 {
+		r.options.Notice("file-changed", fmt.Sprintf("%s has changed after it was read, and is not read again (changed files: %d). "+
+			"Put new rows into a new file, and give that its name only when it is complete", slices.Min(changed), len(changed)))
+	}
+}
+
+// updateEnds sets the end of each split to its offset plus the unread bytes of its files.
+func (r *reader) updateEnds() {
+	ends := slices.Clone(r.offsets)
+	for _, f := range r.queue {
+		if ends[r.splitOf(f.id)] += f.Size; r.cursors[f.id] != nil {
+			ends[r.splitOf(f.id)] -= min(r.cursors[f.id].Bytes, f.Size)
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.ends = ends
+}

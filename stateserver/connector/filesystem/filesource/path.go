@@ -1,0 +1,110 @@
+package filesource
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/storage"
+)
+
+const maxPathBytes = 2048
+
+// path is one of the paths of a source. Without a wildcard it may name a file or a directory, which only a listing can tell.
+type path struct {
+	env *connector.Env
+	// dir is the directory to list, or empty. If pattern is not nil, it selects names below dir, which have at most depth elements unless
+	// that is 0.
+	dir     string
+	pattern *regexp.Regexp
+	depth   int
+	// parent and name are set if the path may be a single file.
+	parent, name string
+}
+
+func parsePath(url string, env *connector.Env) (path, error) {
+	p := path{env: env}
+	if len(url) > maxPathBytes {
+		return p, fmt.Errorf("a path may have at most %d bytes, got %d", maxPathBytes, len(url))
+	}
+	if wild := strings.IndexAny(url, "*?"); wild >= 0 {
+		at := strings.LastIndexByte(url[:wild], '/') + 1
+		dir, err := env.CheckDirectory(cmp.Or(url[:at], url))
+		if err != nil {
+			return p, err
+		}
+		if p.dir = dir.String(); !strings.Contains(url[at:], "**") {
+			p.depth = strings.Count(url[at:], "/") + 1
+		}
+		p.pattern, err = regexp.Compile("(?s)^" + wildcards.Replace(regexp.QuoteMeta(url[at:])) + "$")
+		return p, err
+	}
+	at := strings.LastIndexByte(url, '/') + 1
+	if parent, err := env.CheckDirectory(url[:at]); err == nil && at < len(url) && url[at] != '.' {
+		p.parent, p.name = parent.String(), url[at:]
+	}
+	dir, err := env.CheckDirectory(url)
+	if err == nil {
+		p.dir = dir.String()
+	} else if p.name == "" { // a file's name may have characters that a directory's may not
+		return p, err
+	}
+	return p, nil
+}
+
+// wildcards turns a pattern that regexp.QuoteMeta has quoted into a regular expression.
+var wildcards = strings.NewReplacer(`\*\*/`, `(?:.*/)?`, `\*\*`, `.*`, `\*`, `[^/]*`, `\?`, `[^/]`)
+
+// place returns the URL for which a job needs a grant.
+func (p path) place() string {
+	if p.dir == "" {
+		return storage.JoinURL(p.parent, p.name)
+	}
+	return strings.TrimSuffix(p.dir, "/") + "/"
+}
+
+// list calls take with each file of the path, until take returns an error.
+func (p path) list(ctx context.Context, take func(*file) error) error {
+	if p.name != "" {
+		switch f, err := p.stat(ctx); {
+		case err == nil:
+			return take(newFile(p.env, p.parent, f))
+		case !errors.Is(err, storage.ErrNotFound):
+			return err
+		case p.dir == "":
+			return nil
+		}
+	}
+	store, err := p.env.OpenDirectory(p.dir)
+	if err != nil {
+		return err
+	}
+	defer store.Close()
+	for f, err := range store.List(ctx, "", p.depth) {
+		if err == nil && (p.pattern == nil || p.pattern.MatchString(f.Name)) {
+			err = take(newFile(p.env, p.dir, f))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p path) stat(ctx context.Context) (storage.DataFile, error) {
+	store, err := p.env.OpenDirectory(p.parent)
+	if err != nil {
+		return storage.DataFile{}, err
+	}
+	defer store.Close()
+	return store.Stat(ctx, p.name)
+}
+
+// isLasting reports whether an error of a store stays until a person acts.
+func isLasting(err error) bool {
+	return errors.Is(err, storage.ErrNotFound) || errors.Is(err, storage.ErrAccessDenied)
+}

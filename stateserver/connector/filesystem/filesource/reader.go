@@ -1,0 +1,211 @@
+package filesource
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/rows"
+	"github.com/holdfast-io/holdfast/stateserver/storage"
+)
+
+const (
+	// batchBytes ends a batch, and pollWait is the longest that Poll waits for the next listing.
+	batchBytes = 1 << 20
+	pollWait   = 100 * time.Millisecond
+)
+
+// reader reads the files of some splits, one file at a time.
+type reader struct {
+	*fileSource
+	options   source.OpenOptions
+	converter *rows.Converter
+	// indexOf has the index in options.Splits for each partition of the reader, and offsets count the bytes read of each split.
+	indexOf map[uint32]int
+	offsets []int64
+
+	finished finishedFiles
+	cursors  map[fileID]*cursor
+
+	// queue has the files to read. content and rows belong to the first one, and are nil until that is opened.
+	queue   []*file
+	content *content
+	rows    rows.Reader
+
+	listings    int
+	nextListing time.Time
+
+	// mu guards ends, which are -1 before the first listing.
+	mu   sync.Mutex
+	ends []int64
+}
+
+// splitOf returns the index of a file's split, or -1 if another reader has that split.
+func (r *reader) splitOf(id fileID) int {
+	if i, own := r.indexOf[uint32(id%fileID(r.Splits))]; own {
+		return i
+	}
+	return -1
+}
+
+// Poll implements source.Reader. The records of a batch come from one file.
+func (r *reader) Poll(ctx context.Context, b *source.Batch, limit int) error {
+	if len(r.queue) == 0 {
+		return r.findFiles(ctx)
+	}
+	f := r.queue[0]
+	var err error
+	if r.rows == nil {
+		err = r.open(ctx, f)
+	}
+	if err == nil {
+		err = r.read(f, b, limit)
+	}
+	if err == nil {
+		c := r.cursors[f.id]
+		c.Position = r.rows.AppendPosition(c.Position[:0])
+		r.advance(f, min(r.rows.Consumed(), f.Size-1)) // the split is not at its end before the last row
+		return nil
+	}
+	return r.leave(f, err)
+}
+
+// findFiles lists the files, if that is due.
+func (r *reader) findFiles(ctx context.Context) error {
+	if wait := r.nextListing.Sub(r.now()); wait > 0 {
+		select {
+		case <-time.After(min(wait, pollWait)):
+		case <-ctx.Done():
+		}
+		return nil
+	}
+	if !r.bounded() { // all subtasks look at the same moments, so that none moves event time past the files of another
+		r.nextListing = r.now().Truncate(r.Watch).Add(r.Watch)
+	}
+	if err := r.list(ctx); err != nil {
+		return storeFailure(err)
+	}
+	if r.bounded() && len(r.queue) == 0 {
+		return io.EOF
+	}
+	return nil
+}
+
+// open starts to read a file, from its cursor if it has one.
+func (r *reader) open(ctx context.Context, f *file) error {
+	store, err := f.env.OpenDirectory(f.dir)
+	if err != nil {
+		return err
+	}
+	r.content = &content{ctx: ctx, store: store, file: f.DataFile}
+	c := cmp.Or(r.cursors[f.id], &cursor{ID: f.id, URL: f.url, Version: f.Version})
+	if r.cursors[f.id] = c; c.Version != f.Version {
+		return storage.ErrChanged
+	}
+	opened, err := r.format.NewReader(rows.File{ReaderAt: r.content, Name: f.url, Size: f.Size}, c.Position)
+	if err == nil {
+		r.rows = opened
+	}
+	return err
+}
+
+// read appends rows of the open file. Its errors are those of rows.Reader.
+func (r *reader) read(f *file, b *source.Batch, limit int) error {
+	e, c := source.Entry{Split: r.splitOf(f.id), LeaderEpoch: -1}, r.cursors[f.id]
+	for b.Len() < limit && b.Bytes() < batchBytes {
+		var err error
+		if e.Value, err = r.rows.Next(); err != nil {
+			failed, ok := errors.AsType[*rows.FailedRecord](err)
+			if !ok {
+				return err
+			}
+			e.Value, e.TimestampMillis, err = failed.Raw, 0, failed.Err
+		} else if r.EventTime != "" {
+			e.TimestampMillis, err = r.converter.EventTime(e.Value, r.EventTime)
+		}
+		at := r.rows.Place()
+		if e.Offset = at.Number; b.Len() == 0 {
+			b.SetFile(source.File{URL: f.url, Rows: at.Unit == "row"})
+			c.Position = r.rows.AppendPosition(c.Position[:0]) // from now on, a change of the file is a gap
+		}
+		if err != nil {
+			b.AppendUnreadable(e, err)
+		} else {
+			b.Append(e)
+		}
+	}
+	return nil
+}
+
+// advance notes that so many bytes of a file have been read.
+func (r *reader) advance(f *file, bytes int64) {
+	if c := r.cursors[f.id]; bytes > c.Bytes {
+		r.offsets[r.splitOf(f.id)] += bytes - c.Bytes
+		c.Bytes = bytes
+	}
+}
+
+// leave takes the current file out of the queue after its end, or after an error that does not end the attempt.
+func (r *reader) leave(f *file, cause error) (err error) {
+	if r.content == nil {
+		return storeFailure(cause)
+	}
+	ofStore, done := r.content.storeError(), true
+	switch cause = cmp.Or(ofStore, cause); {
+	case errors.Is(cause, storage.ErrChanged) || errors.Is(cause, storage.ErrNotFound):
+		if done = r.cursors[f.id].Position != nil; done { // else the next listing finds the new version
+			err = r.gap(f.id, gapChanged, f.url+" has changed or vanished before all of it was read")
+		}
+	case ofStore != nil:
+		err = storeFailure(fmt.Errorf("read %s: %w", f.url, cause))
+	case errors.As(cause, new(*rows.DamagedFile)):
+		err = r.gap(f.id, gapDamaged, cause.Error())
+	case !errors.Is(cause, io.EOF):
+		err = &source.UnreadableError{Reason: f.url + " does not fit the format: " + strings.TrimPrefix(cause.Error(), f.url+": ")}
+	}
+	if err != nil {
+		return err
+	}
+	if r.advance(f, f.Size); done {
+		r.finished.set(f.id, finished{version: uint16(hash(f.Version))})
+	}
+	delete(r.cursors, f.id)
+	r.queue[0], r.queue = nil, r.queue[1:]
+	return r.Close()
+}
+
+// Positions implements source.Reader.
+func (r *reader) Positions(dst []source.Position) []source.Position {
+	for _, offset := range r.offsets {
+		dst = append(dst, source.Position{NextOffset: offset, LeaderEpoch: -1})
+	}
+	return dst
+}
+
+// HighWatermarks implements source.HighWatermarker.
+func (r *reader) HighWatermarks(dst []int64) []int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return append(dst, r.ends...)
+}
+
+// CommitForDisplay implements source.Reader.
+func (r *reader) CommitForDisplay([]source.Position) {}
+
+// Close implements source.Reader. It closes the current file.
+func (r *reader) Close() error {
+	if r.rows != nil {
+		r.rows.Close()
+	}
+	if r.content != nil {
+		r.content.close()
+	}
+	r.rows, r.content = nil, nil
+	return nil
+}
