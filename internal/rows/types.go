@@ -9,8 +9,10 @@ import (
 
 // Limits on input. They are checked before memory is taken.
 const (
-	MaxRecord = 16 << 20 // bytes of one record, unpacked
-	MaxDepth  = 100      // levels of nesting
+	MaxRecord  = 16 << 20 // bytes of one record, unpacked
+	MaxDepth   = 100      // levels of nesting
+	MaxSchema  = 1 << 20  // bytes of one schema
+	MaxSchemas = 10_000   // schemas that one reader caches
 )
 
 // Kind is a type without its parameters.

@@ -1,0 +1,283 @@
+package avro
+
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
+)
+
+var (
+	errShort = rows.Reject("the message ends before its Avro schema does")
+	errLong  = rows.Reject("the message continues after its Avro schema ends")
+	errRange = rows.Reject("a number in the message is out of range for its Avro schema")
+)
+
+// decode consumes one value of the decoder's input and appends its JSON.
+type decode func(dst []byte) ([]byte, error)
+
+type decoder struct {
+	in      []byte
+	short   bool // the input has ended too early; reads give zero since
+	depth   int
+	skipped int // bytes of JSON that the reader has no field for
+	checker rows.Checker
+
+	records  map[[2]*node]*decode
+	defaults defaults
+}
+
+// Decoder returns a function from payloads of the schema to rows. If reader is not nil, the rows follow that schema,
+// by Avro's rules of resolution. A value that cannot be resolved is a *rows.Mismatch.
+func (s *Schema) Decoder(reader *Schema) rows.Transcoder {
+	d := &decoder{records: map[[2]*node]*decode{}}
+	root, target := s.root, cmp.Or(reader, s).root
+	value := d.compile(root, target)
+	if root.Type == "record" && target.Type == "record" { // as in Java, the outermost names need not match
+		value = d.record(root, target)
+	}
+	return func(dst, payload []byte) ([]byte, error) {
+		if root.Type == "bytes" && !root.isDecimal() { // Confluent's serializers write no length then
+			return rows.AppendBytes(dst, payload), nil
+		}
+		d.in, d.short, d.depth, d.skipped = payload, false, 0, 0
+		dst, err := value(dst)
+		if d.short {
+			err = errShort
+		} else if err == nil && len(d.in) > 0 {
+			err = errLong
+		}
+		return dst, err
+	}
+}
+
+func (d *decoder) long() int64 {
+	v, n := binary.Varint(d.in)
+	if n <= 0 {
+		d.short = true
+		return 0
+	}
+	d.in = d.in[n:]
+	return v
+}
+
+func (d *decoder) take(n int64) []byte {
+	if uint64(n) > uint64(len(d.in)) {
+		d.short = true
+		return nil
+	}
+	taken := d.in[:n]
+	d.in = d.in[n:]
+	return taken
+}
+
+// withinLimits ends loops whose count is not backed by input, such as an array of a billion nulls.
+func (d *decoder) withinLimits(dst []byte) error {
+	switch {
+	case d.short:
+		return errShort
+	case d.depth > rows.MaxDepth:
+		return rows.ErrTooDeep
+	case len(dst)+d.skipped > rows.MaxRecord:
+		return rows.ErrTooLarge
+	}
+	return nil
+}
+
+func failing(err error) decode { return func(dst []byte) ([]byte, error) { return dst, err } }
+
+func constant(text []byte) decode {
+	return func(dst []byte) ([]byte, error) { return append(dst, text...), nil }
+}
+
+var promotions = map[string][]string{
+	"int": {"long", "float", "double"}, "long": {"float", "double"}, "float": {"double"}, "string": {"bytes"}, "bytes": {"string"},
+}
+
+// readableAs reports whether a value that was written as n can be read as r, by their outermost level.
+func (n *node) readableAs(r *node) bool {
+	if n.Type != r.Type {
+		return slices.Contains(promotions[n.Type], r.Type)
+	}
+	same := func(name string) bool { return shortName(name) == shortName(n.name) }
+	return n.Size == r.Size && (same(r.name) || slices.ContainsFunc(r.Aliases, same))
+}
+
+func (d *decoder) compile(w, r *node) decode {
+	switch {
+	case w.Type == "union":
+		branches := make([]decode, len(w.children))
+		for i, branch := range w.children {
+			branches[i] = d.compile(branch, r)
+		}
+		return d.choice(branches)
+	case r.Type == "union":
+		return d.branch(w, r)
+	case !w.readableAs(r):
+		return failing(rows.Mismatched("the message has %s, but registry.schema has %s", w.name, r.name))
+	case w.isVariableDecimal():
+		return func(dst []byte) ([]byte, error) {
+			scale := d.long()
+			return rows.AppendBinaryDecimal(dst, d.take(d.long()), int(scale))
+		}
+	case w.Type == "record":
+		return d.record(w, r)
+	case w.Type == "array":
+		return d.blocks("[]", d.compile(w.children[0], r.children[0]))
+	case w.Type == "map":
+		return d.entries(d.compile(w.children[0], r.children[0]))
+	case w.Type == "enum":
+		return d.enum(w, r)
+	}
+	return d.scalar(w, r)
+}
+
+// choice reads an index, and continues with that function.
+func (d *decoder) choice(options []decode) decode {
+	return func(dst []byte) ([]byte, error) {
+		if i := d.long(); uint64(i) < uint64(len(options)) {
+			return options[i](dst)
+		}
+		return dst, errRange
+	}
+}
+
+func (d *decoder) branch(w, union *node) decode {
+	i := slices.IndexFunc(union.children, func(r *node) bool { return r.name == w.name })
+	if i < 0 {
+		if i = slices.IndexFunc(union.children, w.readableAs); i < 0 {
+			return failing(rows.Mismatched("the message has %s, which the union of registry.schema lacks", w.name))
+		}
+	}
+	value := d.compile(w, union.children[i])
+	if w.isNull() || !union.isTagged() {
+		return value
+	}
+	return d.object([]field{{union.children[i].name, rows.Label(union.children[i].name), value}})
+}
+
+func (d *decoder) enum(w, r *node) decode {
+	known := map[string]bool{}
+	for _, symbol := range r.Symbols {
+		known[symbol] = true
+	}
+	var symbols []decode
+	for _, symbol := range w.Symbols {
+		switch {
+		case known[symbol]:
+			symbols = append(symbols, constant(rows.Quote(symbol)))
+		case r.HasEnumDefault:
+			symbols = append(symbols, constant(rows.Quote(r.EnumDefault)))
+		default:
+			symbols = append(symbols, failing(rows.Mismatched("the enum %s of registry.schema lacks a symbol, and has no default", r.name)))
+		}
+	}
+	return d.choice(symbols)
+}
+
+type field struct {
+	name  string
+	label []byte // nil if the reader has no such field
+	value decode
+}
+
+func (d *decoder) record(w, r *node) decode {
+	if compiled := d.records[[2]*node{w, r}]; compiled != nil { // may still be in the making
+		return func(dst []byte) ([]byte, error) { return (*compiled)(dst) }
+	}
+	compiled := new(decode)
+	d.records[[2]*node{w, r}] = compiled
+	fields, written := make([]field, len(w.Fields)), map[string]int{}
+	for i, f := range w.Fields {
+		written[f.Name] = i
+	}
+	for j, f := range r.Fields {
+		names := append([]string{f.Name}, f.Aliases...)
+		if k := slices.IndexFunc(names, func(name string) bool { _, ok := written[name]; return ok }); k >= 0 {
+			i := written[names[k]]
+			fields[i] = field{f.Name, rows.Label(f.Name), d.compile(w.children[i], r.children[j])}
+		} else {
+			fields = append(fields, field{f.Name, rows.Label(f.Name), d.defaultOf(r, j)})
+		}
+	}
+	for i, child := range w.children {
+		if fields[i].value == nil {
+			fields[i] = field{w.Fields[i].Name, nil, d.compile(child, child)}
+		}
+	}
+	*compiled = d.object(fields)
+	return *compiled
+}
+
+func (d *decoder) defaultOf(record *node, i int) decode {
+	encoded, ok := d.defaults.of(record, i)
+	if !ok {
+		return failing(rows.Mismatched("the message lacks it; give it a default in registry.schema"))
+	}
+	value := d.compile(record.children[i], record.children[i])
+	return func(dst []byte) ([]byte, error) {
+		defer func(rest []byte) { d.in = rest }(d.in)
+		d.in = encoded
+		return value(dst)
+	}
+}
+
+func (d *decoder) object(fields []field) decode {
+	return func(dst []byte) (_ []byte, err error) {
+		d.depth++
+		if err := d.withinLimits(dst); err != nil {
+			return dst, err
+		}
+		dst = append(dst, '{')
+		for i := range fields {
+			f, start := &fields[i], len(dst)
+			if dst, err = f.value(append(dst, f.label...)); err != nil {
+				return dst, rows.InColumn(f.name, err)
+			}
+			if dst = append(dst, ','); f.label == nil {
+				d.skipped, dst = d.skipped+len(dst)-start, dst[:start]
+			}
+		}
+		d.depth--
+		return rows.Close(dst, '}'), nil
+	}
+}
+
+func (d *decoder) blocks(brackets string, item decode) decode {
+	return func(dst []byte) (_ []byte, err error) {
+		d.depth++
+		dst = append(dst, brackets[0])
+		for count := d.long(); count != 0; count = d.long() {
+			if count < 0 { // the block's size in bytes follows
+				count, _ = -count, d.long()
+			}
+			for range count {
+				if err = d.withinLimits(dst); err == nil {
+					dst, err = item(dst)
+				}
+				if dst = append(dst, ','); err != nil {
+					return dst, err
+				}
+			}
+		}
+		d.depth--
+		return rows.Close(dst, brackets[1]), nil
+	}
+}
+
+func (d *decoder) entries(value decode) decode {
+	entries := d.blocks("{}", func(dst []byte) (_ []byte, err error) {
+		if dst, err = rows.AppendText(dst, d.take(d.long())); err != nil {
+			return dst, err
+		}
+		return value(append(dst, ':'))
+	})
+	return func(dst []byte) ([]byte, error) {
+		out, err := entries(dst)
+		if err != nil || d.short {
+			return out, err
+		}
+		return out, d.checker.Check(out[len(dst):])
+	}
+}

@@ -1,0 +1,113 @@
+// Package debezium turns Debezium's envelopes into changes: {op, key, before, after, time}.
+package debezium
+
+import (
+	"crypto/md5"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
+)
+
+// Settings are the properties of Debezium formats.
+type Settings struct {
+	Placeholder string `key:"debezium.unavailable-value-placeholder" default:"__debezium_unavailable_value" doc:"The connector's unavailable.value.placeholder. A field with this value becomes absent."`
+}
+
+// Unwrapper makes changes. It is for one goroutine.
+type Unwrapper struct {
+	converter    rows.Converter
+	binder       *rows.Binder
+	placeholders []string
+}
+
+// NewUnwrapper returns an Unwrapper.
+func (s Settings) NewUnwrapper() *Unwrapper {
+	u := &Unwrapper{converter: rows.Converter{IgnoreUnknown: true}, placeholders: placeholders(s.Placeholder)}
+	u.binder = u.converter.NewBinder([]string{"op", "before", "after", "source", "ts_ms"})
+	return u
+}
+
+// placeholders returns the JSON that stands for an unchanged TOAST value in columns of text, bytes and hstore, and in
+// arrays of text, bytes, integers, times and UUIDs.
+func placeholders(placeholder string) []string {
+	if placeholder == "" {
+		return nil
+	}
+	raw := []byte(placeholder)
+	text, binary := string(rows.Quote(placeholder)), string(rows.AppendBytes(nil, raw))
+	id := md5.Sum(raw) // Java's UUID.nameUUIDFromBytes
+	id[6], id[8] = id[6]&0x0f|0x30, id[8]&0x3f|0x80
+	hstore := "{" + text + ":" + text + "}"
+	all := []string{
+		text, binary, hstore, string(rows.Quote(hstore)), "[" + text + "]", "[" + binary + "]",
+		strings.ReplaceAll(fmt.Sprint(raw), " ", ","), "[" + string(rows.AppendUUID(nil, id)) + "]",
+	}
+	for _, t := range rows.Temporals { // the decoder has taken those integers for times
+		times := []byte{'['}
+		for _, b := range raw {
+			times, _ = t.Append(times, int64(b)) // any byte is in range
+			times = append(times, ',')
+		}
+		all = append(all, string(rows.Close(times, ']')))
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// Append appends the change of an envelope with its key, which may be nil.
+func (u *Unwrapper) Append(dst, key, envelope []byte) ([]byte, error) {
+	v, err := u.binder.Bind(envelope)
+	if err != nil {
+		return dst, err
+	}
+	op, before, after := v[0], v[1], v[2]
+	switch string(op) {
+	case `"c"`, `"u"`, `"r"`:
+		if after.IsNull() {
+			return dst, rows.InColumn("after", rows.ErrNull)
+		}
+	case `"d"`:
+	case `"t"`:
+		return dst, rows.Reject("the table was truncated, which a change of one row cannot express")
+	default:
+		return dst, rows.Reject("expected a Debezium envelope whose op is c, u, d or r; read a topic with unwrapped rows without Debezium's format")
+	}
+	if key == nil {
+		key = []byte("null")
+	}
+	dst = append(append(append(append(dst, `{"op":`...), op...), `,"key":`...), key...)
+	if dst, err = u.appendRow(append(dst, `,"before":`...), before); err != nil {
+		return dst, rows.InColumn("before", err)
+	}
+	if dst, err = u.appendRow(append(dst, `,"after":`...), after); err != nil {
+		return dst, rows.InColumn("after", err)
+	}
+	return append(u.appendTime(append(dst, `,"time":`...), v[3], v[4]), '}'), nil
+}
+
+func (u *Unwrapper) appendRow(dst []byte, row rows.Value) ([]byte, error) {
+	if row.IsNull() {
+		return append(dst, "null"...), nil
+	}
+	s := rows.Fields(row)
+	for dst = append(dst, '{'); s.Next(); {
+		if !slices.ContainsFunc(u.placeholders, func(p string) bool { return p == string(s.Value) }) {
+			dst = append(append(append(append(dst, s.Key...), ':'), s.Value...), ',')
+		}
+	}
+	return rows.Close(dst, '}'), s.Err
+}
+
+// appendTime appends when the database made the change, or else when Debezium saw it.
+func (u *Unwrapper) appendTime(dst []byte, source, seen rows.Value) []byte {
+	made, _ := rows.Field(source, "ts_ms")
+	for _, v := range []rows.Value{made, seen} {
+		if ms, err := u.converter.Int(v, 64); err == nil && ms != 0 {
+			return rows.AppendTime(dst, time.UnixMilli(ms), rows.Instant)
+		}
+	}
+	return append(dst, "null"...)
+}

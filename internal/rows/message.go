@@ -1,0 +1,14 @@
+package rows
+
+// Transcoder appends the row of a message's payload, or the payload of a row. It fails with a *Rejection or
+// *Mismatch, and is not safe for concurrent use.
+type Transcoder func(dst, src []byte) ([]byte, error)
+
+// SchemaText is the text of a schema, with all schemas that it refers to.
+type SchemaText struct {
+	Text       string
+	References []NamedSchema // each comes after those that it refers to
+}
+
+// NamedSchema is a schema under the name by which others refer to it.
+type NamedSchema struct{ Name, Text string }

@@ -1,0 +1,121 @@
+package messageformat
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/rows/registry/registrytest"
+	"github.com/holdfast-io/holdfast/internal/rows/rowstest"
+)
+
+func goldenAvro(t testing.TB) (*registrytest.Registry, []string) {
+	r := registrytest.Start(t)
+	r.Register("nested", "AVRO", `{"type":"record","name":"Nested","namespace":"places","fields":[{"name":"city","type":["null","string"]},
+		{"name":"grid","type":["null",{"type":"array","items":["null",{"type":"array","items":["null","int"]}]}]}]}`)
+	r.Register("t-value", "AVRO", load(t, "golden.avsc"), registrytest.Reference{Name: "places.Nested", Subject: "nested", Version: 1})
+	_, golden := rowstest.Golden(t)
+	return r, golden
+}
+
+func TestAvro_GoldenInBothDirections(t *testing.T) {
+	r, golden := goldenAvro(t)
+	throughConfluent(t, r, encoder(t, r), "AVRO", golden, golden)
+}
+
+func TestAvro_UnionsDefaultsAndRecursion(t *testing.T) {
+	r := registrytest.Start(t)
+	r.Register("t-value", "AVRO", `{"type":"record","name":"a.Tree","fields":[{"name":"left","type":["null","Tree"]},
+		{"name":"v","type":["long","null",{"type":"enum","name":"E","symbols":["A","B"]}],"default":7}]}`)
+	e := encoder(t, r)
+	full := `{"left":{"left":null,"v":{"long":7}},"v":{"a.E":"B"}}`
+	throughConfluent(t, r, e, "AVRO", []string{full}, []string{`{"left":{"left":null,"v":7},"v":"B"}`})
+	expect(t, decode(t, decoder(t, r), encode(e, `{"v":{"a.E":"B"},"left":{}}`)), full)
+	expect(t, encode(e, `{"v":1}`), "rejected: column v", "long, null, a.E")
+	expect(t, encode(e, `{"v":{"a.E":"hunter2"}}`), "rejected", "symbol")
+	expect(t, encode(e, `{"left":{"x":1}}`), `mismatch: field "left.x"`)
+}
+
+func TestAvro_ResolvesAsFastavro(t *testing.T) {
+	const writer = `{"type":"record","name":"R","fields":[{"name":"gone","type":{"type":"map","values":"string"}},{"name":"old","type":"int"},
+		{"name":"e","type":{"type":"enum","name":"E","symbols":["A","B"]}},{"name":"u","type":["null","bytes"]}]}`
+	const reader = `{"type":"record","name":"R","fields":[{"name":"u","type":"string"},{"name":"new","aliases":["old"],"type":["null","double"]},
+		{"name":"e","type":{"type":"enum","name":"E","symbols":["X","A"],"default":"X"}},{"name":"added","default":[{"m":{"k":1.5},"e":"A"}],
+		"type":{"type":"array","items":{"type":"record","name":"I","fields":[{"name":"m","type":{"type":"map","values":"float"}},{"name":"e","type":"E"}]}}}]}`
+	r := registrytest.Start(t)
+	r.Register("t-value", "AVRO", writer)
+	e, d := encoder(t, r), decoder(t, r, "registry.schema="+reader)
+	message := encode(e, `{"gone":{"a":"b"},"old":3,"e":"B","u":"aGk="}`)
+	rowstest.Equal(t, "resolved", []string{decode(t, d, message)}, rowstest.Python(t, `import io, json, sys, fastavro, rowstest
+rowstest.show([fastavro.schemaless_reader(io.BytesIO(bytes.fromhex(sys.argv[1])[5:]), *map(json.loads, sys.argv[2:]))])`, message, writer, reader))
+	expect(t, decode(t, d, encode(e, `{"gone":{},"old":3,"e":"A"}`)), `mismatch: field "u"`)
+}
+
+func TestAvro_Payloads(t *testing.T) {
+	r := registrytest.Start(t)
+	for _, c := range [][3]string{
+		{`{"type":"array","items":"int"}`, "03040204020600", "[1,2,3]"},
+		{`{"type":"array","items":"null"}`, "feffffffffffffff7f", "larger than 16 MiB"},
+		{`{"type":"record","name":"R","fields":[{"name":"r","type":["null","R"]}]}`, strings.Repeat("02", 200), "nesting"},
+		{`"string"`, "feffffff0f", "ends before"}, {`"string"`, "02ff", "UTF-8"}, {`"int"`, "0202", "continues after"}, {`"bytes"`, "6869", `"aGk="`},
+	} {
+		expect(t, decode(t, decoder(t, r), fmt.Sprintf("%010x%s", r.Register("s", "AVRO", c[0]), c[1])), c[2])
+	}
+}
+
+// TestPublic_Avro takes the records of container files for messages, and also encodes their rows again.
+func TestPublic_Avro(t *testing.T) {
+	for _, path := range rowstest.PublicFiles(t, "avro/*.avro") {
+		t.Run(filepath.Base(path), func(t *testing.T) {
+			r, lines := registrytest.Start(t), rowstest.Python(t, "testdata/container.py", path)
+			r.Register("t-value", "AVRO", lines[0])
+			d, e := decoder(t, r), encoder(t, r)
+			for i := 1; i < len(lines); i += 2 {
+				row := decode(t, d, "0000000001"+lines[i][1:])
+				rowstest.Equal(t, "decoded, and again", []string{row, decode(t, d, encode(e, row))}, []string{lines[i+1], row})
+			}
+		})
+	}
+}
+
+func FuzzAvro(f *testing.F) {
+	r, golden := goldenAvro(f)
+	e := encoder(f, r)
+	for _, row := range golden {
+		f.Add([]byte(row))
+		f.Add(unhex(f, encode(e, row))[5:])
+	}
+	fuzz(f, decoder(f, r), "0000000002", e)
+}
+
+func BenchmarkMessages(b *testing.B) {
+	row := []byte(`{"id":123456,"customer":"customer-4711","product":"p17","country":"DE","quantity":3,"amount":"1234.50",` +
+		`"weight":12.25,"paid":true,"at":"2026-03-29T01:30:00.123Z","note":"leave at the door"}`)
+	for schemaType, schema := range map[string]string{
+		"AVRO": `{"type":"record","name":"Order","fields":[{"name":"id","type":"long"},{"name":"customer","type":"string"},{"name":"product","type":"string"},
+			{"name":"country","type":"string"},{"name":"quantity","type":"int"},{"name":"amount","type":{"type":"bytes","logicalType":"decimal","precision":12,"scale":2}},
+			{"name":"weight","type":"double"},{"name":"paid","type":"boolean"},{"name":"at","type":{"type":"long","logicalType":"timestamp-millis"}},{"name":"note","type":["null","string"]}]}`,
+		"PROTOBUF": `syntax = "proto3"; import "google/protobuf/timestamp.proto"; message Order { int64 id = 1; string customer = 2; string product = 3; string country = 4;
+			int32 quantity = 5; string amount = 6; double weight = 7; bool paid = 8; google.protobuf.Timestamp at = 9; optional string note = 10; }`,
+	} {
+		r := registrytest.Start(b)
+		r.Register("t-value", schemaType, schema)
+		d, e := decoder(b, r), encoder(b, r)
+		message := unhex(b, encode(e, string(row)))
+		b.Run(schemaType+"/read", func(b *testing.B) {
+			for ctx := b.Context(); b.Loop(); {
+				if _, err := d.Decode(ctx, &Message{Value: message}); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+		b.Run(schemaType+"/write", func(b *testing.B) {
+			for b.Loop() {
+				if _, _, err := e.Encode(0, nil, row); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,105 @@
+// Package messageformat decodes Kafka messages to rows and encodes rows as messages, as a connector's properties say.
+//
+// A *rows.Rejection concerns one message. A *rows.Mismatch needs a person. Any other error means that the registry
+// is away or refuses the login, and the same call should be made again later.
+package messageformat
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
+	"github.com/holdfast-io/holdfast/internal/rows/registry"
+	"github.com/holdfast-io/holdfast/internal/settings"
+)
+
+// Settings are the properties of sources and sinks.
+type Settings struct {
+	Format    string `key:"format" required:"true" choices:"json,registry,avro-confluent,protobuf-confluent,json-confluent,debezium-json,debezium-registry,debezium-avro-confluent" doc:"The format of the values."`
+	KeyFormat string `key:"key.format" choices:"raw,json,registry" doc:"The format of the keys. By default they stay bytes, but with Debezium they are encoded like the values."`
+	Schema    string `key:"registry.schema" doc:"For a source, an Avro schema to which messages are resolved. For a sink, the schema of the values, instead of the subject's newest."`
+	rows.Settings
+
+	registry registry.Settings
+}
+
+// The formats of keys, and of values without their envelope.
+const (
+	raw         = "raw"
+	plainJSON   = "json"
+	viaRegistry = "registry"
+)
+
+var schemaTypes = map[string]string{"avro-confluent": registry.Avro, "protobuf-confluent": registry.Protobuf, "json-confluent": registry.JSON}
+
+// Split separates the properties of a format from those of Kafka. Without the property format, the first result is nil.
+func Split(properties map[string]string) (format, kafka map[string]string) {
+	if _, ok := properties["format"]; !ok {
+		return nil, properties
+	}
+	keys := settings.Describe(Source{}, Sink{})
+	format, kafka = map[string]string{}, map[string]string{}
+	for name, value := range properties {
+		if slices.ContainsFunc(keys, func(k settings.Key) bool { return k.Name == name }) || name == "columns" ||
+			strings.HasPrefix(name, "registry.") || strings.HasPrefix(name, "debezium") || strings.Contains(name, "-confluent.") {
+			format[name] = value
+		} else {
+			kafka[name] = value
+		}
+	}
+	return format, kafka
+}
+
+// fill sets s, which whole embeds.
+func (s *Settings) fill(properties map[string]string, whole any) error {
+	if err := settings.Pick(properties, s); err != nil {
+		return err
+	}
+	if s.KeyFormat == "" {
+		if s.KeyFormat = raw; s.isDebezium() {
+			s.KeyFormat = s.valueFormat()
+		}
+	}
+	switch {
+	case len(s.Schema) > rows.MaxSchema:
+		return errors.New("registry.schema is larger than 1 MiB")
+	case s.Schema != "" && s.valueFormat() == plainJSON:
+		return fmt.Errorf("the format %s has no registry.schema", s.Format)
+	case s.valueFormat() == viaRegistry || s.KeyFormat == viaRegistry:
+		return settings.Fill(properties, whole, &s.registry)
+	}
+	return settings.Fill(properties, whole)
+}
+
+func (s *Settings) isDebezium() bool { return strings.HasPrefix(s.Format, "debezium-") }
+
+func (s *Settings) valueFormat() string {
+	if strings.TrimPrefix(s.Format, "debezium-") == plainJSON {
+		return plainJSON
+	}
+	return viaRegistry
+}
+
+// schemaType returns the only type of schema that values may have, or "" for any.
+func (s *Settings) schemaType() string { return schemaTypes[strings.TrimPrefix(s.Format, "debezium-")] }
+
+// Registry returns the normal form of the registry's URL, for grants, or "" if the format uses none.
+func (s *Settings) Registry() string { return s.registry.URL.String() }
+
+// copyJSON returns a function that validates JSON and copies it.
+func copyJSON() rows.Transcoder {
+	var c rows.Checker
+	return func(dst, text []byte) ([]byte, error) {
+		return append(dst, bytes.TrimSpace(text)...), c.Check(text) // a space in front would mean extended JSON
+	}
+}
+
+// contain turns the panic of a library into an error. Libraries panic on schemas that redefine well-known types.
+func contain(err *error) {
+	if p := recover(); p != nil {
+		*err = rows.Mismatched("the schema cannot be used: %v", p)
+	}
+}

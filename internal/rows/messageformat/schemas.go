@@ -1,0 +1,124 @@
+package messageformat
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
+	"github.com/holdfast-io/holdfast/internal/rows/avro"
+	"github.com/holdfast-io/holdfast/internal/rows/protobuf"
+	"github.com/holdfast-io/holdfast/internal/rows/registry"
+)
+
+// The first byte of a prefix or header says how the schema is named.
+const (
+	magicID   = 0 // by 4 bytes
+	magicGUID = 1 // by 16 bytes
+)
+
+const (
+	unknownFor = time.Minute // how long an unknown id is remembered
+	maxCached  = 64 << 20    // bytes of the cached schemas' text
+)
+
+var errMagic = rows.Reject("the message does not start with the magic byte and schema id of a Schema Registry")
+
+// schemaCache decodes messages by the schemas that they name. It is emptied when it is full.
+type schemaCache struct {
+	client  *registry.Client
+	only    string // the type of schemas, or "" for any
+	reader  *avro.Schema
+	entries map[string]*entry // by the magic byte and id
+	size    int
+	joined  []byte
+}
+
+type entry struct {
+	decode rows.Transcoder
+	err    error // instead of decode, until expiry
+	expiry time.Time
+}
+
+func (c *schemaCache) decode(ctx context.Context, dst, message, header []byte) (_ []byte, err error) {
+	if header != nil {
+		c.joined = append(append(c.joined[:0], header...), message...)
+		message = c.joined
+	}
+	n := 1 + 4
+	if len(message) > 0 && message[0] == magicGUID {
+		n = 1 + 16
+	}
+	if len(message) < n || message[0] > magicGUID || header != nil && len(header) < n {
+		return dst, errMagic
+	}
+	e := c.entries[string(message[:n])]
+	if e == nil || e.err != nil && time.Now().After(e.expiry) {
+		if e, err = c.load(ctx, message[:n]); err != nil {
+			return dst, err
+		}
+	}
+	if e.err != nil {
+		return dst, e.err
+	}
+	return e.decode(dst, message[n:])
+}
+
+func (c *schemaCache) fetch(ctx context.Context, id []byte) (name string, s registry.Schema, err error) {
+	if id[0] == magicGUID {
+		name = strings.Trim(string(rows.AppendUUID(nil, [16]byte(id[1:]))), `"`)
+		s, err = c.client.ByGUID(ctx, name)
+		return name, s, err
+	}
+	number := binary.BigEndian.Uint32(id[1:])
+	if err = registry.ErrNotFound; int32(number) >= 0 { // to a larger id a registry answers as to a wrong URL
+		s, err = c.client.ByID(ctx, number)
+	}
+	return fmt.Sprint(number), s, err
+}
+
+func (c *schemaCache) load(ctx context.Context, id []byte) (*entry, error) {
+	name, s, err := c.fetch(ctx, id)
+	e := &entry{expiry: time.Now().Add(unknownFor)}
+	switch {
+	case errors.Is(err, registry.ErrNotFound):
+		e.err = rows.Reject("the registry has no schema %s", name)
+	case err != nil:
+		return nil, fmt.Errorf("schema %s: %w", name, err)
+	case c.only != "" && s.Type != c.only:
+		e.err = rows.Reject("expected a schema of the type %s, but schema %s has %.20s", c.only, name, s.Type)
+	default:
+		if e.decode, err = c.compile(s); err != nil {
+			return nil, rows.Mismatched("schema %s cannot be used: %v", name, err)
+		}
+	}
+	if len(c.entries) >= rows.MaxSchemas || c.size > maxCached {
+		clear(c.entries)
+		c.size = 0
+	}
+	c.entries[string(id)], c.size = e, c.size+len(s.Text)
+	for _, r := range s.References {
+		c.size += len(r.Text)
+	}
+	return e, nil
+}
+
+func (c *schemaCache) compile(s registry.Schema) (rows.Transcoder, error) {
+	switch s.Type {
+	case registry.Avro:
+		schema, err := avro.Parse(s.SchemaText)
+		if err != nil {
+			return nil, err
+		}
+		return schema.Decoder(c.reader), nil
+	case registry.Protobuf:
+		schema, err := protobuf.Parse(s.SchemaText)
+		return schema.Decode, err
+	case registry.JSON:
+		return copyJSON(), nil
+	}
+	return nil, fmt.Errorf("the type %.20q is not supported", s.Type)
+}

@@ -1,0 +1,139 @@
+package messageformat
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
+	"github.com/holdfast-io/holdfast/internal/rows/avro"
+	"github.com/holdfast-io/holdfast/internal/rows/debezium"
+	"github.com/holdfast-io/holdfast/internal/rows/registry"
+)
+
+// The headers in which a producer may name the schema, instead of in a prefix.
+const (
+	KeySchemaHeader   = "__key_schema_id"
+	ValueSchemaHeader = "__value_schema_id"
+)
+
+// Source is the format of a source. It is safe for concurrent use.
+type Source struct {
+	Settings
+	SourceSettings
+	reader *avro.Schema
+}
+
+// SourceSettings are the properties that only sources have.
+type SourceSettings struct {
+	EventTime string `key:"event-time" doc:"The column with each record's timestamp: an instant, or ms since 1970. With Debezium, use the change's field time."`
+	debezium.Settings
+}
+
+// ForSource validates the format's part of a source's properties, without any I/O.
+func ForSource(properties map[string]string) (s *Source, err error) {
+	s = &Source{}
+	if err := s.fill(properties, s); err != nil {
+		return nil, err
+	}
+	if s.Schema != "" {
+		if s.reader, err = avro.Parse(rows.SchemaText{Text: s.Schema}); err != nil {
+			return nil, fmt.Errorf("the registry.schema of a source must be an Avro schema: %w", err)
+		}
+	}
+	return s, nil
+}
+
+// Message is a Kafka record. Nil bytes are null.
+type Message struct {
+	Key, Value []byte
+	// KeySchema and ValueSchema are the values of the schema headers.
+	KeySchema, ValueSchema []byte
+	TimestampMillis        int64
+}
+
+// Decoder decodes messages for one goroutine.
+type Decoder struct {
+	key, value part
+	unwrapper  *debezium.Unwrapper
+	change     []byte
+	eventTime  string
+	converter  *rows.Converter
+}
+
+// part decodes keys or values. Without plain and schemas, the bytes stay as they are.
+type part struct {
+	plain   rows.Transcoder
+	schemas *schemaCache
+	row     []byte
+}
+
+// NewDecoder returns a Decoder with its own cache of schemas.
+func (s *Source) NewDecoder(env registry.Env) *Decoder {
+	d := &Decoder{key: s.part(s.KeyFormat, env), value: s.part(s.valueFormat(), env), eventTime: s.EventTime, converter: s.Converter()}
+	if c := d.value.schemas; c != nil {
+		if c.only, c.reader = s.schemaType(), s.reader; s.reader != nil {
+			c.only = registry.Avro
+		}
+	}
+	if s.isDebezium() {
+		d.unwrapper = s.NewUnwrapper()
+	}
+	return d
+}
+
+func (s *Source) part(format string, env registry.Env) part {
+	switch {
+	case format == viaRegistry:
+		return part{schemas: &schemaCache{client: s.registry.Client(env), entries: map[string]*entry{}}}
+	case format == raw:
+		return part{}
+	case s.isDebezium():
+		return part{plain: debezium.JSONDecoder()}
+	}
+	return part{plain: copyJSON()}
+}
+
+func (p *part) isRaw() bool { return p.plain == nil && p.schemas == nil }
+
+func (p *part) decode(ctx context.Context, b, header []byte) (_ []byte, err error) {
+	switch {
+	case b == nil || p.isRaw():
+		return b, nil
+	case len(b) > rows.MaxRecord:
+		return nil, rows.ErrTooLarge
+	case p.plain != nil:
+		if p.row, err = p.plain(p.row[:0], b); err != nil && len(b) > 0 && b[0] == magicID {
+			err = rows.Reject("expected JSON, got the magic byte of a Schema Registry; use a format with the registry")
+		}
+	default:
+		p.row, err = p.schemas.decode(ctx, p.row[:0], b, header)
+	}
+	if err == nil && len(p.row) > rows.MaxRecord {
+		err = rows.ErrTooLarge
+	}
+	return p.row, err
+}
+
+// Decode replaces the key and value of a message by rows, which are valid until the next call, and sets its
+// timestamp if the format has event-time. It returns false for a tombstone of Debezium, which is to be left out.
+func (d *Decoder) Decode(ctx context.Context, m *Message) (keep bool, err error) {
+	defer contain(&err)
+	if m.Value, err = d.value.decode(ctx, m.Value, m.ValueSchema); err != nil || d.unwrapper != nil && rows.Value(m.Value).IsNull() {
+		return false, err
+	}
+	if m.Key, err = d.key.decode(ctx, m.Key, m.KeySchema); err != nil {
+		return false, fmt.Errorf("the key (see key.format): %w", err)
+	}
+	if d.unwrapper != nil {
+		key := m.Key
+		if d.key.isRaw() {
+			key = nil
+		}
+		d.change, err = d.unwrapper.Append(d.change[:0], key, m.Value)
+		m.Value = d.change
+	}
+	if err == nil && d.eventTime != "" && m.Value != nil {
+		m.TimestampMillis, err = d.converter.EventTime(m.Value, d.eventTime)
+	}
+	return err == nil, err
+}
