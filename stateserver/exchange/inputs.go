@@ -79,7 +79,13 @@ type pace struct {
 	busy  time.Duration
 	// lastDone is when its newest input was processed.
 	lastDone time.Time
+	// quickest is the shortest time for an input since W was last at its minimum.
+	quickest time.Duration
 }
+
+// An input may take seconds however few records it has, as with asynchronous calls. W may then take fixedShare times as long as the quickest
+// input, up to longestHorizon. Otherwise such a client would get its records one by one.
+const fixedShare, longestHorizon = 3, 30 * time.Second
 
 // follow takes an input that is processed. It makes W what the client processes in limits.horizon: an aligned cut waits for that
 // much. The caller holds mu.
@@ -89,8 +95,11 @@ func (q *queue) follow(g *given) {
 	}
 	p, now := &q.pace, time.Now()
 	p.bytes += g.cost
-	p.busy += min(now.Sub(g.since), now.Sub(p.lastDone))
-	p.lastDone = now
+	took := min(now.Sub(g.since), now.Sub(p.lastDone))
+	p.busy, p.lastDone = p.busy+took, now
+	if took < p.quickest || q.window <= q.limits.firstBytes {
+		p.quickest = took
+	}
 	if p.bytes < q.window && p.busy < q.limits.horizon/2 {
 		return
 	}
@@ -101,7 +110,8 @@ func (q *queue) follow(g *given) {
 	if q.port.x.cfg.Memory.Tight() {
 		most = q.window / 2 // senders slow down
 	}
-	fits := float64(p.bytes) * float64(q.limits.horizon) / float64(max(p.busy, 1))
+	horizon := max(q.limits.horizon, min(fixedShare*p.quickest, longestHorizon))
+	fits := float64(p.bytes) * float64(horizon) / float64(max(p.busy, 1))
 	q.window, q.short = max(int(min(fits, float64(most))), q.limits.firstBytes), false
 	p.bytes, p.busy = 0, 0
 }

@@ -52,7 +52,12 @@ func TestX6_RecordsPassOnlyWatermarksByWhichTheyAreOnTime(t *testing.T) {
 
 // TestX5_ACostForEachInputShrinksNothing has a client that needs 200 ms for an input of any size, as one that asks a distant node for
 // state does, and a sender with a watermark after each message.
-func TestX5_ACostForEachInputShrinksNothing(t *testing.T) {
+func TestX5_ACostForEachInputShrinksNothing(t *testing.T) { fixedCost(t, 200*time.Millisecond) }
+
+// TestX5_ACostBeyondTheHorizonShrinksNothing has a client whose asynchronous calls take seconds.
+func TestX5_ACostBeyondTheHorizonShrinksNothing(t *testing.T) { fixedCost(t, 5*time.Second) }
+
+func fixedCost(t *testing.T, cost time.Duration) {
 	testTimed(t, func(s, target *subtask) {
 		q := target.in
 		q.window = defaultLimits.firstBytes
@@ -61,7 +66,7 @@ func TestX5_ACostForEachInputShrinksNothing(t *testing.T) {
 				s.emitAt("k=v", int64(s.seq+1))
 				s.tell(int64(s.seq))
 			}
-			time.Sleep(200 * time.Millisecond) // the clock of synctest: it takes no real time
+			time.Sleep(cost) // the clock of synctest: it takes no real time
 			for q.time.passed < q.time.marks {
 				target.tell(target.marks[q.time.passed].Time)
 			}
