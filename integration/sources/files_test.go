@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/format"
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/internal/require"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 type order struct {
@@ -196,4 +197,19 @@ func TestSinkCommitted_ARejectedValueEndsABoundedProgram(t *testing.T) {
 		return nil
 	})
 	r.refused(`sink "out"`, "discard")
+}
+
+// A batch of full size would take minutes here.
+func TestFiles_ASlowFunctionDoesNotStarveCheckpoints(t *testing.T) {
+	r := newRig(t)
+	r.env.EnableCheckpointing(100 * time.Millisecond)
+	r.write("orders.csv", strings.Repeat(strings.Repeat("x", 200)+",1\n", 20_000))
+	pace := time.Tick(20 * time.Millisecond)
+	holdfast.Filter(r.orders(r.files("")), "slow", holdfast.FilterFunc[order](func(order) (bool, error) { <-pace; return false, nil })).PrintTo(r.out)
+	r.start()
+	r.cluster.WaitStatus(job, holdfastv1.JobStatus_JOB_STATUS_RUNNING)
+	r.cluster.WaitCheckpoint(job, 5)
+	if read := r.cluster.MustDescribe(job).GetTotals()[0].GetRecordsIn(); read > 2000 {
+		t.Errorf("the source has read %d records, far ahead of the function", read)
+	}
 }

@@ -29,8 +29,8 @@ type poller struct {
 	usable bool
 	// member is nil if the reader need not keep pace with others.
 	member *convoyMember
-	// most is the limit on the records of the next poll.
-	most atomic.Int32
+	// most is the limit on the records of any poll.
+	most int
 	// stateful is set for a source.Stateful, and notices are those of its current poll.
 	stateful bool
 	notices  []*holdfastv1.Notice
@@ -65,9 +65,8 @@ func startPoller(ctx context.Context, a *attempt, src source.Source) *poller {
 		JobID: a.slot.cfg.JobID, Subtask: int(a.assign.GetSubtaskIndex()), Parallelism: int(a.assign.GetParallelism()), Attempt: a.id,
 		State: a.source.elements, StateBytes: a.slot.limits.operatorState,
 	}
-	p.most.Store(int32(a.slot.cfg.BatchRecords))
+	p.most = a.slot.cfg.BatchRecords
 	if p.stateful = a.source.kept; p.stateful {
-		p.most.Store(leastPoll)
 		options.Notice = func(kind, text string) {
 			a.log.Warn(text)
 			p.notices = append(p.notices, &holdfastv1.Notice{Kind: kind, Text: text})
@@ -120,6 +119,7 @@ func (p *poller) state() [][]byte {
 }
 
 func (p *poller) poll(ctx context.Context, reader source.Reader, ends []source.Position) {
+	limit, records, polledAt := 0, 0, time.Now()
 	for {
 		var b *polled
 		select {
@@ -128,12 +128,14 @@ func (p *poller) poll(ctx context.Context, reader source.Reader, ends []source.P
 			return
 		}
 		b.batch.Reset()
-		max := int(p.most.Load())
+		if limit = nextLimit(limit, records, p.most, time.Since(polledAt)); !p.stateful {
+			limit = p.most
+		}
 		for b.batch.Len() == 0 && b.err == nil && ctx.Err() == nil {
 			if b.err = p.giveAdded(ctx, reader); b.err != nil {
 				break
 			}
-			b.err = reader.Poll(ctx, &b.batch, max)
+			b.err = reader.Poll(ctx, &b.batch, limit)
 			b.ends = reader.Positions(b.ends[:0])
 			if p.stateful || !slices.Equal(b.ends, ends) { // state may change without a record
 				break
@@ -141,7 +143,8 @@ func (p *poller) poll(ctx context.Context, reader source.Reader, ends []source.P
 		}
 		ends = append(ends[:0], b.ends...)
 		b.state, b.notices, p.notices = p.state(), p.notices, nil
-		p.keepPace(ctx, &b.batch, max)
+		p.keepPace(ctx, &b.batch, limit)
+		records, polledAt = b.batch.Len(), time.Now()
 		if !p.deliver(ctx, b) || b.err != nil {
 			return
 		}

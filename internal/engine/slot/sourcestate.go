@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
@@ -13,8 +14,19 @@ import (
 // SourceStateName is the name of the operator state of a source.Stateful.
 const SourceStateName = "source-state"
 
-// leastPoll is the lowest limit on the records of one poll of a stateful source.
-const leastPoll = 16
+// A batch of a stateful source delays checkpoints, so it should take less than pollTime. leastPoll is the lowest limit on its records.
+const pollTime, leastPoll = time.Second, 16
+
+// nextLimit returns the limit for the next poll, after a batch has waited for the job to take it. That wait includes back-pressure.
+func nextLimit(limit, records, most int, waited time.Duration) int {
+	switch {
+	case waited > pollTime:
+		limit = int(time.Duration(limit) * pollTime / 2 / waited)
+	case waited < pollTime/4 && records >= limit:
+		limit *= 2
+	}
+	return min(max(limit, leastPoll), most)
+}
 
 // sourceState is the state of a stateful source after its last processed batch.
 type sourceState struct {
@@ -35,7 +47,6 @@ func (a *attempt) restoreSource() error {
 	// Until the reader is open, the state also has the elements of other subtasks.
 	a.source.kept, a.read.unresolved, a.time.source.holds = true, true, src.HoldsTime()
 	rt := &Runtime{a}
-	rt.TakesRuns()
 	for list := rt.OperatorState(uid, SourceStateName); len(list) > 0; {
 		e, rest, err := statevalue.NextElement(list, false)
 		if err != nil {
@@ -76,8 +87,6 @@ func (a *attempt) endSourceBatch(p *polled) error {
 	if p.batch.File().URL != "" && p.batch.Len() > 0 {
 		a.time.source.follow(p.batch.Split(0))
 	}
-	// Slow functions get short batches, because these delay checkpoints.
-	a.poller.most.Store(int32(min(max(2*a.runs.most, leastPoll), a.slot.cfg.BatchRecords)))
 	return a.cutAwaited()
 }
 
