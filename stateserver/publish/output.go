@@ -28,7 +28,7 @@ type Output struct {
 	kept      map[uint64][]byte
 	discarded map[uint64][]uint64
 	tolerance tolerance
-	rejected  map[uint64]bool // by Row.index
+	rejected  map[uint64]bool // by Row.Index
 }
 
 // NewOutput returns the output of units, none of which is packed.
@@ -53,8 +53,8 @@ type Row struct {
 	Unit, Record uint64
 	Key, Value   []byte
 	TimestampMs  int64
-
-	index uint64
+	// Index counts the records of the whole output, from 0.
+	Index uint64
 }
 
 // Records returns the number of records, including discarded ones.
@@ -146,7 +146,7 @@ func (o *Output) Rows(ctx context.Context, f func(Row) error) error {
 func (b Batch) Rows(yield func(Row) bool) {
 	keys, values := b.Keys, b.Values
 	for i, length := range b.KeyLengths {
-		r := Row{Unit: b.Unit, Record: b.First + uint64(i), TimestampMs: b.TimestampsMs[i], index: b.index + uint64(i)}
+		r := Row{Unit: b.Unit, Record: b.First + uint64(i), TimestampMs: b.TimestampsMs[i], Index: b.index + uint64(i)}
 		r.Key, keys = take(keys, length)
 		r.Value, values = take(values, b.ValueLengths[i])
 		if !slices.Contains(b.Discarded, r.Record) && !yield(r) {

@@ -28,6 +28,14 @@ func Problemf(format string, args ...any) *Problem {
 	return &Problem{Message: fmt.Sprintf(format, args...)}
 }
 
+// Misfit returns the problem of a table or directory that is missing, or whose columns do not fit the rows (rule K9). A new version of the job
+// replaces the specification of a sink that has such a problem.
+func Misfit(target, format string, args ...any) *Problem {
+	p := Problemf(format, args...)
+	p.Metadata = map[string]string{"missing_topic": target}
+	return p
+}
+
 // explain converts the error of a round into the sink's problem. A lasting problem needs a person, and has the outcome FINAL.
 func explain(id string, err error) (e *holdfastv1.Error, lasting bool) {
 	e = &holdfastv1.Error{

@@ -52,8 +52,8 @@ func (o *Output) Reject(r Row, reason string) (keep bool, err error) {
 	if t.Action == holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_UNSPECIFIED {
 		return false, Rejected(r, reason)
 	}
-	o.rejected[r.index] = true
-	if t.InARow > 0 && o.streakBefore(r.index) >= t.InARow {
+	o.rejected[r.Index] = true
+	if t.InARow > 0 && o.streakBefore(r.Index) >= t.InARow {
 		return false, Rejected(r, fmt.Sprintf("%s; the %d rows before it were rejected too, which is the sink's limit (rejected-rows.tolerable-in-a-row)", reason, t.InARow))
 	}
 	if n := t.rejected + uint64(len(o.rejected)); n >= shareFrom && t.Share < 1 && float64(n) > t.Share*float64(t.rows+o.Records()) {

@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/connector/kafka"
 	"github.com/holdfast-io/holdfast/stateserver/publish/publishtest"
 )
 
@@ -43,4 +45,20 @@ func fake(t testing.TB, opts ...kfake.Opt) (publishtest.Rig, *kfake.Cluster) {
 func TestPublish_Suite(t *testing.T) {
 	r, _ := fake(t)
 	publishtest.Run(t, r)
+}
+
+func TestTarget_Suite(t *testing.T) {
+	r, _ := fake(t)
+	publishtest.RunTarget(t, func(t *testing.T) publishtest.Place {
+		topic := r.Topic(t, 1)
+		return publishtest.Place{
+			Connected: publishtest.Connect(kafka.NewSink(), &connector.Env{}, topic, "bootstrap.servers", r.Servers),
+			IDs: func() (ids []string) {
+				for _, record := range publishtest.Committed(t, r.Servers, topic)[topic+"/0"] {
+					ids = append(ids, strings.Trim(string(record.Value), `{"id:}`))
+				}
+				return ids
+			},
+		}
+	})
 }

@@ -1,4 +1,3 @@
-// Package publishtest is for tests: a sink id with its sequence that no cluster is behind
-// (Log), publishers of it that die or stand still at crash points, a reader of what is
-// committed, and the scenarios (Run) that hold with any Kafka.
+// Package publishtest tests targets without a cluster. It has a sink's record (Log), publishers that die or pause at crash points, the
+// scenarios for every target (RunTarget), and more scenarios for Kafka (Run).
 package publishtest

@@ -208,7 +208,9 @@ type Assignment struct {
 	trusting bool
 	// muted is how many problems will not be recorded.
 	muted int
-	view  publish.Sequence // what a deaf one still believes
+	// BeforeConfirmed, if set, is called whenever the publisher asks the leader.
+	BeforeConfirmed func()
+	view            publish.Sequence // what a deaf one still believes
 }
 
 // MuteProblems lets the next n calls of Problem fail.
@@ -278,6 +280,9 @@ func (a *Assignment) Sequence() (publish.Sequence, bool) {
 
 // Confirmed implements publish.Sink.
 func (a *Assignment) Confirmed(context.Context) (publish.Sequence, bool, error) {
+	if a.BeforeConfirmed != nil {
+		a.BeforeConfirmed()
+	}
 	if a.asked() {
 		return publish.Sequence{}, false, errDeaf
 	}
