@@ -169,7 +169,7 @@ type Sink struct {
 // Connector is connector.*: what the sources and sinks of jobs may reach from this node.
 type Connector struct {
 	AllowedRoots string `key:"connector.allowed-roots" derived:"none" about:"Directories below which jobs may read and write files, comma-separated. For example file:///mnt/data,s3://lake/tables. Those of file:// must be the same on every node. None may overlap the node's data, secrets or checkpoints."`
-	AllowNoLogin bool   `key:"connector.allow-no-login" default:"false" about:"Let jobs use a database that asks this node for no password or certificate. Any job could then log in as any user."`
+	AllowNoLogin bool   `key:"connector.allow-no-login" default:"false" about:"Let jobs use a database that asks this node for no password. If that database trusts the node's address, any job can then log in as any user."`
 }
 
 // Roots returns the URLs of connector.allowed-roots.

@@ -1,0 +1,175 @@
+package postgres
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
+	"github.com/holdfast-io/holdfast/stateserver/publish"
+)
+
+// A cell is a range of [decoder.text], or one of the following values.
+type cell struct{ start, end int32 }
+
+var absent, null = cell{-1, 0}, cell{-2, 0}
+
+// A change is a record, converted for the table.
+type change struct {
+	publish.Row
+	cells   []cell // by column; a delete has only the key
+	deletes bool
+}
+
+// decoder converts records into changes, which stay valid until reset.
+type decoder struct {
+	*table
+	changelog bool
+	binder    *rows.Binder
+	encoders  []encoder
+	text      []byte
+	cells     []cell
+}
+
+func newDecoder(t *table, conv *rows.Converter, changelog bool) *decoder {
+	d := &decoder{table: t, changelog: changelog, binder: conv.NewBinder(t.names())}
+	for _, c := range t.columns {
+		d.encoders = append(d.encoders, c.encoder(conv))
+	}
+	return d
+}
+
+func (d *decoder) reset() { d.text, d.cells = d.text[:0], d.cells[:0] }
+
+func (d *decoder) bytes(c cell) []byte { return d.text[c.start:c.end] }
+
+func (d *decoder) decode(r publish.Row) (change, error) {
+	values, deletes, err := d.valuesOf(r)
+	if err != nil {
+		return change{}, err
+	}
+	for _, i := range d.key {
+		if values[i].IsNull() {
+			return change{}, rows.InColumn(d.columns[i].name, rows.ErrNull)
+		}
+	}
+	start := len(d.cells)
+	for i, v := range values {
+		c := null
+		if v == nil && (len(d.key) > 0 || !d.columns[i].nullIfAbsent) {
+			c = absent
+		} else if !v.IsNull() {
+			text, err := d.encoders[i](d.text, v)
+			if err != nil {
+				return change{}, rows.InColumn(d.columns[i].name, err)
+			}
+			c, d.text = cell{int32(len(d.text)), int32(len(text))}, text
+		}
+		d.cells = append(d.cells, c)
+	}
+	return change{r, d.cells[start:], deletes}, nil
+}
+
+// valuesOf returns the value of each column in a row, a delete or a change event.
+func (d *decoder) valuesOf(r publish.Row) (values []rows.Value, deletes bool, err error) {
+	row := r.Value
+	switch {
+	case row == nil && len(d.key) == 0:
+		return nil, false, rows.Mismatched("a record without a value is a delete, which needs a sink with a key")
+	case row == nil:
+		return d.keyOf(r.Key), true, nil
+	case d.changelog:
+		field := func(name string) rows.Value { v, _ := rows.Field(r.Value, name); return v } // a missing field is rejected below
+		switch string(field("op")) {
+		case `"d"`:
+			return d.keyOf(field("key"), field("before")), true, nil
+		case `"c"`, `"u"`, `"r"`:
+			row = field("after")
+		default:
+			return nil, false, rows.Reject("expected a change whose op is c, u, d or r")
+		}
+	}
+	values, err = d.binder.Bind(row)
+	return values, false, err
+}
+
+// keyOf takes each column of the key from the first of the rows that has it.
+func (d *decoder) keyOf(candidates ...[]byte) []rows.Value {
+	values := make([]rows.Value, len(d.columns))
+	for _, i := range d.key {
+		for _, row := range candidates {
+			if values[i].IsNull() {
+				values[i], _ = rows.Field(row, d.columns[i].name) // a missing key is rejected later
+			}
+		}
+	}
+	return values
+}
+
+// fold combines the changes of each key, in order. It returns one row for each key, the keys to delete, and the rows to write after that.
+func (d *decoder) fold(changes []change) (keys, deletes, writes [][]cell) {
+	index, deleted := make(map[string]int, len(changes)), make([]bool, len(changes))
+	var key []byte
+	for _, c := range changes {
+		key = key[:0]
+		for _, column := range d.key {
+			key = append(append(key, d.bytes(c.cells[column])...), 0)
+		}
+		i, seen := index[string(key)]
+		if !seen {
+			i, index[string(key)] = len(keys), len(keys)
+			keys, writes = append(keys, c.cells), append(writes, nil)
+		}
+		if !c.deletes {
+			writes[i] = overlay(writes[i], c.cells)
+		} else if writes[i] = nil; !deleted[i] {
+			deleted[i], deletes = true, append(deletes, c.cells)
+		}
+	}
+	return keys, deletes, slices.DeleteFunc(writes, func(row []cell) bool { return row == nil })
+}
+
+// overlay fills the absent cells of a newer row from an older one, and changes neither.
+func overlay(older, newer []cell) []cell {
+	cloned := false
+	for i, c := range older {
+		if c != absent && newer[i] == absent {
+			if !cloned {
+				newer, cloned = slices.Clone(newer), true
+			}
+			newer[i] = c
+		}
+	}
+	return newer
+}
+
+// A group has rows with the same columns present, which one statement can write.
+type group struct {
+	columns []int
+	rows    [][]cell
+}
+
+// groupsOf groups rows in the order of first appearance.
+func groupsOf(all [][]cell) (groups []*group) {
+	byShape := map[string]*group{}
+	var shape []byte
+	for _, row := range all {
+		shape = shape[:0]
+		for i, c := range row {
+			if c == absent {
+				shape = binary.BigEndian.AppendUint16(shape, uint16(i))
+			}
+		}
+		g := byShape[string(shape)]
+		if g == nil {
+			g = &group{}
+			for i, c := range row {
+				if c != absent {
+					g.columns = append(g.columns, i)
+				}
+			}
+			byShape[string(shape)], groups = g, append(groups, g)
+		}
+		g.rows = append(g.rows, row)
+	}
+	return groups
+}

@@ -1,0 +1,106 @@
+package postgres
+
+import (
+	"cmp"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
+	"github.com/holdfast-io/holdfast/stateserver/publish"
+)
+
+// Error codes of PostgreSQL.
+const (
+	noPrivilege      = "42501"
+	undefinedTable   = "42P01"
+	noSchema         = "3F000"
+	lockNotAvailable = "55P03"
+)
+
+// codeOf returns the SQLSTATE of an error from the server, or "".
+func codeOf(err error) string {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return e.Code
+	}
+	return ""
+}
+
+func hasCode(err error, prefixes ...string) bool {
+	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(codeOf(err), p) })
+}
+
+// causedByData reports whether a statement failed because of the values in it.
+func causedByData(err error) bool {
+	return hasCode(err, "21000", "22", "23", "54000", "P0") || errors.Is(err, errSameKey)
+}
+
+// reasons replace the server's messages, which often quote values.
+var reasons = map[string]string{
+	"22001": "the value is too long",
+	"22003": "the number is out of range",
+	"22P02": "the value is not valid for the column's type",
+	"22P05": "the database cannot store one of the characters",
+	"23502": "the value must not be null or absent",
+	"23503": "it violates a foreign key",
+	"23505": "it duplicates a unique key",
+	"23514": "it violates a check",
+	"23P01": "it violates an exclusion constraint",
+	"54000": "it is too large for the table or an index",
+	"P0001": "a trigger raised an exception",
+}
+
+// reasonOf says why the server rejected a row, without any of its values.
+func reasonOf(e *pgconn.PgError, t *table) string {
+	reason, name := cmp.Or(reasons[e.Code], "PostgreSQL does not accept it"), e.ColumnName
+	for _, c := range t.columns {
+		if name == "" && strings.Contains(e.Where, "line 1, column "+c.name+":") {
+			name = c.name
+		}
+	}
+	if e.ConstraintName != "" {
+		reason += fmt.Sprintf(", %q", e.ConstraintName)
+	}
+	return (&rows.Rejection{Column: name, Reason: reason + " (SQLSTATE " + e.Code + ")"}).Error()
+}
+
+// explain converts an error for the publisher.
+func (c config) explain(err error) error {
+	if _, ok := errors.AsType[*publish.Problem](err); ok || err == nil || errors.Is(err, publish.ErrRetry) {
+		return err
+	}
+	if m, ok := errors.AsType[*rows.Mismatch](err); ok {
+		return publish.Misfit(c.table, "the rows do not fit the table %q: %v", c.table, m)
+	}
+	cause, lasting := causeOf(err)
+	return &publish.Problem{Message: fmt.Sprintf("cannot write to %s: %s", c.place(), cause), Transient: !lasting, Err: err}
+}
+
+// causeOf describes an error, and reports whether it needs a person. pgx has no types for some errors.
+func causeOf(err error) (cause string, lasting bool) {
+	server, _ := errors.AsType[*pgconn.PgError](err)
+	unverified, _ := errors.AsType[*tls.CertificateVerificationError](err)
+	switch {
+	case hasCode(err, "28"), server != nil && strings.Contains(server.Message, "authentication failed"): // PgBouncer uses another code
+		return server.Message + "; check the user, the password and pg_hba.conf", true
+	case hasCode(err, noPrivilege):
+		return server.Message + "; grant the sink's user the missing privilege", true
+	case hasCode(err, "0A", "3D", "42"):
+		return server.Message, true
+	case hasCode(err, "08", "25", "40", "53", "55", "57", "58"):
+		return server.Message, false
+	case server != nil:
+		return "the server answered with SQLSTATE " + server.Code + "; its log has the message", false
+	case unverified != nil:
+		return unverified.Error() + "; set ssl.ca.pem to the server's CA", true
+	case strings.Contains(err.Error(), "server refused TLS"):
+		return "the server has no TLS; set sslmode to disable to connect without it", true
+	case strings.Contains(err.Error(), "server did not complete authentication"):
+		return "the server asks for no password; require one in pg_hba.conf, or set connector.allow-no-login on the nodes", true
+	}
+	return strings.Join(strings.Fields(err.Error()), " "), false
+}

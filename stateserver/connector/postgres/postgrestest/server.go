@@ -1,0 +1,184 @@
+// Package postgrestest starts real PostgreSQL and PgBouncer servers for tests, on free ports of 127.0.0.1, and queries them with psql.
+package postgrestest
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/child"
+	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/internal/testport"
+)
+
+// Password belongs to the user app, who owns the database shop. The superuser postgres needs none.
+const Password = "s3cret-of-app"
+
+const patience = time.Minute
+
+// Server is one PostgreSQL server, which ends with its test.
+type Server struct {
+	// Address is host:port.
+	Address string
+
+	t        testing.TB
+	dir      string
+	settings []string
+	process  *child.Process
+}
+
+// Start creates and starts a server. settings are lines of postgresql.conf.
+func Start(t testing.TB, settings ...string) *Server {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "holdfast-postgres-") // the server's user cannot enter t.TempDir
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	s := &Server{Address: testport.Free(t, 1)[0], t: t, dir: dir, settings: append([]string{"fsync=off"}, settings...)}
+	s.own(dir)
+	initdb := s.run("initdb", "--pgdata=data", "--username=postgres", "--auth=trust", "--encoding=UTF8", "--no-locale", "--no-sync")
+	if <-initdb.Done(); initdb.ExitCode() != 0 {
+		t.Fatalf("initdb failed: %s", s.Log())
+	}
+	s.WriteFile("data/pg_hba.conf", "host all postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n")
+	t.Cleanup(func() {
+		if s.process != nil {
+			_ = s.process.Signal(syscall.SIGQUIT) // unlike SIGKILL, this frees the shared memory
+			<-s.process.Done()
+		}
+	})
+	s.Restart()
+	_, err = s.psql("postgres", "CREATE USER app PASSWORD '"+Password+"'; CREATE DATABASE shop OWNER app")
+	require.NoError(t, err)
+	return s
+}
+
+// URL returns the address of the database for the user app.
+func (s *Server) URL() string { return "postgres://app@" + s.Address + "/shop" }
+
+// Pid returns the id of the server's main process.
+func (s *Server) Pid() int { return s.process.Pid() }
+
+// Kill sends SIGKILL to the server and to the processes that it has started.
+func (s *Server) Kill() {
+	pid := s.process.Pid()
+	_ = s.process.Signal(syscall.SIGSTOP)                                        // so that it neither starts nor reaps a child
+	children, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/children", pid)) // without this file, they end by themselves
+	for field := range strings.FieldsSeq(string(children)) {
+		if backend, err := strconv.Atoi(field); err == nil {
+			_ = syscall.Kill(backend, syscall.SIGKILL)
+		}
+	}
+	s.process.Kill()
+	s.process = nil
+}
+
+// Restart starts a server that was killed, with any further settings, and waits until it has recovered.
+func (s *Server) Restart(settings ...string) {
+	s.t.Helper()
+	s.settings = append(s.settings, settings...)
+	args := []string{"-D", "data", "-h", "127.0.0.1", "-p", portOf(s.Address), "-k", ""}
+	for _, setting := range s.settings {
+		args = append(args, "-c", setting)
+	}
+	s.process = s.run("postgres", args...)
+	await.Until(s.t, patience, "PostgreSQL to accept connections", func() bool {
+		select {
+		case <-s.process.Done(): // a process of the killed server still had its memory
+			s.process = s.run("postgres", args...)
+		default:
+		}
+		_, err := s.psql("postgres", "SELECT 1")
+		return err == nil
+	}, s.Log)
+}
+
+// StartPgBouncer starts a pooler in transaction mode, and returns the URL of the database through it.
+func (s *Server) StartPgBouncer() string {
+	s.t.Helper()
+	address := testport.Free(s.t, 1)[0]
+	s.WriteFile("users.txt", `"app" "`+Password+"\"\n")
+	s.WriteFile("pgbouncer.ini", fmt.Sprintf("[databases]\nshop = host=127.0.0.1 port=%s\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = %s\nunix_socket_dir =\n"+
+		"auth_type = scram-sha-256\nauth_file = users.txt\npool_mode = transaction\nserver_round_robin = 1\n", portOf(s.Address), portOf(address)))
+	s.t.Cleanup(s.run("pgbouncer", "pgbouncer.ini").Kill)
+	await.Until(s.t, patience, "PgBouncer to listen", func() bool {
+		conn, err := net.Dial("tcp", address)
+		return err == nil && conn.Close() == nil
+	}, s.Log)
+	return "postgres://app@" + address + "/shop"
+}
+
+// Query runs statements as the user app, and returns a line for each row, with | between the columns. "RESET ROLE" makes the user postgres.
+func (s *Server) Query(t testing.TB, sql string) []string {
+	t.Helper()
+	out, err := s.psql("shop", "SET ROLE app; SET TimeZone = UTC;\n"+sql)
+	require.NoError(t, err)
+	return strings.FieldsFunc(out, func(r rune) bool { return r == '\n' })
+}
+
+func (s *Server) psql(database, sql string) (string, error) {
+	cmd := exec.Command(s.find("psql"), "-XAtq", "-v", "ON_ERROR_STOP=1", "-P", "null=NULL", fmt.Sprintf("postgres://postgres@%s/%s?sslmode=disable", s.Address, database))
+	var stderr strings.Builder
+	cmd.Stdin, cmd.Stderr, cmd.Env = strings.NewReader(sql), &stderr, []string{"PGCLIENTENCODING=UTF8"}
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("psql: %w: %s", err, stderr.String())
+	}
+	return string(out), nil
+}
+
+// Log returns what the servers have logged.
+func (s *Server) Log() string {
+	log, _ := os.ReadFile(filepath.Join(s.dir, "log"))
+	return string(log)
+}
+
+// WriteFile writes a private file of the server, whose data directory is data/.
+func (s *Server) WriteFile(name, content string) {
+	require.NoError(s.t, os.WriteFile(filepath.Join(s.dir, name), []byte(content), 0o600))
+	s.own(filepath.Join(s.dir, name))
+}
+
+// nobody runs the servers in place of root, which they refuse.
+const nobody = 65534
+
+func (s *Server) own(path string) {
+	if os.Geteuid() == 0 {
+		require.NoError(s.t, os.Chown(path, nobody, nobody))
+	}
+}
+
+func (s *Server) run(program string, args ...string) *child.Process {
+	s.t.Helper()
+	log, err := os.OpenFile(filepath.Join(s.dir, "log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	require.NoError(s.t, err)
+	defer log.Close()
+	c := child.Command{Path: s.find(program), Args: args, Dir: s.dir, Stdout: log, Stderr: log}
+	if id := fmt.Sprint(nobody); os.Geteuid() == 0 {
+		c.Path, c.Args = s.find("setpriv"), append([]string{"--reuid", id, "--regid", id, "--clear-groups", "--pdeathsig", "keep", c.Path}, args...)
+	}
+	p, err := child.Start(c)
+	require.NoError(s.t, err)
+	return p
+}
+
+// find looks for a program where Debian installs it, and then in PATH.
+func (s *Server) find(program string) string {
+	candidates, _ := filepath.Glob("/usr/lib/postgresql/*/bin/" + program)
+	for _, name := range append(candidates, program, "/usr/sbin/"+program) {
+		if path, err := exec.LookPath(name); err == nil {
+			return path
+		}
+	}
+	s.t.Fatalf("%s is not installed; scripts/needs.sh test says how to get it", program)
+	return ""
+}
+
+func portOf(address string) string { return address[strings.LastIndexByte(address, ':')+1:] }

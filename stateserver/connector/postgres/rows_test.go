@@ -1,0 +1,153 @@
+package postgres_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/rows/rowstest"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/publish"
+	"github.com/holdfast-io/holdfast/stateserver/publish/publishtest"
+)
+
+func TestRows(t *testing.T) {
+	d := start(t)
+	for name, run := range map[string]func(*testing.T){
+		"Golden": d.golden, "Traps": d.traps, "Names": d.names, "Defaults": d.defaults, "EqualKeys": d.equalKeys,
+		"Changelog": d.changelog, "SchemaIsFixed": d.schemaIsFixed, "FoldingEqualsRowByRow": d.folding,
+	} {
+		t.Run(name, run)
+	}
+}
+
+// bothWays runs a test with COPY and with upserts, each on a new table with the key id. Rejected rows are kept.
+func (d database) bothWays(t *testing.T, columns string, test func(sink publishtest.Connected, table string)) {
+	for _, key := range []string{"", "id"} {
+		table := fmt.Sprint("t", tables.Add(1))
+		d.Query(t, fmt.Sprintf("CREATE TABLE %s (id int PRIMARY KEY, %s)", table, columns))
+		sink := d.sink(table, "key", key)
+		sink.Policy = publish.Policy{Action: holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_DEAD_LETTER, Share: 1}
+		sink.Publish(t)
+		test(sink, table)
+	}
+}
+
+// The oracle is PostgreSQL's own conversion of the same JSON. Floats go as text, because jsonb has no negative zero.
+func (d database) golden(t *testing.T) {
+	_, golden := rowstest.Golden(t)
+	d.bothWays(t, `flag bool, tiny int2, small int2, medium int, big int8, single float4, wide float8, price numeric(9,2), amount numeric(18), huge numeric,
+		name text, data bytea, uuid uuid, day date, clock time, local timestamp, instant timestamptz(3), tags text[], counts jsonb, nested jsonb`,
+		func(sink publishtest.Connected, table string) {
+			sink.Write(t, golden...)
+			d.expect(t, "TABLE "+table+" ORDER BY id", d.Query(t, fmt.Sprintf(`SELECT r.* FROM json_array_elements($j$[%s]$j$) j,
+				jsonb_populate_record(NULL::%s, j::jsonb || jsonb_build_object('single', j->>'single', 'wide', j->>'wide', 'data', decode(j->>'data', 'base64'))) r ORDER BY id`, strings.Join(golden, ","), table))...)
+		})
+}
+
+func (d database) traps(t *testing.T) {
+	d.Query(t, `CREATE DOMAIN code AS varchar(3); CREATE TYPE mood AS ENUM ('ok'); CREATE TABLE parent (id int PRIMARY KEY);
+		CREATE FUNCTION veto() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN IF new.txt = 'private' THEN RAISE 'no %', new.txt; END IF; RETURN new; END$$`)
+	bad := []string{
+		`"code":"private"`, `"codes":["private"]`, `"bits":"10101"`, `"at":"yesterday"`, `"at":"2026-01-01T00:00:00+02:00"`, `"tz":"2026-01-01T00:00:00"`,
+		`"n":"99.995"`, `"n":-1`, `"txt":"a\u0000"`, `"txt":"private"`, `"mood":"private"`, `"parent":7`, `"doc":["\u0000"]`, `"codes":"private"`,
+	}
+	d.bothWays(t, `code code, codes code[], bits bit(3), at timestamp(0), tz timestamptz, n numeric(4,2) CHECK (n > 0), txt text, mood mood, doc jsonb, fixed char(3),
+		parent int REFERENCES parent DEFERRABLE INITIALLY DEFERRED`, func(sink publishtest.Connected, table string) {
+		d.Query(t, "CREATE TRIGGER veto BEFORE INSERT ON "+table+" FOR EACH ROW EXECUTE FUNCTION veto()")
+		values := []string{`{"id":0,"code":"äöü","codes":[["a\"",null]],"bits":"101","at":"2026-12-31T23:59:59.9","tz":"2026-01-01T02:00:00+02:00","n":1.005,"txt":"\\N","mood":"ok","doc":"x","fixed":"ab"}`}
+		for i, field := range bad {
+			values = append(values, fmt.Sprintf(`{"id":%d,%s}`, -1-i, field), fmt.Sprintf(`{"id":%d}`, 1+i))
+		}
+		sink.Write(t, values...)
+		d.expect(t, "SELECT * FROM "+table+" WHERE id <= 0", `0|äöü|{{"a\"",NULL}}|101|2026-12-31 23:59:59|2026-01-01 00:00:00+00|1.01|\N|ok|"x"|ab |NULL`)
+		d.expect(t, "SELECT count(*) FROM "+table+" WHERE id > 0", fmt.Sprint(len(bad)))
+		d.expect(t, "SELECT count(*) FROM holdfast_rejected WHERE reason NOT LIKE '%private%' AND sink = '"+sink.ID+"'", fmt.Sprint(len(bad)))
+	})
+}
+
+func (d database) names(t *testing.T) {
+	const table = `"a.b""; DROP TABLE x; --%s"`
+	d.Query(t, `CREATE TABLE `+table+` ("given" text PRIMARY KEY, "$1 ""%d" text, other int)`)
+	for _, key := range []string{"", "given"} {
+		sink := d.sink(`a.b"; DROP TABLE x; --%s`, "key", key)
+		sink.Publish(t)
+		sink.Write(t, `{"given":"\\.","$1 \"%d":"'); --`+key+`"}`)
+		d.expect(t, "TABLE "+table, `\.|'); --`+key+"|NULL")
+	}
+}
+
+func (d database) defaults(t *testing.T) {
+	d.bothWays(t, "n int DEFAULT 7, twice int GENERATED ALWAYS AS (2 * n) STORED", func(sink publishtest.Connected, table string) {
+		sink.Write(t, `{"id":1}`, `{"id":2,"n":null}`)
+		d.Query(t, fmt.Sprintf("ALTER TABLE %s ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY; CREATE POLICY p ON %[1]s USING (true)", table))
+		sink.Write(t, `{"id":3,"n":"4"}`)
+		d.expect(t, "TABLE "+table+" ORDER BY id", "1|7|14", "2|NULL|NULL", "3|4|8")
+	})
+}
+
+func (d database) equalKeys(t *testing.T) {
+	d.Query(t, "CREATE EXTENSION citext; CREATE TABLE users (name citext, n numeric, visits int, other int, PRIMARY KEY (name, n))")
+	sink := d.sink("users", "key", "n,name")
+	sink.Publish(t)
+	sink.Write(t, `{"name":"ada","n":1,"visits":1}`, `{"name":"bob","n":1}`, `-{"name":"BOB","n":1}`)
+	sink.Write(t, `{"name":"Ada","n":1.0,"visits":2}`, `{"name":"ADA","n":"1.00","visits":3}`)
+	d.expect(t, "SELECT name, visits FROM users", "ada|3")
+}
+
+func (d database) changelog(t *testing.T) {
+	d.Query(t, "CREATE TABLE replica (id int PRIMARY KEY, name text, bio text NOT NULL)")
+	sink := d.sink("replica", "key", "id", "changelog", "true")
+	sink.Publish(t)
+	sink.Write(t, `{"op":"r","after":{"id":1,"name":"a","bio":"long"}}`, `{"op":"c","after":{"id":2,"bio":""}}`, `{"op":"c","after":{"id":3,"bio":""}}`)
+	sink.Write(t, `{"op":"u","after":{"id":1,"name":"b"}}`, `{"op":"d","key":{"id":2},"before":null}`, `{"op":"d","key":null,"before":{"id":3,"bio":""}}`)
+	d.expect(t, "TABLE replica", "1|b|long")
+}
+
+// K9: the sink continues by itself after each repair, and sets no row aside.
+func (d database) schemaIsFixed(t *testing.T) {
+	sink := d.sink("late")
+	sink.Policy = publish.Policy{Action: holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_SKIP}
+	sink.Complete(t, publishtest.Rows(`{"id":1,"colour":"red"}`))
+	sink.Publish(t)
+	sink.AwaitProblem(t, "has no table")
+	d.Query(t, "CREATE TABLE late (id int) PARTITION BY LIST (id)")
+	sink.AwaitProblem(t, "colour")
+	d.Query(t, "ALTER TABLE late ADD colour text")
+	sink.AwaitProblem(t, "no partition")
+	d.Query(t, "CREATE TABLE late_rest PARTITION OF late DEFAULT")
+	sink.AwaitPublished(t, 1)
+	d.expect(t, "TABLE late", "1|red")
+}
+
+// K11: random upserts, partial rows and deletes give the table that single statements give.
+func (d database) folding(t *testing.T) {
+	d.Query(t, "CREATE TABLE folded (id int PRIMARY KEY, a int DEFAULT -1, b int); CREATE TABLE single (LIKE folded INCLUDING ALL)")
+	sink := d.sink("folded", "key", "id")
+	sink.Publish(t)
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 8 {
+		var values []string
+		var sql strings.Builder
+		for range 100 {
+			id := random.IntN(30)
+			if random.IntN(4) == 0 {
+				values = append(values, fmt.Sprintf(`-{"id":%d}`, id))
+				fmt.Fprintf(&sql, "DELETE FROM single WHERE id = %d;", id)
+				continue
+			}
+			row := fmt.Sprintf(`{"id":%d`, id)
+			fmt.Fprintf(&sql, "INSERT INTO single (id) VALUES (%d) ON CONFLICT DO NOTHING;", id)
+			for _, column := range []string{"a", "b"} {
+				if v := []string{"", "null", fmt.Sprint(random.IntN(1000))}[random.IntN(3)]; v != "" {
+					row += fmt.Sprintf(",%q:%s", column, v)
+					fmt.Fprintf(&sql, "UPDATE single SET %s = %s WHERE id = %d;", column, v, id)
+				}
+			}
+			values = append(values, row+"}")
+		}
+		sink.Write(t, values...)
+		d.expect(t, "TABLE folded ORDER BY id", d.Query(t, sql.String()+"TABLE single ORDER BY id")...)
+	}
+}

@@ -1,0 +1,120 @@
+package postgres
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/stateserver/publish"
+)
+
+// table describes the user's table at the time of a commit.
+type table struct {
+	name    string // qualified and quoted
+	columns []column
+	key     []int // indexes of columns
+	// rowSecurity is set if policies apply, which rules out COPY.
+	rowSecurity bool
+}
+
+// column is a column that can be written.
+type column struct {
+	name string
+	// oid and modifier describe the type below any domains, or the elements' type if array is set.
+	oid, modifier int
+	array         bool
+	// cast names the type without a length, and collation is a COLLATE clause if the column's collation is not deterministic.
+	cast, collation string
+	// nullIfAbsent is set if writing null does the same as leaving the column out of an insert.
+	nullIfAbsent bool
+}
+
+const tableQuery = `SELECT c.oid, format('%I.%I', n.nspname, c.relname), row_security_active(c.oid),
+	has_any_column_privilege(c.oid, 'INSERT'), has_any_column_privilege(c.oid, 'UPDATE') AND has_any_column_privilege(c.oid, 'SELECT')
+FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = coalesce(to_regclass($1), to_regclass($2)) AND c.relkind IN ('r', 'p')`
+
+// columnsQuery follows each column's type through domains and arrays.
+const columnsQuery = `WITH RECURSIVE walk (number, depth, type, modifier, array_type, has_default) AS (
+	SELECT attnum, 0, atttypid, atttypmod, NULL::oid, atthasdef OR attidentity <> '' FROM pg_attribute
+	WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped AND attgenerated = ''
+	UNION ALL
+	SELECT number, depth + 1, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, greatest(modifier, typtypmod),
+		CASE typtype WHEN 'd' THEN array_type ELSE coalesce(array_type, type) END, has_default OR typdefault IS NOT NULL
+	FROM walk JOIN pg_type t ON t.oid = type WHERE typtype = 'd' OR typcategory = 'A' AND typelem <> 0)
+SELECT DISTINCT ON (number) attname, type, modifier, array_type IS NOT NULL, format_type(coalesce(array_type, type), -1),
+	(SELECT format(' COLLATE %s', oid::regcollation) FROM pg_collation WHERE oid = attcollation AND NOT collisdeterministic),
+	NOT has_default AND has_column_privilege(attrelid, attnum, 'INSERT')
+FROM walk JOIN pg_attribute ON attrelid = $1 AND attnum = number ORDER BY number, depth DESC`
+
+const uniqueIndexesQuery = `SELECT json_agg(attname) FROM pg_index JOIN pg_attribute ON attrelid = indrelid AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])
+WHERE indrelid = $1 AND indisunique AND indisvalid AND indimmediate AND indpred IS NULL AND indexprs IS NULL GROUP BY indexrelid`
+
+func isTrue(value []byte) bool { return string(value) == "t" }
+
+// describe reads the table's schema, and checks that the sink can write to it. The name is taken literally, or else as schema.table.
+func describe(ctx context.Context, db *connection, c config) (*table, error) {
+	r := db.query(ctx, tableQuery, quote(c.table), strings.Replace(quote(c.table), ".", `"."`, 1))
+	if r.Err != nil {
+		return nil, r.Err
+	}
+	if len(r.Rows) == 0 {
+		return nil, publish.Misfit(c.table, "%s has no table %q; create it, or correct the name, which is case-sensitive", c.place(), c.table)
+	}
+	row := r.Rows[0]
+	oid, t := string(row[0]), &table{name: string(row[1]), rowSecurity: isTrue(row[2])}
+	if privileges := "INSERT"; !isTrue(row[3]) || len(c.Key) > 0 && !isTrue(row[4]) {
+		if len(c.Key) > 0 {
+			privileges = "SELECT, INSERT, UPDATE, DELETE"
+		}
+		return nil, publish.Problemf("the user %q may not write to the table; have its owner run: GRANT %s ON %s TO %s;", c.user, privileges, t.name, quote(c.user))
+	}
+	r = db.query(ctx, columnsQuery, oid)
+	for _, row := range r.Rows {
+		col := column{name: string(row[0]), array: isTrue(row[3]), cast: string(row[4]), collation: string(row[5]), nullIfAbsent: isTrue(row[6])}
+		col.oid, _ = strconv.Atoi(string(row[1])) // the server sends numbers
+		col.modifier, _ = strconv.Atoi(string(row[2]))
+		t.columns = append(t.columns, col)
+	}
+	if r.Err != nil || len(c.Key) == 0 {
+		return t, r.Err
+	}
+	return t, t.findKey(ctx, db, c, oid)
+}
+
+// findKey sets the key's columns, which must be exactly those of a unique index.
+func (t *table) findKey(ctx context.Context, db *connection, c config, oid string) error {
+	for _, name := range c.Key {
+		i := slices.Index(t.names(), name)
+		if i < 0 {
+			return publish.Misfit(c.table, "the table %s has no column %q for the sink's key; it has %q", t.name, name, t.names())
+		}
+		t.key = append(t.key, i)
+	}
+	r := db.query(ctx, uniqueIndexesQuery, oid)
+	if r.Err != nil || slices.ContainsFunc(r.Rows, func(row [][]byte) bool {
+		var names []string
+		return json.Unmarshal(row[0], &names) == nil && slices.Equal(slices.Sorted(slices.Values(names)), slices.Sorted(slices.Values(c.Key)))
+	}) {
+		return r.Err
+	}
+	return publish.Misfit(c.table, "the sink's key needs a unique index; run: CREATE UNIQUE INDEX ON %s (%s);", t.name, t.list(t.key, "%s", ", "))
+}
+
+func (t *table) names() (names []string) {
+	for _, c := range t.columns {
+		names = append(names, c.name)
+	}
+	return names
+}
+
+// list formats the quoted name of each of the columns, and joins the results.
+func (t *table) list(columns []int, format, separator string) string {
+	parts := make([]string, len(columns))
+	for i, c := range columns {
+		parts[i] = fmt.Sprintf(format, quote(t.columns[c].name))
+	}
+	return strings.Join(parts, separator)
+}

@@ -1,0 +1,115 @@
+package postgres
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/crashpoint"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/publish"
+)
+
+const (
+	// commitBytes bounds a transaction, unless one checkpoint's output is larger.
+	commitBytes = 64 << 20
+	// firstLockTimeout is how long a commit waits for the marker's row before it suspects a zombie.
+	firstLockTimeout = 2 * time.Second
+)
+
+// target publishes one sink id to a table.
+type target struct {
+	config
+	connector.Assignment
+	env         *connector.Env
+	db          *connection // nil after an error
+	lockTimeout time.Duration
+}
+
+// Marker implements [publish.Target].
+func (t *target) Marker(ctx context.Context, _ publish.Sequence) (f publish.Found, err error) {
+	if t.db != nil && t.db.pg.TxStatus() != 'I' { // after a panic, the marker of an open transaction must not be read
+		t.Close()
+	}
+	if t.db == nil {
+		t.db, err = connect(ctx, t.config, t.env)
+	}
+	if err == nil {
+		f, err = readMarker(ctx, t.db, t.SinkID)
+	}
+	return f, t.ended(err)
+}
+
+// Due implements [publish.Target].
+func (t *target) Due(waiting []publish.Unit, _ bool) (int, time.Duration) {
+	return publish.Fitting(waiting, commitBytes), 0
+}
+
+// Commit implements [publish.Target].
+func (t *target) Commit(ctx context.Context, expected publish.Found, next publish.Marker, out *publish.Output) error {
+	err := t.begin(ctx, expected, next)
+	if err == nil && out.Records() > 0 {
+		err = write(ctx, t, out)
+	}
+	if err == nil && len(out.Units) > 0 {
+		err = publish.At(ctx, crashpoint.OffsetsSent)
+	}
+	if err == nil {
+		err = t.db.exec(ctx, "COMMIT")
+	}
+	return t.ended(err)
+}
+
+// begin starts the transaction, and moves the marker in it.
+func (t *target) begin(ctx context.Context, expected publish.Found, next publish.Marker) error {
+	if err := t.db.exec(ctx, fmt.Sprintf(`BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL application_name = '%s'; SET LOCAL lock_timeout = %d;
+		SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'`,
+		t.applicationName(), t.lockTimeout.Milliseconds())); err != nil {
+		return err
+	}
+	moved, err := moveMarker(ctx, t.db, t.SinkID, expected.Version, next)
+	switch {
+	case codeOf(err) == lockNotAvailable && t.Current(ctx):
+		return cmp.Or(t.endZombies(ctx), err)
+	case err == nil && !moved:
+		t.Fenced()
+		return publish.ErrRetry
+	}
+	return err
+}
+
+// applicationName marks the transactions of this sink id. The id itself may be longer than the 63 bytes that the server keeps.
+func (t *target) applicationName() string {
+	return fmt.Sprintf("holdfast %.16x", sha256.Sum256([]byte(t.SinkID)))
+}
+
+// endZombies ends the other transactions of this sink id. The timeout grows, because after a fork two publishers are current.
+func (t *target) endZombies(ctx context.Context) error {
+	t.lockTimeout = min(2*t.lockTimeout, t.Timeout/2)
+	if err := t.db.exec(ctx, "ROLLBACK"); err != nil {
+		return err
+	}
+	r := t.db.query(ctx, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = $1 AND datname = current_database() AND pid <> pg_backend_pid()", t.applicationName())
+	if len(r.Rows) > 0 {
+		t.Log.Warn("ended the transaction of an earlier publisher, which kept the marker locked")
+	}
+	return r.Err
+}
+
+// ended drops the connection after an error, and explains the error.
+func (t *target) ended(err error) error {
+	if err != nil {
+		t.Close()
+	}
+	return t.explain(err)
+}
+
+// Close implements [publish.Target].
+func (t *target) Close() {
+	if t.db != nil {
+		t.db.close()
+		t.db = nil
+	}
+}
