@@ -3,8 +3,10 @@ package daemon
 import (
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/connector/filesystem/filesink"
 	"github.com/holdfast-io/holdfast/stateserver/connector/filesystem/filesource"
 	"github.com/holdfast-io/holdfast/stateserver/connector/kafka"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
 	"github.com/holdfast-io/holdfast/stateserver/connector/program"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
@@ -17,8 +19,10 @@ func newConnectors(env *connector.Env, delivery *program.Sink) *connector.Table 
 		Sources: map[string]connector.Source{coordinator.FilesystemConnector: filesource.Connector{}},
 
 		Sinks: map[string]connector.Sink{
-			coordinator.KafkaConnector:   kafka.NewSink(),
-			coordinator.ProgramConnector: delivery,
+			coordinator.KafkaConnector:      kafka.NewSink(),
+			coordinator.PostgresConnector:   postgres.Sink{},
+			coordinator.FilesystemConnector: filesink.Sink{},
+			coordinator.ProgramConnector:    delivery,
 		},
 	}
 }

@@ -1,0 +1,158 @@
+package filesink
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
+	"github.com/holdfast-io/holdfast/stateserver/publish"
+	"github.com/holdfast-io/holdfast/stateserver/storage"
+)
+
+const (
+	// nullPartition is Hive's name for the partition of null values.
+	nullPartition = "__HIVE_DEFAULT_PARTITION__"
+	// These limits fit file systems, and leave room in the 1,024 bytes of an S3 key.
+	maxElementBytes, maxDirBytes = 255, 640
+	// quarter divides the offset of every time zone in use, so no partition ends within one.
+	quarter = 15 * time.Minute
+)
+
+// layouts has the directories of each function of time.
+var layouts = map[string]string{"month": "month=2006-01/", "date": "date=2006-01-02/", "day": "date=2006-01-02/", "hour": "date=2006-01-02/hour=15/"}
+
+var function = regexp.MustCompile(`^(\w+)\s*\(\s*(.*?)\s*\)$`)
+
+// A level is one entry of partition-by. A function of time has a layout, and no column if it takes the event time.
+type level struct{ column, layout string }
+
+func parseLevels(entries []string) (levels []level, _ error) {
+	for _, entry := range entries {
+		l := level{column: entry}
+		if m := function.FindStringSubmatch(entry); m != nil {
+			if l = (level{m[2], layouts[strings.ToLower(m[1])]}); l.layout == "" || slices.ContainsFunc(levels, func(l level) bool { return l.layout != "" }) {
+				return nil, fmt.Errorf("partition-by may have one of the functions month, date and hour, got %.60q", entry)
+			}
+		} else if storage.Hidden(entry) || slices.Contains(levels, l) {
+			return nil, fmt.Errorf("partition-by cannot use %.60q: a column may appear once, and readers skip names that begin with a dot or an underscore", entry)
+		}
+		levels = append(levels, l)
+	}
+	return levels, nil
+}
+
+// pathColumns returns the columns that are in the names of directories, and therefore not in the files.
+func pathColumns(levels []level) (names []string) {
+	for _, l := range levels {
+		if l.layout == "" {
+			names = append(names, l.column)
+		}
+	}
+	return names
+}
+
+// partitioner finds the directories of rows.
+type partitioner struct {
+	levels []level
+	conv   rows.Converter
+	// dir is the last row's directory, which is empty or ends with a slash. timed is set if the row has a time partition.
+	dir   []byte
+	timed bool
+	// at is the quarter of an hour of the last time, and timeDir its directories in layout.
+	at              time.Time
+	timeDir, layout string
+}
+
+func newPartitioner(c config) *partitioner {
+	return &partitioner{levels: c.levels, conv: rows.Converter{Zone: cmp.Or(c.Zone, time.UTC)}}
+}
+
+// locate sets p.dir for a row.
+func (p *partitioner) locate(r publish.Row) error {
+	p.dir, p.timed = p.dir[:0], false
+	for _, l := range p.levels {
+		if l.column == "" {
+			p.appendTime(l, time.UnixMilli(r.TimestampMs))
+			continue
+		}
+		v, err := rows.Field(r.Value, l.column)
+		if err != nil {
+			return err
+		}
+		if err := p.appendValue(l, v); err != nil {
+			return rows.InColumn(l.column, err)
+		}
+	}
+	if len(p.dir) > maxDirBytes {
+		return rows.Reject("the path of its partition has more than %d bytes", maxDirBytes)
+	}
+	return nil
+}
+
+func (p *partitioner) appendValue(l level, v rows.Value) (err error) {
+	if l.layout != "" {
+		t, err := p.timeOf(v)
+		p.appendTime(l, t)
+		return err
+	}
+	start, text := len(p.dir), []byte(nullPartition)
+	if !v.IsNull() {
+		if text, err = p.conv.Text(v, 0); err != nil {
+			return err
+		}
+	}
+	p.dir = appendEscaped(append(appendEscaped(p.dir, []byte(l.column)), '='), text)
+	if len(p.dir)-start > maxElementBytes {
+		return rows.Reject("the value is too long for the name of a directory")
+	}
+	p.dir = append(p.dir, '/')
+	return nil
+}
+
+// timeOf reads an instant, a local time, a date, or milliseconds since 1970.
+func (p *partitioner) timeOf(v rows.Value) (time.Time, error) {
+	switch {
+	case v.IsNull():
+		return time.Time{}, rows.ErrNull
+	case !v.IsText():
+		ms, err := p.conv.Int(v, 48)
+		return time.UnixMilli(ms), err
+	case len(v) == len(`"2006-01-02"`):
+		days, err := p.conv.Date(v)
+		return time.Date(1970, 1, 1+int(days), 12, 0, 0, 0, p.conv.Zone), err // some zones skip a midnight
+	}
+	return p.conv.Instant(v)
+}
+
+func (p *partitioner) appendTime(l level, t time.Time) {
+	if since := t.Sub(p.at); since < 0 || since >= quarter || p.layout == "" {
+		p.at, p.layout = t.Truncate(quarter).In(p.conv.Zone), l.layout
+		p.timeDir = p.at.Format(l.layout)
+	}
+	p.dir, p.timed = append(p.dir, p.timeDir...), true
+}
+
+// end returns when the last row's time partition ends. Stepping forward is right for hours that a zone skips or repeats.
+func (p *partitioner) end() int64 {
+	t := p.at
+	for t.Format(p.layout) == p.timeDir {
+		t = t.Add(quarter)
+	}
+	return t.UnixMilli()
+}
+
+// appendEscaped escapes the characters that Hive escapes, so that any text stays within one name.
+func appendEscaped(dst, text []byte) []byte {
+	for _, b := range text {
+		if b < ' ' || b == 0x7f || strings.IndexByte(`"#%'*/:=?\{[]^<>|`, b) >= 0 {
+			dst = fmt.Appendf(dst, "%%%02X", b)
+		} else {
+			dst = append(dst, b)
+		}
+	}
+	return dst
+}

@@ -1,0 +1,116 @@
+// Package filesink is the connector that writes rows to files, exactly once (rules K12 and K13).
+package filesink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/flinkunits"
+	"github.com/holdfast-io/holdfast/internal/rows"
+	"github.com/holdfast-io/holdfast/internal/rows/fileformat"
+	"github.com/holdfast-io/holdfast/internal/settings"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/publish"
+	"github.com/holdfast-io/holdfast/stateserver/storage"
+)
+
+// Settings are the properties of the sink, beside those of its format.
+type Settings struct {
+	PartitionBy []string        `key:"partition-by" doc:"Columns that name subdirectories, and at most one of month(COLUMN), date(COLUMN) and hour(COLUMN). Without a column, these take the record's event time."`
+	FileSize    flinkunits.Size `key:"sink.rolling-policy.file-size" default:"128 mb" min:"1 kb" max:"64 gb" doc:"Rows are written once they make about this many bytes of files."`
+	Rollover    time.Duration   `key:"sink.rolling-policy.rollover-interval" default:"5 min" doc:"Rows are written at the latest this long after their checkpoint."`
+	rows.Settings
+}
+
+// config is a sink's validated specification.
+type config struct {
+	Settings
+	url    string
+	format rows.FileFormat
+	levels []level
+}
+
+func parse(spec connector.Spec, env *connector.Env) (c config, err error) {
+	if len(spec.Topics) != 1 {
+		return c, errors.New("the sink needs one directory")
+	}
+	dir, err := env.CheckDirectory(spec.Topics[0])
+	if err != nil {
+		return c, err
+	}
+	if c.url = dir.String(); strings.Contains(dir.Path+"/", "/"+storage.PrivateDir+"/") {
+		return c, fmt.Errorf("%s is where another sink keeps its commits; choose another directory", dir)
+	}
+	if c.format, err = fileformat.ForSink(spec.Properties, &c.Settings); err != nil {
+		return c, err
+	}
+	c.levels, err = parseLevels(c.PartitionBy)
+	return c, err
+}
+
+// Sink implements [connector.Sink] and [connector.Prober].
+type Sink struct{}
+
+// Settings implements [connector.Sink].
+func (Sink) Settings() []any { return []any{&fileformat.Choice{}, &Settings{}} }
+
+// Check implements [connector.Sink].
+func (Sink) Check(spec connector.Spec, env *connector.Env) ([]connector.Place, error) {
+	c, err := parse(spec, env)
+	if err != nil {
+		return nil, err
+	}
+	var declared rows.FileSettings
+	if err := settings.Pick(spec.Properties, &declared); err != nil {
+		return nil, err
+	}
+	for _, l := range c.levels {
+		if names := declared.Columns.Names(); l.layout != "" && l.column != "" && len(names) > 0 && !slices.Contains(names, l.column) {
+			return nil, fmt.Errorf("partition-by takes the time from %q, but the columns are %q", l.column, names)
+		}
+	}
+	return []connector.Place{{URL: c.url + "/", Write: true}}, nil
+}
+
+// Open implements [connector.Sink].
+func (Sink) Open(_ context.Context, a connector.Assignment, spec connector.Spec, env *connector.Env) (publish.Target, error) {
+	c, err := parse(spec, env)
+	if err != nil {
+		return nil, err
+	}
+	store, err := env.OpenDirectory(c.url)
+	if err != nil {
+		return nil, err
+	}
+	return newTarget(c, a, store, env.TempDir), nil
+}
+
+// Probe implements [connector.Prober].
+func (Sink) Probe(ctx context.Context, spec connector.Spec, env *connector.Env) error {
+	store, err := env.OpenDirectory(spec.Topics[0])
+	if err == nil {
+		defer store.Close()
+		err = checkConditional(ctx, store)
+	}
+	if p, ok := errors.AsType[*publish.Problem](explain(spec.Topics[0], err)); ok && !p.Transient {
+		return p
+	}
+	return nil
+}
+
+// explain converts an error for the publisher.
+func explain(url string, err error) error {
+	if m, ok := errors.AsType[*rows.Mismatch](err); ok {
+		return publish.Misfit(url, "the rows do not fit the format of %s: %v", url, m)
+	}
+	// A missing file can be the work of another publisher's sweep.
+	if storage.Permanent(err) && !errors.Is(err, storage.ErrNotFound) && !errors.Is(err, context.Canceled) || errors.Is(err, syscall.ENOTDIR) {
+		return &publish.Problem{Message: err.Error(), Err: err}
+	}
+	return err
+}
