@@ -128,6 +128,9 @@ func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	}
 	restore, was, unread := j.readRestore(ctx, spec, r.Restore)
 	kept, err := j.settlePartitioners(ctx, spec, r, version, was)
+	if err == nil {
+		err = j.pinSchemas(ctx, spec, r.Release)
+	}
 	if err != nil {
 		return nil, err
 	}

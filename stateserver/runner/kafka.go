@@ -8,11 +8,13 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
+	"github.com/holdfast-io/holdfast/internal/rows/messageformat"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 )
 
 func (b *planner) kafkaSource(k *simplev1.KafkaSource) (source.Source, error) {
-	properties, err := b.properties(k.GetProperties())
+	format, own := messageformat.Split(k.GetProperties())
+	properties, err := b.properties(own)
 	if err != nil {
 		return nil, err
 	}
@@ -35,6 +37,9 @@ func (b *planner) kafkaSource(k *simplev1.KafkaSource) (source.Source, error) {
 			return nil, err
 		}
 		src = src.WithBounded(stop)
+	}
+	if format != nil {
+		return b.decodingSource(src, format)
 	}
 	return src, nil
 }

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/rows/registry/registrytest"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/daemon"
@@ -81,6 +82,7 @@ func TestRights_AreThoseOfTheCaller(t *testing.T) {
 		`may not use the secret "file:other"`:        plan("alice", "orders", "", login("${file:other}")...),
 		`job "orders-2" may not use`:                 plan("alice", "orders", `environment { key: "HOLDFAST_JOB_NAME" value: "orders-2" }`, login("${file:kafka}")...),
 		`may not use the secret "env:HOME"`:          plan("alice", "orders", "", login("${env:HOME}")...),
+		"--read":                                     plan("alice", "orders", "", "format", "registry", "registry.url", registrytest.Start(t).URL),
 		"ssl.ca.location names a file":               plan("alice", "orders", "", "security.protocol", "SSL", "ssl.ca.location", filepath.Join(dir, "other")),
 		"ssl.keystore.location names a file":         plan("alice", "orders", "", "security.protocol", "SSL", "ssl.keystore.location", filepath.Join(dir, "other")),
 		"files are not read here": plan("alice", "orders", "", "security.protocol", "SASL_PLAINTEXT", "sasl.mechanism", "OAUTHBEARER",

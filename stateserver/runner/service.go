@@ -41,6 +41,10 @@ type Node interface {
 	// Source returns a source of one of the node's connectors. Its errors are a gRPC status if the job may not use the source's places,
 	// and another error if the specification is invalid.
 	Source(ctx context.Context, job string, spec connector.Spec) (source.Source, error)
+	// MayUse returns a gRPC status unless the job may use the places, and the secrets that the properties refer to.
+	MayUse(ctx context.Context, job string, properties map[string]string, places ...connector.Place) error
+	// Connectors returns the node's connectors.
+	Connectors() *connector.Table
 }
 
 // Config holds the runner's settings.

@@ -24,6 +24,13 @@ func (b *planner) sink(step rounds.Step, s *simplev1.Step, arguments []chain.Inp
 		b.graph.Sink(step, in, connectorSink(c, step.UID), func(r row, to *sink.Record) error { return serialize(row{Key: r.Key, Value: r.Value}, to) })
 		return nil
 	}
+	if k := s.GetKafkaSink(); k.GetProperties()[chain.FormatProperty] != "" && guarantees[k.GetGuarantee()] != sink.ExactlyOnce {
+		to, err := b.encodingSink(k)
+		if err == nil {
+			b.graph.Sink(step, in, to, to.serialize)
+		}
+		return err
+	}
 	to, err := b.kafkaSink(s.GetKafkaSink())
 	if err == nil {
 		b.graph.Sink(step, in, to, serialize)

@@ -51,7 +51,11 @@ func tryEncoder(t testing.TB, r *registrytest.Registry, pairs ...string) (*Encod
 	if err != nil {
 		return nil, err
 	}
-	return s.NewEncoder(t.Context(), env)
+	schemas, err := s.Fetch(t.Context(), env)
+	if err != nil {
+		return nil, err
+	}
+	return schemas.NewEncoder(), nil
 }
 
 func encoder(t testing.TB, r *registrytest.Registry, pairs ...string) *Encoder {
@@ -225,8 +229,8 @@ func TestRegistry_LoginAndTLS(t *testing.T) {
 func TestSink_ChoosesItsSchemas(t *testing.T) {
 	r := registrytest.Start(t)
 	e := encoder(t, r, `registry.schema="int"`, `registry.key-schema="string"`, "key.format=registry", "registry.auto-register=true")
-	if key, value, err := e.Encode(0, []byte(`"k"`), nil); string(key) != "\x00\x00\x00\x00\x02\x02k" || value != nil || e.IDs() != "1,2" {
-		t.Errorf("got the key %q, the value %q and the ids %s, %v", key, value, e.IDs(), err)
+	if key, value, err := e.Encode(0, []byte(`"k"`), nil); string(key) != "\x00\x00\x00\x00\x02\x02k" || value != nil {
+		t.Errorf("got the key %q and the value %q, %v", key, value, err)
 	}
 	r.Register("t-value", "AVRO", `"long"`)
 	expect(t, encode(encoder(t, r), "1"), "000000000302")

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -28,11 +29,12 @@ type Sink struct {
 
 // SinkSettings are the properties that only sinks have.
 type SinkSettings struct {
-	Subject   string   `key:"registry.subject" doc:"The subject of the values. By default it is TOPIC-value. Keys have TOPIC-key."`
-	KeySchema string   `key:"registry.key-schema" doc:"The schema of the keys, instead of the subject's newest."`
-	Register  bool     `key:"registry.auto-register" default:"false" doc:"Whether the given schemas are registered. Otherwise the subjects must have them."`
-	IDs       []string `key:"registry.schema-ids" doc:"The ids of the schemas: for each topic, that of its values and then that of its keys. The cluster sets them for an exactly-once sink."`
-	Message   string   `key:"registry.message" doc:"The Protobuf message of the values. By default it is the schema's first."`
+	Subject     string   `key:"registry.subject" doc:"The subject of the values. By default it is TOPIC-value. Keys have TOPIC-key."`
+	KeySchema   string   `key:"registry.key-schema" doc:"The schema of the keys, instead of the subject's newest."`
+	Register    bool     `key:"registry.auto-register" default:"false" doc:"Whether the given schemas are registered. Otherwise the subjects must have them."`
+	IDs         []string `key:"registry.schema-ids" doc:"The ids of the schemas: for each topic, that of its values and then that of its keys. The cluster sets them for an exactly-once sink."`
+	Message     string   `key:"registry.message" doc:"The Protobuf message of the values. By default it is the schema's first."`
+	DeadLetters string   `key:"dead-letter.topic" doc:"Where an exactly-once sink keeps the rows that it cannot encode, if the job's action is dead-letter."`
 }
 
 // slot is the keys or the values of one topic.
@@ -40,7 +42,8 @@ type slot struct {
 	format, subject string
 	schema, message string // if given
 	only            string // the type of schema, or "" for any
-	id              uint32 // if pinned
+	id              uint32 // if pinned or fetched
+	fetched         registry.Schema
 }
 
 // ForSink validates the format's part of a sink's properties, without any I/O.
@@ -52,6 +55,8 @@ func ForSink(properties map[string]string, topics []string) (*Sink, error) {
 	switch {
 	case s.isDebezium():
 		return nil, fmt.Errorf("the format %s is only for sources", s.Format)
+	case s.DeadLetters != "" && slices.Contains(topics, s.DeadLetters):
+		return nil, errors.New("dead-letter.topic must not be one of the sink's topics")
 	case s.Register && s.Schema == "" && s.KeySchema == "":
 		return nil, errors.New("registry.auto-register needs registry.schema")
 	case s.KeySchema != "" && s.KeyFormat != viaRegistry:
@@ -93,37 +98,26 @@ func (s *Sink) assignIDs() error {
 	return nil
 }
 
-// Encoder encodes rows for one goroutine. It does no I/O.
-type Encoder struct {
-	converter  *rows.Converter
-	slots      []rows.Transcoder // nil for raw keys
-	ids        []string
-	key, value []byte
+// Schemas are the schemas with which a sink writes. They are safe for concurrent use.
+type Schemas struct {
+	settings rows.Settings
+	slots    []slot
 }
 
-// NewEncoder fetches or registers the schemas.
-func (s *Sink) NewEncoder(ctx context.Context, env registry.Env) (*Encoder, error) {
-	e := &Encoder{converter: s.Converter(), slots: make([]rows.Transcoder, len(s.slots))}
-	for i, slot := range s.slots {
-		switch slot.format {
-		case plainJSON:
-			e.slots[i] = copyJSON()
-		case viaRegistry:
-			schema, err := s.fetch(ctx, s.registry.Client(env), &slot)
-			if err != nil {
+// Fetch fetches or registers the schemas, and checks that they can be used.
+func (s *Sink) Fetch(ctx context.Context, env registry.Env) (_ *Schemas, err error) {
+	schemas := &Schemas{s.Settings.Settings, slices.Clone(s.slots)}
+	for i := range schemas.slots {
+		if slot := &schemas.slots[i]; slot.format == viaRegistry {
+			if slot.fetched, err = s.fetch(ctx, s.registry.Client(env), slot); err != nil {
 				return nil, err
 			}
-			encode, err := encoderOf(schema, slot.message, e.converter)
-			if err != nil {
+			if _, err := encoderOf(slot.fetched, slot.message, s.Converter()); err != nil {
 				return nil, rows.Mismatched("schema %d cannot be used: %v", slot.id, err)
-			}
-			e.ids = append(e.ids, fmt.Sprint(slot.id))
-			e.slots[i] = func(dst, row []byte) ([]byte, error) {
-				return encode(binary.BigEndian.AppendUint32(append(dst, magicID), slot.id), row)
 			}
 		}
 	}
-	return e, nil
+	return schemas, nil
 }
 
 // fetch returns the schema of a slot, and sets the slot's id.
@@ -168,8 +162,40 @@ func encoderOf(s registry.Schema, message string, c *rows.Converter) (_ rows.Tra
 	return nil, fmt.Errorf("the type %.20q is not supported", s.Type)
 }
 
-// IDs returns the value of IDsProperty that pins the encoder's schemas.
-func (e *Encoder) IDs() string { return strings.Join(e.ids, ",") }
+// IDs returns the value of IDsProperty that pins the schemas.
+func (s *Schemas) IDs() string {
+	var ids []string
+	for _, slot := range s.slots {
+		if slot.format == viaRegistry {
+			ids = append(ids, fmt.Sprint(slot.id))
+		}
+	}
+	return strings.Join(ids, ",")
+}
+
+// Encoder encodes rows for one goroutine. It does no I/O.
+type Encoder struct {
+	converter  *rows.Converter
+	slots      []rows.Transcoder // nil for raw keys
+	key, value []byte
+}
+
+// NewEncoder returns an Encoder.
+func (s *Schemas) NewEncoder() *Encoder {
+	e := &Encoder{converter: s.settings.Converter(), slots: make([]rows.Transcoder, len(s.slots))}
+	for i, slot := range s.slots {
+		switch slot.format {
+		case plainJSON:
+			e.slots[i] = copyJSON()
+		case viaRegistry:
+			encode, _ := encoderOf(slot.fetched, slot.message, e.converter) // Fetch has checked it
+			e.slots[i] = func(dst, row []byte) ([]byte, error) {
+				return encode(binary.BigEndian.AppendUint32(append(dst, magicID), slot.id), row)
+			}
+		}
+	}
+	return e
+}
 
 // Dropped returns the number of unknown fields that were ignored.
 func (e *Encoder) Dropped() int64 { return e.converter.Dropped }

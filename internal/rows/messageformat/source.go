@@ -137,3 +137,8 @@ func (d *Decoder) Decode(ctx context.Context, m *Message) (keep bool, err error)
 	}
 	return err == nil, err
 }
+
+// Consumes reports whether a header only describes the encoding that Decode removes.
+func (d *Decoder) Consumes(header string) bool {
+	return header == ValueSchemaHeader || header == KeySchemaHeader && !d.key.isRaw()
+}

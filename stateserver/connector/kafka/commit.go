@@ -105,7 +105,7 @@ func (p *target) produce(ctx context.Context, producer *producer, output *publis
 		w.by = append(w.by, partitioner{topic: p.topics[i], placing: placing, nodes: l.nodes, sticky: -1})
 		w.builders = append(w.builders, make([]builder, len(l.nodes)))
 	}
-	err = output.Batches(ctx, len(p.topics), func(b publish.Batch) error {
+	err = p.batches(ctx, output, func(b publish.Batch) error {
 		w.next, w.without = place{b.Unit, b.First}, b.Discarded
 		return w.add(out.ctx, b.OutputBatch)
 	})

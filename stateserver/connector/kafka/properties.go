@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
+	"github.com/holdfast-io/holdfast/internal/rows/messageformat"
 )
 
 // settings are the properties of a producer that mean something here.
@@ -98,7 +99,7 @@ var files = map[string]string{
 // CheckProperties validates the names and values of a sink's properties, and reports all problems at once. It also returns the properties that
 // have no effect and should be left out. Values that still contain a reference (${env:NAME}, ${file:PATH}) are not checked.
 func CheckProperties(given map[string]string) (without []string, err error) {
-	given = maps.Clone(given)
+	_, given = messageformat.Split(maps.Clone(given))
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		if ignored(name, given[name]) {
 			without = append(without, name)

@@ -136,7 +136,7 @@ var errFound = errors.New("found")
 
 // find reads a record of a unit again.
 func (p *target) find(ctx context.Context, out *publish.Output, at place) (r record, err error) {
-	err = out.Batches(ctx, len(p.topics), func(b publish.Batch) error {
+	err = p.batches(ctx, out, func(b publish.Batch) error {
 		return eachRecord(b.OutputBatch, func(i int, one *record) error {
 			if (place{b.Unit, b.First + uint64(i)}) == at {
 				r = *one

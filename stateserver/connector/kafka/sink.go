@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/holdfast-io/holdfast/internal/refcount"
+	"github.com/holdfast-io/holdfast/internal/rows/messageformat"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
@@ -18,15 +19,26 @@ func NewSink() *Sink { return &Sink{refcount.New((*Client).Close)} }
 // Settings implements [connector.Sink]. The properties are Kafka's own, which docs/kafka.md lists.
 func (*Sink) Settings() []any { return nil }
 
-// Check implements [connector.Sink]. Brokers need no grant.
+// Check implements [connector.Sink]. Brokers need no grant, but a registry does.
 func (*Sink) Check(spec connector.Spec, _ *connector.Env) ([]connector.Place, error) {
-	_, err := CheckProperties(spec.Properties)
-	return nil, err
+	if _, err := CheckProperties(spec.Properties); err != nil {
+		return nil, err
+	}
+	format, err := formatOf(spec)
+	if format == nil || err != nil {
+		return nil, err
+	}
+	return connector.RegistryPlaces(format.Registry(), format.Register), nil
 }
 
 // Open implements [connector.Sink].
 func (s *Sink) Open(_ context.Context, a connector.Assignment, spec connector.Spec, env *connector.Env) (publish.Target, error) {
-	properties, err := env.Secrets.Resolve(spec.Properties)
+	format, err := formatOf(spec)
+	if err != nil {
+		return nil, err
+	}
+	_, own := messageformat.Split(spec.Properties)
+	properties, err := env.Secrets.Resolve(own)
 	if err != nil {
 		return nil, err
 	}
@@ -36,5 +48,9 @@ func (s *Sink) Open(_ context.Context, a connector.Assignment, spec connector.Sp
 	if err != nil {
 		return nil, err
 	}
-	return client.Target(a.SinkID, spec.Topics, a.Log, release), nil
+	t := client.target(a.SinkID, spec.Topics, a.Log, release)
+	if format != nil {
+		t.useFormat(format, env)
+	}
+	return t, nil
 }

@@ -33,10 +33,16 @@ type target struct {
 	producer *producer
 	// refused is why the last transaction with records failed, if a topic refused one of them.
 	refused *refusedError
+	// rows is nil unless the sink has a format.
+	rows *rowEncoder
 }
 
 // Target returns the target of a sink id. Its marker is on partition 0 of the first topic. Closing it calls release.
 func (c *Client) Target(id string, topics []string, log *slog.Logger, release func()) publish.Target {
+	return c.target(id, topics, log, release)
+}
+
+func (c *Client) target(id string, topics []string, log *slog.Logger, release func()) *target {
 	return &target{
 		coordinators: coordinators{c: c, id: id}, topics: topics, log: log, release: release,
 		limit: c.settings.maxRequest - requestRoom, together: mostTogether, timeout: timeout{now: c.settings.transactionTimeout},
@@ -62,6 +68,12 @@ func (p *target) Due(waiting []publish.Unit, _ bool) (int, time.Duration) {
 func (p *target) Commit(ctx context.Context, _ publish.Found, next publish.Marker, out *publish.Output) error {
 	if len(out.Units) == 0 {
 		return p.explained(p.mark(ctx, p.producer, next))
+	}
+	if p.rows != nil {
+		if err := p.rows.prepare(ctx, out); err != nil {
+			p.together = max(len(out.Units)/2, 1)
+			return err
+		}
 	}
 	return p.explained(p.publish(ctx, p.producer, next, out))
 }
