@@ -24,6 +24,7 @@ from .inputs import Inputs
 from .keys import VOTERS
 from .pace import Pace
 from .poller import Batch, Poller
+from .positions import ends_within
 from .session import Inbox, Link, Stream
 from .sinks import Output, Published
 from .stages import PIECE
@@ -283,7 +284,8 @@ class Attempt:
             if self._reporting():
                 size, reported = 1, True
                 self._announce(records, first)
-            self._take(records[first : first + size] if first or size < len(records) else records, first)
+            part = records[first : first + size] if first or size < len(records) else records
+            self._take(part, first, batch.run_ends and ends_within(batch.run_ends, first, first + len(part)))
             first += size
             self.task.published.send_soon()
         if reported:
@@ -302,13 +304,13 @@ class Attempt:
         if batch.error is not None:
             raise batch.error
 
-    def _take(self, records: list[Any], first: int) -> None:
+    def _take(self, records: list[Any], first: int, run_ends: list[int]) -> None:
         """Processes records that are taken together, from one of their batch on."""
         self._records = records
         if self.copy.co_partitioned:
             self.task.partitions = [record.partition() for record in records]
         with self._pace.of(len(records)):
-            missing = self.task.collect(records, self._processed, first)
+            missing = self.task.collect(records, self._processed, first, run_ends)
         if missing:
             try:
                 self._fetch(self.copy.requests(missing, self.window.limits), self.wait)  # no record is processed meanwhile (5.3)

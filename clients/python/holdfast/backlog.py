@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import heapq
 from collections import deque
-from itertools import groupby
 from typing import Any, NamedTuple
 
 from .positions import Split
@@ -39,29 +38,33 @@ class Backlog:
     def full(self) -> bool:
         return self._records >= MOST_RECORDS or self._bytes >= MOST_BYTES
 
-    def add(self, records: list[Any], one_topic: bool) -> None:
-        """Takes records in the order in which they were read."""
-        split_of = type(records[0]).partition if one_topic else lambda record: (record.topic(), record.partition())
-        for _, group in groupby(records, split_of):
-            run = list(group)
-            pieces = self._pieces.setdefault((run[0].topic(), run[0].partition()), deque())
-            for i in range(0, len(run), PIECE):
-                part = run[i : i + PIECE]
+    def add(self, records: list[Any], run_ends: list[int]) -> None:
+        """Takes records in the order in which they were read, and the index behind each run from one split."""
+        for start, end in zip([0, *run_ends], run_ends):
+            pieces = self._pieces.setdefault((records[start].topic(), records[start].partition()), deque())
+            for i in range(start, end, PIECE):
+                part = records[i : min(i + PIECE, end)]
                 pieces.append(Piece(part[0].timestamp()[1], self._left, len(part[0].value() or b"") * len(part), part))
                 self._bytes += pieces[-1].size
         self._records += len(records)
 
-    def take(self, most: int) -> list[Any]:
-        """Returns the earliest records: as many whole pieces as fit, and at least one."""
+    def take(self, most: int) -> tuple[list[Any], list[int]]:
+        """Returns the earliest records, as many whole pieces as fit and at least one, and the ends of their runs."""
         heads = [self._rank(split) for split in self._pieces]
         heapq.heapify(heads)
         records: list[Any] = []
+        ends: list[int] = []
+        previous = None
         while heads:
             pieces = self._pieces[split := heads[0][-1]]
             if records and len(records) + len(pieces[0].records) > most:
                 break
             piece = pieces.popleft()
             records += piece.records
+            if split == previous:
+                ends.pop()
+            ends.append(len(records))
+            previous = split
             self._bytes -= piece.size
             if pieces:
                 heapq.heapreplace(heads, self._rank(split))
@@ -69,7 +72,7 @@ class Backlog:
                 heapq.heappop(heads)
                 del self._pieces[split]
         self._records, self._left = self._records - len(records), self._left + len(records)
-        return records
+        return records, ends
 
     def _rank(self, split: Split) -> tuple[bool, int, Split]:
         """The partition with the lowest rank is next."""

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import re
 import time
+from bisect import bisect_left
 from collections.abc import Callable
+from operator import sub
 from typing import Any
 
 from confluent_kafka import OFFSET_INVALID, Consumer, KafkaError, KafkaException, Message, TopicPartition
@@ -18,7 +20,7 @@ from .kafkaclient import Client, Futures, topic_id
 from .kafkaends import Ends
 from .kafkaoutage import UNKNOWN, connect
 from .poller import Batch
-from .positions import Split, last_records
+from .positions import Split, has_one_topic, run_ends
 
 LOOK_EVERY = 0.1  # s
 WATCH_EVERY = 3.0  # s between two looks whether the topics are the same, and whether Kafka is back
@@ -110,10 +112,10 @@ class Reader:
         self.watch()
         if any(map(Message.error, records)):
             records = self._without_events(records, batch)
-        if self._bounded:
-            records = self._until_stops(records, batch)
-            batch.last = not self._open
         batch.records = records
+        if self._bounded:
+            self._cut_at_stops(batch)
+            batch.last = not self._open
         return batch
 
     def _without_events(self, records: list[Any], batch: Batch) -> list[Any]:
@@ -203,18 +205,20 @@ class Reader:
 
         return lambda: all(same(*answer) for answer in answers.items())
 
-    def _until_stops(self, records: list[Any], batch: Batch) -> list[Any]:
-        last = last_records(records, self.splits) if records else {}
-        if all(record.offset() + 1 < self.splits[name].stop_offset for name, record in last.items()):
-            return records
-        kept = []
-        for record in records:
-            split = self.splits[record.topic(), record.partition()]
-            if record.offset() < split.stop_offset:
-                kept.append(record)
-            if record.offset() + 1 >= split.stop_offset:
-                self._reached(record, batch)
-        return kept
+    def _cut_at_stops(self, batch: Batch) -> None:
+        """Leaves out the records from the stops of their splits on."""
+        records, start = batch.records, 0
+        ends = [len(records)] if records and len(self.splits) == 1 else run_ends(records, has_one_topic(self.splits))
+        for length in map(sub, ends, [0, *ends]):
+            last = records[(end := start + length) - 1]
+            stop = self.splits[last.topic(), last.partition()].stop_offset
+            if last.offset() + 1 >= stop:
+                self._reached(last, batch)
+                kept = bisect_left(records, stop, start, end, key=Message.offset)
+                del records[kept:end]
+                end = kept
+            if end > start:
+                batch.run_ends.append(start := end)
 
     def _reached(self, record: Any, batch: Batch) -> None:
         """Everything before an offset has been read or passed over."""

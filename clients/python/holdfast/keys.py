@@ -13,6 +13,7 @@ from datetime import date, datetime, time, timezone
 from decimal import MAX_EMAX, MAX_PREC, MIN_EMIN, Context, Decimal
 from enum import Enum
 from fractions import Fraction
+from operator import countOf
 from typing import Any
 from uuid import UUID
 
@@ -197,7 +198,7 @@ class Keys:
 
     def column(self, keys: list[Any]) -> list[Any]:
         """The keys as the working copy has them."""
-        if set(map(type, keys)) <= self._held:
+        if not keys or type(keys[0]) in self._held and countOf(map(type, keys), type(keys[0])) == len(keys):
             return keys
         return list(map(self.one, keys))
 

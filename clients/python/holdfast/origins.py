@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from ._proto import operator_pb2 as pb
-from .positions import runs
+from .positions import run_ends, runs
 
 NOWHERE = 0
 """The number of the split of what comes from no single record."""
@@ -50,6 +50,7 @@ class Origins:
         self.splits: list[tuple[str, str, int]] = [("", "", 0)] * 2  # operator, topic, partition
         self._numbers: dict[tuple[str, str, int], int] = {}
         self._records: list[Any] = []
+        self._ends: Sequence[int] = ()
         self._batch: pb.OutputBatch | None = None
         self._times: list[int] | None = None
         self._kafka_times: list[int] | None = None  # of a source
@@ -65,8 +66,9 @@ class Origins:
         """Notes splits that were found later."""
         self._topics |= {split.topic for split in splits}
 
-    def read(self, records: list[Any]) -> None:
-        """Begins a batch of a source."""
+    def read(self, records: list[Any], ends: Sequence[int] = ()) -> None:
+        """Begins a batch of a source, with the ends of its runs from one split if those are known."""
+        self._ends = ends
         self._records, self._batch, self.first, self._piece = records, None, 0, range(len(records))
         self._times = self._kafka_times = self._assigned = self._runs = self._splits = self._offsets = None
         self.has_revisions = False
@@ -114,7 +116,7 @@ class Origins:
 
     def last_records(self, start: int, stop: int) -> list[Any]:
         """Returns some records of a source. It may leave out those that are followed by another record of their split."""
-        if self._runs is None or self.has_revisions:
+        if self._runs is None and not self._ends or self.has_revisions:
             return self._records if stop - start == len(self._records) else self._records[start:stop]
         return [self._records[run[-1]] for _, run in self.runs(start, stop)]
 
@@ -178,12 +180,11 @@ class Origins:
 
     def _runs_of_source(self) -> list[tuple[int, int]]:
         if self._runs is None:
-            partitions = self._of_records("partition")
-            if len(self._topics) > 1:
-                self._runs = runs([self._number((self._source, *name)) for name in zip(self._of_records("topic"), partitions)])
-            else:
-                found = runs(list(partitions))
-                self._runs = [(self._number((self._source, self._records[0].topic(), n)), length) for n, length in found]
+            self._runs, start = [], 0
+            for end in self._ends or run_ends(self._records, len(self._topics) <= 1):
+                first = self._records[start]
+                self._runs.append((self._number((self._source, first.topic(), first.partition())), end - start))
+                start = end
         return self._runs
 
     def _splits_of_source(self) -> list[int]:

@@ -11,7 +11,7 @@ from typing import Any
 from ._proto import job_pb2 as job
 from ._proto import operator_pb2 as pb
 from .backlog import Backlog
-from .positions import Positions, Split
+from .positions import Positions, Split, has_one_topic, run_ends
 from .session import Inbox
 
 BATCH_RECORDS = 4096
@@ -28,6 +28,7 @@ class Batch:
     last: bool = False  # all splits are at their stops
     error: BaseException | None = None
     watermark: pb.Watermark | None = None  # in place of records of another subtask
+    run_ends: list[int] = dataclasses.field(default_factory=list)  # see `positions.run_ends`; empty: not known
 
 
 class Poller(threading.Thread):
@@ -89,16 +90,21 @@ class Poller(threading.Thread):
         """Moves the records of a batch to the backlog, which holds records back only as long as more are waiting."""
         behind = self._is_behind(batch)
         if batch.records:
-            self._backlog.add(batch.records, one_topic=len({topic for topic, _ in list(self.positions.splits)}) == 1)
-            batch.records = []
+            ends = batch.run_ends or run_ends(batch.records, has_one_topic(list(self.positions.splits)))
+            self._backlog.add(batch.records, ends)
+            batch.records, batch.run_ends = [], []
         if not behind:
             self._empty_backlog()
-        while self._backlog.full() and self._hand_over(Batch(self._backlog.take(BATCH_RECORDS))):
+        while self._backlog.full() and self._hand_over_earliest():
             pass
 
     def _empty_backlog(self) -> None:
-        while self._backlog and self._hand_over(Batch(self._backlog.take(BATCH_RECORDS))):
+        while self._backlog and self._hand_over_earliest():
             pass
+
+    def _hand_over_earliest(self) -> bool:
+        records, ends = self._backlog.take(BATCH_RECORDS)
+        return self._hand_over(Batch(records, run_ends=ends))
 
     def _hand_over(self, batch: Batch) -> bool:
         while not self._room.acquire(timeout=SLOW):

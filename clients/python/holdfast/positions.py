@@ -2,34 +2,50 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right
 from collections.abc import Collection, Iterable
-from itertools import groupby
+from itertools import accumulate, groupby
 from typing import Any
 
 from ._proto import job_pb2 as job
 from ._proto import operator_pb2 as pb
 
 Split = tuple[str, int]  # topic, partition
+FEW = 64  # records, among which it does not pay to look for runs
 
 
-def runs(column: list[int]) -> list[tuple[int, int]]:
+def runs(column: list[Any]) -> list[tuple[Any, int]]:
     """Returns the values of a column, each with how often it stands there in a row. Most batches come from one partition."""
     if column and column[0] == column[-1] and column.count(column[0]) == len(column):
         return [(column[0], len(column))]
     return [(value, len(list(run))) for value, run in groupby(column)]
 
 
+def run_ends(records: list[Any], one_topic: bool) -> list[int]:
+    """Divides records into runs from one split, and returns the index behind each run."""
+    if not records:
+        return []
+    partitions = map(type(records[0]).partition, records)
+    column = list(partitions if one_topic else zip(map(type(records[0]).topic, records), partitions))
+    return list(accumulate(length for _, length in runs(column)))
+
+
+def ends_within(ends: list[int], start: int, stop: int) -> list[int]:
+    """Returns the ends of the runs of a slice of records, given those of all records."""
+    return [end - start for end in ends[bisect_right(ends, start) : bisect_left(ends, stop)]] + [stop - start]
+
+
+def has_one_topic(splits: Iterable[Split]) -> bool:
+    return len({topic for topic, _ in splits}) == 1
+
+
 def last_records(records: list[Any], splits: Collection[Split]) -> dict[Split, Any]:
     """Returns the last of some records for each split that has one."""
     if len(splits) == 1:
         return dict.fromkeys(splits, records[-1])
-    if len(topics := {topic for topic, _ in splits}) > 1:
-        return {(record.topic(), record.partition()): record for record in records}
-    last, end = {}, 0
-    for partition, length in runs(list(map(type(records[0]).partition, records))):
-        end += length
-        last[partition] = records[end - 1]
-    return {(topic, partition): record for topic in topics for partition, record in last.items()}
+    if len(records) > FEW:
+        records = [records[end - 1] for end in run_ends(records, has_one_topic(splits))]
+    return {(record.topic(), record.partition()): record for record in records}
 
 
 class Positions:

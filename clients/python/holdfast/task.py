@@ -142,11 +142,11 @@ class Task:
         """How many the attempt has passed over. Any thread may ask."""
         return self.tolerance.count if self.tolerance is not None else 0
 
-    def collect(self, records: list[Any], done: int = 0, first: int = 0) -> Missing:
+    def collect(self, records: list[Any], done: int = 0, first: int = 0, run_ends: Sequence[int] = ()) -> Missing:
         """The first step of some records, after as many, from the first one of their batch on. Returns the keys that the second
         one needs and the copy does not have."""
         if self._origin is None:
-            self.origins.read(records)
+            self.origins.read(records, run_ends)
         else:
             self.origins.first = first
         if self.tolerance is not None:

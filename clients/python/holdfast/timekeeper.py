@@ -1,12 +1,13 @@
 """Time in a chain: how far it has come, and the timers of its operators (docs/protocol.md, 15).
 
-Nodes have the timers. Here are only those that changed and are not known to be stored, and those that are due and not fired."""
+Nodes have the timers. Here are those that changed and are not known to be stored, and those that are due and not fired. While the
+working copy has all keys, it has all timers too."""
 
 from __future__ import annotations
 
 import heapq
 from bisect import bisect_left
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from itertools import filterfalse, islice
 from typing import Any, NamedTuple
 
@@ -14,7 +15,7 @@ from .codec import BYTES
 from .errors import USER_CODE, Failure, StateError
 from .failures import Unit
 from .keys import Keys
-from .timerkeys import behind, read_timer, timer_key, timer_keys, type_name, type_of
+from .timerkeys import ahead_of, behind, in_timer_order, read_timer, timer_key, timer_keys, type_name, type_of
 from .timers import BEGIN_OF_TIME, DATA_TIME, END_OF_TIME, EVENT_TIME, PENDING, TimeDomain
 from .units import fatal
 from .workingcopy import DELETE, NO_ENTRY, PUT, Columns, Entry, Table, Values, WorkingCopy
@@ -46,6 +47,14 @@ Sweep = Callable[[int, list[Entry]], "tuple[int, dict[int, list[Any]]]"]
 event. Returns how many it has taken, which may be none, and the keys that need another timer, by its time."""
 
 
+class Group(NamedTuple):
+    """Timers of one time that are set and not in the table. The node never hears of those that fire before a flush."""
+
+    timestamp: int
+    keys: list[Any]  # as the working copy has them; some may be there twice, or have this timer already
+    items: Callable[[int, list[Any]], list[bytes]]  # makes their timers
+
+
 class TimerValues(Values):
     """Timers have none."""
 
@@ -66,12 +75,12 @@ class Timers:
         self._ahead: dict[int, list[Item]] = {}  # later ones by their times, some of which are on their way to the node
         self._times: list[int] = []  # a heap of those times
         self._trim_at = TRIM_FROM
+        self._complete = domain is not TimeDomain.PROCESSING_TIME  # none was forgotten, and the node's clock does not matter
         self._due: set[Item] = set()
         self._order: list[Item] = []  # a heap; what is not in the set any more does not count
         self._sorted: list[Item] = []  # the same for timers that became due together, the earliest one last
         self._limit: Item | None = None  # the last one that may fire before the node is asked for more
-        self.unwritten: dict[Item, Any] = {}
-        """Timers that are set and not in the table, with their keys. The node never hears of those that fire before a flush."""
+        self.groups: dict[Item, Group] = {}  # each by an item that stands for it, ahead of the other timers of its time
         copy.before_take.append(self._write)
 
     def set(self, item: Item, timestamp: int) -> bool:
@@ -84,16 +93,19 @@ class Timers:
         self._add(item)
         return True
 
-    def set_all(self, timers: dict[bytes, Any], timestamp: int) -> None:
-        """Sets timers of one time, outside of all units. Each comes with its key, as the working copy has it."""
-        for item in timers.keys() & self.table.entries.keys() | self._due.intersection(timers):
-            del timers[item]
-            self.set(item, timestamp)
-        self.unwritten.update(timers)
-        if timestamp > self._until:
-            self._ahead_at(timestamp).extend(timers)
+    def set_all(self, group: Group) -> None:
+        """Sets timers of one time, outside of all units."""
+        if (head := ahead_of(group.timestamp)) in self.groups:
+            self.groups[head].keys.extend(group.keys)
         else:
-            self.take_back(list(timers))
+            self.groups[head] = group
+            self._schedule([head], group.timestamp)
+
+    def _schedule(self, items: list[bytes], timestamp: int) -> None:
+        if timestamp > self._until:
+            self._ahead_at(timestamp).extend(items)
+        else:
+            self.take_back(items)
 
     def is_due(self, timestamp: int) -> bool:
         """Reports whether a timer for this time would be due at once."""
@@ -101,8 +113,20 @@ class Timers:
 
     def _write(self) -> None:
         """Notes for the node what `set_all` has kept from it."""
-        self.table.put_all(self._entries(sorted(self.unwritten)), b"")
-        self.unwritten.clear()
+        for head in sorted(self.groups):
+            self.dissolve(head)
+
+    def dissolve(self, head: Item) -> None:
+        """Makes ordinary timers of what is left of a group."""
+        timestamp, keys, items = self.groups.pop(head)
+        self._due.discard(head)
+        new = [entry for entry in self._entries(sorted(items(timestamp, list(dict.fromkeys(keys))))) if entry.value is None]
+        self.table.put_all(new, b"")
+        self._schedule([entry.key for entry in new], timestamp)
+
+    def knows_all(self, timestamp: int) -> bool:
+        """Reports whether the node has named all its timers of a time that `due` has come to."""
+        return self._limit is None or self._limit > behind(timestamp)
 
     def _entries(self, items: list[bytes]) -> list[Entry]:
         known = self.table.entries
@@ -132,6 +156,10 @@ class Timers:
         self._due.difference_update(items)
         return items
 
+    def take_all(self, timestamp: int) -> list[bytes]:
+        """Takes out all further timers of the time that `due` has come to."""
+        return list(self._take(behind(timestamp)))
+
     def take_back(self, items: list[Item]) -> None:
         """Lets timers be due that were taken out, and have not fired."""
         self._due.update(items)
@@ -140,10 +168,11 @@ class Timers:
 
     def delete_all(self, items: list[bytes]) -> None:
         """Deletes timers that were taken out and have fired, outside of all units."""
-        pop = self.unwritten.pop
-        self.table.put_all(self._entries([item for item in items if pop(item, None) is None]), None)
+        self.table.put_all(self._entries(items), None)
 
     def delete(self, item: Item) -> None:
+        if self.groups and (head := ahead_of(read_timer(item)[0])) in self.groups:
+            self.dissolve(head)
         self._put(item, None)
         if item in self._due:
             self._due.remove(item)
@@ -159,7 +188,6 @@ class Timers:
         table, key = self.table, item if type(item) is bytes else item[::-1]
         if (entry := table.entries.get(key)) is None:
             entry = table.entries[key] = Entry(key, None)
-            self.unwritten.pop(item, None)
         elif value is not None and entry.value is not None:
             return False
         if table.undo is not None:
@@ -190,14 +218,13 @@ class Timers:
         """Takes out those up to a time in their order, also those that are set meanwhile. `turn` is called with each page."""
         after, more, by_clock = b"", self.next <= until, self.domain is TimeDomain.PROCESSING_TIME
         if more:
-            self._begin(until)
+            more = not (self._complete and self.table.copy.has_all_keys())
+            self._begin(until, self.table.acknowledged if more else 0)
         self._until = max(self._until, until)
         while more:
             stored = self.table.acknowledged
             page = ask(self.table, None if by_clock else until, after)
             items = list(zip(page.timers, page.groups)) if page.groups else page.timers
-            for item in self.unwritten.keys() & items:  # it was set twice, and the node has to hear that it fires
-                del self.unwritten[item]
             new = [item for item in items if item not in self._due and not self._leaving(item, stored)]
             self._all_back(new)
             turn(new)
@@ -211,27 +238,28 @@ class Timers:
         self._limit = None
         yield from self._take(None)
 
-    def _begin(self, until: int) -> None:
-        """Timers up to this time are due that are on their way to the node, and may not be there when it is asked."""
-        times, stored, passed = self._times, self.table.acknowledged, []
+    def _begin(self, until: int, stored: int) -> None:
+        """Lets the timers up to this time be due that were set after the generation `stored`. The node names the others."""
+        times, passed = self._times, []
         while times and times[0] <= until:
             passed += self._ahead.pop(heapq.heappop(times))
-        written = filterfalse(self.unwritten.__contains__, passed)
-        leaving = [item for item in written if (entry := self._leaving(item, stored)) and entry.value is not None]
-        leaving += filter(self.unwritten.__contains__, passed)
+        leaving = [item for item in passed if (entry := self._leaving(item, stored)) and entry.value is not None]
+        leaving += self.groups.keys() & passed
         self._all_back(list(filterfalse(self._due.__contains__, leaving)))
         if len(self.table.entries) > self._trim_at:
             self._trim()
         self.next = self._times[0] if self._times else NEVER
 
     def _trim(self) -> None:
-        """Forgets what the node has."""
+        """Forgets what the node has. While all timers are known here, those that are set stay."""
         table = self.table
-        for key in [key for key, entry in table.entries.items() if entry.generation <= table.acknowledged]:
-            del table.entries[key]
+        self._complete &= table.copy.has_all_keys()
+        for entry in [entry for entry in table.entries.values() if entry.generation <= table.acknowledged]:
+            if entry.value is None or not self._complete:
+                del table.entries[entry.key]
 
         def known(item: Item) -> bool:
-            return item in self.unwritten or (item if type(item) is bytes else item[::-1]) in table.entries
+            return item in self.groups or (item if type(item) is bytes else item[::-1]) in table.entries
 
         self._ahead = {time: kept for time, items in self._ahead.items() if (kept := list(filter(known, items)))}
         self._times = sorted(self._ahead)
@@ -295,14 +323,14 @@ class OperatorTime:
         """Sets an event timer of a window for each of some keys, which are as the working copy has them."""
         timers, operator = self.timers[EVENT_TIME], self._operator
         if self._task.undo is None and not self._task.copy.co_partitioned and not timers.is_due(timestamp):
-            return timers.set_all(self.items(timestamp, keys), timestamp)
+            return timers.set_all(Group(timestamp, keys, self.items))
         for key in keys:
             operator.key, operator.tables[0].current = key, operator.tables[0].entries[key]
             self.set_timer(EVENT_TIME, timestamp, "")
 
-    def items(self, timestamp: int, keys: list[Any]) -> dict[bytes, Any]:
-        """Returns the timers without a name that some keys have at a time, each with its key."""
-        return dict(zip(timer_keys(timestamp, map(self._operator.keys.codec.encode, keys), self._type()), keys))
+    def items(self, timestamp: int, keys: list[Any]) -> list[bytes]:
+        """Returns the timers without a name that some keys have at a time."""
+        return timer_keys(timestamp, map(self._operator.keys.codec.encode, keys), self._type())
 
     def _type(self) -> str:
         """Returns the type of the keys as the timers name it."""
@@ -371,6 +399,7 @@ class Timekeeper:
         self.near_limit = False  # a window holds too much only for revisions
         self._operators: list[Any] = []  # in the order of the chain
         self._overdue = self.fired = False
+        self._in_turn = 0  # timers that have fired since the last pause before many
 
     def add(self, operator: Any) -> None:
         """Takes an operator with timers, once those behind it are there."""
@@ -447,18 +476,24 @@ class Timekeeper:
         unswept = None  # a time whose timers have to fire one by one
 
         def turn(items: list[Item]) -> None:
+            self._in_turn = 0
             self.pause(True)
             known.clear()
             known.update({item: self._read(operator, item) for item in items})
             self._fetch(operator, {held for _, _, held in known.values()})
 
         for item in timers.due(until, self._ask, turn):
+            if item in timers.groups:
+                if sweeps:
+                    self._fire_group(operator, timers, item, known)
+                if item in timers.groups:
+                    timers.dissolve(item)
+                continue
             timer = timestamp, name, held = known.get(item) or self._read(operator, item)
             if timer == last[0] and item > last[1]:  # the same one with the type of its key, which another program has set
                 timers.delete(item)
                 continue
-            if self.events:
-                self.pause(False)
+            self._between()
             self.fired, task.hand, task.several, task.at, last = True, ((), (), 0), False, timestamp, (timer, item)
             if sweeps and timestamp != unswept:
                 if swept := self._sweep(operator, timers, item, timestamp, known):
@@ -466,6 +501,7 @@ class Timekeeper:
                     continue
                 unswept = timestamp
             timers.delete(item)
+            self._in_turn += 1
             if task.undo is not None:
                 task.undo.steps.clear()
             operator.hand(held, task)
@@ -481,23 +517,58 @@ class Timekeeper:
         for table in operator.tables:
             table.current = NO_ENTRY
 
+    def _between(self) -> None:
+        """Pauses between two timers if there are events, or if a page of them has fired and their output should leave."""
+        if self._in_turn > PAGE:
+            self._in_turn = 0
+            self.pause(True)
+        elif self.events:
+            self.pause(False)
+
+    def _fire_group(self, operator: Any, timers: Timers, head: Item, known: dict[Item, tuple[int, str, Any]]) -> None:
+        """Fires a group together with the other timers of its time, and leaves in it those that have to fire one by one."""
+        (timestamp, keys, _), task = timers.groups[head], self._task
+        if not timers.knows_all(timestamp):
+            return
+        items = timers.take_all(timestamp)
+        others = [known.get(item) or self._read(operator, item) for item in items]
+        if any(name for _, name, _ in others):
+            return timers.take_back(items)
+        timers.delete_all(items)  # a flush sets those again that have not fired
+        keys[:] = in_timer_order(keys + [key for _, _, key in others], operator.keys.codec.encode)[::-1]
+        while keys:
+            self._between()
+            if head not in timers.groups:
+                return
+            self.fired, task.hand, task.several, task.at = True, ((), (), 0), False, timestamp
+            done, task.at = self._sweep_keys(operator, timers, timestamp, keys[: -SWEPT - 1 : -1]), None
+            if not done:
+                return
+            del keys[-done:]
+
     def _sweep(
         self, operator: Any, timers: Timers, first: bytes, timestamp: int, known: dict[Item, tuple[int, str, Any]]
     ) -> tuple[Any, Item] | None:
         """Fires a timer together with the others of its time. Returns the last one that has fired, or None if none has."""
         items, done = [first, *timers.take_others(timestamp)], 0
-        keys, named = list(map(timers.unwritten.get, items)), False
-        for i in [i for i, key in enumerate(keys) if key is None]:
-            _, name, keys[i] = known.get(items[i]) or self._read(operator, items[i])
-            named = named or name != ""
-        if not named and len(distinct := set(keys)) == len(items):
-            self._fetch(operator, distinct)
-            done, wakes = operator.time.sweep(timestamp, list(map(operator.tables[0].entries.__getitem__, keys)))
+        _, names, keys = zip(*[known.get(item) or self._read(operator, item) for item in items])
+        if not any(names) and len(set(keys)) == len(items):
+            done = self._sweep_keys(operator, timers, timestamp, keys)
             timers.delete_all(items[:done])
-            for time, waking in wakes.items():
-                timers.set_all(operator.time.items(time, waking), time)
         timers.take_back(items[done or 1 :])
         return ((timestamp, "", keys[done - 1]), items[done - 1]) if done else None
+
+    def _sweep_keys(self, operator: Any, timers: Timers, timestamp: int, keys: Sequence[Any]) -> int:
+        """Lets the operator take the timers of some keys, and sets the next ones. Returns how many it has taken."""
+        (table,) = operator.tables
+        if not all(entries := table.find(keys)):
+            self._fetch(operator, set(keys))
+            entries = table.find(keys)
+        done, wakes = operator.time.sweep(timestamp, entries)
+        for time, waking in wakes.items():
+            timers.set_all(Group(time, waking, operator.time.items))
+        self._in_turn += done
+        return done
 
     def _fetch(self, operator: Any, keys: set[Any]) -> None:
         """Gets the state of many keys at a time."""

@@ -4,15 +4,16 @@ from __future__ import annotations
 
 import importlib
 import struct
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from functools import reduce
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from .codec import SCALARS
 from .errors import StateError
 
 MAGIC = b"\xff\xfeHFT\xcb\x2e\x91"
 _HEAD = struct.Struct(">8sQH")  # the magic, the time, the length of the key
+_TIME = struct.Struct(">8sQ")
 SIGN = 1 << 63
 
 
@@ -43,6 +44,11 @@ def read_timer(data: bytes) -> tuple[int, bytes, str, str]:
     return time - SIGN, data[_HEAD.size : end], name, type_
 
 
+def ahead_of(timestamp: int) -> bytes:
+    """What is ahead of the keys of all timers of a time, and behind those of earlier ones. It is shorter than any of them."""
+    return _TIME.pack(MAGIC, timestamp + SIGN)
+
+
 def behind(timestamp: int) -> bytes:
     """What is behind the keys of all timers up to a time."""
     return _HEAD.pack(MAGIC, timestamp + SIGN, 0xFFFF)
@@ -58,6 +64,12 @@ def timer_keys(timestamp: int, keys: Iterable[bytes], type_: str) -> list[bytes]
     """The keys of timers that have the same time and no name."""
     pack, time, tail = _HEAD.pack, timestamp + SIGN, f"\0{type_}".encode() if type_ else b""
     return [pack(MAGIC, time, len(key)) + key + tail for key in keys]
+
+
+def in_timer_order(keys: list[Any], encode: Callable[[Any], bytes]) -> list[Any]:
+    """Returns each of the keys once, in the order that their timers of one time have."""
+    by_bytes = dict(zip(map(encode, keys), keys))
+    return list(map(by_bytes.__getitem__, sorted(sorted(by_bytes), key=len)))
 
 
 def type_name(type_: type | None) -> str:

@@ -7,7 +7,9 @@ import inspect
 import operator
 from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
-from typing import Any
+from typing import Annotated, Any
+
+import msgspec
 
 from ._proto import job_pb2 as job
 from .errors import JobProgramError
@@ -122,7 +124,9 @@ class Assigning:
         task = self._task
         given = [task.origins.times(records)] if self._takes_two else []
         times, values, records = task.for_each(self._assign, values, records, self._uid, *given)
-        if times and (set(map(type, times)) != {int} or min(times) < -LATEST or max(times) > LATEST):
+        try:
+            msgspec.convert([times], _Times)
+        except msgspec.ValidationError:
             times, values, records = task.for_each(lambda _, at: millis(at), values, records, self._uid, times)
         task.origins.set_times(records, times)
         self._head(values, records)
@@ -163,3 +167,9 @@ def millis(at: Any) -> int:
 
 LATEST = (1 << 63) - 1
 EPOCH = datetime.fromisoformat("1970-01-01T00:00:00+00:00")
+
+
+class _Times(msgspec.Struct, array_like=True):
+    """Valid times. msgspec checks their types and their range in one pass, and prepares that only once for a Struct."""
+
+    times: list[Annotated[int, msgspec.Meta(ge=-LATEST, le=LATEST)]]

@@ -12,6 +12,7 @@ from typing import Any
 
 from ._proto import job_pb2 as job
 from .functions import RuntimeContext
+from .timers import EVENT_TIME
 from .timewindows import SessionWindows, TimeWindow, TimeWindows
 from .windowoperators import FARTHEST, SMALL, Plan, Span, WindowOperator
 from .windowstate import BLOCK, SESSION, SLICE, Parts
@@ -124,12 +125,18 @@ class SlicedWindows(WindowOperator):
         for done, entry in enumerate(entries, 1):  # noqa: B007 - it is returned
             if (held := entry.value) is None:
                 continue
-            table.current, slices, parts = entry, sorted(held), []
-            for part in slices:
+            table.current = entry
+            if len(held) == 1:
+                (part,) = slices = [*held]
                 if start <= part < end:
-                    parts.append(held[part])
-            if parts:
-                emit(parts)
+                    emit([held[part]])
+            else:
+                slices, parts = sorted(held), []
+                for part in slices:
+                    if start <= part < end:
+                        parts.append(held[part])
+                if parts:
+                    emit(parts)
             for part in slices:
                 if (later := next_end(part)) is not None:
                     waking[later - 1].append(entry.key)
@@ -369,6 +376,19 @@ class Sessions(WindowOperator):
             self._revision(TimeWindow(start, end), [part], replaces)
         else:
             self._result(TimeWindow(start, end), [part], start, end)
+
+    def on_timer(self, timestamp: int, domain: Any, name: str) -> None:
+        """Takes a short path for a key with one session that has grown, or that ends now and need not be kept."""
+        entry = self._table.current
+        held, plain = entry.value, domain is EVENT_TIME and self._former is None and not self._lists
+        if plain and held is not None and len(held) == 1 and not (held.changed or held.notes):
+            ((start, (end, part)),) = held.items()
+            if end - 1 > timestamp:
+                return self._time.set_timer(EVENT_TIME, end - 1, "")
+            if end - 1 == timestamp and self._given_up(timestamp, timestamp):
+                self._result(TimeWindow(start, end), [part], start, end)
+                return self._table.put(entry, None)
+        super().on_timer(timestamp, domain, name)
 
     def _over(self, held: Parts, at: int) -> None:
         for start, (end, _) in held.items():

@@ -10,6 +10,8 @@ from itertools import accumulate, chain, islice
 from operator import itemgetter
 from typing import Any
 
+import msgspec
+
 from ._proto import cluster_pb2 as cluster
 from ._proto import operator_pb2 as pb
 from .codec import Codec, chunk, chunked, chunks, same, split
@@ -32,15 +34,20 @@ Columns = tuple[bytes, list[int], bytes]
 """Operations, and the lengths and bytes of their operands."""
 
 
-class Entry:
+class Entry(msgspec.Struct, eq=False, gc=False):
     """What is known of a key: the value as it is held, None where it is absent; of a list or a map also what changed of it,
-    as (replaced, parts); and the generation of its newest change."""
+    as (replaced, parts); and the generation of its newest change.
 
-    __slots__ = ("key", "value", "change", "generation")
+    The garbage collector neither counts nor visits entries, so a value must not refer to its entry or to its table."""
 
-    def __init__(self, key: Any, value: Any) -> None:
-        self.key, self.value, self.generation = key, value, 0
-        self.change: Any = None
+    key: Any
+    value: Any = None
+    change: Any = None
+    generation: int = 0
+
+
+class DividedEntry(Entry, gc=True):
+    """The entry of a large list or map, whose pages do refer to it."""
 
 
 class NoEntry:
@@ -258,10 +265,13 @@ class Table:
         """Fills what is absent still (5.3). `divided`: some of it is read by entry."""
         entries = self.entries
         for key, value in zip(keys, held):
-            if key not in entries:
-                entries[key] = entry = Entry(key, value)
-                if divided and value is DIVIDED:
-                    entry.value = self.kind.divided(Pages(self, entry))
+            if key in entries:
+                continue
+            if divided and value is DIVIDED:
+                entries[key] = entry = DividedEntry(key)
+                entry.value = self.kind.divided(Pages(self, entry))
+            else:
+                entries[key] = Entry(key, value)
         self.seen, self.seen_bytes = self.seen + len(keys), self.seen_bytes + size
 
     def check(self, entry: Entry, most: int) -> None:

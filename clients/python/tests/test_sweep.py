@@ -77,6 +77,16 @@ def test_timers_that_fire_together_do_what_single_ones_do(kind, key_type, page, 
     assert len(together[0]) > 30
 
 
+@pytest.mark.parametrize("kind", WINDOWS)
+def test_timers_that_are_all_known_fire_like_those_that_the_node_names(kind, monkeypatch):
+    monkeypatch.setattr("holdfast.timekeeper.TRIM_FROM", 5)
+    output, totals, _, left = history(WINDOWS[kind], 0, int, 1000)
+    monkeypatch.setattr("holdfast.workingcopy.WorkingCopy.has_all_keys", lambda _: True)
+    monkeypatch.delattr("holdfast.testnode.TimerKey")  # a question for a stored timer would fail
+    found = history(WINDOWS[kind], 0, int, 1000)
+    assert (found[0], found[1], found[3]) == (output, totals, left)
+
+
 def python_calls(run):
     """Counts the calls of functions that are written in Python."""
     profile = cProfile.Profile(builtins=False)

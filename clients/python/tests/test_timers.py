@@ -6,8 +6,8 @@ import pytest
 
 from holdfast import timekeeper
 from holdfast.slot import LIMITS
-from holdfast.timekeeper import Due, Timers
-from holdfast.timerkeys import TimerKey
+from holdfast.timekeeper import Due, Group, Timers
+from holdfast.timerkeys import TimerKey, timer_keys
 from holdfast.timers import TimeDomain
 from holdfast.workingcopy import DELETE, WorkingCopy, split
 
@@ -55,7 +55,7 @@ def test_every_timer_fires_once_and_in_order(seed, monkeypatch):
         time, key = now + r.randrange(-3, 12), r.choice((b"a", b"b", b"cc"))
         item = TimerKey(time, key, "", "").encode()
         if seed % 2 and r.random() < 0.7:
-            timers.set_all({item: key}, time)
+            timers.set_all(Group(time, [key], lambda at, keys: timer_keys(at, keys, "")))
             plain.add(item)
         elif r.random() < 0.7:
             timers.set(item, time)
@@ -73,6 +73,9 @@ def test_every_timer_fires_once_and_in_order(seed, monkeypatch):
         else:
             now += r.randrange(0, 6)
             for item in timers.due(now, node.ask, lambda _: None):
+                if item in timers.groups:
+                    timers.dissolve(item)
+                    continue
                 assert item == min(plain), f"seed {seed}"
                 if seed % 2:
                     fired = [item, *timers.take_others(TimerKey.decode(item).timestamp)]
