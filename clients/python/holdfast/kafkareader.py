@@ -214,7 +214,7 @@ class Reader:
             stop = self.splits[last.topic(), last.partition()].stop_offset
             if last.offset() + 1 >= stop:
                 self._reached(last, batch)
-                kept = bisect_left(records, stop, start, end, key=Message.offset)
+                kept = bisect_left(records, stop, start, end, key=Message.offset)  # type: ignore[arg-type]
                 del records[kept:end]
                 end = kept
             if end > start:
