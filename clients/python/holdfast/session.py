@@ -7,7 +7,7 @@ import random
 import threading
 import time
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from queue import SimpleQueue
 from typing import Any, NamedTuple
@@ -46,8 +46,22 @@ class Stream:
         self._outgoing: SimpleQueue[bytes | None] = SimpleQueue()
         self.send(pb.OperatorMessage(hello=hello))
         run = self.channel.stream_stream(RUN, response_deserializer=pb.HostMessage.FromString)
-        self.call = run(iter(self._outgoing.get, None))
-        threading.Thread(target=self._beat, name="holdfast-heartbeat", daemon=True).start()
+        heartbeat = threading.Thread(target=self._beat, name="holdfast-heartbeat", daemon=True)
+        self._threads = [heartbeat]  # those that use the call, also gRPC's own
+        self.call = run(self._requests())
+        self.call.add_done_callback(lambda _: self._threads.append(threading.current_thread()))
+        heartbeat.start()
+
+    def _requests(self) -> Iterator[bytes]:
+        self._threads.append(threading.current_thread())
+        yield from iter(self._outgoing.get, None)
+
+    def join(self, timeout: float) -> None:
+        """Waits for the threads of a stream that has ended. Python stops daemon threads at exit wherever they are, and the
+        finalizer of the call would wait for ever for a lock that one of them holds."""
+        until = time.monotonic() + timeout
+        for thread in self._threads:
+            thread.join(max(until - time.monotonic(), 0))
 
     def send(self, message: pb.OperatorMessage) -> None:
         self._outgoing.put(message.SerializeToString())
@@ -153,6 +167,8 @@ class Session:
         self.thread.join(1)
         if self.stream is not None and not self.stream.ended.is_set():
             self.stream.call.cancel()
+        if self.stream is not None:
+            self.stream.join(1)
 
     def _guarded(self) -> None:
         try:

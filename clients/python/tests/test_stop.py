@@ -64,6 +64,19 @@ def test_stopped_job_can_be_executed_again(host, kafka, execute, capsys):
     assert capsys.readouterr().out == "a\na\n"
 
 
+def test_no_thread_of_the_stream_outlives_execute(host, kafka, execute, monkeypatch):
+    joined, join = [], threading.Thread.join
+    monkeypatch.setattr(threading.Thread, "join", lambda thread, timeout=None: joined.append(thread) or join(thread, 30))
+    env = hf.StreamExecutionEnvironment(host.address)
+    env.from_source(hf.KafkaSource("ends", {"bootstrap.servers": kafka.address})).print()
+    running = execute(env)
+    host.stream().send(job_ended=dict(status=job.JOB_STATUS_FINISHED))
+    running.result(30)
+    assert "holdfast-heartbeat" in [thread.name for thread in joined]
+    assert any(not thread.name.startswith("holdfast") for thread in joined), "no thread of gRPC was waited for"
+    assert not any(thread.is_alive() for thread in joined)
+
+
 def test_slot_whose_user_code_hangs_is_replaced(host, kafka, execute, monkeypatch, capsys):
     monkeypatch.setattr(slot, "STUCK_AFTER", 0.2)
     begun, go_on = threading.Event(), threading.Event()
