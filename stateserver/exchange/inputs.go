@@ -112,6 +112,9 @@ func (q *queue) follow(g *given) {
 	}
 	horizon := max(q.limits.horizon, min(fixedShare*p.quickest, longestHorizon))
 	fits := float64(p.bytes) * float64(horizon) / float64(max(p.busy, 1))
+	if horizon > q.limits.horizon && took <= horizon {
+		fits = max(fits, float64(q.window)) // the input may just have been a small one
+	}
 	q.window, q.short = max(int(min(fits, float64(most))), q.limits.firstBytes), false
 	p.bytes, p.busy = 0, 0
 }

@@ -52,16 +52,25 @@ func TestX6_RecordsPassOnlyWatermarksByWhichTheyAreOnTime(t *testing.T) {
 
 // TestX5_ACostForEachInputShrinksNothing has a client that needs 200 ms for an input of any size, as one that asks a distant node for
 // state does, and a sender with a watermark after each message.
-func TestX5_ACostForEachInputShrinksNothing(t *testing.T) { fixedCost(t, 200*time.Millisecond) }
+func TestX5_ACostForEachInputShrinksNothing(t *testing.T) {
+	if records, window := fixedCost(t, 200*time.Millisecond, 12); records < 50 {
+		t.Errorf("an input has %d records, and the window %d bytes", records, window)
+	}
+}
 
 // TestX5_ACostBeyondTheHorizonShrinksNothing has a client whose asynchronous calls take seconds.
-func TestX5_ACostBeyondTheHorizonShrinksNothing(t *testing.T) { fixedCost(t, 5*time.Second) }
+func TestX5_ACostBeyondTheHorizonShrinksNothing(t *testing.T) {
+	if _, window := fixedCost(t, 5*time.Second, 10); window < 64<<10 {
+		t.Errorf("the window has grown to only %d bytes", window)
+	}
+}
 
-func fixedCost(t *testing.T, cost time.Duration) {
+// fixedCost returns the size of the last input, and the window after it.
+func fixedCost(t *testing.T, cost time.Duration, inputs int) (records, window int) {
 	testTimed(t, func(s, target *subtask) {
 		q := target.in
 		q.window = defaultLimits.firstBytes
-		for range 12 {
+		for range inputs {
 			for n := 0; n < 200 && s.seq < s.answered+OutputsInFlight; n++ {
 				s.emitAt("k=v", int64(s.seq+1))
 				s.tell(int64(s.seq))
@@ -72,10 +81,9 @@ func fixedCost(t *testing.T, cost time.Duration) {
 			}
 			target.processed()
 		}
-		if records := len(target.inputs[len(target.inputs)-1].Batch.KeyLengths); records < 50 {
-			t.Errorf("an input has %d records, and the window %d bytes", records, q.room())
-		}
+		records, window = len(target.inputs[len(target.inputs)-1].Batch.KeyLengths), q.room()
 	})
+	return records, window
 }
 
 // Room comes free just before the sender's next frame, which is no message of its client and takes the answer along.
