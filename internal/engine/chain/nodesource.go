@@ -88,9 +88,9 @@ func (s *NodeSource) ReadableHere() bool {
 
 // Timestamp returns the timestamp that the program assigns to a record from the node. ok is false if user code fails, which it will
 // do again when the record reaches its subtask.
-func (s *NodeSource) Timestamp(sent source.Record) (ms int64, ok bool) {
+func (s *NodeSource) Timestamp(r source.Record) (ms int64, ok bool) {
 	defer func() { _ = recover() }()
-	r, err := s.unpack(sent)
+	err := s.unpack(&r)
 	if err == nil {
 		ms, err = s.assign(r)
 	}
@@ -112,16 +112,16 @@ func fromNodes[T any](env *Graph, src *Node, deserialize func(source.Record) (T,
 	}
 	n.Inputs = []Edge{{From: src, partitioning: holdfastv1.Partitioning_PARTITIONING_FORWARD, Receive: func(b *Builder) (func([]byte) error, error) {
 		here := b.Place(n.UID)
-		b.Runtime.ShowOriginals(func(sent source.Record) source.Record { r, _ := remote.unpack(sent); return r })
+		b.Runtime.ShowOriginals(func(r source.Record) source.Record { _ = remote.unpack(&r); return r })
 		out, err := s.Out().Connect(b, false)
 		return func(value []byte) error {
 			here.Enter()
 			run, i := b.Task.Run, b.Task.Record
 			at := run.Origin(i)
-			r, err := remote.unpack(source.Record{
+			r := source.Record{
 				Topic: at.Split.GetTopic(), Partition: at.Split.GetPartition(), Offset: at.Offset, TimestampMillis: run.SourceTimestamp(i), Key: run.Key(i), Value: value,
-			})
-			if err != nil {
+			}
+			if err := remote.unpack(&r); err != nil {
 				return err
 			}
 			v, err := deserialize(r)
@@ -134,9 +134,9 @@ func fromNodes[T any](env *Graph, src *Node, deserialize func(source.Record) (T,
 	return s
 }
 
-// unpack turns a record as a node has sent it into the record that the source has. With a *source.UnreadableError, the value of the
-// result is the input that the node could not read.
-func (s *NodeSource) unpack(r source.Record) (_ source.Record, err error) {
+// unpack turns a record as a node has sent it into the record that the source has. With a *source.UnreadableError, its value
+// is then the input that the node could not read.
+func (s *NodeSource) unpack(r *source.Record) (err error) {
 	var headers []source.Header
 	if s.listed {
 		headers, r.Value, err = unpackRecord(r.Value)
@@ -147,11 +147,12 @@ func (s *NodeSource) unpack(r source.Record) (_ source.Record, err error) {
 		err = &source.UnreadableError{Reason: string(reason)}
 	}
 	if len(headers) == 0 {
-		return r, err
+		return err
 	}
 	b := new(source.Batch) // of its own: the bytes of a record are used after the next one has come
 	b.Append(source.Entry{Offset: r.Offset, TimestampMillis: r.TimestampMillis, Key: r.Key, Value: r.Value, Headers: headers})
-	return b.Record(0, &source.Split{Topic: r.Topic, Partition: r.Partition}), err
+	*r = b.Record(0, &source.Split{Topic: r.Topic, Partition: r.Partition})
+	return err
 }
 
 var errRecordList = errors.New("the node sent a malformed record: expected a list of headers followed by a value")

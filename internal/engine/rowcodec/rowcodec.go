@@ -1,6 +1,6 @@
 // Package rowcodec maps the rows of connectors to Go values. A row is JSON in which decimals, NaN and the infinities are text.
 //
-// Package jsoncodec does the work. Only a value that it refuses is taken apart here, down to the number in question.
+// Package jsoncodec does the work, except for flat structs. Only a value that it refuses is taken apart here, down to the number in question.
 package rowcodec
 
 import (
@@ -13,12 +13,17 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unsafe"
 
 	"github.com/holdfast-io/holdfast/internal/engine/jsoncodec"
 )
 
 // Decode returns the value of a row. In a map[string]any, numbers are json.Number, so that none loses digits.
 func Decode[T any](row []byte) (T, error) {
+	var flat T
+	if s := flatOf(reflect.TypeFor[T]()); s != nil && s.decode(row, unsafe.Pointer(&flat)) {
+		return flat, nil
+	}
 	if _, untyped := any((*T)(nil)).(*map[string]any); !untyped {
 		if v, err := jsoncodec.Decode[T](row); err == nil {
 			return v, nil
