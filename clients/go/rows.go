@@ -83,9 +83,10 @@ type Change[T any] struct {
 	// Key is a row of the key columns.
 	Key json.RawMessage `json:"key"`
 	// Before may be nil or have only the key. After is nil for a deletion.
-	Before *T        `json:"before"`
-	After  *T        `json:"after"`
-	Time   time.Time `json:"time"`
+	Before *T `json:"before"`
+	After  *T `json:"after"`
+	// Time is when the database made the change. It is zero if that is unknown.
+	Time time.Time `json:"time,omitzero"`
 }
 
 // ChangesAsTable turns changes into the table of a [TableJoin] or [TableJoinAsOf]. key returns the primary key of a row.

@@ -74,7 +74,7 @@ func final(j job.Job, lines []string) []string {
 
 // Traits names what a case uses, for choosing cases and for counting what a run has covered.
 func Traits(c job.Case) []string {
-	has := map[string]bool{"strict": c.Job.Strict, "hasty": c.Job.Hasty, "parallel": c.Job.Parallelism > 1}
+	has := map[string]bool{"strict": c.Job.Strict, "files": c.Job.Files, "hasty": c.Job.Hasty, "parallel": c.Job.Parallelism > 1}
 	if in, err := inspect(c); err == nil {
 		has["stragglers"] = in.stragglers
 	}

@@ -18,7 +18,7 @@ func Generate(seed uint64, history bool) job.Case {
 	}
 	for {
 		if g.attempt() {
-			return g.Case
+			return withFiles(g.Case, seed)
 		}
 	}
 }

@@ -19,12 +19,12 @@ import (
 func (x *run) judge() []string {
 	results, resultsErr := x.read("out")
 	letters, lettersErr := x.read("letters")
+	lines, filesErr := x.readFiles()
 	var d *holdfastv1.JobDescription
 	describeErr := x.await("the job is not described", func(found *holdfastv1.JobDescription) bool { d = found; return true })
-	if err := errors.Join(resultsErr, lettersErr, describeErr); err != nil {
+	if err := errors.Join(resultsErr, lettersErr, filesErr, describeErr); err != nil {
 		return []string{err.Error()}
 	}
-	var lines []string
 	for _, r := range results {
 		lines = append(lines, string(r.Value))
 	}
@@ -91,7 +91,7 @@ func (x *run) judgeLetters(letters []*kgo.Record) (problems []string) {
 
 func (x *run) isInput(value string) bool {
 	return slices.ContainsFunc(x.Rounds, func(round job.Round) bool {
-		return slices.ContainsFunc(round.Records, func(r job.Record) bool { return r.Value() == value })
+		return slices.ContainsFunc(round.Records, func(r job.Record) bool { return r.Value() == value || r.Row() == value })
 	})
 }
 

@@ -77,7 +77,7 @@ func (x *run) createTopics() error {
 }
 
 func (x *run) play() error {
-	if err := x.createTopics(); err != nil {
+	if err := errors.Join(x.createTopics(), x.prepareFiles()); err != nil {
 		return err
 	}
 	if err := errors.Join(x.write(x.Rounds[0].Records), x.startProgram()); err != nil {

@@ -122,6 +122,7 @@ func simplerSettings(c job.Case) iter.Seq[job.Case] {
 		func(c *job.Case) { c.Job.Backend = "memory" },
 		func(c *job.Case) { c.Job.Guarantee = "none" },
 		func(c *job.Case) { c.Job.Strict = false },
+		func(c *job.Case) { c.Job.Files = false },
 		func(c *job.Case) { c.Job.Hasty = false },
 		func(c *job.Case) { c.Job.Policy = "" },
 		func(c *job.Case) {

@@ -16,7 +16,7 @@ type Format map[string]string
 // of its stream.
 func CSV() Format { return Format{"format": "csv"} }
 
-// JSON returns the format of files with a JSON object on each line.
+// JSON returns the format of files with a JSON object on each line, and of Kafka records whose value is one.
 func JSON() Format { return Format{"format": "json"} }
 
 // Text returns the format of files in which each line is a string.

@@ -94,6 +94,8 @@ type Job struct {
 	Strict      bool   `json:"strict,omitempty"`
 	// Hasty sources become idle, and follow the clock, after 100 ms. Others never do.
 	Hasty bool `json:"hasty,omitempty"`
+	// Files makes the job use files in place of Kafka, as far as its case allows.
+	Files bool `json:"files,omitempty"`
 }
 
 // Node returns the node with an id, or nil.
@@ -141,6 +143,9 @@ func (r Record) Value() string {
 	}
 	return fmt.Sprint(r.Key, " ", r.N)
 }
+
+// Row returns the record's line in a file.
+func (r Record) Row() string { return fmt.Sprintf(`{"at":%d,"value":%q}`, Origin+r.Time, r.Value()) }
 
 // MarshalText writes a record in one line, such as "s1/0 @250 a 7".
 func (r Record) MarshalText() ([]byte, error) {
@@ -241,6 +246,9 @@ type Request struct {
 	// Ends are the offsets at which the partitions of each source end.
 	Ends  map[string][]int64 `json:"ends,omitempty"`
 	Steps []Step             `json:"steps,omitempty"`
+	// If Directory is set, results go to text files in its subdirectory out. With ReadsFiles, each source reads the files ID-*.jsonl there.
+	Directory  string `json:"directory,omitempty"`
+	ReadsFiles bool   `json:"readsFiles,omitempty"`
 }
 
 // Step is one call of a test helper: "send", "watermark", "restart" or "end". Times are in ms since 1970.
