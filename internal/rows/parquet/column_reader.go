@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/parquet-go/parquet-go/format"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
 // readAhead is how much of a column is fetched at once, so that small pages do not each cost a request.
@@ -47,6 +49,7 @@ func (c *columnReader) start(chunk *columnChunk) {
 	}
 	c.codec, c.end, c.inChunk = m.Codec, c.offset+m.TotalCompressedSize, m.NumValues
 	c.ahead, c.page, c.dictionary, c.inPage, c.row, c.definition = nil, nil, nil, 0, -1, 0
+	c.reader.reserve(cap(c.buffer))
 	c.advance()
 }
 
@@ -63,7 +66,12 @@ func (c *columnReader) advance() {
 
 // skipTo moves to the first entry of a row.
 func (c *columnReader) skipTo(row int64) {
-	for c.row < row {
+	for entries := 0; c.row < row; entries++ {
+		if c.repetition == 0 {
+			entries = 0
+		} else if entries > rows.MaxRecord { // a few bytes can stand for billions
+			fail("a row has more than %d values in column %q", rows.MaxRecord, c.element.Name)
+		}
 		if c.definition == c.defined {
 			c.value()
 		}
@@ -106,6 +114,7 @@ func (c *columnReader) fetch(n int) {
 		panic(cutOff)
 	}
 	more, kept := int(min(left, max(missing, min(c.end-c.offset, missing+readAhead)))), len(c.ahead)
+	c.reader.reserve(max(kept+more-cap(c.buffer), 0))
 	c.buffer = slices.Grow(append(c.buffer[:0], c.ahead...), more)[:kept+more]
 	c.reader.readAt(c.buffer[kept:], c.offset)
 	c.ahead, c.offset = c.buffer, c.offset+int64(more)
