@@ -213,3 +213,18 @@ func TestFiles_ASlowFunctionDoesNotStarveCheckpoints(t *testing.T) {
 		t.Errorf("the source has read %d records, far ahead of the function", read)
 	}
 }
+
+func TestFiles_TheLimitOnTheirNumberIsExact(t *testing.T) {
+	r := newRig(t)
+	var want []string
+	for i := range 10_240 {
+		r.write(fmt.Sprint(i), fmt.Sprint("c,", i))
+		want = append(want, fmt.Sprintf("{c %d}", i))
+	}
+	r.orders(r.files("")).PrintTo(r.out)
+	r.finish(want...)
+	r.write("one more", "c,0")
+	r.newProgram()
+	r.orders(r.files("")).PrintTo(r.out)
+	r.refused("can remember 10240 files")
+}

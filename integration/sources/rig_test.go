@@ -31,11 +31,14 @@ type rig struct {
 
 const job = "job"
 
-func newRig(t *testing.T) *rig {
+func newRig(t *testing.T, tune ...func(*daemon.Config)) *rig {
 	t.Parallel()
 	r := &rig{t: t}
 	r.cluster = harness.InProcess(t, harness.Options{Size: 1, KeepState: time.Hour, Tune: func(_ harness.Node, cfg *daemon.Config) {
 		cfg.SessionTimeout = 20 * time.Second
+		for _, f := range tune {
+			f(cfg)
+		}
 	}})
 	r.dir = r.cluster.FilesDir()
 	t.Cleanup(func() {
