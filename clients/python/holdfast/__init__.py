@@ -16,7 +16,11 @@ __path__ = extend_path(__path__, __name__)  # a package holdfast.v1 of generated
 
 from .environment import StreamExecutionEnvironment
 from .aggregates import Average, Count, Max, Min, Sum, ToList
+from .asynccalls import cached
 from .attach import Attached, AttachedOperator
+from .changes import ABSENT, Absent, Change, Delete
+from .committed import Committed
+from .cursorsource import CursorSource, Page
 from .datastream import ConnectedStreams, DataStream, DataStreamSink, KeyedStream
 from .decorators import EventTimeTimer, ProcessingTimeTimer, stateful
 from .descriptors import (
@@ -26,6 +30,8 @@ from .errors import (
     EXIT_REFUSED, ExecutionError, HoldfastError, JobError, JobProgramError, StateError, StatusError,
     StoppedError, TooLargeError, exit_code,
 )
+from .files import FileSink, FileSource
+from .formats import Csv, Debezium, Json, Parquet, Registry, Text
 from .functions import (
     AggregateFunction, CoFlatMapFunction, CoMapFunction, CoProcessFunction, FilterFunction, FlatMapFunction, Function, KeyedBatch,
     KeyedBatchFunction, KeyedCoProcessFunction, KeyedProcessFunction, MapFunction, OutputTag, ProcessFunction, ReduceFunction,
@@ -36,6 +42,7 @@ from .kafkasink import DeliveryGuarantee, KafkaSink
 from .offsets import KafkaOffsetsInitializer
 from .operatorstate import BroadcastState, OperatorListState
 from .policies import RecordErrors, dead_letter, fail, retry, skip
+from .postgres import PostgresSink
 from .schemas import JsonDeserializationSchema, JsonSerializationSchema, SimpleStringSchema
 from .settings import CheckpointingMode, ExternalizedCheckpointRetention, RestartStrategies
 from .sinks import ProducerRecord
@@ -53,19 +60,21 @@ from .windowedstream import WindowedStream, windowed
 from .windowfunctions import ProcessAllWindowFunction, ProcessWindowFunction
 
 __all__ = [
-    "AggregateFunction", "AggregatingState", "AggregatingStateDescriptor", "Attached", "AttachedOperator", "Average",
-    "BroadcastState", "CheckpointingMode", "CoFlatMapFunction", "CoMapFunction", "CoProcessFunction", "ConnectedStreams",
-    "Count", "DataStream", "DataStreamSink", "DeliveryGuarantee", "EXIT_REFUSED", "EventTimeSessionWindows",
-    "EventTimeTimer", "ExecutionError", "ExternalizedCheckpointRetention", "FilterFunction", "FlatMapFunction", "Function",
-    "HoldfastError", "JobError", "JobProgramError", "JsonDeserializationSchema", "JsonSerializationSchema",
-    "KafkaOffsetsInitializer", "KafkaSink", "KafkaSource", "KafkaTopic",
-    "KeyedBatch", "KeyedBatchFunction", "KeyedCoProcessFunction", "KeyedProcessFunction", "KeyedStream", "ListState",
-    "ListStateDescriptor", "MapFunction", "MapState", "MapStateDescriptor", "Max", "Min", "OperatorListState", "OutputTag",
+    "ABSENT", "Absent", "AggregateFunction", "AggregatingState", "AggregatingStateDescriptor", "Attached", "AttachedOperator",
+    "Average", "BroadcastState", "Change", "CheckpointingMode", "CoFlatMapFunction", "CoMapFunction", "CoProcessFunction",
+    "Committed", "ConnectedStreams", "Count", "Csv", "CursorSource", "DataStream", "DataStreamSink", "Debezium", "Delete",
+    "DeliveryGuarantee", "EXIT_REFUSED", "EventTimeSessionWindows", "EventTimeTimer", "ExecutionError",
+    "ExternalizedCheckpointRetention", "FileSink", "FileSource", "FilterFunction", "FlatMapFunction", "Function",
+    "HoldfastError", "JobError", "JobProgramError", "Json", "JsonDeserializationSchema", "JsonSerializationSchema",
+    "KafkaOffsetsInitializer", "KafkaSink", "KafkaSource", "KafkaTopic", "KeyedBatch", "KeyedBatchFunction",
+    "KeyedCoProcessFunction", "KeyedProcessFunction", "KeyedStream", "ListState", "ListStateDescriptor", "MapFunction",
+    "MapState", "MapStateDescriptor", "Max", "Min", "OperatorListState", "OutputTag", "Page", "Parquet", "PostgresSink",
     "ProcessAllWindowFunction", "ProcessFunction", "ProcessWindowFunction", "ProcessingTimeSessionWindows",
     "ProcessingTimeTimer", "ProducerRecord", "RecordErrors", "ReduceFunction", "ReducingState", "ReducingStateDescriptor",
-    "RestartStrategies", "RuntimeContext", "SimpleStringSchema", "SlidingEventTimeWindows", "SlidingProcessingTimeWindows",
-    "StateError", "StateTtlConfig", "StateVisibility", "StatusError", "StoppedError", "StreamExecutionEnvironment", "Sum",
-    "TimeDomain", "TimeWindow", "Timer", "TimerService", "TimestampAssigner", "ToList", "TooLargeError",
-    "TumblingEventTimeWindows", "TumblingProcessingTimeWindows", "UpdateType", "ValueState", "ValueStateDescriptor",
-    "WatermarkStrategy", "WindowedStream", "dead_letter", "exit_code", "fail", "retry", "skip", "stateful", "windowed",
+    "Registry", "RestartStrategies", "RuntimeContext", "SimpleStringSchema", "SlidingEventTimeWindows",
+    "SlidingProcessingTimeWindows", "StateError", "StateTtlConfig", "StateVisibility", "StatusError", "StoppedError",
+    "StreamExecutionEnvironment", "Sum", "Text", "TimeDomain", "TimeWindow", "Timer", "TimerService", "TimestampAssigner",
+    "ToList", "TooLargeError", "TumblingEventTimeWindows", "TumblingProcessingTimeWindows", "UpdateType", "ValueState",
+    "ValueStateDescriptor", "WatermarkStrategy", "WindowedStream", "cached", "dead_letter", "exit_code", "fail", "retry",
+    "skip", "stateful", "windowed",
 ]

@@ -8,6 +8,7 @@ from functools import partial
 from itertools import chain, compress, repeat
 from typing import Any
 
+from .asynccalls import AsyncMap
 from .builtin import Builtin
 from .codec import same
 from .copies import UNCHANGING, copied, listed
@@ -140,8 +141,9 @@ def columns(kind: str, operator: Operator, function: Any, out: Columns, sides: d
     """What handles a batch of values without effects, and the records that they came from."""
     context = (ProcessContext(operator),) if kind == "Process" else ()
     task: Task = operator.task  # type: ignore[assignment]
-    call = _columns_of(method(kind, function), context, kind, task, operator.uid)
-    task.least = max(task.least or 1, ASYNC_CAPACITY if is_async(method(kind, function)) else 1)
+    capacity = function.capacity if isinstance(function, AsyncMap) else ASYNC_CAPACITY
+    call = _columns_of(method(kind, function), context, kind, task, operator.uid, capacity)
+    task.least = max(task.least or 1, capacity if is_async(method(kind, function)) else 1)
 
     def map_(values: list[Any], records: Sequence[int]) -> None:
         results, _, records = call(values, records)
@@ -175,7 +177,7 @@ def _main(values: list[Any], records: list[int], sides: dict[str, Any]) -> tuple
 
 
 def _columns_of(
-    call: Callable[..., Any], context: tuple[Any, ...], kind: str, task: Task, uid: str
+    call: Callable[..., Any], context: tuple[Any, ...], kind: str, task: Task, uid: str, capacity: int
 ) -> Callable[[list[Any], Sequence[int]], tuple[list[Any], list[Any], Sequence[int]]]:
     """Calls a function with each value of a batch, and a coroutine function with many at a time."""
     single, copies = kind in ("Map", "Filter"), kind != "Filter" and not task.reuses_objects
@@ -208,8 +210,8 @@ def _columns_of(
 
     def all_of(values: list[Any], records: Sequence[int]) -> tuple[list[Any], list[Any], Sequence[int]]:
         parts = []
-        for i in range(0, len(values), ASYNC_CAPACITY):
-            part, of = values[i : i + ASYNC_CAPACITY], records[i : i + ASYNC_CAPACITY]
+        for i in range(0, len(values), capacity):
+            part, of = values[i : i + capacity], records[i : i + capacity]
             done = [(*found, call) for *found, call in zip(part, of, task.wait_for(begun(part, of))) if call.done()]
             some, of, calls = map(list, zip(*done))
             parts.append(task.for_each(outcome, some, of, uid, of, ([call] for call in calls)))

@@ -4,29 +4,33 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace
-from operator import itemgetter
 from typing import Any, TextIO
 
 from ._proto import job_pb2 as job
+from .asynccalls import AsyncMap
 from .builtin import Builtin
-from .calls import columns, each
+from .calls import ASYNC_CAPACITY, columns, each
+from .changes import changed_type, table_key
 from .codec import SCALARS
+from .committed import Committed, CommittedSink
+from .connectorsink import ConnectorSink
 from .crossing import Typed, arrived
 from .descriptors import StateDescriptor
 from .elsewhere import leave
 from .errors import JobProgramError
 from .functions import CoFlatMapFunction, CoMapFunction, CoProcessFunction, OutputTag, default_name, is_async, method
-from .graph import Graph, Input, Node, check_parallelism, source_nodes
+from .graph import Graph, Input, Node, check_parallelism, follows_state, source_nodes
 from .joinoperators import TableJoin, TableJoinAsOf
 from .joins import IntervalJoined, JoinedStreams, join_of
 from .keys import declared_type
 from .operators import Operator
-from .policies import RecordErrors, checked
+from .policies import Errors, RecordErrors, checked
 from .rolling import Position, Rolling, by_field, of_field
 from .sinks import Lines, Output, timed
 from .stages import Stage
 from .task import Task
 from .through import KafkaTopic, through
+from .timewindows import Duration
 from .watermarks import WatermarkStrategy
 from .windowedstream import WindowAssigner, WindowedStream, count_windows
 
@@ -127,9 +131,28 @@ class DataStream:
         """Applies a MapFunction, or a function that turns each value into another one."""
         return operate(self._env, "Map", function, uid, self._inputs)
 
+    def map_async(
+        self, function: Any, uid: str = "", *, capacity: int = ASYNC_CAPACITY, timeout: Duration = 60_000, retries: int = 0,
+        backoff: Duration = 100, retry_on: Errors = Exception,
+    ) -> DataStream:
+        """Applies a coroutine function to up to `capacity` values of a subtask at once, and emits the results in order. It may
+        follow any operator, including `key_by`, windows and joins, and has no state.
+
+        A call that raises one of `retry_on` is repeated up to `retries` times, after a pause that starts at `backoff` and
+        doubles. `timeout` is for one value, including its retries. Times are timedeltas or ms. An error or a timeout is a failed
+        record. See also `cached`."""
+        stays = any(given.partitioning == job.PARTITIONING_CO_PARTITIONED for given in self._inputs)
+        calls = AsyncMap(function, capacity, timeout, retries, backoff, retry_on)
+        stream = operate(self._env, "Map", calls, uid, self._without_keys() if stays else self._inputs)
+        stream._node.starts_chain = follows_state(stream._node)
+        return stream
+
     def filter(self, function: Any, uid: str = "") -> DataStream:
         """Keeps the values for which a FilterFunction or a function returns true."""
-        return operate(self._env, "Filter", function, uid, self._inputs)
+        kept = operate(self._env, "Filter", function, uid, self._inputs)
+        if all(given.node.row_type for given in self._inputs):
+            kept._node.row_type = self._type()
+        return kept
 
     def flat_map(self, function: Any, uid: str = "") -> DataStream:
         """Applies a FlatMapFunction, or a function that yields any number of values for each one."""
@@ -196,7 +219,7 @@ class DataStream:
 
     def _type(self) -> Any:
         """The type of the values, where the program says it."""
-        found = [given.tag.type if given.tag else given.node.type for given in self._inputs]
+        found = [given.tag.type if given.tag else given.node.type or given.node.row_type for given in self._inputs]
         return found[0] if all(type_ == found[0] for type_ in found) else None
 
     def rebalance(self) -> DataStream:
@@ -227,16 +250,37 @@ class DataStream:
         node = Node(self._env.free_uid(f"{self._node.uid}-print"), "Sink: Print")
         return self._sink(node, lambda _: Lines(node.uid, file))
 
-    def sink_to(self, sink: Any, serializer: Callable[[Any], Any] = str, uid: str = "sink") -> DataStreamSink:
-        """Writes each value to a KafkaSink. The serializer returns a record's value (str or bytes), a pair of key and value, or
-        a ProducerRecord. In a job with event time, a record gets the timestamp of its value unless the serializer sets one."""
+    def sink_to(self, sink: Any, serializer: Callable[[Any], Any] | None = None, uid: str = "") -> DataStreamSink:
+        """Writes each value to a KafkaSink, a FileSink or a PostgresSink.
+
+        For Kafka the serializer (`str` by default) returns a record's value (str or bytes), a pair of key and value, or a
+        ProducerRecord. In a job with event time, a record gets the timestamp of its value unless the serializer sets one. Files,
+        tables and topics with a format take dataclasses and dicts as rows, and need no serializer.
+
+        The default uid is "sink" for Kafka. Otherwise it is made of the name of the table or directory."""
+        if not hasattr(sink, "output"):
+            raise JobProgramError(f"sink_to takes a KafkaSink, FileSink or PostgresSink, not {sink!r}; see also sink_committed")
+        uid = uid or (self._env.free_uid(sink.default_uid()) if isinstance(sink, ConnectorSink) else "sink")
         node = Node(uid, f"Sink: {uid}", sink=sink)
 
         def make(task: Task) -> Output:
-            given = timed(serializer, task.timestamp) if task.event_time else serializer
-            return sink.output(node.uid, given)  # type: ignore[no-any-return]
+            if isinstance(sink, ConnectorSink):
+                return sink.output(node.uid, serializer, task.timestamp if task.event_time else None)
+            given = sink.row_serializer(serializer) if getattr(sink, "has_format", False) else serializer or str
+            return sink.output(node.uid, timed(given, task.timestamp) if task.event_time else given)  # type: ignore[no-any-return]
 
         return self._sink(node, make)
+
+    def sink_committed(
+        self, function: Callable[[Committed[Any]], Any], uid: str = "committed", *, timeout: Duration | None = None
+    ) -> DataStreamSink:
+        """Calls a function or coroutine function with each batch of values once its checkpoint has completed, in order:
+
+            alerts.sink_committed(lambda batch: post(url, json=batch.values, headers={"Idempotency-Key": batch.id}))
+
+        A batch comes again until the function returns within `timeout` (10 minutes), and may come again after a crash, always
+        with the same id and values. Values wait in the cluster as pickles, so a new version must still have their classes."""
+        return self.sink_to(CommittedSink(uid, function, timeout), uid=uid)
 
     def _sink(self, node: Node, make: Callable[[Task], Any]) -> DataStreamSink:
         self._env.add(node).read(self._without_keys())
@@ -358,19 +402,20 @@ class KeyedStream(DataStream):
         row_type: Any = None, late_output: OutputTag | None = None, uid: str = "",
     ) -> DataStream:
         """Joins each value with the row of its key in a table: a stream of pairs of a key and a row, where None as a row deletes.
+        A stream of Change is a table too, by its primary key; a key of several columns is a tuple.
         Whenever the job starts or restarts, values wait until the table has been read to its end. The source of the table starts
         at the earliest offset, unless it is told otherwise.
 
         The function gets the value and the row, and returns one value or yields any number. With how="left" a value without a row
         comes with None. It is the newest row, or with `as_of` the one of the time of the value; then `late_output` gets values
         that are behind the watermark. `row_type` is the type of the rows, as of a state."""
-        join = join_of(function, how, (self._type(), row_type), late_output)
+        join = join_of(function, how, (self._type(), row_type or changed_type(table._type())), late_output)
         for given in table._inputs:
             for source in source_nodes(given.node):
                 source.is_table = True
                 if hasattr(source.source, "as_table"):
                     source.source = source.source.as_table()
-        rows = table.key_by(itemgetter(0))
+        rows = table.key_by(table_key)
         rows._inputs = [replace(given, table=True) for given in rows._inputs]
         both = ConnectedStreams(self._env, self, rows)
         return both._operate("CoProcess", (TableJoinAsOf if as_of else TableJoin)(join), uid)
@@ -469,7 +514,7 @@ def operate(env: Graph, kind: str, function: Any, uid: str, inputs: list[Input])
         has_effects = operator.keyed or operator.operator_states or given.argument or hasattr(opened, "snapshot_state")
         if not operator.states and not given.argument and given.selector is arrived and is_async(method(kind, opened)):
             has_effects = kind == "Process"  # which may ask for the key
-        if behind is None and not has_effects:
+        if behind is None and (not has_effects or isinstance(opened, AsyncMap)):
             return columns(kind, operator, opened, node.connect(task, None), node.sides(task, None))
         shares = node.shares_results(task)
         if behind is not None and not operator.keyed:

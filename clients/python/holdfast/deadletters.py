@@ -9,8 +9,9 @@ from typing import Any
 
 from confluent_kafka import Consumer, KafkaError, TopicPartition
 
+from .connectorsink import ConnectorSink
 from .errors import Failure
-from .failures import Failed, Moved, dead_letter
+from .failures import Failed, Moved, dead_letter, dead_letter_row
 from .kafkaoutage import Outage, connect
 from .kafkareader import OUT_OF_RANGE
 from .origins import Place
@@ -64,7 +65,9 @@ class DeadLetters:
         made = {uid: sink.output(uid, lambda letter: letter) for uid, sink in letters.values()}
         self._of = {source: made[uid] for source, (uid, _) in letters.items()}
         self.outputs: list[Output] = list(made.values())
-        self._again, self._job = {uid: Again(sources[uid]) for uid in letters}, job
+        self._of_rows = [made[uid] for uid, sink in letters.values() if isinstance(sink, ConnectorSink)]
+        self._again = {uid: Again(sources[uid]) for uid in letters if getattr(sources[uid], "readable_here", False)}
+        self._job = job
 
     def put(self, record: Any, why: Failed) -> None:
         """Of what failed in another subtask than that of the source it is the record of the source."""
@@ -72,9 +75,11 @@ class DeadLetters:
         if isinstance(record, Moved):
             place, moved = record.place, record
             output = self._of.get(place.source if place else "", output)
-            record = self._again[place.source].record(place) if place and place.source in self._again else None
+            record = moved.record
+            if record is None and place and place.source in self._again:
+                record = self._again[place.source].record(place)
             record = moved if record is None else record  # nobody has the record of the source any more
-        output.put(dead_letter(record, why, self._job))
+        output.put((dead_letter_row if output in self._of_rows else dead_letter)(record, why, self._job))
 
     def close(self) -> None:
         for again in self._again.values():

@@ -6,30 +6,33 @@ import logging
 import os
 import sys
 import threading
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from typing import Any
 
 from ._proto import job_pb2 as job
 from ._proto import operator_pb2 as pb
 from .attach import Attached
 from .attempt import Program
+from .committed import CommittedSink
+from .cursorsource import of_collection
 from .datastream import DataStream
 from .errors import JobProgramError
 from .execution import Execution, log_to_stderr
-from .fromnodes import Records, Texts
 from .graph import Input, Node, check_parallelism, heads
 from .kafkasink import KafkaSink
 from .migration import check_accepted
 from .nodes import check, find
-from .onnodes import is_on_nodes, settle, steps, take_records
 from .recorderrors import Policies
 from .release import complete
-from .schemas import JsonDeserializationSchema, SimpleStringSchema
+from .schemas import JsonDeserializationSchema, batch_deserializer
 from .settings import Settings
+from .sourceplan import SourcePlan, is_on_nodes, settle, take_records
 from .task import Task
 from .through import Ends, align, check_topics, strategies
 from .uids import judge, numbered, renamed
 from .watermarks import WatermarkStrategy, tell_time
+
+CONNECTOR_INTERVAL = 10_000  # ms between the checkpoints of a job whose connectors need some, unless it sets an interval
 
 log = logging.getLogger("holdfast")
 
@@ -78,21 +81,27 @@ class StreamExecutionEnvironment(Settings):
         return self
 
     def from_source(self, source: Any, deserializer: Any = None, uid: str = "source") -> DataStream:
-        """Starts a stream with the records of a KafkaSource.
+        """Starts a stream with the records of a KafkaSource, a FileSource or a CursorSource.
 
-        The deserializer turns a confluent_kafka.Message into a value; by default the values are the text of the records.
+        For a source with a format, the second argument is the class of its rows, such as a dataclass; without it they are dicts.
+        For other topics it turns a confluent_kafka.Message into a value; by default the values are the text of the records.
         `JsonDeserializationSchema` reads JSON. The job finds its positions again by the `uid` of the source."""
+        if not hasattr(source, "spec"):
+            raise JobProgramError(f"from_source takes a KafkaSource, FileSource or CursorSource, not {source!r:.100}")
         if isinstance(deserializer, WatermarkStrategy):
             raise JobProgramError("from_source takes no watermarks: call assign_timestamps_and_watermarks after it")
-        node = self.add(Node(uid, f"Source: {uid}", source=source))
-        node.function, node.deserializer = None, deserializer or SimpleStringSchema()  # type: ignore[attr-defined]
+        node = self.add(Node(uid, f"Source: {uid}", source=source, deserializer=deserializer))
         if not is_on_nodes(node):
             return DataStream(self, node)
-        plain = deserializer is None or type(deserializer) is SimpleStringSchema
-        taker = take_records(self, node, Texts(uid) if plain else Records(uid, _deserialize(deserializer)))
+        taker = take_records(self, node)
         stream = DataStream(self, node)  # what the program says of its operator is said of the source
         stream._inputs = [Input(taker)]
         return stream
+
+    def from_collection(self, collection: Iterable[Any], type_info: Any = None, uid: str = "collection") -> DataStream:
+        """Starts a bounded stream with the values of a list, which must be the same in every process. `type_info` is their
+        class, for operators that keep them in state. A job that continues an earlier run does not read the list again."""
+        return self.from_source(of_collection(collection), type_info, uid)
 
     def add(self, node: Node) -> Node:
         self._nodes.append(node)
@@ -114,6 +123,8 @@ class StreamExecutionEnvironment(Settings):
             ("parallelism", self._parallelism, 1), ("max parallelism", self._max_parallelism, 0), ("task slots", self._slots, 0)
         ):
             check_parallelism(what, number, least)
+        if not self._checkpoint.interval_ms and self._needs_checkpoints():
+            self.enable_checkpointing(CONNECTOR_INTERVAL)
         settle(self._nodes, self._policies().sends_letters())
         align(self._nodes, self._parallelism)
         nodes = [*self._nodes, *(self._letter_sinks(self._policies()) if letter_sinks else ())]
@@ -131,6 +142,10 @@ class StreamExecutionEnvironment(Settings):
         check_topics(nodes, spec.operators)
         return spec
 
+    def _needs_checkpoints(self) -> bool:
+        ends = [end for node in self._nodes for end in (node.source, node.sink, node.errors and node.errors.sink)]
+        return any(getattr(end, "needs_checkpoints", False) for end in (*ends, self._errors.sink))
+
     def _policies(self) -> Policies:
         return Policies(self._nodes, self._errors, self.retry_times, self.error_bounds)
 
@@ -139,7 +154,7 @@ class StreamExecutionEnvironment(Settings):
 
     def execute(self, job_name: str = "") -> None:
         """Submits the job, or joins it if it is already running, and processes this process's share until the job has FINISHED.
-        HOLDFAST_JOB_NAME overrides the name.
+        By then its output is in its files, tables and committed sinks. HOLDFAST_JOB_NAME overrides the name.
 
         SIGINT and SIGTERM raise StoppedError after the current record; a second one ends the process at once. They reach the main
         thread alone: in another one `stop` does that. Raises JobError if the job was cancelled or has failed, StatusError if a
@@ -161,7 +176,7 @@ class StreamExecutionEnvironment(Settings):
             elif node.enter is not None:
                 node.enter(task)
             else:
-                task.deserialize = _deserialize(node.deserializer)
+                task.deserialize = batch_deserializer(node.deserializer)
                 task.makes_new_values = type(node.deserializer) is JsonDeserializationSchema
                 task.head, task.is_table = node.connect(task, None), task.is_table or node.is_table
             policies.apply(task, name)
@@ -186,7 +201,8 @@ class StreamExecutionEnvironment(Settings):
                     node.sink.accept(node.uid, found.get(node.uid, job.SinkSpec()))
 
         execution = Execution(find(self._addresses), program, self._slots, self._parallelism, self._stopped)
-        execution.note_ends, execution.on_nodes = Ends(self._nodes), steps(self._nodes)
+        execution.note_ends, execution.on_nodes = Ends(self._nodes), SourcePlan(self._nodes)
+        execution.committed = [node.sink for node in self._nodes if isinstance(node.sink, CommittedSink)]
         if uids := numbered(self._nodes, spec):
             execution.look = lambda found: judge(uids, found)
         execution.hint = lambda missing: renamed(self._nodes, spec, missing)
@@ -211,12 +227,6 @@ class StreamExecutionEnvironment(Settings):
         """Ends `execute`, which raises StoppedError in its thread after the current record; the job waits for another process.
         Any thread may call it, also before `execute` has begun. `execute` may be called again after that."""
         self._stopped.set()
-
-
-def _deserialize(deserializer: Any) -> Callable[[list[Any]], list[Any]]:
-    if hasattr(deserializer, "deserialize_all"):
-        return deserializer.deserialize_all
-    return lambda records: list(map(deserializer, records))
 
 
 def _number(variable: str, default: int) -> int:

@@ -41,6 +41,10 @@ class TooLargeError(StateError):
     """A key, a value or a record is above the limit of the cluster."""
 
 
+class UnreadableError(HoldfastError):
+    """A node could not turn the input of a source into a row."""
+
+
 class Failure(HoldfastError):
     """Why an attempt cannot continue, as it is reported to the host: an ErrorReason and a FailureClass."""
 

@@ -20,14 +20,18 @@ from ._proto import job_pb2 as job
 from ._proto import operator_pb2 as pb
 from ._proto import simple_pb2 as simple
 from .attempt import Program
+from .bounded import await_output
+from .committed import CommittedSink
+from .delivery import Delivery
 from .errors import EXIT_INTERRUPTED, Details, ExecutionError, JobError, JobProgramError, StatusError, StoppedError, reason_name
 from .jobreport import DESCRIBE, JobReport
 from .nodes import Nodes
-from .onnodes import Sources, plan
+from .onnodes import Sources
 from .readiness import Probe, Readiness
 from .session import LOG_EVERY, MAX_BACKOFF, MIN_BACKOFF
 from .signals import Signals
 from .slot import Config, Slot
+from .sourceplan import SourcePlan
 from .version import __version__
 
 SUBMIT = "/holdfast.v1.JobService/Submit"
@@ -80,7 +84,8 @@ class Execution:
         self.look: Callable[[job.JobDescription | None], None] | None = None  # takes the job of this name, before it is submitted
         self.note_ends: Callable[[job.JobDescription], bool] = lambda _: False  # takes the job now and then; True: ask soon
         self.hint: Callable[[str], str] = lambda uid: ""  # takes the operator that a new version lacks
-        self.on_nodes: list[simple.Step] = []  # sources that nodes read
+        self.on_nodes = SourcePlan()
+        self.committed: list[CommittedSink] = []
         self._readiness = Readiness()
         self._process = os.environ.get("HOLDFAST_PROCESS_ID") or uuid.uuid4().hex
 
@@ -124,15 +129,37 @@ class Execution:
         accept(answer.spec)
         self.job_id = answer.job_id
         self._readiness.admitted()
-        sources = plan(self.on_nodes, answer, self._process) if self.on_nodes else None
+        sources = self.on_nodes.proto(answer, self._process) if self.on_nodes.steps else None
         streams = answer.streams if sources is None else max(answer.streams - sources.submitted.slots, 1)
+        deliveries = [Delivery(self._nodes, request.spec.name, sink, self._process) for sink in self.committed]
         try:
+            for delivery in deliveries:
+                delivery.start()
             self._run_slots(answer.job_id, request.spec, self._slots or streams or self._parallelism, sources=sources)
+            await_output(request.spec, self._describe_finished, self._sleep)
         except StatusError as error:
             if error.reason != SUPERSEDED:
                 raise
             return True
+        finally:
+            for delivery in deliveries:
+                delivery.stop()
         return False
+
+    def _describe_finished(self, tries: int) -> job.JobDescription:
+        """Asks the next node about the job. The description is empty if that node does not answer."""
+        if self._stops():
+            raise StoppedError("stopped; the job has finished, and keeps the output that is not written yet")
+        address = self._nodes.known[tries % len(self._nodes.known)]
+        try:
+            with self._nodes.connect(address) as channel:
+                return self._ask(channel, address, DESCRIBE, job.DescribeRequest(job=self.job_id), job.DescribeResponse).job
+        except grpc.RpcError as error:
+            details = Details(error)
+            if details.code in (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED):
+                return job.JobDescription()
+            details.message = f"the job has finished, but it is unknown whether all its output is written: {details.message}"
+            raise details.error() from None
 
     def _stops(self) -> bool:
         return self._signals.number != 0 or self._stopped.is_set()
@@ -178,7 +205,7 @@ class Execution:
         """Ends early when the program is stopped."""
         until = time.monotonic() + seconds
         while not self._stops() and time.monotonic() < until:
-            time.sleep(POLL)
+            time.sleep(min(POLL, seconds))
 
     def _describe(self, channel: grpc.Channel, address: str, name: str) -> job.JobDescription | None:
         try:
@@ -212,7 +239,7 @@ class Execution:
         self, job_id: str, spec: job.JobSpec, count: int, program: Program | None = None, sources: simple.Plan | None = None
     ) -> None:
         """Runs every slot until one knows the end of the job. Meanwhile a node runs the sources of the plan."""
-        theirs = {step.uid for step in self.on_nodes} | {one.uid for one in spec.operators if one.HasField("elsewhere")}
+        theirs = {step.uid for step in self.on_nodes.steps} | {one.uid for one in spec.operators if one.HasField("elsewhere")}
         hello = pb.Hello(
             protocol_version=1, client_name="holdfast-python", client_version=__version__, job_id=job_id,
             operator_uids=[operator.uid for operator in spec.operators if operator.uid not in theirs],
@@ -223,7 +250,7 @@ class Execution:
         config, done = Config(hello, self._nodes, program or self._program, self._readiness), threading.Event()
         slots = [Slot(config) for _ in range(count)]
         threads = [_start(slot, done) for slot in slots]
-        if reading := sources and Sources(self._nodes, sources, done):
+        if reading := sources and Sources(self._nodes, sources, self.on_nodes.makers, done):
             reading.start()
 
         def suspended(reason: int) -> None:

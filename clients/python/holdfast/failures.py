@@ -15,7 +15,7 @@ import msgspec
 
 from ._proto import error_pb2 as errors
 from ._proto import operator_pb2 as pb
-from .errors import Failure, TooLargeError, blamed, culprit
+from .errors import Failure, TooLargeError, UnreadableError, blamed, culprit
 from .origins import Place
 from .policies import RecordErrors
 from .sinks import Output, ProducerRecord
@@ -25,6 +25,7 @@ PREFIX = "__holdfast.errors."  # of the headers of a dead letter
 SAID = "topic", "partition", "offset", "operator"  # of what a failure says, in the headers of a dead letter
 ERROR_BYTES = 8 << 10  # of what the host is told of an error
 PIECE_BYTES, ERROR_CHARACTERS, STACK_CHARACTERS = 100, 2000, 8 << 10
+LETTER_BYTES = 256 << 10  # of the key and the value of a dead letter that is a row
 ENVELOPE_BYTES = 32  # what a message has around a report, at most
 WINDOW = 60.0  # s of which a share is counted
 JUDGED_FROM = 100  # failures in a window, before their share says something
@@ -40,6 +41,7 @@ class Moved(NamedTuple):
     place: Place | None  # the record of a source that it comes from
     key: Any  # None: it has none
     value: Any
+    record: Any = None  # the record itself, if it has come straight from a source on the nodes
 
 
 class Unit(NamedTuple):
@@ -76,6 +78,8 @@ class Failed(NamedTuple):
 
 def text(error: BaseException) -> str:
     """An error in one line, as Python shows it."""
+    if isinstance(error, UnreadableError):
+        return str(error)[:ERROR_CHARACTERS]
     return "".join(traceback.format_exception_only(error)).strip()[:ERROR_CHARACTERS]
 
 
@@ -128,6 +132,8 @@ def message(record: Any, why: Failed, of: int = 1) -> str:
     more = f" (one of {of} records that were taken at a time)" if of > 1 else ""
     if isinstance(record, Unit):
         return f"{record} of {record.origin!r}: operator {why.operator}: {text(why.error)}; {_piece(record.content)}"
+    if isinstance(record, Moved) and record.record is not None:
+        return f"{record.place}{more}: operator {why.operator}: {text(why.error)}; value {shown(record.record.value())}"
     if isinstance(record, Moved):
         key = "" if record.key is None else f" with the key {_piece(record.key)}"
         where = f"{record.place or 'a record'} from {record.origin!r}{key}{more}"
@@ -172,6 +178,26 @@ def dead_letter(record: Any, why: Failed, job: str) -> ProducerRecord:
         return ProducerRecord(_octets(record.value), _octets(record.key), headers=headers)
     (has_time, timestamp), key = record.timestamp(), record.key()
     return ProducerRecord(record.value(), key, headers=headers, timestamp=timestamp if has_time else None)
+
+
+def dead_letter_row(record: Any, why: Failed, job: str) -> dict[str, Any]:
+    """Returns a dead letter as a row, for a sink that is not Kafka."""
+    if isinstance(record, Moved) and not isinstance(record.value, (str, bytes)):
+        record = record._replace(value=_json(record.value))
+    letter = dead_letter(record, why, job)
+    said = {name.removeprefix(PREFIX): value.decode() for name, value in letter.headers if value and name.startswith(PREFIX)}
+    row: dict[str, Any] = {name: int(value) if name in ("partition", "offset") else value for name, value in said.items()}
+    for name, cell in ("key", _octets(letter.key)), ("value", _octets(letter.value)):
+        if cell is None:
+            continue
+        whole = len(cell) <= LETTER_BYTES
+        try:
+            row[name] = codecs.getincrementaldecoder("utf-8")().decode(cell[:LETTER_BYTES], final=whole)
+        except UnicodeDecodeError:
+            row[f"{name}_base64"] = cell[:LETTER_BYTES]
+        if not whole:
+            row["truncated"] = True
+    return row
 
 
 def _json(value: Any) -> bytes:
@@ -314,11 +340,12 @@ class Tolerance:
 
 def failed(failure_class: Any, reason: Any, message: str, metadata: dict[str, str] | None = None) -> pb.Failed:
     """Text of user code may be of any length, and no UTF-8."""
-    clip = {key: _clip(value) for key, value in (metadata or {}).items()}
-    return pb.Failed(failure_class=failure_class, error=errors.Error(reason=reason, message=_clip(message), metadata=clip))
+    clip = {key: wire_text(value) for key, value in (metadata or {}).items()}
+    return pb.Failed(failure_class=failure_class, error=errors.Error(reason=reason, message=wire_text(message), metadata=clip))
 
 
-def _clip(text: str) -> str:
+def wire_text(text: str) -> str:
+    """Returns the start of a text as valid UTF-8, for a message to a node."""
     return text.encode(errors="replace")[:ERROR_BYTES].decode(errors="ignore")
 
 
@@ -328,12 +355,15 @@ def failure(error: BaseException, record: Any = None, together: int = 1) -> pb.F
         return failed(error.failure_class, error.reason, str(error), error.metadata)
     large = isinstance(error, TooLargeError)
     reason = errors.ERROR_REASON_VALUE_TOO_LARGE if large else errors.ERROR_REASON_USER_CODE
+    if isinstance(error, UnreadableError):  # suspends the job at once, since another attempt would read the same input
+        reason = errors.ERROR_REASON_TOO_MANY_FAILED_RECORDS
     why = Failed(error, blamed(error, ""))
     if record is None:
         where = f"operator {why.operator}: " if why.operator else ""
         return failed(pb.FAILURE_CLASS_USER, reason, where + (str(error) if large else text(error)), {"stack": stack(error)})
     more = metadata(record, why) | {"stack": stack(error)}
-    return failed(pb.FAILURE_CLASS_USER, reason, message(record, why, together), more)
+    remedy = ". Correct the input, or pass over such records with on_record_error" if isinstance(error, UnreadableError) else ""
+    return failed(pb.FAILURE_CLASS_USER, reason, message(record, why, together) + remedy, more)
 
 
 def fitted(report: pb.Failed, message_bytes: int) -> pb.Failed:

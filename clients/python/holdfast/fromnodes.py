@@ -6,14 +6,17 @@ import struct
 from collections.abc import Callable
 from typing import Any
 
+import msgspec
 from confluent_kafka import TIMESTAMP_CREATE_TIME, TIMESTAMP_NOT_AVAILABLE, Message
 
 from ._proto import operator_pb2 as pb
 from .codec import split
 from .copies import UNCHANGING
 from .crossing import Typed
+from .errors import UnreadableError
 
 LENGTH, NULL = struct.Struct("<I"), 0xFFFFFFFF
+UNREADABLE = b"\xff"  # in place of a row, before a list of the reason and the input (S27)
 
 
 class Texts(Typed):
@@ -31,13 +34,48 @@ class Texts(Typed):
         return held if held and type(held[0]) is str else list(map(bytes.decode, held))
 
 
-class Records(Typed):
-    """Whole records, for a deserializer of the program."""
+class Rows(Typed):
+    """The rows of a source with a format, without an object for each record."""
 
-    def __init__(self, origin: str, deserialize: Callable[[list[Any]], list[Any]]) -> None:
+    def __init__(self, origin: str, read_all: Callable[[list[Any]], list[Any]]) -> None:
         super().__init__(origin, bytes)
-        self._deserialize = deserialize
-        self.give = lambda held: deserialize([held])[0]
+        self._read_all = read_all
+        self.give = lambda held: self.give_all([held])[0]
+
+    def read(self, batch: pb.OutputBatch) -> list[Any]:
+        return split([length and length - 1 for length in batch.value_lengths], batch.values)
+
+    def give_all(self, held: list[Any]) -> list[Any]:
+        try:
+            return self._read_all(held)
+        except (ValueError, msgspec.DecodeError):
+            _check_readable(held)
+            raise
+
+    def original(self, batch: pb.OutputBatch, row: int, held: bytes) -> Record:
+        """Returns a record as its dead letter has it."""
+        return _BareRecord(batch, row, None, held).as_input()
+
+
+def values_of(records: list[Record]) -> list[bytes | None]:
+    return [record.value() for record in records]
+
+
+def _check_readable(values: list[bytes | None]) -> None:
+    for value in values:
+        if value and value.startswith(UNREADABLE):
+            raise UnreadableError((_elements(value[1:])[0] or b"").decode(errors="replace")) from None
+
+
+class Records(Typed):
+    """Whole records, for a deserializer of the program or for dead letters."""
+
+    def __init__(
+        self, origin: str, deserialize: Callable[[list[Any]], list[Any]], has_rows: bool = False, with_headers: bool = True
+    ) -> None:
+        super().__init__(origin, bytes)
+        self._deserialize, self._has_rows, self._record = deserialize, has_rows, Record if with_headers else _BareRecord
+        self.give = lambda held: self.give_all([held])[0]
 
     def read(self, batch: pb.OutputBatch) -> list[Any]:
         keys, lists, records = batch.keys, batch.values, []
@@ -46,12 +84,18 @@ class Records(Typed):
             key = None
             if key_length:
                 key, key_at = keys[key_at : key_at + key_length - 1], key_at + key_length - 1
-            records.append(Record(batch, row, key, lists[list_at : list_at + list_length - 1]))
+            records.append(self._record(batch, row, key, lists[list_at : list_at + list_length - 1]))
             list_at += list_length - 1
         return records
 
     def give_all(self, held: list[Any]) -> list[Any]:
+        if self._has_rows:
+            _check_readable(values_of(held))
         return self._deserialize(held)
+
+    def original(self, batch: pb.OutputBatch, row: int, held: Record) -> Record:
+        """Returns a record as its dead letter has it."""
+        return held.as_input() if self._has_rows else held
 
 
 class Record:
@@ -90,6 +134,15 @@ class Record:
     def error(self) -> None:
         return None
 
+    def as_input(self) -> Record:
+        """Returns this record of a source with a format. If the node could not read it, the value is the input."""
+        *headers, value = self._elements()
+        if not value or not value.startswith(UNREADABLE):
+            return self
+        cells = [*headers, _elements(value[1:])[1]]
+        data = b"".join(LENGTH.pack(NULL) if cell is None else LENGTH.pack(len(cell)) + cell for cell in cells)
+        return Record(self._batch, self._row, self._key, data)
+
     def __repr__(self) -> str:
         return repr(self.value())
 
@@ -98,13 +151,29 @@ class Record:
         return batch.origins[batch.record_origins[self._row] if batch.record_origins else 0]
 
     def _elements(self) -> list[bytes | None]:
-        data, at = self._list, 0
-        found: list[bytes | None] = []
-        while at < len(data):
-            (length,), at = LENGTH.unpack_from(data, at), at + 4
-            found.append(None if length == NULL else data[at : at + length])
-            at += 0 if length == NULL else length
-        return found
+        return _elements(self._list)
 
 
-UNCHANGING.update((Record, Message))  # a deserializer may pass its record on as the value
+class _BareRecord(Record):
+    """A record that has come without headers, so that its value is in no list."""
+
+    __slots__ = ()
+
+    def value(self) -> bytes | None:
+        return self._list
+
+    def _elements(self) -> list[bytes | None]:
+        return [self._list]
+
+
+def _elements(data: bytes) -> list[bytes | None]:
+    found: list[bytes | None] = []
+    at = 0
+    while at < len(data):
+        (length,), at = LENGTH.unpack_from(data, at), at + 4
+        found.append(None if length == NULL else data[at : at + length])
+        at += 0 if length == NULL else length
+    return found
+
+
+UNCHANGING.update((Record, _BareRecord, Message))  # a deserializer may pass its record on as the value

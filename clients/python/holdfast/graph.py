@@ -8,6 +8,7 @@ from typing import Any, Protocol
 
 from ._proto import job_pb2 as job
 from ._proto import operator_pb2 as pb
+from .asynccalls import AsyncMap
 from .builtin import Builtin
 from .codec import Codec
 from .copies import copied, copied_all
@@ -56,6 +57,7 @@ class Node:
     title: str = ""  # shown in place of the name, where the program gives one
     errors: RecordErrors | None = None  # its own policy for what fails
     source: Any = None
+    deserializer: Any = None
     sink: Any = None
     build: Build | None = None
     consumers: list[tuple[Node, Input]] = dataclasses.field(default_factory=list)
@@ -66,6 +68,7 @@ class Node:
     takes_letters: bool = False  # it writes the dead letters of the chain that it is in
     ends_chain: bool = False  # the operators behind it begin chains
     type: Any = None  # of what it puts out, where the program says it
+    row_type: Any = None  # the class of a source's rows, which stands in for `type` where values are kept in state
     keys: Codec | None = None  # of an operator that runs here for another program: of the keys that come with its values
     elsewhere: job.Operator | None = None  # what the specification has of an operator that another program runs
     watermarks: WatermarkStrategy | None = None  # of a source, where the program says how it tells the time
@@ -159,12 +162,18 @@ class Node:
             )
         if self.source is not None:
             spec.source.CopyFrom(self.source.spec())
+            if spec.source.connector == "program":
+                spec.source.topics.append(self.uid)
+            if getattr(self.source, "has_state", False):  # the nodes keep cursors and finished files there (S27)
+                spec.operator_states.add(name="source-state", mode=job.OPERATOR_STATE_MODE_UNION, type="bytes")
         if self.sink is not None:
             spec.sink.CopyFrom(self.sink.spec())
         if self.function is not None:
             operator, function = Operator(self.uid, self.keyed()), instance(self.function)
             operator.open(function)
             getattr(function, "close", lambda: None)()
+            if isinstance(function, AsyncMap) and (operator.states or operator.operator_states):
+                raise JobProgramError(f"the calls of operator {self.uid!r} run at the same time, so it cannot have state")
             spec.states.extend(operator.states)
             if isinstance(function, Builtin):
                 spec.definition.CopyFrom(function.definition())
@@ -186,6 +195,16 @@ def heads(nodes: Iterable[Node], parallelism: int) -> list[Node]:
         )
         found[node] = befores.pop() if chained and not node.apart() and len(befores) == 1 else node
     return [node for node, head in found.items() if node is head]
+
+
+def follows_state(node: Node) -> bool:
+    """Reports whether an operator may get its values one by one, because an earlier one of its chain may have effects."""
+    while len(node.inputs) == 1 and not node.starts_chain:
+        node = node.inputs[0].node
+        may_have_state = node.keyed() or hasattr(node.function, "open") or hasattr(node.function, "snapshot_state")
+        if may_have_state and not isinstance(node.function, AsyncMap):
+            return True
+    return len(node.inputs) > 1
 
 
 def sources(node: Node) -> list[str]:

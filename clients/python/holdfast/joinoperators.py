@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from ._proto import job_pb2 as job
+from .changes import Change, applied
 from .codec import UNTYPED
 from .descriptors import MapStateDescriptor, ValueStateDescriptor
 from .errors import StateError
@@ -120,9 +121,9 @@ class TableJoin(Joining):
         elif (row := self._row.get(True)) is not None or self._join.left:
             self._pair(value, row, self._time.timestamp())  # the record has only this pair, so it fails as a record
 
-    def process_element2(self, value: tuple[Any, Any]) -> None:
+    def process_element2(self, value: Any) -> None:
         self._convert()
-        self._row.put(True, value[1])
+        self._row.put(True, applied(value, self._row.get(True)) if type(value) is Change else value[1])
 
     def on_timer(self, timestamp: int, domain: Any, name: str) -> None:
         self._convert()
@@ -167,9 +168,10 @@ class TableJoinAsOf(Joining):
             self._wake(reached + 1, reached)
             self._note_behind(time, "results that were made with older rows")
 
-    def process_element2(self, value: tuple[Any, Any]) -> None:
+    def process_element2(self, value: Any) -> None:
         self._convert()
-        time, (_, row) = self._time.timestamp(), value
+        time = self._time.timestamp()
+        row = applied(value, self._row_at(time)) if type(value) is Change else value[1]
         if self._task.revised():
             return self._late(value, time, "")
         if self._join.types[1] is None and (hasattr(row, "_fields") or hasattr(row, "__dataclass_fields__")):
@@ -185,13 +187,15 @@ class TableJoinAsOf(Joining):
         self._convert()
         for time, number, value in self._waiting.items(FIRST, timestamp + 1):
             self._waiting.remove_one(time, number)
-            version = self._rows.last_place(time + 1)
-            row = [] if version is None else self._rows.get(*version)
-            if row or self._join.left:
-                self._joined(value, row[0] if row else None, time)
+            if (row := self._row_at(time)) is not None or self._join.left:
+                self._joined(value, row, time)
         self._give_up(min(timestamp, self._time.data_time))
         if (kept := self._rows.last_place(timestamp + 1)) is not None and kept[0] > self._time.data_time:
             self._wake(kept[0], timestamp)
+
+    def _row_at(self, time: int) -> Any:
+        version = self._rows.last_place(time + 1)
+        return None if version is None else next(iter(self._rows.get(*version)), None)
 
     def _give_up(self, horizon: int) -> None:
         """Keeps only the newest version up to a time, and not even that one if it is a deletion."""

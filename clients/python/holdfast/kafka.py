@@ -14,6 +14,7 @@ from confluent_kafka.admin import AdminClient
 from ._proto import job_pb2 as job
 from ._proto import operator_pb2 as pb
 from .errors import JobProgramError
+from .formats import Format, format_properties, properties_of
 from .kafkaclient import Client
 from .kafkaoutage import Gone, Outage
 from .kafkaproperties import accepted, check, texts, understood
@@ -45,7 +46,10 @@ class KafkaSource:
 
     With `on_nodes` the nodes read it, and the program gets the records from them, so it need not reach Kafka. The properties
     are then for the nodes, as those of an exactly-once sink are: they name no files, and may refer to secrets. Such a source
-    cannot be followed by `key_by_co_partitioned` or a timestamp assigner, and cannot be the table of a join."""
+    cannot be followed by `key_by_co_partitioned`.
+
+    With a `format`, such as Registry(url) or Debezium(), the nodes read it too, and decode its records to rows. `event_time` then
+    names the column with the timestamp of each record."""
 
     def __init__(
         self,
@@ -56,11 +60,17 @@ class KafkaSource:
         starting_offsets: KafkaOffsetsInitializer | None = None,
         bounded: KafkaOffsetsInitializer | None = None,
         on_nodes: bool = False,
+        format: Format | None = None,
+        event_time: str | None = None,
     ) -> None:
-        self.on_nodes = on_nodes
         self.topics = [topics] if isinstance(topics, str) else list(topics)
         self.topic_pattern, self.starting_offsets, self.bounded = topic_pattern, starting_offsets, bounded
         given = texts(properties or {})
+        if format is not None:
+            given |= format_properties(format) | properties_of({"event-time": event_time})
+        elif event_time:
+            raise JobProgramError("event_time names a column, so the source needs a format, such as Json()")
+        self.on_nodes = on_nodes or "format" in given
         self.properties = {"isolation.level": "read_committed", "auto.offset.reset": "latest"} | given
         self._told_reset = "auto.offset.reset" in given
         self.default_offsets: KafkaOffsetsInitializer | None = None  # count in place of the group's, without starting_offsets
@@ -84,7 +94,7 @@ class KafkaSource:
         if not self.on_nodes:  # else they judge the properties
             check(f"the Kafka source of {self.name}", self.properties)
         elif functions := [name for name, value in self.properties.items() if callable(value)]:
-            raise JobProgramError(f"nodes cannot call {functions[0]} of the Kafka source of {self.name}; leave on_nodes out")
+            raise JobProgramError(f"nodes cannot call {functions[0]} of the Kafka source of {self.name}; it runs on the nodes")
         for name, value in OWNED.items():
             if name in self.properties and self.properties[name] != value:
                 raise JobProgramError(f"the source sets {name} itself; remove it")
@@ -165,6 +175,17 @@ class KafkaSource:
     @property
     def name(self) -> str:
         return f"topics like {self.topic_pattern}" if self.topic_pattern else ",".join(self.topics)
+
+    @property
+    def has_secrets(self) -> bool:
+        """Whether connecting to Kafka needs a secret that only the nodes have."""
+        own = (str(value) for name, value in self.properties.items() if not name.startswith("registry."))
+        return self.on_nodes and any("${" in value for value in own)
+
+    @property
+    def readable_here(self) -> bool:
+        """Whether the program can read a record again, for its dead letter."""
+        return not self.has_secrets and "format" not in self.properties
 
     @property
     def has_group(self) -> bool:

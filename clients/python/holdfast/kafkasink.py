@@ -11,10 +11,12 @@ from confluent_kafka import Producer
 
 from ._proto import job_pb2 as job
 from .errors import JobProgramError
+from .formats import Format, format_properties
 from .kafkaoutage import Outage
 from .kafkaproperties import accepted, check, texts, understood
 from .kafkawriter import Writer
-from .sinks import HostOutput, Output
+from .rows import to_json
+from .sinks import HostOutput, Output, ProducerRecord, record_of
 
 SHOWN = ("bootstrap.servers", "compression.type", "partitioner")
 SECRETS = ("password", "secret", "key.pem", "keystore.key", "token", "oauthbearer.config", "jaas.config")
@@ -44,12 +46,24 @@ class KafkaSink:
     passwords as ${env:HOLDFAST_SECRET_NAME} or ${file:PATH}. `topics` then declares the other topics that records may name.
 
     The key of a record decides its partition as with Kafka's own producer (partitioner=murmur2_random). A job that wrote by
-    another partitioner before keeps it until `partitioner` is set."""
+    another partitioner before keeps it until `partitioner` is set.
+
+    With a `format`, such as Registry(url), values are dataclasses or dicts, or pairs of a key and such a row, and the nodes
+    encode them. The guarantee is then EXACTLY_ONCE. Otherwise it is NONE by default."""
 
     def __init__(
-        self, topic: str, properties: Mapping[str, Any], guarantee: DeliveryGuarantee = DeliveryGuarantee.NONE,
-        topics: Iterable[str] = (),
+        self, topic: str, properties: Mapping[str, Any], guarantee: DeliveryGuarantee | None = None,
+        topics: Iterable[str] = (), *, format: Format | None = None,
     ) -> None:
+        if format is not None:
+            properties = {**properties, **format_properties(format)}
+        self.has_format = self.needs_checkpoints = "format" in properties
+        guarantee = guarantee or (DeliveryGuarantee.EXACTLY_ONCE if self.has_format else DeliveryGuarantee.NONE)
+        if self.has_format and guarantee is not DeliveryGuarantee.EXACTLY_ONCE:
+            raise JobProgramError(
+                f"a Kafka sink with a format needs EXACTLY_ONCE, because the nodes encode its rows; with {guarantee.name}, call "
+                "the serializers of confluent_kafka.schema_registry in the serializer of sink_to"
+            )
         self._topics, self._guarantee = [topic, *topics], guarantee
         self._properties = texts(properties, rename=guarantee is not DeliveryGuarantee.EXACTLY_ONCE)
         self.managed = False  # the topics are there for the job alone, and go with its state
@@ -111,6 +125,21 @@ class KafkaSink:
     def accept(self, uid: str, spec: job.SinkSpec) -> None:
         """Takes what the cluster has of the sink: by which partitioner the job writes."""
         self._partitioners[uid] = spec.properties.get("partitioner", FORMER_PARTITIONER)
+
+    def row_serializer(self, convert: Callable[[Any], Any] | None) -> Callable[[Any], ProducerRecord]:
+        """Returns the serializer of a sink with a format. None as a row is a tombstone."""
+        raw_keys = self._properties.get("key.format", "raw") == "raw"
+
+        def serialize(value: Any) -> ProducerRecord:
+            value = value if convert is None else convert(value)
+            record = ProducerRecord(value) if hasattr(value, "_fields") else record_of(value)
+            if record.value is not None:
+                record.value = to_json(record.value)
+            if record.key is not None and not (raw_keys and isinstance(record.key, (str, bytes))):
+                record.key = to_json(record.key)
+            return record
+
+        return serialize
 
     def output(self, uid: str, serializer: Callable[[Any], Any]) -> Output:
         """What takes the values of one attempt."""

@@ -1,4 +1,4 @@
-"""Sources that nodes read for the program: their place in the graph, and the stream that runs them (docs/simple-mode.md, S18)."""
+"""The stream on which a node runs the sources of a program (docs/simple-mode.md, S18)."""
 
 from __future__ import annotations
 
@@ -6,21 +6,16 @@ import logging
 import queue
 import threading
 import time
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable
 from typing import Any
 
 import grpc
 
-from ._proto import job_pb2 as job
 from ._proto import simple_pb2 as simple
-from .crossing import Typed
 from .errors import EXIT_REFUSED, Details, JobProgramError, StatusError
-from .fromnodes import Records
-from .graph import Graph, Input, Node, source_nodes
 from .nodes import Nodes
-from .offsets import KafkaOffsetsInitializer
 from .session import LOG_EVERY, MAX_BACKOFF, MIN_BACKOFF
-from .version import __version__
+from .sourcecalls import Calls, Instance
 
 RUN = "/holdfast.simple.v1.SimpleService/Run"
 FIRST_HEARTBEAT, STOP_WITHIN = 10.0, 2.0  # s that a stream may be silent at first, and that End is waited for after Stop
@@ -29,78 +24,15 @@ LEVELS = {"WARN": logging.WARNING, "ERROR": logging.ERROR}
 log = logging.getLogger("holdfast")
 
 
-def is_on_nodes(node: Node) -> bool:
-    return bool(getattr(node.source, "on_nodes", False))
-
-
-def take_records(env: Graph, source: Node, reading: Typed) -> Node:
-    """Adds the operator that takes the records of a source on the nodes, and deserializes them. `settle` names it."""
-    node = env.add(Node("", "Map: ", starts_chain=True))
-    node.read([Input(source, crossing=reading)])
-    node.build = lambda task, given, behind: node.connect(task, None)
-    return node
-
-
-def settle(nodes: Sequence[Node], dead_letters: bool) -> None:
-    """Lets these operators follow what the program has said of their sources, and refuses what needs a source in this process."""
-    for node in nodes:
-        if any(given.partitioning == job.PARTITIONING_CO_PARTITIONED for given in node.inputs):
-            for source in filter(is_on_nodes, source_nodes(node)):
-                _refuse(source, f"operator {node.uid!r} cannot be in its chain, as key_by_co_partitioned needs: use key_by")
-    for source in filter(is_on_nodes, nodes):
-        ((taker, _),) = source.consumers
-        taker.uid, taker.name = f"{source.uid}-records", f"Map: {source.uid}-records"
-        taker.parallelism, taker.ends_chain, taker.errors = source.parallelism, source.ends_chain, source.errors
-        if source.watermarks is not None and source.watermarks.timestamp_assigner is not None:
-            _refuse(source, "they cannot call a timestamp assigner: use the timestamps of the records")
-        if source.is_table:
-            _refuse(source, "so it cannot be the table of a join: use another join")
-        if dead_letters and any(str(value).startswith("${") for value in source.source.properties.values()):
-            why = "without which the program cannot read a dead letter"
-            _refuse(source, f"refers to a secret of theirs, {why}: skip records that fail")
-
-
-def _refuse(source: Node, why: str) -> None:
-    raise JobProgramError(f"the source {source.uid!r} runs on the nodes, and {why}; or leave on_nodes out")
-
-
-def steps(nodes: Iterable[Node]) -> list[simple.Step]:
-    """What a node is told of these sources."""
-    found = []
-    for node in filter(is_on_nodes, nodes):
-        source, whole = node.source, isinstance(node.consumers[0][1].crossing, Records)
-        read = simple.KafkaSource(
-            topics=source.topics, topic_pattern=source.topic_pattern, properties=source.properties,
-            start=_offsets(source.starting_offsets), stop=_offsets(source.bounded), with_keys=whole, with_headers=whole,
-        )
-        found.append(simple.Step(uid=node.uid, kafka_source=read))
-    return found
-
-
-def _offsets(given: KafkaOffsetsInitializer | None) -> simple.Offsets | None:
-    if given is None:
-        return None
-    named = [simple.PartitionOffset(topic=topic, partition=n, offset=at) for (topic, n), at in sorted(given.named.items())]
-    return simple.Offsets(mode=given.mode, reset_strategy=given.reset, timestamp=given.millis, offsets=named)
-
-
-def plan(sources: Sequence[simple.Step], submitted: job.SubmitResponse, process: str) -> simple.Plan:
-    """That for one generation of the job. A node has a slot for each subtask of the sources."""
-    uids = {step.uid for step in sources}
-    slots = sum(operator.parallelism for operator in submitted.spec.operators if operator.uid in uids)
-    return simple.Plan(
-        job_name=submitted.spec.name, steps=sources, client=f"holdfast-python {__version__}",
-        environment={"HOLDFAST_PROCESS_ID": process}, submitted=simple.SubmittedJob(job_id=submitted.job_id, slots=slots),
-    )
-
-
 class Sources(threading.Thread):
     """Lets one node after the other run a plan, until `stop`, or until the job has no more use for it: the slots hear that, too.
     Where a node refuses it, `fatal` says why, and `failed` is set."""
 
-    def __init__(self, nodes: Nodes, plan: simple.Plan, failed: threading.Event) -> None:
+    def __init__(
+        self, nodes: Nodes, plan: simple.Plan, makers: dict[int, Callable[[], Instance]], failed: threading.Event
+    ) -> None:
         super().__init__(name="holdfast-sources", daemon=True)
-        self._nodes, self._plan, self._failed = nodes, plan, failed
+        self._nodes, self._plan, self._makers, self._failed = nodes, plan, makers, failed
         self._stopped = threading.Event()
         self._up: queue.SimpleQueue[simple.RunRequest | None] = queue.SimpleQueue()
         self.fatal: StatusError | None = None
@@ -148,11 +80,13 @@ class Sources(threading.Thread):
         with self._nodes.connect(address) as channel:
             run: Any = channel.stream_stream(RUN, simple.RunRequest.SerializeToString, simple.RunResponse.FromString)
             call = run(iter(up.get, None))
-            silent = _timer(FIRST_HEARTBEAT, call.cancel)
+            silent, calls = _timer(FIRST_HEARTBEAT, call.cancel), Calls(self._makers, up.put)
             try:
                 for message in call:
                     if message.HasField("end"):
                         return message.end  # type: ignore[no-any-return]
+                    if message.HasField("call"):
+                        calls.take(message.call)
                     if message.HasField("heartbeat"):
                         silent.cancel()
                         silent = _timer(message.heartbeat.timeout_ms / 1000, call.cancel)
@@ -163,6 +97,7 @@ class Sources(threading.Thread):
                         log.log(LEVELS.get(message.log.level, logging.INFO), "node %s: %s", address, message.log.text)
             finally:
                 silent.cancel()
+                calls.close()
                 up.put(None)
                 call.cancel()
         return None

@@ -31,6 +31,8 @@ class Place(NamedTuple):
         return pb.RecordPlace(topic=self.topic, partition=self.partition, offset=self.offset, operator_uid=uid)
 
     def __str__(self) -> str:
+        if "://" in self.topic:
+            return f"{self.topic} {'row' if self.partition else 'line'} {self.offset}"
         return f"{self.topic}[{self.partition}] offset {self.offset}"
 
 
@@ -137,6 +139,11 @@ class Origins:
 
     def set_times(self, records: Sequence[int], times: list[int]) -> None:
         """Takes the times that the program gives to records of a source. The others have none."""
+        if self._batch is not None:  # of a source on the nodes, which derive the watermark themselves
+            column = self._all_times()
+            for record, time in zip(records, times):
+                column[self.first + record] = time
+            return
         piece = self._piece
         self._times = self._assigned = column = self._assigned or [UNTIMED] * len(self._records)
         if len(records) == len(piece):

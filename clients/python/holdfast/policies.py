@@ -35,7 +35,7 @@ class RecordErrors(NamedTuple):
     """A policy for records on which a deserializer, a key selector, a function or a serializer fails."""
 
     action: str
-    sink: Any = None  # a KafkaSink, or the name of a topic
+    sink: Any = None  # a KafkaSink, a FileSink, or the name of a topic
     retry: Retry = Retry()
 
     def passes_over(self) -> bool:
@@ -61,7 +61,7 @@ def skip() -> RecordErrors:
 def dead_letter(sink: Any) -> RecordErrors:
     """Returns a policy that undoes the effects of a failed record, and writes it to a KafkaSink as it was read, with headers
     that say where and why it failed. For a window result, a joined pair or a timer, the dead letter is JSON with the key and
-    what failed.
+    what failed. A FileSink gets a row for each dead letter.
 
     A topic's name stands for a sink on the Kafka cluster of the source, with the guarantee at-least-once if the job has
     checkpoints."""
@@ -80,12 +80,17 @@ def retry(
     The first pause is `initial_backoff` (100 ms), and each further one is twice as long, up to `max_backoff` (10 s). Nothing else
     is processed meanwhile, and checkpoints wait. After `timeout` (5 minutes) the attempt fails and the job restarts: such a
     record is never skipped. Errors that are not of the classes in `on` follow the policy of the job."""
-    classes = tuple(on) if isinstance(on, (tuple, list)) else (on,)
-    if not all(isinstance(kind, type) and issubclass(kind, BaseException) for kind in classes):
-        raise JobProgramError(f"retry: on= takes a class of exceptions, or a tuple of them, and got {on!r}")
+    classes = error_classes("retry: on=", on)
     given = {"initial_backoff": initial_backoff, "max_backoff": max_backoff, "timeout": timeout}
     times = {name: milliseconds(f"the {name} of retry", time) for name, time in given.items() if time is not None}
     return RecordErrors("retry", None, Retry(on=classes, **times))
+
+
+def error_classes(option: str, on: Errors) -> tuple[type[BaseException], ...]:
+    classes = tuple(on) if isinstance(on, (tuple, list)) else (on,)
+    if not all(isinstance(kind, type) and issubclass(kind, BaseException) for kind in classes):
+        raise JobProgramError(f"{option} takes a class of exceptions, or a tuple of them, and got {on!r}")
+    return classes
 
 
 def checked(errors: Any) -> RecordErrors:

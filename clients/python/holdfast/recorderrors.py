@@ -14,8 +14,8 @@ from .failures import Bounds, Letters, Policy, Tolerance
 from .graph import Input, Node, heads, source_nodes, sources
 from .kafka import KafkaSource
 from .kafkasink import DeliveryGuarantee, KafkaSink
-from .onnodes import is_on_nodes
 from .policies import RecordErrors, Retry
+from .sourceplan import is_on_nodes
 from .task import Task
 
 CONNECTION = (
@@ -89,7 +89,7 @@ def _of_chain(head: Node, sinks: dict[str, KafkaSink]) -> dict[str, Node]:
     clusters: dict[Any, Node] = {}
     found = {}
     for source in sources(head):
-        cluster = sinks[source].spec().properties["bootstrap.servers"]
+        cluster = sinks[source].spec().properties.get("bootstrap.servers")
         if cluster not in clusters:
             uid = f"{head.uid}-dead-letters" if not clusters else f"{head.uid}-{source}-dead-letters"
             clusters[cluster] = _sink_node(uid, head, sinks[source])
@@ -119,10 +119,16 @@ def sink_of(errors: RecordErrors, source: Any, checkpoints: bool) -> KafkaSink:
             "env.on_record_error(dead_letter(...))"
         )
     if isinstance(sink, str) and not isinstance(source, KafkaSource):
-        raise JobProgramError("the source is not Kafka: give dead_letter a KafkaSink")
+        raise JobProgramError("the source is not Kafka: give dead_letter a FileSink or a KafkaSink")
     if isinstance(sink, str):
         guarantee = DeliveryGuarantee.AT_LEAST_ONCE if checkpoints else DeliveryGuarantee.NONE
+        if source.has_secrets:
+            guarantee = DeliveryGuarantee.EXACTLY_ONCE  # only the nodes can log in
+            if not checkpoints:
+                raise JobProgramError("the source runs on the nodes with their secret, so its dead letters need checkpoints")
         sink = KafkaSink(sink, {k: v for k, v in source.properties.items() if k.startswith(CONNECTION)}, guarantee)
+    if getattr(sink, "has_format", False):
+        raise JobProgramError("dead letters are written as they were read, so their Kafka sink cannot have a format")
     spec = sink.spec()
     if isinstance(source, KafkaSource) and _reads(source, spec):
         raise JobProgramError(f"the source reads the dead-letter topic {spec.topics[0]}: its records would come again and again")
@@ -133,4 +139,4 @@ def _reads(source: KafkaSource, sink: job.SinkSpec) -> bool:
     topic, servers = sink.topics[0], "bootstrap.servers"
     pattern = source.topic_pattern
     named = re.fullmatch(pattern, topic) is not None if pattern else topic in source.topics
-    return named and sink.properties[servers] == source.properties.get(servers)
+    return named and sink.properties.get(servers) == source.properties.get(servers)

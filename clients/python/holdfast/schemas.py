@@ -46,9 +46,9 @@ class JsonDeserializationSchema:
     def __init__(self, type: Any = Any) -> None:
         self._type, self._name = type, getattr(type, "__name__", str(type))
         try:
-            self._decode = msgspec.json.Decoder(type, dec_hook=_model).decode
+            self._decode = msgspec.json.Decoder(type, dec_hook=make_model).decode
             info = msgspec.inspect.type_info(type)
-            if isinstance(info, msgspec.inspect.CustomType) and not _is_model(info.cls):
+            if isinstance(info, msgspec.inspect.CustomType) and not is_model(info.cls):
                 raise TypeError("expected a dataclass, a TypedDict, a pydantic model, or a type such as dict")
         except (TypeError, NameError) as error:
             raise JobProgramError(f"JsonDeserializationSchema cannot read the type {type!r}: {error}") from None
@@ -68,7 +68,7 @@ class JsonDeserializationSchema:
             pass  # json.loads also takes NaN, numbers beyond the range of a float, half surrogate pairs, and UTF-16
         try:
             found = json.loads(data)
-            return found if self._type is Any else msgspec.convert(found, self._type, str_keys=True, dec_hook=_model)
+            return found if self._type is Any else msgspec.convert(found, self._type, str_keys=True, dec_hook=make_model)
         except msgspec.ValidationError as error:
             raise ValueError(f"the JSON does not match the type {self._name}: {error}") from None
         except RecursionError:
@@ -109,21 +109,30 @@ class JsonSerializationSchema:
                 text = self._encode(value)
             except UnicodeEncodeError:  # half a surrogate pair, which json.dumps escapes
                 return _dumps(value)
-            if b"null" in text and self._may_have_nan(value):  # msgspec writes null for NaN
+            if b"null" in text and may_have_nan(self._pack, value):  # msgspec writes null for NaN
                 _dumps(value)
             return text
         except (TypeError, ValueError, RecursionError) as error:
             raise ValueError(f"this {type(value).__name__} cannot be written as JSON: {error}") from None
 
-    def _may_have_nan(self, value: Any) -> bool:
-        """Looks for the bits of NaN and the infinities in msgpack, which takes a fraction of what `json.dumps` takes."""
-        try:
-            return NOT_FINITE.search(self._pack(value)) is not None
-        except OverflowError:  # an integer of more than 64 bits
-            return True
-
     def __call__(self, value: Any) -> bytes | tuple[str | bytes | None, bytes]:
         return self.serialize(value) if self._key is None else (self._key(value), self.serialize(value))
+
+
+def may_have_nan(pack: Callable[[Any], bytes], value: Any) -> bool:
+    """Looks for the bits of NaN and the infinities in msgpack, which takes a fraction of what `json.dumps` takes."""
+    try:
+        return NOT_FINITE.search(pack(value)) is not None
+    except OverflowError:  # an integer of more than 64 bits
+        return True
+
+
+def batch_deserializer(deserializer: Any) -> Callable[[list[Any]], list[Any]]:
+    """Returns a function that deserializes a list of records, by default as text."""
+    deserializer = deserializer or SimpleStringSchema()
+    if hasattr(deserializer, "deserialize_all"):
+        return deserializer.deserialize_all
+    return lambda records: list(map(deserializer, records))
 
 
 _strict = json.JSONEncoder(allow_nan=False, separators=(",", ":")).encode
@@ -133,19 +142,19 @@ def _dumps(value: Any) -> bytes:
     return _strict(msgspec.to_builtins(value, str_keys=True, enc_hook=_fields)).encode()
 
 
-def _is_model(kind: Any) -> bool:
+def is_model(kind: Any) -> bool:
     return hasattr(kind, "model_validate_json")
 
 
-def _model(kind: Any, found: Any) -> Any:
+def make_model(kind: Any, found: Any) -> Any:
     """Makes a pydantic model, for which msgspec has no reader."""
-    if not _is_model(kind):
+    if not is_model(kind):
         raise TypeError(f"a {kind.__name__} cannot be read from JSON")
     return kind.model_validate_json(json.dumps(found))
 
 
 def _fields(value: Any) -> Any:
     """Returns the fields of a pydantic model, for which msgspec has no writer."""
-    if not _is_model(type(value)):
+    if not is_model(type(value)):
         raise TypeError(f"JSON has no form for a {type(value).__name__}; convert it to a dataclass or a dict")
     return value.model_dump(mode="json", by_alias=True)

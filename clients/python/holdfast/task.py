@@ -15,7 +15,8 @@ from ._proto import operator_pb2 as pb
 from .copies import copied, copied_all, repeats
 from .crossing import Head, Pickled, Typed
 from .errors import USER_CODE, Failure, HoldfastError, StateError, TooLargeError, blame, blamed
-from .failures import Failed, Tolerance, message, text
+from .failures import Failed, Moved, Tolerance, message, text
+from .fromnodes import Records, Rows
 from .functions import collected, instance
 from .operators import Operator
 from .origins import NOWHERE, REVISED, Came, Origins, Place
@@ -219,7 +220,7 @@ class Task:
             lengths = [length - 1 for length in body.batch.key_lengths]
             self.arrived = head.keys.unpack(b"\x01" * len(lengths), lengths, body.batch.keys)
         self.deserialize, self.head = head.codec.give_all, head.take
-        self.makes_new_values = type(head.codec) in (Pickled, Typed)
+        self.makes_new_values = type(head.codec) in (Pickled, Typed, Rows)
         return head.codec.read(body.batch)
 
     def next_place(self, records: list[Any], index: int) -> Place | None:
@@ -270,8 +271,13 @@ class Task:
 
     def shown(self, index: int) -> Any:
         """A record of the batch for people. Of another subtask it is what that put out, with its place in the source."""
-        record = self.batch[index]
-        return record if self._origin is None else self._origin.shown(record, self.origins.place(index))
+        record, head = self.batch[index], self._origin
+        if head is None:
+            return record
+        if isinstance(head.codec, (Records, Rows)):
+            read = head.codec.original(self.routed, self.origins.first + index, record)
+            return Moved(head.origin, self.origins.place(index), None, read.value(), read)
+        return head.shown(record, self.origins.place(index))
 
     def _without_ended(self, records: list[Any]) -> list[int]:
         """The indexes of all records but those that ended attempts before."""

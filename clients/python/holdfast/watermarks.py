@@ -100,12 +100,13 @@ def tell_time(
     """Lets the sources of a job tell the time, if any of its operators has timers of event time, or the program asks for it."""
     every, nodes = list(operators), list(nodes)
     for step in [node for node in nodes if node.assigner is not None]:
-        while step.source is None:
+        while step.source is None and not getattr(step.inputs[0].node.source, "on_nodes", False):
             if step in heads:
                 why = "has to run where its source is read, and has another parallelism, or begins a chain"
                 raise JobProgramError(f"timestamps are assigned behind operator {step.uid!r}: it {why}")
             step = step.inputs[0].node
-    if any(node.watermarks for node in nodes) or any(state.name == EVENT_TIMERS for spec in every for state in spec.states):
+    asked = any(node.watermarks or "event-time" in getattr(node.source, "properties", ()) for node in nodes)
+    if asked or any(state.name == EVENT_TIMERS for spec in every for state in spec.states):
         for spec in every:
             if spec.HasField("source"):
                 spec.watermarks.CopyFrom(strategies[spec.uid].proto())
@@ -117,7 +118,7 @@ class Assigning:
     def __init__(self, task: Any, uid: str, assigner: Any, head: Callable[[list[Any], Sequence[int]], None]) -> None:
         assign = getattr(assigner, "extract_timestamp", assigner)
         self._task, self._uid, self._head = task, uid, head
-        self._assign, self._takes_two = assign, _takes_two(assign)
+        self._assign, self._takes_two = assign, takes_two(assign)
 
     def take(self, values: list[Any], records: Sequence[int]) -> None:
         """Takes a batch. Records that come no further have no time, and say nothing of how far it has come."""
@@ -132,7 +133,7 @@ class Assigning:
         self._head(values, records)
 
 
-def _takes_two(function: Callable[..., Any]) -> bool:
+def takes_two(function: Callable[..., Any]) -> bool:
     try:
         inspect.signature(function).bind("value", 0)
     except TypeError:

@@ -5,7 +5,7 @@ import pytest
 import holdfast as hf
 from holdfast._proto import operator_pb2 as pb
 from holdfast.fromnodes import Texts
-from holdfast.onnodes import steps
+from holdfast.sourceplan import SourcePlan
 
 KAFKA = {"bootstrap.servers": "kafka.invalid:9092"}
 
@@ -24,7 +24,7 @@ def test_records_are_taken_in_a_chain_that_follows_the_source():
     assert (source.uid, source.parallelism, source.new_chain) == ("words", 3, False)
     assert (taker.uid, taker.parallelism, taker.new_chain) == ("words-records", 3, True)
     assert "ssl.ca.pem" not in source.source.properties
-    (step,) = steps(env._nodes)
+    (step,) = SourcePlan(env._nodes).steps
     assert step.uid == "words" and step.kafka_source.properties["ssl.ca.pem"] == "${file:ca.pem}"
     assert (step.kafka_source.start.mode, step.kafka_source.start.offsets[0].offset) == ("specific-offsets", 7)
     assert not step.kafka_source.with_keys and not step.kafka_source.with_headers and not step.kafka_source.HasField("stop")
@@ -35,7 +35,7 @@ def test_dead_letters_are_written_by_no_chain_on_the_nodes():
     env.on_record_error(hf.dead_letter("letters"))
     words.print()
     assert [one.uid for one in env.job_spec("job").operators if one.HasField("sink")] == ["source-records-dead-letters"]
-    assert steps(env._nodes)[0].kafka_source.with_headers
+    assert SourcePlan(env._nodes).steps[0].kafka_source.with_headers
 
 
 @pytest.mark.parametrize("values", [["a", "", "bc"], ["é", "", "bc"]])
@@ -46,17 +46,10 @@ def test_texts_keep_their_places_beside_null(values):
     assert texts.give_all(texts.read(batch)) == ["", *values]
 
 
-def assigns(env, words):
-    strategy = hf.WatermarkStrategy.for_monotonous_timestamps().with_timestamp_assigner(len)
-    words.map(str).assign_timestamps_and_watermarks(strategy)
-
-
 @pytest.mark.parametrize(
     ("build", "said"),
     [
         (lambda env, words: words.key_by_co_partitioned(str).map(str), "use key_by"),
-        (assigns, "timestamp assigner"),
-        (lambda env, words: words.key_by(str).join_table(words, max), "table of a join"),
         (lambda env, words: env.on_record_error(hf.dead_letter("letters")), "dead letter"),
     ],
 )

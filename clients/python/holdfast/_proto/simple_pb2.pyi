@@ -54,6 +54,8 @@ class CallKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     CALL_KIND_PROCESSING_TIMERS: _ClassVar[CallKind]
     CALL_KIND_SNAPSHOT: _ClassVar[CallKind]
     CALL_KIND_CLOSE: _ClassVar[CallKind]
+    CALL_KIND_SPLITS: _ClassVar[CallKind]
+    CALL_KIND_POLL: _ClassVar[CallKind]
 
 class Operation(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
@@ -102,6 +104,8 @@ CALL_KIND_EVENT_TIMERS: CallKind
 CALL_KIND_PROCESSING_TIMERS: CallKind
 CALL_KIND_SNAPSHOT: CallKind
 CALL_KIND_CLOSE: CallKind
+CALL_KIND_SPLITS: CallKind
+CALL_KIND_POLL: CallKind
 OPERATION_UNSPECIFIED: Operation
 OPERATION_SET: Operation
 OPERATION_ADD: Operation
@@ -175,7 +179,7 @@ class End(_message.Message):
     def __init__(self, exit_status: _Optional[int] = ..., message: _Optional[str] = ..., reason: _Optional[str] = ..., job_status: _Optional[str] = ...) -> None: ...
 
 class Plan(_message.Message):
-    __slots__ = ("job_name", "steps", "settings", "environment", "config_file", "release", "client", "ticket", "max_parallelism", "dead_letters", "attach", "submitted")
+    __slots__ = ("job_name", "steps", "settings", "environment", "config_file", "release", "client", "ticket", "max_parallelism", "dead_letters", "attach", "submitted", "dead_letter_rows")
     class SettingsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -202,6 +206,7 @@ class Plan(_message.Message):
     DEAD_LETTERS_FIELD_NUMBER: _ClassVar[int]
     ATTACH_FIELD_NUMBER: _ClassVar[int]
     SUBMITTED_FIELD_NUMBER: _ClassVar[int]
+    DEAD_LETTER_ROWS_FIELD_NUMBER: _ClassVar[int]
     job_name: str
     steps: _containers.RepeatedCompositeFieldContainer[Step]
     settings: _containers.ScalarMap[str, str]
@@ -214,7 +219,8 @@ class Plan(_message.Message):
     dead_letters: KafkaSink
     attach: bool
     submitted: SubmittedJob
-    def __init__(self, job_name: _Optional[str] = ..., steps: _Optional[_Iterable[_Union[Step, _Mapping]]] = ..., settings: _Optional[_Mapping[str, str]] = ..., environment: _Optional[_Mapping[str, str]] = ..., config_file: _Optional[str] = ..., release: _Optional[str] = ..., client: _Optional[str] = ..., ticket: _Optional[bytes] = ..., max_parallelism: _Optional[int] = ..., dead_letters: _Optional[_Union[KafkaSink, _Mapping]] = ..., attach: _Optional[bool] = ..., submitted: _Optional[_Union[SubmittedJob, _Mapping]] = ...) -> None: ...
+    dead_letter_rows: ConnectorSink
+    def __init__(self, job_name: _Optional[str] = ..., steps: _Optional[_Iterable[_Union[Step, _Mapping]]] = ..., settings: _Optional[_Mapping[str, str]] = ..., environment: _Optional[_Mapping[str, str]] = ..., config_file: _Optional[str] = ..., release: _Optional[str] = ..., client: _Optional[str] = ..., ticket: _Optional[bytes] = ..., max_parallelism: _Optional[int] = ..., dead_letters: _Optional[_Union[KafkaSink, _Mapping]] = ..., attach: _Optional[bool] = ..., submitted: _Optional[_Union[SubmittedJob, _Mapping]] = ..., dead_letter_rows: _Optional[_Union[ConnectorSink, _Mapping]] = ...) -> None: ...
 
 class SubmittedJob(_message.Message):
     __slots__ = ("job_id", "slots")
@@ -225,7 +231,7 @@ class SubmittedJob(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., slots: _Optional[int] = ...) -> None: ...
 
 class Step(_message.Message):
-    __slots__ = ("uid", "name", "inputs", "parallelism", "max_parallelism", "new_chain", "on_error", "kafka_source", "given_source", "function", "window", "join", "elsewhere", "kafka_sink")
+    __slots__ = ("uid", "name", "inputs", "parallelism", "max_parallelism", "new_chain", "on_error", "kafka_source", "given_source", "function", "window", "join", "elsewhere", "kafka_sink", "connector_source", "program_source", "connector_sink")
     UID_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     INPUTS_FIELD_NUMBER: _ClassVar[int]
@@ -240,6 +246,9 @@ class Step(_message.Message):
     JOIN_FIELD_NUMBER: _ClassVar[int]
     ELSEWHERE_FIELD_NUMBER: _ClassVar[int]
     KAFKA_SINK_FIELD_NUMBER: _ClassVar[int]
+    CONNECTOR_SOURCE_FIELD_NUMBER: _ClassVar[int]
+    PROGRAM_SOURCE_FIELD_NUMBER: _ClassVar[int]
+    CONNECTOR_SINK_FIELD_NUMBER: _ClassVar[int]
     uid: str
     name: str
     inputs: _containers.RepeatedCompositeFieldContainer[Input]
@@ -254,23 +263,28 @@ class Step(_message.Message):
     join: Join
     elsewhere: Elsewhere
     kafka_sink: KafkaSink
-    def __init__(self, uid: _Optional[str] = ..., name: _Optional[str] = ..., inputs: _Optional[_Iterable[_Union[Input, _Mapping]]] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., new_chain: _Optional[bool] = ..., on_error: _Optional[_Union[RecordErrors, _Mapping]] = ..., kafka_source: _Optional[_Union[KafkaSource, _Mapping]] = ..., given_source: _Optional[_Union[GivenSource, _Mapping]] = ..., function: _Optional[_Union[Function, _Mapping]] = ..., window: _Optional[_Union[Window, _Mapping]] = ..., join: _Optional[_Union[Join, _Mapping]] = ..., elsewhere: _Optional[_Union[Elsewhere, _Mapping]] = ..., kafka_sink: _Optional[_Union[KafkaSink, _Mapping]] = ...) -> None: ...
+    connector_source: ConnectorSource
+    program_source: ProgramSource
+    connector_sink: ConnectorSink
+    def __init__(self, uid: _Optional[str] = ..., name: _Optional[str] = ..., inputs: _Optional[_Iterable[_Union[Input, _Mapping]]] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., new_chain: _Optional[bool] = ..., on_error: _Optional[_Union[RecordErrors, _Mapping]] = ..., kafka_source: _Optional[_Union[KafkaSource, _Mapping]] = ..., given_source: _Optional[_Union[GivenSource, _Mapping]] = ..., function: _Optional[_Union[Function, _Mapping]] = ..., window: _Optional[_Union[Window, _Mapping]] = ..., join: _Optional[_Union[Join, _Mapping]] = ..., elsewhere: _Optional[_Union[Elsewhere, _Mapping]] = ..., kafka_sink: _Optional[_Union[KafkaSink, _Mapping]] = ..., connector_source: _Optional[_Union[ConnectorSource, _Mapping]] = ..., program_source: _Optional[_Union[ProgramSource, _Mapping]] = ..., connector_sink: _Optional[_Union[ConnectorSink, _Mapping]] = ...) -> None: ...
 
 class RecordErrors(_message.Message):
-    __slots__ = ("action", "dead_letter_topic", "dead_letters", "initial_backoff_ms", "max_backoff_ms", "timeout_ms")
+    __slots__ = ("action", "dead_letter_topic", "dead_letters", "initial_backoff_ms", "max_backoff_ms", "timeout_ms", "dead_letter_rows")
     ACTION_FIELD_NUMBER: _ClassVar[int]
     DEAD_LETTER_TOPIC_FIELD_NUMBER: _ClassVar[int]
     DEAD_LETTERS_FIELD_NUMBER: _ClassVar[int]
     INITIAL_BACKOFF_MS_FIELD_NUMBER: _ClassVar[int]
     MAX_BACKOFF_MS_FIELD_NUMBER: _ClassVar[int]
     TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
+    DEAD_LETTER_ROWS_FIELD_NUMBER: _ClassVar[int]
     action: str
     dead_letter_topic: str
     dead_letters: KafkaSink
     initial_backoff_ms: int
     max_backoff_ms: int
     timeout_ms: int
-    def __init__(self, action: _Optional[str] = ..., dead_letter_topic: _Optional[str] = ..., dead_letters: _Optional[_Union[KafkaSink, _Mapping]] = ..., initial_backoff_ms: _Optional[int] = ..., max_backoff_ms: _Optional[int] = ..., timeout_ms: _Optional[int] = ...) -> None: ...
+    dead_letter_rows: ConnectorSink
+    def __init__(self, action: _Optional[str] = ..., dead_letter_topic: _Optional[str] = ..., dead_letters: _Optional[_Union[KafkaSink, _Mapping]] = ..., initial_backoff_ms: _Optional[int] = ..., max_backoff_ms: _Optional[int] = ..., timeout_ms: _Optional[int] = ..., dead_letter_rows: _Optional[_Union[ConnectorSink, _Mapping]] = ...) -> None: ...
 
 class Input(_message.Message):
     __slots__ = ("step", "output", "partitioning", "key_type", "argument")
@@ -346,6 +360,39 @@ class GivenSource(_message.Message):
     records: Records
     watermarks: Watermarks
     def __init__(self, records: _Optional[_Union[Records, _Mapping]] = ..., watermarks: _Optional[_Union[Watermarks, _Mapping]] = ...) -> None: ...
+
+class ConnectorSource(_message.Message):
+    __slots__ = ("connector", "paths", "properties", "watermarks", "with_positions", "with_timestamps")
+    class PropertiesEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    CONNECTOR_FIELD_NUMBER: _ClassVar[int]
+    PATHS_FIELD_NUMBER: _ClassVar[int]
+    PROPERTIES_FIELD_NUMBER: _ClassVar[int]
+    WATERMARKS_FIELD_NUMBER: _ClassVar[int]
+    WITH_POSITIONS_FIELD_NUMBER: _ClassVar[int]
+    WITH_TIMESTAMPS_FIELD_NUMBER: _ClassVar[int]
+    connector: str
+    paths: _containers.RepeatedScalarFieldContainer[str]
+    properties: _containers.ScalarMap[str, str]
+    watermarks: Watermarks
+    with_positions: bool
+    with_timestamps: bool
+    def __init__(self, connector: _Optional[str] = ..., paths: _Optional[_Iterable[str]] = ..., properties: _Optional[_Mapping[str, str]] = ..., watermarks: _Optional[_Union[Watermarks, _Mapping]] = ..., with_positions: _Optional[bool] = ..., with_timestamps: _Optional[bool] = ...) -> None: ...
+
+class ProgramSource(_message.Message):
+    __slots__ = ("discovery_interval_ms", "watermarks", "with_timestamps")
+    DISCOVERY_INTERVAL_MS_FIELD_NUMBER: _ClassVar[int]
+    WATERMARKS_FIELD_NUMBER: _ClassVar[int]
+    WITH_TIMESTAMPS_FIELD_NUMBER: _ClassVar[int]
+    discovery_interval_ms: int
+    watermarks: Watermarks
+    with_timestamps: bool
+    def __init__(self, discovery_interval_ms: _Optional[int] = ..., watermarks: _Optional[_Union[Watermarks, _Mapping]] = ..., with_timestamps: _Optional[bool] = ...) -> None: ...
 
 class Watermarks(_message.Message):
     __slots__ = ("out_of_orderness_ms", "idle_ms", "quiet_ms", "never_quiet", "alignment_group", "max_drift_ms")
@@ -507,6 +554,23 @@ class KafkaSink(_message.Message):
     guarantee: str
     def __init__(self, topics: _Optional[_Iterable[str]] = ..., properties: _Optional[_Mapping[str, str]] = ..., guarantee: _Optional[str] = ...) -> None: ...
 
+class ConnectorSink(_message.Message):
+    __slots__ = ("connector", "target", "properties")
+    class PropertiesEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    CONNECTOR_FIELD_NUMBER: _ClassVar[int]
+    TARGET_FIELD_NUMBER: _ClassVar[int]
+    PROPERTIES_FIELD_NUMBER: _ClassVar[int]
+    connector: str
+    target: str
+    properties: _containers.ScalarMap[str, str]
+    def __init__(self, connector: _Optional[str] = ..., target: _Optional[str] = ..., properties: _Optional[_Mapping[str, str]] = ...) -> None: ...
+
 class Column(_message.Message):
     __slots__ = ("data", "lengths")
     DATA_FIELD_NUMBER: _ClassVar[int]
@@ -544,7 +608,7 @@ class Records(_message.Message):
     def __init__(self, count: _Optional[int] = ..., values: _Optional[_Union[Column, _Mapping]] = ..., keys: _Optional[_Union[Column, _Mapping]] = ..., timestamps: _Optional[_Iterable[int]] = ..., headers: _Optional[_Union[Column, _Mapping]] = ..., topics: _Optional[_Union[Column, _Mapping]] = ..., partitions: _Optional[_Iterable[int]] = ..., offsets: _Optional[_Iterable[int]] = ..., window_starts: _Optional[_Iterable[int]] = ..., window_ends: _Optional[_Iterable[int]] = ..., rights: _Optional[_Union[Column, _Mapping]] = ..., revisions: _Optional[_Union[Column, _Mapping]] = ...) -> None: ...
 
 class Call(_message.Message):
-    __slots__ = ("id", "kind", "instance", "step", "open", "records", "argument", "keys", "key_indexes", "states", "watermark", "processing_time", "checkpoint_id", "round", "key_spans", "left_out")
+    __slots__ = ("id", "kind", "instance", "step", "open", "records", "argument", "keys", "key_indexes", "states", "watermark", "processing_time", "checkpoint_id", "round", "key_spans", "left_out", "poll")
     ID_FIELD_NUMBER: _ClassVar[int]
     KIND_FIELD_NUMBER: _ClassVar[int]
     INSTANCE_FIELD_NUMBER: _ClassVar[int]
@@ -561,6 +625,7 @@ class Call(_message.Message):
     ROUND_FIELD_NUMBER: _ClassVar[int]
     KEY_SPANS_FIELD_NUMBER: _ClassVar[int]
     LEFT_OUT_FIELD_NUMBER: _ClassVar[int]
+    POLL_FIELD_NUMBER: _ClassVar[int]
     id: int
     kind: CallKind
     instance: int
@@ -577,7 +642,28 @@ class Call(_message.Message):
     round: int
     key_spans: _containers.RepeatedScalarFieldContainer[int]
     left_out: _containers.RepeatedCompositeFieldContainer[Read]
-    def __init__(self, id: _Optional[int] = ..., kind: _Optional[_Union[CallKind, str]] = ..., instance: _Optional[int] = ..., step: _Optional[int] = ..., open: _Optional[_Union[Open, _Mapping]] = ..., records: _Optional[_Union[Records, _Mapping]] = ..., argument: _Optional[int] = ..., keys: _Optional[_Union[Column, _Mapping]] = ..., key_indexes: _Optional[_Iterable[int]] = ..., states: _Optional[_Iterable[_Union[Column, _Mapping]]] = ..., watermark: _Optional[int] = ..., processing_time: _Optional[int] = ..., checkpoint_id: _Optional[int] = ..., round: _Optional[int] = ..., key_spans: _Optional[_Iterable[int]] = ..., left_out: _Optional[_Iterable[_Union[Read, _Mapping]]] = ...) -> None: ...
+    poll: Poll
+    def __init__(self, id: _Optional[int] = ..., kind: _Optional[_Union[CallKind, str]] = ..., instance: _Optional[int] = ..., step: _Optional[int] = ..., open: _Optional[_Union[Open, _Mapping]] = ..., records: _Optional[_Union[Records, _Mapping]] = ..., argument: _Optional[int] = ..., keys: _Optional[_Union[Column, _Mapping]] = ..., key_indexes: _Optional[_Iterable[int]] = ..., states: _Optional[_Iterable[_Union[Column, _Mapping]]] = ..., watermark: _Optional[int] = ..., processing_time: _Optional[int] = ..., checkpoint_id: _Optional[int] = ..., round: _Optional[int] = ..., key_spans: _Optional[_Iterable[int]] = ..., left_out: _Optional[_Iterable[_Union[Read, _Mapping]]] = ..., poll: _Optional[_Union[Poll, _Mapping]] = ...) -> None: ...
+
+class Poll(_message.Message):
+    __slots__ = ("split", "cursor", "limit")
+    SPLIT_FIELD_NUMBER: _ClassVar[int]
+    CURSOR_FIELD_NUMBER: _ClassVar[int]
+    LIMIT_FIELD_NUMBER: _ClassVar[int]
+    split: str
+    cursor: bytes
+    limit: int
+    def __init__(self, split: _Optional[str] = ..., cursor: _Optional[bytes] = ..., limit: _Optional[int] = ...) -> None: ...
+
+class Polled(_message.Message):
+    __slots__ = ("cursor", "end", "wait_ms")
+    CURSOR_FIELD_NUMBER: _ClassVar[int]
+    END_FIELD_NUMBER: _ClassVar[int]
+    WAIT_MS_FIELD_NUMBER: _ClassVar[int]
+    cursor: bytes
+    end: bool
+    wait_ms: int
+    def __init__(self, cursor: _Optional[bytes] = ..., end: _Optional[bool] = ..., wait_ms: _Optional[int] = ...) -> None: ...
 
 class Read(_message.Message):
     __slots__ = ("state", "key_index", "map_key")
@@ -631,7 +717,7 @@ class Open(_message.Message):
     def __init__(self, job_name: _Optional[str] = ..., subtask_index: _Optional[int] = ..., parallelism: _Optional[int] = ..., attempt: _Optional[int] = ..., operator_states: _Optional[_Iterable[bytes]] = ..., restored: _Optional[bool] = ..., custom_parallelism: _Optional[_Mapping[int, int]] = ..., local_outputs: _Optional[_Iterable[int]] = ..., chain: _Optional[int] = ...) -> None: ...
 
 class Answer(_message.Message):
-    __slots__ = ("id", "outputs", "changes", "timers", "operator_states", "failure", "more", "read")
+    __slots__ = ("id", "outputs", "changes", "timers", "operator_states", "failure", "more", "read", "splits", "polled")
     ID_FIELD_NUMBER: _ClassVar[int]
     OUTPUTS_FIELD_NUMBER: _ClassVar[int]
     CHANGES_FIELD_NUMBER: _ClassVar[int]
@@ -640,6 +726,8 @@ class Answer(_message.Message):
     FAILURE_FIELD_NUMBER: _ClassVar[int]
     MORE_FIELD_NUMBER: _ClassVar[int]
     READ_FIELD_NUMBER: _ClassVar[int]
+    SPLITS_FIELD_NUMBER: _ClassVar[int]
+    POLLED_FIELD_NUMBER: _ClassVar[int]
     id: int
     outputs: _containers.RepeatedCompositeFieldContainer[Output]
     changes: _containers.RepeatedCompositeFieldContainer[Changes]
@@ -648,7 +736,9 @@ class Answer(_message.Message):
     failure: Failure
     more: bool
     read: Read
-    def __init__(self, id: _Optional[int] = ..., outputs: _Optional[_Iterable[_Union[Output, _Mapping]]] = ..., changes: _Optional[_Iterable[_Union[Changes, _Mapping]]] = ..., timers: _Optional[_Union[Timers, _Mapping]] = ..., operator_states: _Optional[_Iterable[bytes]] = ..., failure: _Optional[_Union[Failure, _Mapping]] = ..., more: _Optional[bool] = ..., read: _Optional[_Union[Read, _Mapping]] = ...) -> None: ...
+    splits: _containers.RepeatedScalarFieldContainer[str]
+    polled: Polled
+    def __init__(self, id: _Optional[int] = ..., outputs: _Optional[_Iterable[_Union[Output, _Mapping]]] = ..., changes: _Optional[_Iterable[_Union[Changes, _Mapping]]] = ..., timers: _Optional[_Union[Timers, _Mapping]] = ..., operator_states: _Optional[_Iterable[bytes]] = ..., failure: _Optional[_Union[Failure, _Mapping]] = ..., more: _Optional[bool] = ..., read: _Optional[_Union[Read, _Mapping]] = ..., splits: _Optional[_Iterable[str]] = ..., polled: _Optional[_Union[Polled, _Mapping]] = ...) -> None: ...
 
 class Output(_message.Message):
     __slots__ = ("output", "records", "causes")

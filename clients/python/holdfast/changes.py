@@ -1,0 +1,74 @@
+"""Changes of the rows of a database, and fields that are absent from a row."""
+
+from __future__ import annotations
+
+import dataclasses
+from datetime import datetime
+from typing import Any, Generic, TypeAlias, TypeVar
+
+import msgspec
+
+from .copies import UNCHANGING
+from .typewalk import Known, fields_of, parts
+
+T = TypeVar("T")
+
+Absent: TypeAlias = msgspec.UnsetType
+ABSENT = msgspec.UNSET
+"""The value of a field that a row does not have, as in `note: str | None | Absent = ABSENT`. Unlike None, it lets an insert use
+the column's default, and an upsert leave the column as it is."""
+
+UNCHANGING.add(Absent)
+
+
+@dataclasses.dataclass
+class Change(Generic[T]):
+    """A change of a row, as a source with the format Debezium has it. `join_table` and a PostgresSink with a key take changes."""
+
+    op: str
+    """c (create), u (update), d (delete), or r for a row of the first snapshot."""
+    key: dict[str, Any] | None = None
+    """The columns of the primary key."""
+    before: T | None = None
+    """The former row. Most databases send only its key, or nothing."""
+    after: T | None = None
+    """None for a delete. In an update, fields that the database has not sent are ABSENT."""
+    time: datetime | None = None
+
+
+@dataclasses.dataclass
+class Delete:
+    """Makes a PostgresSink with a key delete a row: `Delete({"id": 7})`. A whole row may stand for its key."""
+
+    key: Any
+
+
+def changed_type(type_: Any) -> Any:
+    """Returns the T of Change[T], and None for any other type."""
+    kind, args = parts(type_)
+    return args[0] if kind is Change and args else None
+
+
+def table_key(update: Any) -> Any:
+    """Returns the key of a pair or a change for the table of a join. A key of several columns is a tuple."""
+    if type(update) is not Change:
+        return update[0]
+    if not update.key:
+        raise ValueError("the change has no key: give the table a primary key, or map each change to a pair of key and row")
+    columns = tuple(update.key.values())
+    return columns[0] if len(columns) == 1 else columns
+
+
+def applied(change: Change[Any], former: Any) -> Any:
+    """Returns the row after a change. An absent field keeps its value in `former`, or else has its default or None."""
+    row = change.after
+    if change.op != "u" or row is None:
+        return row
+    if isinstance(row, dict):
+        return (former or {}) | row
+    fields = fields_of(type(row)) or {}
+    absent = {name: default for name, default in fields.items() if getattr(row, name) is ABSENT}
+    if not absent:
+        return row
+    known = Known(type(row), fields)
+    return known.make(known.take(row) | {name: getattr(former, name, default and default()) for name, default in absent.items()})

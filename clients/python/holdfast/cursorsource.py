@@ -1,0 +1,71 @@
+"""Sources that the program reads itself, page by page (docs/own-connectors.md)."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Callable, Iterable, Sequence, Set
+from typing import Any
+
+from ._proto import job_pb2 as job
+from .descriptors import check_call
+from .errors import JobProgramError
+from .timewindows import Duration, milliseconds
+
+
+@dataclasses.dataclass
+class Page:
+    """The result of one read. A checkpoint has all its values and its cursor, or neither."""
+
+    values: Iterable[Any] = ()
+    cursor: str | None = None
+    """Where the next read continues, in up to 2 KiB. Without it, the cursor stays where it was."""
+    end: bool = False
+    """The split has no more values, and is never read again."""
+    wait: Duration = 0
+    """The pause before the next read of the split. By default only an empty page is followed by one, of a second."""
+
+
+class CursorSource:
+    """Reads an API, a table or a queue with a function of the program, which may be a coroutine function:
+
+        def read(split, cursor, limit):
+            tickets, token = helpdesk.list(cursor, limit)
+            return Page(tickets, token)
+
+    The cursor is empty at first. Each value counts exactly once if reading from a cursor again returns what follows it.
+    `splits` names up to 1,000 parts with cursors of their own, or is a function that returns the names. Each subtask reads its
+    splits in a thread of its own. With `discovery_interval` the source looks for new splits, and never ends."""
+
+    on_nodes = needs_checkpoints = has_state = True
+
+    def __init__(
+        self, read: Callable[[str, str, int], Any], splits: Sequence[str] | Callable[[], Any] = ("all",), *,
+        discovery_interval: Duration = 0,
+    ) -> None:
+        check_call("the function of a CursorSource", read, "split", "cursor", "limit")
+        names = [] if callable(splits) else split_names(splits)
+        self.read, self.splits = read, splits if callable(splits) else lambda: names
+        self.discovery_interval = milliseconds("the discovery interval", discovery_interval, 0)
+
+    def spec(self) -> job.SourceSpec:
+        return job.SourceSpec(connector="program", discovery_interval_ms=self.discovery_interval)
+
+
+def split_names(splits: Iterable[str]) -> list[str]:
+    names = list(splits)
+    if isinstance(splits, str) or not names or not all(isinstance(name, str) for name in names):
+        raise JobProgramError(f"the splits of a source must be a list of at least one str, but are {splits!r:.100}")
+    return names
+
+
+def of_collection(collection: Iterable[Any]) -> CursorSource:
+    """Returns a source whose cursor is an index into the values."""
+    if isinstance(collection, (Set, str, bytes)):
+        raise JobProgramError(f"from_collection needs values in a fixed order, such as a list, not a {type(collection).__name__}")
+    values = list(collection)
+
+    def read(split: str, cursor: str, limit: int) -> Page:
+        start = int(cursor or 0)
+        return Page(values[start : start + limit], str(start + limit), end=start + limit >= len(values))
+
+    return CursorSource(read)

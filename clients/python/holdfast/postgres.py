@@ -1,0 +1,54 @@
+"""The PostgreSQL sink. The nodes connect to the database, so the program needs no driver."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+import msgspec
+
+from .changes import Change, Delete
+from .connectorsink import Cells, ConnectorSink
+from .formats import Properties, properties_of
+from .rows import to_row
+
+
+class PostgresSink(ConnectorSink):
+    """Writes dataclasses or dicts to an existing table, exactly once:
+
+        totals.sink_to(PostgresSink("postgres://billing@db/shop", "totals", password="${env:HOLDFAST_SECRET_PG}"))
+
+    Without `key` it inserts. With the columns of a unique index it upserts, and also takes values of the classes Delete and
+    Change. `password` names a secret of the nodes. `time_zone` is the zone of datetimes that have none."""
+
+    def __init__(
+        self, url: str, table: str, *, key: str | Sequence[str] | None = None, password: str | None = None,
+        time_zone: str | None = None, properties: Properties = None,
+    ) -> None:
+        options = {"url": url, "key": key or None, "password": password, "time-zone": time_zone}
+        super().__init__("postgres", table, properties_of(options, properties))
+        self._key = [name.strip() for name in self.properties.get("key", "").split(",") if name]
+        self._takes_changes = self.properties.get("changelog") == "true"
+
+    def _cells(self, value: Any) -> Cells:
+        if type(value) not in (Change, Delete) or not self._key or self._takes_changes:
+            return super()._cells(value)
+        if type(value) is Delete:
+            return self._deletion(value.key)
+        if value.after is None:
+            return self._deletion(value.key, value.before)
+        old = self._key_in(value.before)
+        moved = old is not None and self._key_in(value.after) not in (old, None)
+        return [(old, None)] * moved + [(None, to_row(value.after))]
+
+    def _deletion(self, *rows: Any) -> Cells:
+        for key in filter(None, map(self._key_in, rows)):
+            return ((key, None),)
+        raise ValueError(f"a delete needs a value for each column of the sink's key: {', '.join(self._key)}")
+
+    def _key_in(self, row: Any) -> bytes | None:
+        """Returns the key columns of a row, or None if it lacks one."""
+        fields = {} if row is None else msgspec.json.decode(to_row(row))
+        folded = {name.casefold(): field for name, field in fields.items()}
+        key = {name: fields.get(name, folded.get(name.casefold())) for name in self._key}
+        return None if None in key.values() else to_row(key)

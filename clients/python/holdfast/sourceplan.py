@@ -1,0 +1,136 @@
+"""Sources that nodes run for the program: their place in the graph, and their steps in a plan (S18 and S27)."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
+from typing import Any, get_origin
+
+from ._proto import job_pb2 as job
+from ._proto import simple_pb2 as simple
+from .changes import Change
+from .crossing import Crossing, Pickled
+from .cursorsource import CursorSource
+from .errors import JobProgramError
+from .files import CONNECTOR, FileSource
+from .fromnodes import Records, Rows, Texts, values_of
+from .graph import Graph, Input, Node, crossing, source_nodes
+from .offsets import KafkaOffsetsInitializer
+from .rows import reader_of
+from .schemas import SimpleStringSchema, batch_deserializer
+from .sourcecalls import Instance, Pages, Timestamps
+from .typewalk import parts
+from .version import __version__
+
+
+def is_on_nodes(node: Node) -> bool:
+    return bool(getattr(node.source, "on_nodes", False))
+
+
+def _format(source: Any) -> str:
+    return getattr(source, "properties", {}).get("format", "")
+
+
+def take_records(env: Graph, source: Node) -> Node:
+    """Adds the operator that takes the records of a source on the nodes, and deserializes them. `settle` names it."""
+    node, given = env.add(Node("", "Map: ", starts_chain=True)), source.deserializer
+    if given is None or isinstance(given, type) or get_origin(given):
+        if _format(source.source).startswith("debezium") and parts(given)[0] is not Change:
+            given = Change if given is None else Change[given]  # type: ignore[valid-type]
+        if _format(source.source) or isinstance(source.source, CursorSource):
+            source.deserializer, source.row_type, node.row_type = None, given, given
+    if isinstance(source.source, FileSource):
+        source.source = source.source.of_type(source.row_type)
+    node.read([Input(source, crossing=_reading(source, False))])
+    node.build = lambda task, given, behind: node.connect(task, None)
+    return node
+
+
+def _reading(node: Node, dead_letters: bool) -> Crossing:
+    """Chooses how the records of a source are read. Keys and headers are sent only for a deserializer or a dead letter."""
+    own, has_rows, of_kafka = node.deserializer, bool(_format(node.source)), not isinstance(node.source, FileSource)
+    if isinstance(node.source, CursorSource):
+        if own is not None:
+            raise JobProgramError("a CursorSource returns values, and takes no deserializer: use map after it")
+        return Pickled(node.uid)
+    if has_rows and own is None:
+        read_all = reader_of(node.row_type).read_all
+        if of_kafka and dead_letters:
+            return Records(node.uid, lambda records: read_all(values_of(records)), has_rows=True)
+        return Rows(node.uid, read_all)
+    if (own is None or type(own) is SimpleStringSchema) and not (has_rows or dead_letters):
+        return Texts(node.uid)
+    return Records(node.uid, batch_deserializer(own), has_rows, with_headers=of_kafka)
+
+
+def settle(nodes: Sequence[Node], dead_letters: bool) -> None:
+    """Lets these operators follow what the program has said of their sources, and refuses what needs a source in this process."""
+    for node in nodes:
+        if any(given.partitioning == job.PARTITIONING_CO_PARTITIONED for given in node.inputs):
+            for source in filter(is_on_nodes, source_nodes(node)):
+                raise JobProgramError(
+                    f"the source {source.uid!r} runs on the nodes, so operator {node.uid!r} cannot be in its chain, as "
+                    "key_by_co_partitioned needs: use key_by"
+                )
+    for source in filter(is_on_nodes, nodes):
+        ((taker, given),) = source.consumers
+        taker.uid, taker.name = f"{source.uid}-records", f"Map: {source.uid}-records"
+        taker.parallelism, taker.ends_chain, taker.errors = source.parallelism, source.ends_chain, source.errors
+        taker.assigner, given.crossing = source.assigner, _reading(source, dead_letters)
+
+
+class SourcePlan:
+    """The steps for the sources on the nodes, and what answers the calls of each step."""
+
+    def __init__(self, nodes: Iterable[Node] = ()) -> None:
+        self.steps: list[simple.Step] = []
+        self.makers: dict[int, Callable[[], Instance]] = {}
+        for node in filter(is_on_nodes, nodes):
+            ((taker, given),), index = node.consumers, len(self.steps)
+            self.steps.append(_step(node, isinstance(given.crossing, Records)))
+            if isinstance(node.source, CursorSource):
+                self.makers[index] = partial(Pages, node.uid, node.source)
+            if path := _path_to_assigner(taker):
+                self.steps.append(simple.Step(inputs=[{"step": index}], function=simple.Function(assigns_timestamps=True)))
+                self.makers[index + 1] = partial(Timestamps, crossing(given), path)
+
+    def proto(self, submitted: job.SubmitResponse, process: str) -> simple.Plan:
+        """Returns the plan for one generation of the job. A node has a slot for each subtask of the sources."""
+        uids = {step.uid for step in self.steps}
+        slots = sum(operator.parallelism for operator in submitted.spec.operators if operator.uid in uids)
+        return simple.Plan(
+            job_name=submitted.spec.name, steps=self.steps, client=f"holdfast-python {__version__}",
+            environment={"HOLDFAST_PROCESS_ID": process}, submitted=simple.SubmittedJob(job_id=submitted.job_id, slots=slots),
+        )
+
+
+def _path_to_assigner(node: Node) -> list[Node]:
+    if node.assigner is not None:
+        return [node]
+    paths = (_path_to_assigner(after) for after, _ in node.consumers if len(after.inputs) == 1)
+    return next(([node, *path] for path in paths if path), [])
+
+
+def _step(node: Node, whole: bool) -> simple.Step:
+    source = node.source
+    watermarks = None if node.watermarks is None else simple.Watermarks()  # the job's specification has the strategy
+    if isinstance(source, CursorSource):
+        polled = simple.ProgramSource(discovery_interval_ms=source.discovery_interval, watermarks=watermarks)
+        return simple.Step(uid=node.uid, program_source=polled)
+    if isinstance(source, FileSource):
+        files = simple.ConnectorSource(
+            connector=CONNECTOR, paths=source.paths, properties=source.properties, watermarks=watermarks
+        )
+        return simple.Step(uid=node.uid, connector_source=files)
+    kafka = simple.KafkaSource(
+        topics=source.topics, topic_pattern=source.topic_pattern, properties=source.properties, with_keys=whole,
+        with_headers=whole, start=_offsets(source.starting_offsets or source.default_offsets), stop=_offsets(source.bounded),
+    )
+    return simple.Step(uid=node.uid, kafka_source=kafka)
+
+
+def _offsets(given: KafkaOffsetsInitializer | None) -> simple.Offsets | None:
+    if given is None:
+        return None
+    named = [simple.PartitionOffset(topic=topic, partition=n, offset=at) for (topic, n), at in sorted(given.named.items())]
+    return simple.Offsets(mode=given.mode, reset_strategy=given.reset, timestamp=given.millis, offsets=named)
