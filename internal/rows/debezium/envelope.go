@@ -43,7 +43,7 @@ func placeholders(placeholder string) []string {
 	hstore := "{" + text + ":" + text + "}"
 	all := []string{
 		text, binary, hstore, string(rows.Quote(hstore)), "[" + text + "]", "[" + binary + "]",
-		strings.ReplaceAll(fmt.Sprint(raw), " ", ","), "[" + string(rows.AppendUUID(nil, id)) + "]",
+		strings.ReplaceAll(fmt.Sprintf("%d", raw), " ", ","), "[" + string(rows.AppendUUID(nil, id)) + "]",
 	}
 	for _, t := range rows.Temporals { // the decoder has taken those integers for times
 		times := []byte{'['}

@@ -78,7 +78,7 @@ func (c *columnWriter) endPage() {
 	h := format.DataPageHeader{NumValues: int32(len(c.definitions)), DefinitionLevelEncoding: format.RLE, RepetitionLevelEncoding: format.RLE}
 	if c.physical != format.Boolean && c.dictionary.encode(c.values, c.size, &s.indexes) {
 		width := max(1, levelWidth(c.dictionary.count()-1))
-		h.Encoding, s.body = format.PlainDictionary, appendHybrid(append(s.body, byte(width)), s.indexes, width)
+		h.Encoding, s.body = format.RLEDictionary, appendHybrid(append(s.body, byte(width)), s.indexes, width)
 	} else if c.widenBounds(c.values); c.physical == format.Boolean {
 		s.body = appendPacked(s.body, c.values, 1)
 	} else {
@@ -110,9 +110,9 @@ func (c *columnWriter) endChunk(offset int64) (format.ColumnMetaData, [][]byte) 
 	}
 	pages := c.pages
 	if n := c.dictionary.count(); n > 0 {
-		h := format.DictionaryPageHeader{NumValues: int32(n), Encoding: format.PlainDictionary}
+		h := format.DictionaryPageHeader{NumValues: int32(n), Encoding: format.Plain}
 		page := c.seal(&format.PageHeader{Type: format.DictionaryPage, DictionaryPageHeader: some(h)}, c.dictionary.values, new(scratch))
-		m.DictionaryPageOffset, m.DataPageOffset, m.Encoding = offset, offset+int64(len(page)), append(m.Encoding, format.PlainDictionary)
+		m.DictionaryPageOffset, m.DataPageOffset, m.Encoding = offset, offset+int64(len(page)), append(m.Encoding, format.RLEDictionary)
 		pages = slices.Insert(pages, 0, page)
 		c.widenBounds(c.dictionary.values)
 	}

@@ -130,7 +130,7 @@ func (c *columnReader) decoder(encoding format.Encoding, in input) values {
 		return in.prefixed
 	case encoding == format.Plain:
 		return func() []byte { return in.take(c.size) }
-	case encoding == format.PlainDictionary || encoding == format.RLEDictionary:
+	case encoding == format.PlainDictionary || encoding == format.RLEDictionary: //nolint:staticcheck // old files have it
 		return dictionaryValues(in, c.dictionary)
 	case encoding == format.DeltaBinaryPacked && (physical == format.Int32 || physical == format.Int64):
 		d, value := newDeltas(in), make([]byte, 0, 8)

@@ -10,7 +10,9 @@ import (
 
 	"github.com/bufbuild/protocompile"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/descriptorpb"
 
 	"github.com/holdfast-io/holdfast/internal/rows"
@@ -68,5 +70,23 @@ func Parse(s rows.SchemaText) (*Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Schema{files[0]}, nil
+	file, err := rebuild(files[0], new(protoregistry.Files))
+	return &Schema{file}, err
+}
+
+// rebuild returns a file with the runtime's descriptors. Those of the compiler work out their features in each call.
+func rebuild(file protoreflect.FileDescriptor, built *protoregistry.Files) (protoreflect.FileDescriptor, error) {
+	if known, err := built.FindFileByPath(file.Path()); err == nil {
+		return known, nil
+	}
+	for i := range file.Imports().Len() {
+		if _, err := rebuild(file.Imports().Get(i), built); err != nil {
+			return nil, err
+		}
+	}
+	file, err := protodesc.NewFile(protodesc.ToFileDescriptorProto(file), built)
+	if err != nil {
+		return nil, err
+	}
+	return file, built.RegisterFile(file)
 }

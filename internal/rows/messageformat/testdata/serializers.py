@@ -27,7 +27,8 @@ else:
     pool = descriptor_pool.Default()
     pool.AddSerializedFile(base64.b64decode(schema.schema_str))
     order = message_factory.GetMessageClass(pool.FindMessageTypeByName("shop.Shop.Order"))
-    read, writers = protobuf.ProtobufDeserializer(order, {}, client), [protobuf.ProtobufSerializer(order, client, c) for c in configurations]
+    read = protobuf.ProtobufDeserializer(order, {}, client)
+    writers = [protobuf.ProtobufSerializer(order, client, c) for c in configurations]
 
 for message in messages:
     headers: dict[str, Any] = {}
