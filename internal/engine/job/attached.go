@@ -149,7 +149,7 @@ func (s *generations) serve(ctx context.Context, job *holdfastv1.AttachedJob) {
 	spec := &holdfastv1.JobSpec{Name: s.a.Job, RecordErrorAction: job.GetRecordErrorAction()}
 	r := &reporter{env: e, addresses: s.addresses, jobID: job.GetJobId(), busy: new(atomic.Int32), looksAtSizes: new(atomic.Bool)}
 	reports, stopReports := context.WithCancel(ctx)
-	go r.run(reports)
+	go func() { _ = r.run(reports) }() // the program of the job ends with its problem, and this one stays
 	go func() {
 		defer stopReports()
 		s.ended <- e.runSlots(ctx, spec, s.a.Nodes, r, int(job.GetStreams()))

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"strconv"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -124,9 +126,17 @@ func runSourcesAt(ctx context.Context, cfg Config, address string, plan *simplev
 		if l := m.GetLog(); l != nil {
 			var level slog.Level
 			_ = level.UnmarshalText([]byte(l.GetLevel())) // else INFO
-			cfg.Logger.Log(ctx, level, l.GetText(), "node", address)
+			cfg.Logger.Log(ctx, level, withoutKey(l.GetText()), "node", address)
 		}
 	}
+}
+
+// withoutKey unwraps the message at the start of a node's log line, which the program's logger would otherwise quote twice.
+func withoutKey(line string) string {
+	line = strings.TrimPrefix(line, slog.MessageKey+"=")
+	quoted, _ := strconv.QuotedPrefix(line) // empty if the message has no quotes
+	message, _ := strconv.Unquote(quoted)
+	return message + line[len(quoted):]
 }
 
 // answerNode sends answers, the echoes of heartbeats, and Stop when the program ends. The reader hears of a stream that has broken.
