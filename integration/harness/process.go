@@ -271,6 +271,9 @@ const TimeOperator = "holdfast-time-operator"
 // SourcesOperator counts the rows of files, or of a source with a cursor.
 const SourcesOperator = "holdfast-sources-operator"
 
+// ConnectorsOperator writes Avro records to PostgreSQL and to Parquet files.
+const ConnectorsOperator = "holdfast-connectors-operator"
+
 // PaymentsOperator has the two programs in Go of a job of three.
 const PaymentsOperator = "holdfast-payments-operator"
 
@@ -292,6 +295,7 @@ var programs = map[string]program{
 	ChaosOperator:                 {pkg: "./integration/chaos/operator", tags: "crashpoints", unshipped: true},
 	TimeOperator:                  {pkg: "./integration/eventtime/operator", unshipped: true},
 	PaymentsOperator:              {pkg: "./integration/e2e/payments", unshipped: true},
+	ConnectorsOperator:            {pkg: "./integration/e2e/connectors", unshipped: true},
 	SourcesOperator:               {pkg: "./integration/e2e/sources", unshipped: true},
 	Interpreter:                   {pkg: "./integration/generated/interpreters/go", unshipped: true},
 	NextBuild:                     {pkg: "./cmd/holdfastd", patch: "next-release"},

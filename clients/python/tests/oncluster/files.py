@@ -1,0 +1,127 @@
+"""Files and PostgreSQL."""
+
+import json
+import pathlib
+import runpy
+import shutil
+from datetime import datetime, timedelta, timezone
+from decimal import Decimal
+
+import pytest
+from goldenrows import COLUMNS, GOLDEN, Golden
+from jobs import Order, collect, directory, environment, execute, lines, rows, sql, table_sink, unique
+
+import holdfast as hf
+from holdfast import bounded
+
+
+def test_first_job(monkeypatch):
+    here = shutil.copytree(pathlib.Path(__file__).parents[2] / "examples/first_job", directory() / "job")
+    monkeypatch.chdir(here)
+    monkeypatch.setenv("HOLDFAST_JOB_NAME", unique())
+    subject = runpy.run_path("job.py")
+    subject["env"].execute()  # a second run adds nothing
+    assert sorted(lines(here / "totals")) == [
+        "2026-03-02,ada,19.75", "2026-03-02,grace,59.99", "2026-03-03,ada,5.00", "2026-03-03,linus,3.10", "day,customer,total",
+    ]
+
+
+@pytest.mark.parametrize("kind", [Golden, None])
+@pytest.mark.parametrize("between", [hf.Csv(COLUMNS), hf.Parquet(COLUMNS)], ids=["csv", "parquet"])
+def test_golden_rows_come_back(between, kind):
+    path = directory(golden="\n".join(map(json.dumps, GOLDEN["rows"])))
+    for read, write in (hf.Json(), between), (between, hf.Json(COLUMNS)):
+        env = environment()
+        env.from_source(hf.FileSource(path, read), kind).sink_to(hf.FileSink(path := directory(), write))
+        execute(env)
+    assert rows(path) == GOLDEN["rows"]
+
+
+def test_class_converts_a_spreadsheet():
+    path = directory(orders="\ufeffAmount;Customer;Note;Other\r\n12,50;007;;x\r\n1,25;;late;y\r\n")
+    found = collect(environment().from_source(hf.FileSource(path, hf.Csv()), Order))
+    assert found == [Order("007", Decimal("12.50")), Order("", Decimal("1.25"), note="late")]
+
+
+def test_text():
+    env, out = environment(), directory()
+    env.from_source(hf.FileSource(directory(text='é "b"\nc\n'), hf.Text())).map(str.upper).sink_to(hf.FileSink(out, hf.Text()))
+    execute(env)
+    assert lines(out) == ['É "B"', "C"]
+
+
+@pytest.mark.parametrize(("format", "text"), [
+    (hf.Csv(), "customer,amount\nann,%s\n"), (hf.Json(), '\n{"customer": "ann", "amount": "%s"}\n'),
+], ids=["csv", "json"])
+def test_bad_line_ends_the_program_until_it_is_corrected(format, text):
+    path, name = directory(orders=text % "much"), unique()
+    with pytest.raises(hf.StatusError, match="orders line 2.*amount") as raised:
+        collect(environment().from_source(hf.FileSource(path, format), Order), name)
+    assert raised.value.code == hf.EXIT_REFUSED
+    (path / "orders").write_text(text % "7")
+    assert collect(environment().from_source(hf.FileSource(path, format), Order), name) == [Order("ann", Decimal(7))]
+
+
+def test_dead_letters_of_each_chain_go_to_files():
+    env, letters, path = environment().set_parallelism(2), directory(), directory(orders="customer,amount\nann,much\nbob,0\ncy,4\n")
+    env.on_record_error(hf.dead_letter(hf.FileSink(letters, hf.Json())))
+    orders = env.from_source(hf.FileSource(path, hf.Csv()), Order)
+    assert collect(orders.key_by(lambda order: order.customer).map(lambda order: 1 / order.amount, "invert")) == [Decimal("0.25")]
+    unread, failed = sorted(rows(letters), key=lambda letter: letter["offset"])
+    assert (unread["topic"], unread["offset"], unread["value"].strip()) == (f"file://{path}/orders", 2, "ann,much")
+    assert (failed["offset"], failed["operator"], json.loads(failed["value"])["customer"]) == (3, "invert", "bob")
+
+
+@pytest.mark.parametrize("after_map", [False, True])
+def test_assigner_closes_the_windows_of_a_watched_source(after_map):
+    env, found = environment().enable_strict_time().enable_checkpointing(50), []
+    path = directory(orders="customer,amount,at\nann,1,10\nann,1,990\nann,much,0\nann,1,1500\nann,1,2050\n")
+    env.on_record_error(hf.skip())
+    orders = env.from_source(hf.FileSource(path, hf.Csv(), watch="50 ms"), Order)
+    orders = orders.filter(lambda order: order.amount).map(lambda order: order.at) if after_map else orders
+    strategy = hf.WatermarkStrategy.for_bounded_out_of_orderness(timedelta(milliseconds=100))
+    timed = orders.assign_timestamps_and_watermarks(strategy.with_timestamp_assigner(lambda value: value if after_map else value.at))
+    counts = timed.key_by(lambda _: "").window(hf.TumblingEventTimeWindows.of(1000)).count(lambda _, window, n: (window.start, n))
+    counts.sink_committed(lambda batch: (found.extend(batch.values), env.stop()))
+    with pytest.raises(hf.StoppedError):
+        execute(env)
+    assert found == [(0, 2)]
+
+
+def test_event_time_names_the_partition_even_before_1970():
+    env, out = environment(), directory()
+    source = hf.FileSource(directory(orders='{"at": "1969-07-20T20:17:00Z"}'), hf.Json(), event_time="at")
+    env.from_source(source).sink_to(hf.FileSink(out, hf.Json(), partition_by="date()"))
+    execute(env)
+    assert rows(out / "date=1969-07-20") == [{"at": "1969-07-20T20:17:00Z"}]
+
+
+def test_file_is_the_table_of_a_join():
+    env = environment()
+    table = env.from_source(hf.FileSource(directory(users="id,name\na,Ann\n"), hf.Csv())).map(lambda row: (row["id"], row["name"]))
+    joined = env.from_collection(["a", "b"]).key_by(str).join_table(table, lambda key, name: (key, name), how="left")
+    assert sorted(collect(joined)) == [("a", "Ann"), ("b", None)]
+
+
+def test_upserts_and_deletes():
+    env, table, at = environment(), unique(), datetime(1970, 1, 1, 2, tzinfo=timezone(timedelta(hours=1)))
+    sql(f"CREATE TABLE {table} (id int PRIMARY KEY, n numeric DEFAULT 5, data bytea, at timestamptz, x float)")
+    first = {"id": 1, "n": Decimal("1E+2"), "data": b"\0\xff", "at": at, "x": float("nan")}
+    values = [first, {"id": 2}, {"id": 3}, {"id": 1, "n": hf.ABSENT}, hf.Delete({"id": 3})]
+    env.from_collection(values).sink_to(table_sink(table, key="id"))
+    execute(env)
+    assert sql(f"SELECT id, n, data, extract(epoch FROM at)::int, x FROM {table} ORDER BY id") == [r"1|100|\x00ff|3600|NaN", "2|5|||"]
+
+
+def test_output_waits_for_a_missing_column(monkeypatch):
+    monkeypatch.setattr(bounded, "STUCK_AFTER", 0)
+    env, table = environment(), unique()
+    sql(f"CREATE TABLE {table} (id int)")
+    env.from_collection([{"id": 1, "colour": "red"}]).sink_to(table_sink(table))
+    with pytest.raises(hf.StatusError, match="cannot write its output.*colour") as raised:
+        execute(env, table)
+    assert raised.value.code == hf.EXIT_REFUSED
+    monkeypatch.undo()
+    sql(f"ALTER TABLE {table} ADD colour text")
+    execute(env, table)
+    assert sql(f"SELECT * FROM {table}") == ["1|red"]

@@ -1,0 +1,45 @@
+// Command connectors is the short job in Go. The tests of this package run it, and its equivalent in each other language, while they
+// kill programs, nodes and the database. It numbers the orders of each customer, and writes them to a table and to Parquet files.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"log"
+	"os"
+	"time"
+
+	holdfast "github.com/holdfast-io/holdfast/clients/go"
+	"github.com/holdfast-io/holdfast/clients/go/filesystem"
+	"github.com/holdfast-io/holdfast/clients/go/format"
+	"github.com/holdfast-io/holdfast/clients/go/kafka"
+	"github.com/holdfast-io/holdfast/clients/go/postgres"
+)
+
+type row struct {
+	ID       int64       `json:"id"`
+	Customer int64       `json:"customer_id"`
+	Amount   json.Number `json:"amount"`
+	Number   int64       `json:"number"`
+}
+
+func number(r row, count *int64, out holdfast.Collector[row]) error {
+	*count++
+	r.Number = *count
+	out.Collect(r)
+	return nil
+}
+
+func main() {
+	env := holdfast.GetExecutionEnvironment()
+	avro := kafka.NewSource(os.Getenv("ORDERS"), kafka.Properties{"bootstrap.servers": os.Getenv("KAFKA")}).
+		WithStartingOffsets(kafka.Earliest()).WithFormat(format.Registry(os.Getenv("REGISTRY")))
+	orders := holdfast.FromSource(env, "orders", avro, holdfast.FromRow[row])
+	numbered := holdfast.FlatMapWithState(holdfast.KeyBy(orders, func(r row) int64 { return r.Customer }), "number", number)
+
+	table := postgres.NewSink(os.Getenv("DATABASE"), "numbered").WithPassword("${env:HOLDFAST_SECRET_PG}")
+	holdfast.SinkTo(numbered, "table", table, holdfast.ToRow[row])
+	parquet := format.Parquet().WithColumns("id BIGINT, customer_id BIGINT, amount DECIMAL(12,2), number BIGINT")
+	holdfast.SinkTo(numbered, "files", filesystem.NewSink(os.Getenv("LAKE"), parquet).WithRollover(300*time.Millisecond), holdfast.ToRow[row])
+	log.Fatal(env.Execute(context.Background(), "numbered"))
+}
