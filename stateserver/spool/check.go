@@ -19,15 +19,20 @@ func CheckBatch(b *holdfastv1.OutputBatch, topics int) error {
 	if len(b.GetTimestampsMs()) != n {
 		return fmt.Errorf("%d timestamps of %d records; each record needs one", len(b.GetTimestampsMs()), n)
 	}
+	if err := checkWays(b, n, topics); err != nil {
+		return err
+	}
+	return checkHeaders(b.GetHeaders(), n)
+}
+
+// CheckKafkaTimes refuses a batch with a time before 1970. Kafka has no such timestamps, but the other targets take them.
+func CheckKafkaTimes(b *holdfastv1.OutputBatch) error {
 	for i, ts := range b.GetTimestampsMs() {
 		if ts < 0 {
 			return fmt.Errorf("record %d has the timestamp %d; expected milliseconds since 1970", i, ts)
 		}
 	}
-	if err := checkWays(b, n, topics); err != nil {
-		return err
-	}
-	return checkHeaders(b.GetHeaders(), n)
+	return nil
 }
 
 // checkColumn compares the lengths of a packed column with its bytes.

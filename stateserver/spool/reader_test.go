@@ -107,6 +107,16 @@ func FuzzReader(f *testing.F) {
 	})
 }
 
+func TestCheckBatch_OnlyKafkaRefusesTimesBefore1970(t *testing.T) {
+	b := &holdfastv1.OutputBatch{KeyLengths: []uint32{0, 0}, ValueLengths: []uint32{0, 0}, TimestampsMs: []int64{0, -1}}
+	if err := spool.CheckBatch(b, 1); err != nil {
+		t.Errorf("for any target: %v", err)
+	}
+	if err := spool.CheckKafkaTimes(b); err == nil || !strings.Contains(err.Error(), "record 1 has the timestamp -1") {
+		t.Errorf("for Kafka: got %v, want a refusal of record 1", err)
+	}
+}
+
 func TestCheckBatch(t *testing.T) {
 	good := func() *holdfastv1.OutputBatch {
 		return &holdfastv1.OutputBatch{
@@ -129,7 +139,6 @@ func TestCheckBatch(t *testing.T) {
 		{"values too short", "value lengths add up to 2, but there are 1", func(b *holdfastv1.OutputBatch) { b.Values = []byte("v") }},
 		{"lengths that overflow", "value lengths add up to", func(b *holdfastv1.OutputBatch) { b.ValueLengths = []uint32{1<<32 - 1, 1<<32 - 1, 4} }},
 		{"no timestamp", "2 timestamps of 3", func(b *holdfastv1.OutputBatch) { b.TimestampsMs = b.TimestampsMs[1:] }},
-		{"before 1970", "the timestamp -1", func(b *holdfastv1.OutputBatch) { b.TimestampsMs[1] = -1 }},
 		{"some topics", "topics of 1 records", func(b *holdfastv1.OutputBatch) { b.Topics = b.Topics[:1] }},
 		{"unknown topic", "goes to topic 2, but the sink has 2", func(b *holdfastv1.OutputBatch) { b.Topics[2] = 2 }},
 		{"some partitions", "partitions of 2 records", func(b *holdfastv1.OutputBatch) { b.Partitions = b.Partitions[:2] }},

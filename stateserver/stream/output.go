@@ -19,7 +19,7 @@ type heldOutput struct {
 	x *session
 	// host keeps that for sinks; nil: there are none.
 	host *output.Attempt
-	// sinks are the index and the number of topics of each sink by its number.
+	// sinks are the index and the specification of each sink by its number.
 	sinks   map[uint32]outputSink
 	answers outputAnswers
 	// received is the newest output_seq, cuts what it was at the cut of each checkpoint
@@ -29,7 +29,17 @@ type heldOutput struct {
 	lastCut           uint64
 }
 
-type outputSink struct{ index, topics int }
+type outputSink struct {
+	index int
+	spec  *holdfastv1.SinkSpec
+}
+
+func (s outputSink) check(b *holdfastv1.OutputBatch) error {
+	if err := spool.CheckBatch(b, len(s.spec.GetTopics())); err != nil || s.spec.GetConnector() != coordinator.KafkaConnector {
+		return err
+	}
+	return spool.CheckKafkaTimes(b)
+}
 
 // beginOutput gives an attempt its empty spool, if it has sinks whose output the host
 // publishes. The caller holds mu.
@@ -45,9 +55,9 @@ func (x *session) beginOutput(f facts) {
 	}
 	var spec *holdfastv1.JobSpec
 	x.view(func(m *coordinator.Machine) { spec = m.Describe(x.jobID).GetSpec() })
-	topics := topicsOf(spec)
+	specs := publishedSinks(spec)
 	for i, s := range sinks {
-		out.sinks[s.Id] = outputSink{index: i, topics: topics[s.OperatorUid]}
+		out.sinks[s.Id] = outputSink{index: i, spec: specs[s.OperatorUid]}
 	}
 	token := h.token
 	out.host = &output.Attempt{
@@ -55,6 +65,17 @@ func (x *session) beginOutput(f facts) {
 		Acked: func(through uint64) { x.outputKept(token, through) }, Failed: func(e *holdfastv1.Error) { x.outputFailed(token, e) },
 	}
 	x.s.cfg.Spools.Begin(h.ctx, out.host)
+}
+
+// publishedSinks returns the exactly-once sinks of a job by their uids.
+func publishedSinks(spec *holdfastv1.JobSpec) map[string]*holdfastv1.SinkSpec {
+	out := map[string]*holdfastv1.SinkSpec{}
+	for _, o := range spec.GetOperators() {
+		if k := o.GetSink(); k.GetDeliveryGuarantee() == holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE {
+			out[o.Uid] = k
+		}
+	}
+	return out
 }
 
 // awaitOutputRoom stops reading a stream whose output the disk does not take.
@@ -97,7 +118,7 @@ func (x *session) onSinkOutput(f *holdfastv1.SinkOutput) {
 		x.fail(failure.Violation("12.1", where+": batch is missing"))
 		return
 	}
-	if err := spool.CheckBatch(f.Batch, sink.topics); err != nil {
+	if err := sink.check(f.Batch); err != nil {
 		x.fail(failure.Violation("12.1", where+": "+err.Error()))
 		return
 	}
@@ -181,17 +202,6 @@ func (x *session) outputFailed(token uint64, e *holdfastv1.Error) {
 	x.failAttempt(x.hold, holdfastv1.FailureClass_FAILURE_CLASS_EXTERNAL, e)
 }
 
-// topicsOf returns the numbers of topics of the sinks of a job, by their uids.
-func topicsOf(spec *holdfastv1.JobSpec) map[string]int {
-	out := map[string]int{}
-	for _, o := range spec.GetOperators() {
-		if k := o.GetSink(); k.GetDeliveryGuarantee() == holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE {
-			out[o.Uid] = len(k.Topics)
-		}
-	}
-	return out
-}
-
 const (
 	// maxOutputsInFlight is limits.outputs_in_flight of a job whose units may be files.
 	maxOutputsInFlight = 32
@@ -207,7 +217,7 @@ func outputsInFlight(m *coordinator.Machine, jobID string) uint32 {
 	if coordinator.LargestRegion(spec) > 0 {
 		limit = exchange.OutputsInFlight
 	}
-	if spec.GetCheckpoint().GetStorage() == holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM || len(topicsOf(spec)) == 0 {
+	if spec.GetCheckpoint().GetStorage() == holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM || len(publishedSinks(spec)) == 0 {
 		return uint32(limit)
 	}
 	return uint32(min(max(m.OutputInlineOf(jobID)/2/outputMessageBytes, 1), limit))
