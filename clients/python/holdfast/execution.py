@@ -37,6 +37,7 @@ from .version import __version__
 SUBMIT = "/holdfast.v1.JobService/Submit"
 SUBMIT_TIMEOUT, SILENCE = 10.0, 1.5  # s until a call has failed, and until it is reported that nobody has answered yet
 POLL = 0.1  # s
+JOIN_WITHIN = 3.0  # s that `execute` waits for all remaining threads, in which user code may hang
 SUPERSEDED = "SUPERSEDED"  # another release has the job
 MIN_STAND_BY, MAX_STAND_BY = 5.0, 15.0  # s until it is asked for again; the cluster takes who is silent for a minute for gone
 MESSAGE_BYTES = 4 << 20
@@ -61,11 +62,13 @@ class Garbage:
                 if self._before[0]:  # 0: the program wants none
                     gc.set_threshold(max(self._before[0], COLLECT_EVERY), *self._before[1:])
 
-    def job_ends(self) -> None:
+    def job_ends(self) -> bool:
+        """Reports whether this was the last job of the process."""
         with self._lock:
             self._jobs -= 1
             if not self._jobs:
                 gc.set_threshold(*self._before)
+            return not self._jobs
 
 
 _garbage = Garbage()
@@ -106,7 +109,7 @@ class Execution:
                 "execute was called while multiprocessing imported the program in a child process, which would join the job "
                 'instead of doing its work: put execute under `if __name__ == "__main__":`'
             )
-        probe = None
+        probe, earlier = None, set(threading.enumerate())
         self._signals.install()
         _garbage.job_begins()
         try:
@@ -120,7 +123,8 @@ class Execution:
         finally:
             if probe is not None:
                 probe.close()
-            _garbage.job_ends()
+            if _garbage.job_ends():
+                _join_threads(earlier)
             self._signals.remove()
 
     def _run_generation(self, request: job.SubmitRequest, accept: Callable[[job.JobSpec], None]) -> bool:
@@ -277,6 +281,16 @@ class Execution:
         if reading and reading.fatal and first is None:
             raise reading.fatal
         _raise_end(first)
+
+
+def _join_threads(earlier: set[threading.Thread]) -> None:
+    """Waits for the threads that the client and gRPC have started since. Python stops daemon threads at exit wherever they are,
+    and a finalizer would wait for ever for a lock that one of them holds."""
+    until = time.monotonic() + JOIN_WITHIN
+    for thread in set(threading.enumerate()) - earlier:
+        module = getattr(getattr(thread, "_target", None), "__module__", None) or ""
+        if (thread.name.startswith("holdfast-") or module.startswith("grpc")) and thread.is_alive():
+            thread.join(max(until - time.monotonic(), 0))
 
 
 def _log_submitted(request: job.SubmitRequest, answer: job.SubmitResponse) -> None:

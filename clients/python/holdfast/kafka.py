@@ -6,6 +6,7 @@ from __future__ import annotations
 import copy
 import threading
 from collections.abc import Collection, Iterable, Mapping
+from contextlib import closing
 from typing import Any
 
 from confluent_kafka import Consumer
@@ -136,28 +137,31 @@ class KafkaSource:
     def discover(self, ask: pb.DiscoverSplits, stopped: threading.Event) -> list[pb.Split] | None:
         """The splits that DiscoverSplits asks for (4.1); None if the stream ended first."""
         try:
-            client = Client(self, stopped, ask.operator_uid)
-            topics = client.topics()
-            splits = [
-                pb.Split(topic=name, partition=n, topic_id=topic.id, cluster_id=client.cluster_id)
-                for name, topic in topics.items() for n in range(topic.partitions)
-            ]
-            if ask.HasField("sought"):
-                return client.find(splits, ask.sought)
-            client.set_stops(splits)
-            if ask.resolve_offsets and self.starting_offsets and ask.known and not ask.request_id:
-                client.log.warning(
-                    "the starting offsets of the source %s are not used: the job begins from the positions of a checkpoint or "
-                    "savepoint. For others give the source a new uid (docs/kafka.md)", ask.operator_uid,
-                )
-            if ask.resolve_offsets:
-                known = {(split.topic, split.partition) for split in ask.known}
-                new = [split for split in splits if (split.topic, split.partition) not in known]
-                client.without_group = ask.without_group
-                client.set_starts(new if ask.new_at_first_offset else splits, ask.new_at_first_offset)
-            return splits
+            with closing(Client(self, stopped, ask.operator_uid)) as client:
+                return self._splits(client, ask)
         except Gone:
             return None
+
+    def _splits(self, client: Client, ask: pb.DiscoverSplits) -> list[pb.Split]:
+        topics = client.topics()
+        splits = [
+            pb.Split(topic=name, partition=n, topic_id=topic.id, cluster_id=client.cluster_id)
+            for name, topic in topics.items() for n in range(topic.partitions)
+        ]
+        if ask.HasField("sought"):
+            return client.find(splits, ask.sought)
+        client.set_stops(splits)
+        if ask.resolve_offsets and self.starting_offsets and ask.known and not ask.request_id:
+            client.log.warning(
+                "the starting offsets of the source %s are not used: the job begins from the positions of a checkpoint or "
+                "savepoint. For others give the source a new uid (docs/kafka.md)", ask.operator_uid,
+            )
+        if ask.resolve_offsets:
+            known = {(split.topic, split.partition) for split in ask.known}
+            new = [split for split in splits if (split.topic, split.partition) not in known]
+            client.without_group = ask.without_group
+            client.set_starts(new if ask.new_at_first_offset else splits, ask.new_at_first_offset)
+        return splits
 
     def created_topics(self) -> list[pb.CreatedTopic]:
         """The topics that `discover` has created (4.12)."""

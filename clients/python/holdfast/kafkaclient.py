@@ -103,6 +103,18 @@ class Client:
         self._topics: dict[str, Topic] = {}
         self._topic = source.name  # that is asked for
         self._refreshing: set[str] = set()  # topics whose leaders are asked for
+        self._using = threading.Condition()  # guards `_refreshing` and `_closed` against the callbacks of librdkafka's thread
+        self._closed = False
+
+    def close(self) -> None:
+        """Destroys the AdminClient in this thread. Left to the collector, it could be destroyed in one of its own callbacks or
+        while Python exits, and would then wait for its thread for ever."""
+        with self._using:
+            self._closed = True
+            self._using.wait_for(lambda: not self._refreshing)
+        if hasattr(self._admin, "__exit__"):  # older versions are destroyed with their last reference
+            self._admin.__exit__(None, None, None)
+        del self._admin
 
     def ask(self, question: Callable[..., T], *args: Any) -> T:
         """Asks again until there is an answer, or an error that will not change."""
@@ -231,9 +243,10 @@ class Client:
         """An AdminClient asks the leaders that it remembers, with their epochs, whatever they answer: after an election it would
         fail for a quarter of an hour. A question for the topic's metadata makes it remember others."""
         failed = answer.exception() is not None or answer.result().offset == OFFSET_INVALID
-        if failed and topic not in self._refreshing and not self.stopped.is_set():
-            self._refreshing.add(topic)
-            threading.Thread(target=self._refresh, args=(topic,), name="holdfast-metadata", daemon=True).start()
+        with self._using:
+            if failed and topic not in self._refreshing and not (self.stopped.is_set() or self._closed):
+                threading.Thread(target=self._refresh, args=(topic,), name="holdfast-metadata", daemon=True).start()
+                self._refreshing.add(topic)
 
     def _refresh(self, topic: str) -> None:
         try:
@@ -241,7 +254,9 @@ class Client:
         except KafkaException as error:
             self.log.debug("%s: no metadata: %s", self.where, error)
         finally:
-            self._refreshing.discard(topic)
+            with self._using:
+                self._refreshing.discard(topic)
+                self._using.notify_all()
 
     def _committed(self, splits: list[pb.Split]) -> dict[Split, Offset]:
         """The offsets of the group, where it has some. An AdminClient crashes if the coordinator has moved."""

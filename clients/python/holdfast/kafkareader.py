@@ -6,6 +6,7 @@ import re
 import time
 from bisect import bisect_left
 from collections.abc import Callable
+from contextlib import ExitStack
 from operator import sub
 from typing import Any
 
@@ -38,7 +39,6 @@ class Reader:
 
     def __init__(self, client: Client, splits: list[pb.Split], commits: bool, accept_gap: bool = False) -> None:
         self._client, self._commits, self._accept_gap = client, commits, accept_gap
-        self._consumer = connect(Consumer, client.source.config(client.outage), client.outage, client.stopped)
         self.splits: dict[Split, pb.Split] = {}
         self._open: set[Split] = set()  # splits that are not at their stop
         self._started: list[pb.Split] = []
@@ -51,11 +51,12 @@ class Reader:
         self._most = 64  # until it is known how large records are
         self.high_watermarks: dict[Split, int] = {}  # where the splits end, as far as the consumer knows
         self.ends = Ends(client)
-        try:
+        with ExitStack() as opened:
+            opened.callback(client.close)
+            self._consumer = connect(Consumer, client.source.config(client.outage), client.outage, client.stopped)
+            opened.callback(self._consumer.close)
             self._assign(splits)
-        except BaseException:
-            self._consumer.close()
-            raise
+            self._opened = opened.pop_all()
 
     def add(self, split: pb.Split) -> None:
         """Takes a split that was found later (4.7)."""
@@ -261,8 +262,8 @@ class Reader:
                 self.high_watermarks[name] = bounds[1]
 
     def close(self) -> None:
-        self.serve()
-        self._consumer.close()
+        with self._opened:
+            self.serve()
 
 
 def _at_stop(split: pb.Split, offset: int) -> bool:

@@ -105,7 +105,7 @@ class Sources(threading.Thread):
 
 def _timer(seconds: float, call: Any) -> threading.Timer:
     timer = threading.Timer(seconds, call)
-    timer.daemon = True
+    timer.name, timer.daemon = "holdfast-silence", True
     timer.start()
     return timer
 

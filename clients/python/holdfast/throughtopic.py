@@ -6,6 +6,7 @@ import threading
 import time
 from collections import deque
 from collections.abc import Collection, Mapping
+from contextlib import closing
 from typing import Any
 
 from confluent_kafka import KafkaError, KafkaException, TopicPartition
@@ -80,7 +81,8 @@ class TopicSource(KafkaSource):
     def discover(self, ask: pb.DiscoverSplits, stopped: threading.Event) -> list[pb.Split] | None:
         if not ask.request_id:  # else it is only asked again
             try:
-                TopicClient(self, stopped, ask.operator_uid).prepare(self)
+                with closing(TopicClient(self, stopped, ask.operator_uid)) as client:
+                    client.prepare(self)
             except Gone:
                 return None
         return super().discover(ask, stopped)
@@ -166,9 +168,10 @@ class TopicClient(Client):
 
         def delete_if_same(described: Any) -> None:
             # Kafka deletes records by the name of their topic, which may have passed to another one since they were read.
-            if described.exception() is None and topic_id(described.result()) == read_id:
-                for future in self._admin.delete_records(before).values():
-                    future.add_done_callback(lambda done: self._refused(done.exception()))
+            with self._using:
+                if not self._closed and described.exception() is None and topic_id(described.result()) == read_id:
+                    for future in self._admin.delete_records(before).values():
+                        future.add_done_callback(lambda done: self._refused(done.exception()))
 
         for answer in self.describe([name] if before else []).values():
             answer.add_done_callback(delete_if_same)

@@ -8,7 +8,7 @@ import pytest
 from host import Host
 
 import holdfast as hf
-from holdfast import slot
+from holdfast import kafkaclient, slot
 from holdfast._proto import job_pb2 as job
 
 
@@ -75,6 +75,23 @@ def test_no_thread_of_the_stream_outlives_execute(host, kafka, execute, monkeypa
     assert "holdfast-heartbeat" in [thread.name for thread in joined]
     assert any(not thread.name.startswith("holdfast") for thread in joined), "no thread of gRPC was waited for"
     assert not any(thread.is_alive() for thread in joined)
+
+
+def test_admin_client_is_closed_before_execute_returns(host, kafka, execute, monkeypatch):
+    made, make = [], kafkaclient.AdminClient
+    monkeypatch.setattr(kafkaclient, "AdminClient", lambda config: made.append(make(config)) or made[-1])
+    kafka.write("closes", "a")
+    env, read, earlier = hf.StreamExecutionEnvironment(host.address), threading.Event(), set(threading.enumerate())
+    env.from_source(hf.KafkaSource("closes", {"bootstrap.servers": kafka.address})).map(lambda _: read.set()).print()
+    running = execute(env)
+    stream = host.stream()
+    stream.assign(10, "closes")
+    assert read.wait(30)
+    stream.send(job_ended=dict(status=job.JOB_STATUS_FINISHED))
+    running.result(30)
+    assert not [thread.name for thread in set(threading.enumerate()) - earlier if thread.name.startswith("holdfast")]
+    with pytest.raises(RuntimeError, match="closed"):
+        made[0].poll(0)
 
 
 def test_slot_whose_user_code_hangs_is_replaced(host, kafka, execute, monkeypatch, capsys):

@@ -9,7 +9,7 @@ from holdfast.slot import LIMITS
 from holdfast.timekeeper import Due, Group, Timers
 from holdfast.timerkeys import TimerKey, timer_keys
 from holdfast.timers import TimeDomain
-from holdfast.workingcopy import DELETE, WorkingCopy, split
+from holdfast.workingcopy import DELETE, PROBED_KEYS, WorkingCopy, split
 
 
 class Node:
@@ -94,3 +94,33 @@ def test_every_timer_fires_once_and_in_order(seed, monkeypatch):
     while node.frames:
         node.apply()
     assert node.stored == plain
+
+
+@pytest.mark.parametrize("seed", range(10))
+def test_timers_that_were_kept_here_fire_after_their_eviction(seed):
+    copy = WorkingCopy(1, False)
+    copy.from_empty, copy._asked = True, PROBED_KEYS
+    timers, node = Timers(TimeDomain.EVENT_TIME, "$event-time", 1, copy), Node(copy, random.Random(seed), 3)
+    items = [TimerKey(time, b"a", "", "").encode() for time in range(20)]
+
+    def fire(until, ask):
+        for item in timers.due(until, ask, lambda _: None):
+            if item in timers.groups:
+                timers.dissolve(item)
+            else:
+                timers.delete(item)
+                yield item
+
+    for time in range(20):
+        if time % 2:
+            timers.set_all(Group(time, [b"a"], lambda at, keys: timer_keys(at, keys, "")))
+        else:
+            timers.set(items[time], time)
+        if time == 14:
+            node.flush()
+            while node.frames:
+                node.apply()
+    assert list(fire(4, lambda *_: pytest.fail("the node was asked for timers that are all here"))) == items[:5]
+    copy.evict()
+    assert timers.table.entries.keys().isdisjoint(items[5:15])
+    assert list(fire(19, node.ask)) == items[5:]
