@@ -41,8 +41,8 @@ class TooLargeError(StateError):
     """A key, a value or a record is above the limit of the cluster."""
 
 
-class UnreadableError(HoldfastError):
-    """A node could not turn the input of a source into a row."""
+class UnreadableError(HoldfastError, ValueError):
+    """The input of a source is no row, or does not match the class of its stream."""
 
 
 class Failure(HoldfastError):

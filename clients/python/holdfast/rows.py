@@ -13,7 +13,7 @@ import msgspec
 from .changes import ABSENT, Change, changed_type
 from .columns import columns_of
 from .defaults import has_class_defaults, set_defaults
-from .errors import JobProgramError
+from .errors import JobProgramError, UnreadableError
 from .schemas import NO_VALUE, WithGaps, is_model, make_model, may_have_nan
 from .typewalk import Known, fields_of, parts
 
@@ -70,14 +70,14 @@ class RowReader:
         return values
 
     def read(self, row: Any) -> Any:
-        """Reads one row. Raises ValueError with the cause."""
+        """Reads one row. Raises UnreadableError with the cause."""
         try:
             if self._null_if_absent or self._default_if_null:
                 kept = {name: raw for name, raw in _members(row).items() if raw != NULL or name not in self._default_if_null}
                 row = msgspec.json.encode(self._null_if_absent | kept)
             value = self._kind(**self._decode(row)) if self._is_tuple else self._decode(row)
         except (msgspec.DecodeError, TypeError) as error:
-            raise ValueError(f"the row does not match the type {self._name}: {error}") from None
+            raise UnreadableError(f"the row does not match the type {self._name}: {error}") from None
         if self._has_defaults:
             set_defaults([value])
         return value
@@ -92,7 +92,7 @@ class RowReader:
             try:
                 found[name] = self._of_columns[name](raw)
             except msgspec.DecodeError as error:
-                raise ValueError(f"the column {name!r} does not match the type {self._name}: {error}") from None
+                raise UnreadableError(f"the column {name!r} does not match the type {self._name}: {error}") from None
         return found
 
     def read_partial(self, row: Any, nulls: bool) -> Any:
@@ -156,6 +156,8 @@ def to_json(value: Any) -> bytes:
     """Returns any value in the notation of rows."""
     if isinstance(value, tuple) and hasattr(value, "_asdict"):
         value = value._asdict()
+    elif len(getattr(value, "__dataclass_fields__", ())) > len(getattr(value, "__dict__", ())) > 0:
+        set_defaults([value])
     try:
         text = _encode(value)
         if b"null" not in text or not may_have_nan(_pack, value):

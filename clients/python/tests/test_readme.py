@@ -1,11 +1,14 @@
 """The first program of README.md runs as it is pasted, in an empty folder, with nothing but the wheel installed."""
 
+import dataclasses
 import os
 import pathlib
 import re
 import runpy
 import subprocess
 import sys
+from datetime import timedelta
+from types import SimpleNamespace
 
 import pytest
 
@@ -60,12 +63,24 @@ def test_parts_of_programs_have_what_they_need():
     orders.key_by(str).process(defined["Carts"](), uid="carts")
     orders.key_by(str).process_batch(defined["Totals"](), uid="totals")
     defined["write"](orders)
+    defined["load"](env)
     defined["copy_large_orders"](env, orders._node.source, hf.KafkaSink("large", {"bootstrap.servers": "127.0.0.1:1"}))
     defined["count_per_minute"](orders)
     defined["test_counts_words_a_minute"]()
     defined["join"](orders, orders, orders)
     states = {state.name for node in env._nodes if node.function for state in node.spec(1, 0).states}
     assert {"visits", "items", "total", "count", "windows", "row"} <= states
+
+
+@pytest.mark.parametrize("page", ["files", "formats", "own-connectors"])
+def test_examples_of_connectors_make_a_job(page):
+    env, row = hf.StreamExecutionEnvironment("node.invalid:1"), dataclasses.make_dataclass("Row", [("id", int)])
+    given = env.from_collection([], uid="given")
+    defined = vars(hf) | {"env": env, "orders": given, "alerts": given, "Order": row, "User": row, "timedelta": timedelta}
+    defined |= {"kafka": {"bootstrap.servers": "kafka.invalid:9092"}, "crm": SimpleNamespace(find=print)}
+    for part in re.findall(r"```python.*?\n(.*?)```", (CLIENT / f"../../docs/{page}.md").read_text(), re.DOTALL):
+        exec(part, defined)
+    assert len(env.job_spec("job").operators) > 2
 
 
 def test_examples_of_time():

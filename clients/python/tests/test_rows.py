@@ -1,0 +1,162 @@
+"""Rows as values of a program, and back."""
+
+import json
+import math
+import pickle
+from dataclasses import dataclass, field
+from datetime import datetime, time, timezone
+from decimal import Decimal
+from enum import Enum
+from typing import NamedTuple, TypedDict
+
+import msgspec
+import pydantic
+import pytest
+from goldenrows import GOLDEN, Golden
+
+import holdfast as hf
+from holdfast.columns import declaration
+from holdfast.rows import reader_of, to_row
+from holdfast.testing import StreamTest
+
+
+@dataclass
+class User:
+    id: int
+    name: str
+    bio: str | None = None
+
+
+class UserTuple(NamedTuple):
+    id: int
+    name: str
+    bio: str | None = None
+
+
+class UserDict(TypedDict):
+    id: int
+    name: str
+    bio: str | None
+
+
+class UserStruct(msgspec.Struct, rename={"called": "name"}):
+    id: int
+    called: str
+    bio: str | None = None
+
+
+class UserModel(pydantic.BaseModel):
+    id: int
+    called: str = pydantic.Field(alias="name")
+    bio: str | None = None
+
+
+CLASSES = [User, UserTuple, UserDict, UserStruct, UserModel]
+
+
+def read(kind, row):
+    (value,) = reader_of(kind).read_all([json.dumps(row).encode()])
+    return value
+
+
+def meaning(row):
+    """Parses the columns that have several spellings."""
+    parsers = {"huge": Decimal, "clock": time.fromisoformat, "instant": lambda text: datetime.fromisoformat(text.replace("Z", "+00:00")), "wide": repr}
+    return {name: parsers[name](value) if name in parsers and value is not None else value for name, value in row.items()}
+
+
+@pytest.mark.parametrize("kind", [Golden, None])
+@pytest.mark.parametrize("row", GOLDEN["rows"], ids=lambda row: row["id"])
+def test_golden_rows_come_back(kind, row):
+    assert meaning(json.loads(to_row(read(kind, row)))) == meaning(row)
+
+
+def test_golden_rows_have_the_types_of_the_class():
+    usual, least, _, zeros, _ = (read(Golden, row) for row in GOLDEN["rows"])
+    assert (usual.price, usual.data, usual.instant) == (Decimal("12.50"), b"hi", datetime(2026, 3, 29, 1, 30, tzinfo=timezone.utc))
+    assert least.single == -math.inf and math.isnan(zeros.single)
+
+
+def test_unit_of_a_numeric_time_is_not_guessed():
+    with pytest.raises(ValueError, match="does not match the type Golden.*instant"):
+        read(Golden, GOLDEN["rows"][0] | {"instant": 86_400_000})
+
+
+@pytest.mark.parametrize("kind", CLASSES)
+def test_each_kind_of_class(kind):
+    assert declaration(kind) == "`id` BIGINT NOT NULL, `name` STRING NOT NULL, `bio` STRING"
+    assert json.loads(to_row(read(kind, {"id": 1, "name": "Ann", "other": 2}))) == {"id": 1, "name": "Ann", "bio": None}
+    with pytest.raises(ValueError, match="name"):
+        read(kind, {"id": 1})
+
+
+@pytest.mark.parametrize("kind", [*CLASSES, dict])
+def test_field_that_an_update_lacks_stays_absent(kind):
+    change = read(hf.Change[kind], {"op": "u", "key": {"id": 1}, "before": {"id": 1, "name": None}, "after": {"id": 1}, "time": None})
+    assert json.loads(to_row(pickle.loads(pickle.dumps(change)).after)) == {"id": 1}
+
+
+class Colour(Enum):
+    RED = "red"
+
+
+@dataclass
+class Tree:
+    colour: Colour
+    size: int | float
+    note: str | hf.Absent = hf.ABSENT
+    children: list["Tree"] = field(default_factory=list)
+    owners: dict[str, User] | None = None
+
+
+def test_columns_of_nested_classes():
+    assert declaration(Tree) == (
+        "`colour` STRING NOT NULL, `size` DOUBLE NOT NULL, `note` STRING, `children` ARRAY<JSON>, "
+        "`owners` MAP<STRING, ROW<`id` BIGINT NOT NULL, `name` STRING NOT NULL, `bio` STRING>>"
+    )
+
+
+def test_null_gives_the_default_of_a_field_that_cannot_be_none():
+    tree = read(Tree, {"colour": "red", "size": 1, "note": None, "children": None})
+    assert tree == Tree(Colour.RED, 1) and "note" not in json.loads(to_row(tree))
+
+
+def test_defaults_are_written_of_a_value_that_msgspec_has_read():
+    assert json.loads(to_row(msgspec.json.decode(b'{"id": 1, "name": "Ann"}', type=User))) == {"id": 1, "name": "Ann", "bio": None}
+
+
+@pytest.mark.parametrize("value", [("a", 1), "a", None])
+def test_row_needs_names(value):
+    with pytest.raises(TypeError, match="emit a dataclass or a dict"):
+        to_row(value)
+
+
+@pytest.mark.parametrize("as_of", [False, True])
+def test_table_keeps_what_an_update_lacks(as_of):
+    test = StreamTest(lambda ids, users: ids.key_by(int).join_table(users, lambda _, user: user, as_of=as_of, row_type=User))
+    test.send(hf.Change("c", {"id": 1}, after=User(1, "Ann", "long")), at=1, to="users")
+    test.send(hf.Change("u", {"id": 1}, after=User(1, "Anna", hf.ABSENT)), hf.Change("u", {"id": 2}, after=User(2, "Bob", hf.ABSENT)), at=2, to="users")
+    test.send(1, 2, at=3, to="ids")
+    test.end()
+    assert test.output() == [User(1, "Anna", "long"), User(2, "Bob")]
+
+
+def test_update_of_the_sinks_key_deletes_the_former_row():
+    sink = hf.PostgresSink("postgres://app@db.invalid/shop", "users", key="name")
+    renamed = hf.Change("u", {"id": 1}, {"id": 1, "name": "Ann"}, {"id": 1, "name": "Anna"})
+    assert sink._cells(renamed) == [(b'{"name":"Ann"}', None), (None, b'{"id":1,"name":"Anna"}')]
+    with pytest.raises(ValueError, match="each column of the sink's key: name"):
+        sink._cells(hf.Change("d", {"id": 1}, {"id": 1, "name": None}))
+
+
+@pytest.mark.parametrize(("build", "said"), [
+    (lambda env: env.from_source("orders.csv"), "FileSource"),
+    (lambda env: hf.FileSource("orders.csv", hf.Csv), r"such as Csv\(\)"),
+    (lambda env: env.from_collection({1, 2}), "fixed order"),
+    (lambda env: env.from_collection([1]).sink_to(print), "sink_committed"),
+    (lambda env: hf.KafkaSource("in", event_time="at"), "needs a format"),
+    (lambda env: hf.KafkaSink("out", {}, hf.DeliveryGuarantee.AT_LEAST_ONCE, format=hf.Json()), "confluent_kafka.schema_registry"),
+])
+def test_mistake_names_its_remedy(build, said):
+    with pytest.raises(hf.JobProgramError, match=said):
+        build(hf.StreamExecutionEnvironment("node.invalid:1"))
