@@ -43,6 +43,9 @@ func (b *Batch) AppendUnreadable(e Entry, why error) {
 	b.Append(e)
 }
 
+// HasUnreadable reports whether AppendUnreadable has added any record.
+func (b *Batch) HasUnreadable() bool { return b.unreadable != nil }
+
 // Unreadable returns an [*UnreadableError] if record i was added by AppendUnreadable, and otherwise nil.
 func (b *Batch) Unreadable(i int) error {
 	if b.unreadable == nil {

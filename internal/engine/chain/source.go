@@ -42,15 +42,13 @@ func FromSource[T any](env *Graph, uid string, src source.Source, deserialize fu
 			return func(run *slot.Run) (int, error) { return b.Task.Guard.Collect(run, take) }, err
 		}
 		return func(run *slot.Run) (int, error) {
-			for i := range run.Len() {
+			readable := run.Readable()
+			for i := range readable {
 				if i > 0 && b.Runtime.Attention() {
 					return i, nil
 				}
 				b.Task.Record = i
 				here.Enter()
-				if err := run.Unreadable(i); err != nil {
-					return i, err
-				}
 				v, err := deserialize(run.Record(i))
 				if err != nil {
 					return i, fmt.Errorf("deserialize: %w", err)
@@ -59,7 +57,12 @@ func FromSource[T any](env *Graph, uid string, src source.Source, deserialize fu
 					return i, err
 				}
 			}
-			return run.Len(), nil
+			if readable < run.Len() {
+				b.Task.Record = readable
+				here.Enter()
+				return readable, run.Unreadable(readable)
+			}
+			return readable, nil
 		}, err
 	}
 	return s

@@ -195,9 +195,9 @@ func (a *attempt) full() bool {
 	return a.flusher.full() || a.published.full() && !a.delaysCut()
 }
 
-// mayGoOn reports whether there is nothing to do before the next record. It costs some loads.
+// mayGoOn reports whether there is nothing to do before the next record. It costs some loads, and repeats full to save a call.
 func (a *attempt) mayGoOn() bool {
-	return !a.slot.inbox.attention.Load() && !a.full() && !a.barriers.halts()
+	return !a.slot.inbox.attention.Load() && !a.flusher.full() && (!a.published.full() || a.delaysCut()) && !a.barriers.halts()
 }
 
 // betweenRecords returns where a cut may be made.

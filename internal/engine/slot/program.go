@@ -95,6 +95,16 @@ func (r *Run) SourceTimestamp(i int) int64 { return r.batch.TimestampMillis(r.fr
 // Unreadable returns the error of record i if the source could not read it, and otherwise nil.
 func (r *Run) Unreadable(i int) error { return r.batch.Unreadable(r.from + i) }
 
+// Readable returns the number of records before the first one that the source could not read.
+func (r *Run) Readable() int {
+	for i := 0; r.batch.HasUnreadable() && i < r.Len(); i++ {
+		if r.Unreadable(i) != nil {
+			return i
+		}
+	}
+	return r.Len()
+}
+
 // Value returns the value of record i, or nil if it is null.
 func (r *Run) Value(i int) []byte { return r.batch.Value(r.from + i) }
 
