@@ -294,6 +294,9 @@ def on_cluster(request: dict[str, Any]) -> None:
         env.on_record_error(builder.action(job["policy"]))
 
     def source(node: Node) -> hf.DataStream:
+        if request.get("readsFiles"):
+            files = hf.FileSource(f"{request['directory']}/{node.id}-*.jsonl", hf.Json(), event_time="at")
+            return env.from_source(files, uid=node.id).map(lambda row: node.decode(row["value"]), uid=f"{node.id}-items")
         topic = f"{name}-{node.id}"
         ends = hf.KafkaOffsetsInitializer.offsets({(topic, i): end for i, end in enumerate(request["ends"][node.id])})
         records = hf.KafkaSource(topic, properties, starting_offsets=hf.KafkaOffsetsInitializer.earliest(), bounded=ends)
@@ -305,7 +308,10 @@ def on_cluster(request: dict[str, Any]) -> None:
         items = env.from_source(records, lambda record: node.decode(record.value().decode()), uid=node.id)
         return items.assign_timestamps_and_watermarks(strategy)
 
-    builder.build(source).sink_to(hf.KafkaSink(f"{name}-out", properties, guarantee), uid="out")
+    if "directory" in request:
+        builder.build(source).sink_to(hf.FileSink(f"{request['directory']}/out", hf.Text()), uid="out")
+    else:
+        builder.build(source).sink_to(hf.KafkaSink(f"{name}-out", properties, guarantee), uid="out")
     env.execute(name)
 
 
