@@ -16,6 +16,12 @@ Cells = Sequence[tuple[bytes | None, bytes | None]]
 Time = Callable[[], int | None]
 
 
+def uid_for(prefix: str, place: str) -> str:
+    """Returns a uid made of the last name in a table, topic or path that is no pattern."""
+    name = next((name for name in reversed(place.split("/")) if name and "*" not in name), "")
+    return f"{prefix}-{re.sub(r'[^A-Za-z0-9_]+', '-', name)[:60]}".rstrip("-")
+
+
 class ConnectorSink:
     """A sink with the guarantee exactly-once."""
 
@@ -25,8 +31,7 @@ class ConnectorSink:
         self._connector, self._target, self.properties = connector, target, properties
 
     def default_uid(self) -> str:
-        name = re.sub(r"[^A-Za-z0-9_]+", "-", self._target.rstrip("/").rpartition("/")[2])[:60]
-        return f"{self._connector}-{name}".rstrip("-")
+        return uid_for(self._connector, self._target)
 
     def spec(self) -> job.SinkSpec:
         return job.SinkSpec(

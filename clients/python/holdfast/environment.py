@@ -26,7 +26,7 @@ from .recorderrors import Policies
 from .release import complete
 from .schemas import JsonDeserializationSchema, batch_deserializer
 from .settings import Settings
-from .sourceplan import SourcePlan, is_on_nodes, settle, take_records
+from .sourceplan import SourcePlan, further_uid, is_on_nodes, settle, take_records
 from .task import Task
 from .through import Ends, align, check_topics, strategies
 from .uids import judge, numbered, renamed
@@ -80,16 +80,18 @@ class StreamExecutionEnvironment(Settings):
         self._max_parallelism = max_parallelism
         return self
 
-    def from_source(self, source: Any, deserializer: Any = None, uid: str = "source") -> DataStream:
+    def from_source(self, source: Any, deserializer: Any = None, uid: str = "") -> DataStream:
         """Starts a stream with the records of a KafkaSource, a FileSource or a CursorSource.
 
         For a source with a format, the second argument is the class of its rows, such as a dataclass; without it they are dicts.
         For other topics it turns a confluent_kafka.Message into a value; by default the values are the text of the records.
-        `JsonDeserializationSchema` reads JSON. The job finds its positions again by the `uid` of the source."""
-        if not hasattr(source, "spec"):
-            raise JobProgramError(f"from_source takes a KafkaSource, FileSource or CursorSource, not {source!r:.100}")
+        `JsonDeserializationSchema` reads JSON. The job finds its positions again by the `uid` of the source.
+        The default is "source"; a further source with a format is named after its first topic or path."""
+        if isinstance(source, (str, os.PathLike, list)):
+            raise JobProgramError(f"{source!r:.100} is no source: use FileSource(path, format), KafkaSource or from_collection")
         if isinstance(deserializer, WatermarkStrategy):
             raise JobProgramError("from_source takes no watermarks: call assign_timestamps_and_watermarks after it")
+        uid = uid or ("source" if self.free_uid("source") == "source" else further_uid(source))
         node = self.add(Node(uid, f"Source: {uid}", source=source, deserializer=deserializer))
         if not is_on_nodes(node):
             return DataStream(self, node)

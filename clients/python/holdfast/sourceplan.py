@@ -9,6 +9,7 @@ from typing import Any, get_origin
 from ._proto import job_pb2 as job
 from ._proto import simple_pb2 as simple
 from .changes import Change
+from .connectorsink import uid_for
 from .crossing import Crossing, Pickled
 from .cursorsource import CursorSource
 from .errors import JobProgramError
@@ -29,6 +30,11 @@ def is_on_nodes(node: Node) -> bool:
 
 def _format(source: Any) -> str:
     return getattr(source, "properties", {}).get("format", "")
+
+
+def further_uid(source: Any) -> str:
+    """Returns the default uid of a source that is not the first. A number would let reordered sources swap their positions."""
+    return uid_for("source", next(iter(source.spec().topics), "")) if _format(source) else "source"
 
 
 def take_records(env: Graph, source: Node) -> Node:

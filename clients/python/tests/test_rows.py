@@ -160,3 +160,13 @@ def test_update_of_the_sinks_key_deletes_the_former_row():
 def test_mistake_names_its_remedy(build, said):
     with pytest.raises(hf.JobProgramError, match=said):
         build(hf.StreamExecutionEnvironment("node.invalid:1"))
+
+
+def test_connectors_need_neither_uids_nor_settings():
+    env = hf.StreamExecutionEnvironment("node.invalid:1")
+    env.from_source(hf.FileSource("data/orders/*.csv", hf.Csv()), User).sink_to(hf.FileSink("s3://lake/orders", hf.Json()))
+    users = env.from_source(hf.KafkaSource("db.users", {"bootstrap.servers": "kafka.invalid:9092"}, format=hf.Debezium()))
+    users.sink_to(hf.PostgresSink("postgres://app@db.invalid/shop", "users", key="id"))
+    spec = env.job_spec("job")
+    ends = [one.uid for one in spec.operators if one.HasField("source") or one.HasField("sink")]
+    assert ends == ["source", "filesystem-orders", "source-db-users", "postgres-users"] and spec.checkpoint.interval_ms == 10_000

@@ -6,8 +6,8 @@ from types import SimpleNamespace
 import pytest
 
 import holdfast as hf
-from holdfast import environment
 from holdfast._proto import operator_pb2 as pb
+from holdfast.schemas import batch_deserializer
 from holdfast.sinks import HostOutput, Lines, Published
 from holdfast.slot import LIMITS
 from holdfast.task import Task
@@ -248,7 +248,7 @@ def first_field(line):
 def test_function_that_raises_stop_iteration_loses_no_records(run, build):
     job = run(lambda stream, _: (build(stream) if build else stream).print())
     if build is None:
-        job.task.deserialize = environment._deserialize(lambda record: first_field(record.value()))
+        job.task.deserialize = batch_deserializer(lambda record: first_field(record.value()))
     with pytest.raises(RuntimeError, match="StopIteration"):
         job.begin("a", "", "c").go()
     assert job.task.failing == 1
