@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -155,7 +156,7 @@ func (m *Machine) judgeName(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec) *
 			return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_SPEC_DIFFERS,
 				fmt.Sprintf("a job %q runs with another specification, and a new version takes it over only once every node of the cluster has this release (docs/upgrades.md)", spec.Name), "job_id", old.JobId))
 		}
-		return m.judgeEnded(c, endedName(old), old)
+		return cmp.Or(m.judgeUnwritten(c, spec, old), m.judgeEnded(c, endedName(old), old))
 	}
 	if old := m.endedNames.byName[spec.Name]; old != nil {
 		return m.judgeEnded(c, old, nil)
