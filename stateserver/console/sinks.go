@@ -17,7 +17,15 @@ func asks(s *holdfastv1.SinkDescription) bool {
 	return s.GetProblem().GetReason() == holdfastv1.ErrorReason_ERROR_REASON_SINK_MARKER_LOST
 }
 
+// targetNouns name the target of each connector other than Kafka.
+var targetNouns = map[string]string{"postgres": "Table", "filesystem": "Directory", "program": "Function"}
+
+func isKafka(s *holdfastv1.SinkDescription) bool { return targetNouns[s.GetConnector()] == "" }
+
 func sinkName(s *holdfastv1.SinkDescription) string {
+	if !isKafka(s) {
+		return plain(s.GetOperatorUid())
+	}
 	return fmt.Sprintf("%s/%d", plain(s.GetOperatorUid()), s.GetSubtaskIndex())
 }
 
@@ -41,22 +49,24 @@ func sinkStatus(s *holdfastv1.SinkDescription) cell {
 }
 
 func sinkFacts(s *holdfastv1.SinkDescription) []fact {
-	return []fact{
-		{"Topics", topics(s.GetTopics())}, {"Brokers", code(s.GetBootstrapServers())},
-		{"Waiting", text(plural(s.GetRecords(), "record")).noted(fmt.Sprintf("%s, of %s", size(s.GetBytes()), plural(s.GetUnits(), "checkpoint")))},
-		{"Transactional id", code(s.GetId())},
+	waiting := fact{"Waiting", text(plural(s.GetRecords(), "record")).noted(fmt.Sprintf("%s, of %s", size(s.GetBytes()), plural(s.GetUnits(), "checkpoint")))}
+	if !isKafka(s) {
+		return []fact{{targetNouns[s.GetConnector()], code(strings.TrimSpace(s.GetUrl() + " " + strings.Join(s.GetTopics(), "")))}, waiting, {"Sink id", code(s.GetId())}}
 	}
+	return []fact{{"Topics", topics(s.GetTopics())}, {"Brokers", code(s.GetBootstrapServers())}, waiting, {"Transactional id", code(s.GetId())}}
 }
 
 func sinksPage(j *job, p *page) error {
 	const mostProblems = 32
 	t := newTable("Exactly-once sinks", "The job has none, or has ended and all its output is published.",
-		"Sink", "Status", "*Topics", "#Published checkpoint", "#Checkpoints waiting", "#Records waiting", "#Size waiting", "Node")
+		"Sink", "Status", "*Target", "#Published checkpoint", "#Checkpoints waiting", "#Records waiting", "#Size waiting", "Node")
 	var problems []block
 	for _, s := range j.GetSinks() {
 		name := text(sinkName(s))
 		if s.GetBorder() > 0 {
 			name.Note = fmt.Sprintf("of the job before, up to checkpoint %d", s.GetBorder())
+		} else if s.GetRejectedRows() > 0 {
+			name.Note = plural(s.GetRejectedRows(), "row") + " rejected"
 		}
 		t.add(name, sinkStatus(s), topics(s.GetTopics()), id(s.GetPublished()), number(s.GetUnits()), number(s.GetRecords()), text(size(s.GetBytes())),
 			text(nodeName(s.GetNodeName(), s.GetNodeId())))
@@ -88,7 +98,9 @@ func (j *job) sinkButtons(s *holdfastv1.SinkDescription) (out []link) {
 		button(resolveAction)
 		return out
 	}
-	button(redirectAction)
+	if s.GetConnector() != "program" {
+		button(redirectAction)
+	}
 	if s.GetUnits() > 0 {
 		button(discardAction)
 	}
@@ -120,17 +132,17 @@ func ofSink(question func(*holdfastv1.SinkDescription) (title, text string, f *f
 var resolveAction = &action{
 	name: "resolve", button: "Decide", tone: primary, tab: "/sinks", done: "The decision was taken.",
 	question: ofSink(func(s *holdfastv1.SinkDescription) (string, string, *form) {
-		return "Is the waiting output of " + sinkName(s) + " in Kafka?",
-			"The marker that records what is published is missing, or belongs to another cluster. Look at the ends of the topics, with isolation.level=read_committed.",
+		return "Is the waiting output of " + sinkName(s) + " in its target?",
+			"The marker that records what is published is missing, is too old, or belongs to another cluster. Look at the newest output in the target; in Kafka, with isolation.level=read_committed.",
 			&form{Submit: "Take this decision", Fields: []field{{Kind: "radio", Name: "published", Label: "The waiting output is", Options: []option{
-				{"yes", "in the topics", "It is not published again, and it is lost if it was not there after all."},
-				{"no", "not in the topics", "It is published now, and appears twice if it was there already."},
+				{"yes", "in the target", "It is not published again, and it is lost if it was not there after all."},
+				{"no", "not in the target", "It is published now, and appears twice if it was there already."},
 			}}}}
 	}),
 	do: func(j *job, request string) (string, error) {
 		answer := j.posted("published")
 		if answer != "yes" && answer != "no" {
-			return "", refusal(http.StatusBadRequest, "Say whether the waiting output is in the topics.")
+			return "", refusal(http.StatusBadRequest, "Say whether the waiting output is in the target.")
 		}
 		_, err := askWithin(j.visit, longWait, j.jobs.ResolveSink, &holdfastv1.ResolveSinkRequest{Job: j.id(), RequestId: request, SinkId: j.query("sink"), Published: answer == "yes"})
 		return "", err
@@ -142,10 +154,12 @@ var redirectAction = &action{
 	question: ofSink(func(s *holdfastv1.SinkDescription) (string, string, *form) {
 		f := &form{Submit: "Redirect the sink"}
 		for i, topic := range s.GetTopics() {
-			f.Fields = append(f.Fields, field{Kind: "text", Name: fmt.Sprint("topic", i), Label: "Topic in place of " + plain(topic), Help: "Empty: it stays."})
+			f.Fields = append(f.Fields, field{Kind: "text", Name: fmt.Sprint("topic", i), Label: cmp.Or(targetNouns[s.GetConnector()], "Topic") + " in place of " + plain(topic), Help: "Empty: it stays."})
 		}
-		f.Fields = append(f.Fields, field{Kind: "text", Name: "servers", Label: "Other brokers", Help: "host:port, separated by commas. Leave empty to keep the current brokers."},
-			field{Kind: "checkbox", Name: "repeat", Label: "Publish the waiting output even if some of it may be at the old brokers"})
+		if isKafka(s) {
+			f.Fields = append(f.Fields, field{Kind: "text", Name: "servers", Label: "Other brokers", Help: "host:port, separated by commas. Leave empty to keep the current brokers."})
+		}
+		f.Fields = append(f.Fields, field{Kind: "checkbox", Name: "repeat", Label: "Publish the waiting output even if some of it may be in the old target"})
 		return "Send the output of " + sinkName(s) + " elsewhere?", "The waiting output and all later output of the sink go there. The program is not changed.", f
 	}),
 	do: func(j *job, request string) (string, error) {
@@ -176,7 +190,7 @@ var discardAction = &action{
 		// An option names its checkpoint: what comes while the person thinks is not given up.
 		options := []option{{Value: fmt.Sprint(s.GetNewest()), Text: fmt.Sprintf("all that waits up to checkpoint %d", s.GetNewest())}}
 		if about := s.GetProblem().GetMetadata(); about["record"] != "" {
-			options = append(options, option{Value: about["checkpoint"] + "/" + about["record"], Text: "only the record that its topic refuses",
+			options = append(options, option{Value: about["checkpoint"] + "/" + about["record"], Text: "only the record that its target rejects",
 				Help: fmt.Sprintf("Record %s of checkpoint %s.", about["record"], about["checkpoint"])})
 		}
 		return "Give up output of " + sinkName(s) + "?", "Output that is given up is never published, and cannot be recovered. All other output is published in order.",

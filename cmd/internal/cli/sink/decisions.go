@@ -20,15 +20,15 @@ import (
 // The ways past output that nobody takes where it is to go.
 
 type redirectFlags struct {
-	topics, properties []string
-	servers            string
-	yes                bool
+	topics, properties        []string
+	servers, url, table, path string
+	yes                       bool
 }
 
 func (a *Commands) sinkRedirectCommand() *cobra.Command {
 	var f redirectFlags
 	cmd := &cobra.Command{
-		Use: "redirect JOB SINK...", Short: "Send the output of a sink to another topic or another Kafka", Args: core.AtLeast("JOB", "SINK"),
+		Use: "redirect JOB SINK...", Short: "Send the output of a sink to another topic, table, directory or server", Args: core.AtLeast("JOB", "SINK"),
 		Long: `Output of an exactly-once sink waits for the topic and the brokers that its job named. If
 these never become available, or have moved, name new ones: both the waiting output and all
 later output go there. The program and other sinks of the same operator are not changed.
@@ -36,7 +36,7 @@ later output go there. The program and other sinks of the same operator are not 
 Nothing is published twice as long as the brokers stay the same, or if nothing was published
 yet ("not opened" in ` + "`holdfast sink list`" + `). With other brokers, Holdfast cannot know
 whether the oldest waiting output has already reached the old brokers; --yes publishes it to
-the new brokers anyway.
+the new brokers anyway. The same holds for another database or directory.
 
 SINK is an id, OPERATOR/SUBTASK, or OPERATOR for all its subtasks. After a restore, a name
 refers to the sinks of the earlier job as long as they have unpublished output.`,
@@ -46,8 +46,11 @@ refers to the sinks of the earlier job as long as they have unpublished output.`
 	}
 	cmd.Flags().StringArrayVar(&f.topics, "topic", nil, "the new topic; OLD=NEW for a sink with several")
 	cmd.Flags().StringVar(&f.servers, "bootstrap-servers", "", "the new brokers as host:port, comma separated")
-	cmd.Flags().StringArrayVar(&f.properties, "property", nil, "NAME=VALUE of another property of the producer; without a value it is removed")
-	cmd.Flags().BoolVar(&f.yes, "yes", false, "publish the waiting output even if some of it may be at the old brokers")
+	cmd.Flags().StringVar(&f.table, "table", "", "the new table of a PostgreSQL sink")
+	cmd.Flags().StringVar(&f.url, "url", "", "the new database of a PostgreSQL sink")
+	cmd.Flags().StringVar(&f.path, "path", "", "the URL of the new directory of a file sink")
+	cmd.Flags().StringArrayVar(&f.properties, "property", nil, "NAME=VALUE of another property of the sink; without a value it is removed")
+	cmd.Flags().BoolVar(&f.yes, "yes", false, "publish the waiting output even if some of it may be in the old target")
 	cmd.RunE = a.DoJob(func(ctx context.Context, args []string) error {
 		return a.decideSinks(ctx, args[0], args[1:], f.check, func(ctx context.Context, js holdfastv1.JobServiceClient, s *view.Sink, id string) error {
 			r, err := f.request(s)
@@ -65,8 +68,8 @@ refers to the sinks of the earlier job as long as they have unpublished output.`
 }
 
 func (f *redirectFlags) check() error {
-	if len(f.topics)+len(f.properties) == 0 && f.servers == "" {
-		return exit.Errorf(exit.Usage, "say where the output is to go: --topic, --bootstrap-servers or --property")
+	if len(f.topics)+len(f.properties) == 0 && f.servers+f.url+f.table+f.path == "" {
+		return exit.Errorf(exit.Usage, "say where the output is to go: --topic, --bootstrap-servers, --table, --url, --path or --property")
 	}
 	return nil
 }
@@ -91,6 +94,15 @@ func (f *redirectFlags) request(s *view.Sink) (*holdfastv1.RedirectSinkRequest, 
 		}
 		r.Properties[name] = value
 	}
+	if f.table+f.url != "" && s.Connector != "postgres" || f.path != "" && s.Connector != "filesystem" {
+		return nil, exit.Errorf(exit.Usage, "--table and --url are for PostgreSQL sinks and --path is for file sinks, but the sink %s is of another kind", s.ID)
+	}
+	if to := f.table + f.path; to != "" {
+		r.Topics[s.Topics[0]] = to
+	}
+	if f.url != "" {
+		r.Properties["url"] = f.url
+	}
 	if f.servers != "" {
 		r.Properties["bootstrap.servers"] = f.servers
 	}
@@ -110,11 +122,11 @@ func (a *Commands) sinkDiscardCommand() *cobra.Command {
 		Long: `Discarded output is never published and cannot be recovered. All other output is published in
 order. Choose what to discard:
 
-  --record N       a record that its topic refuses, as the problem names it
+  --record N       a record that its target rejects, as the problem names it
   --checkpoint N   the waiting output up to a checkpoint
   --all            all that is waiting now
 
-Output that was on its way to the brokers may still arrive, whole. SINK is an id,
+Output that was being sent may still arrive, whole. SINK is an id,
 OPERATOR/SUBTASK, or OPERATOR for all its subtasks. After a restore, a name refers to the
 sinks of the earlier job as long as they have unpublished output.`,
 		Example:           "  holdfast sink discard CheckpointExample sink/0 --record 17\n  holdfast sink discard CheckpointExample sink --all",
@@ -150,19 +162,23 @@ func (f *discardFlags) request(s *view.Sink) (*holdfastv1.DiscardOutputRequest, 
 	for _, n := range f.records {
 		r.Records = append(r.Records, uint64(n))
 	}
-	switch {
-	case f.all:
+	var err error
+	if f.all {
 		r.Checkpoint = s.Newest
-	case f.checkpoint == 0:
-		var err error
-		if s.Problem != nil {
-			r.Checkpoint, err = strconv.ParseUint(s.Problem.Metadata["checkpoint"], 10, 64)
-		}
-		if r.Checkpoint == 0 || err != nil {
-			return nil, exit.Errorf(exit.Refused, "no record of the sink %s is refused now; name its checkpoint, too: --checkpoint", s.ID)
+	} else if f.checkpoint == 0 {
+		r.Checkpoint, err = stoppedAt(s)
+	}
+	return r, err
+}
+
+// stoppedAt returns the checkpoint that a sink's problem names.
+func stoppedAt(s *view.Sink) (uint64, error) {
+	if s.Problem != nil {
+		if n, err := strconv.ParseUint(s.Problem.Metadata["checkpoint"], 10, 64); err == nil {
+			return n, nil
 		}
 	}
-	return r, nil
+	return 0, exit.Errorf(exit.Refused, "no record of the sink %s is refused now; name its checkpoint, too: --checkpoint", s.ID)
 }
 
 func (f *discardFlags) done(s *view.Sink) string {

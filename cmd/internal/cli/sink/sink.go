@@ -22,7 +22,7 @@ import (
 func (a *Commands) Sink() *cobra.Command {
 	cmd := a.ParentCommand("sink", core.GroupJobs, "Show exactly-once sinks, and unblock output that is stuck",
 		"  holdfast sink list CheckpointExample")
-	cmd.AddCommand(a.sinkListCommand(), a.sinkResolveCommand(), a.sinkRedirectCommand(), a.sinkDiscardCommand())
+	cmd.AddCommand(a.sinkListCommand(), a.sinkShowCommand(), a.sinkResolveCommand(), a.sinkRedirectCommand(), a.sinkDiscardCommand())
 	return cmd
 }
 
@@ -34,14 +34,14 @@ func (a *Commands) sinkListCommand() *cobra.Command {
 		Long: `Nodes publish the output of an exactly-once sink once its checkpoint is complete, even if
 the job has ended.
 
-  PUBLISHED  newest checkpoint whose output is in the topics
+  PUBLISHED  newest checkpoint whose output is in the target
   UNITS      completed checkpoints whose output is not there; RECORDS and SIZE
              are those of that output
   NODE       the node that publishes it
   UP TO      for a sink of the job that this one was restored from: the
              checkpoint up to which it is published before output of this job
-  ID         its transactional.id in Kafka, and the consumer group whose offset
-             marks what is published
+  ID         names the marker that records what is published; in Kafka, its
+             transactional.id and consumer group
 
 With --savepoint or --checkpoint, the output that was unpublished when that directory was
 written is listed.`,
@@ -92,7 +92,7 @@ func (f *resolveFlags) args(cmd *cobra.Command, args []string) error {
 
 func (f *resolveFlags) check() error {
 	if f.published == f.notPublished {
-		return exit.Errorf(exit.Usage, "give --published or --not-published, depending on what the topics contain; see `holdfast sink resolve --help`")
+		return exit.Errorf(exit.Usage, "give --published or --not-published, depending on what the target contains; see `holdfast sink resolve --help`")
 	}
 	return nil
 }
@@ -101,13 +101,13 @@ func (a *Commands) sinkResolveCommand() *cobra.Command {
 	var f resolveFlags
 	cmd := &cobra.Command{
 		Use: "resolve JOB SINK...", Short: "Decide what a sink with a lost marker has published", Args: f.args,
-		Long: `A sink with SINK_MARKER_LOST has stopped publishing: the marker in Kafka that records what
-is published is gone, or was not written by this cluster. Look at the ends of its topics
-(isolation.level=read_committed) and decide:
+		Long: `A sink with SINK_MARKER_LOST has stopped publishing: the marker that records what is published
+is gone, is older than it should be, or was not written by this cluster. Look at the newest
+output in the target (in Kafka, with isolation.level=read_committed) and decide:
 
-  --published      the waiting output is in the topics. It is not published
+  --published      the waiting output is in the target. It is not published
                    again, and it is lost if it was not there after all.
-  --not-published  the waiting output is not in the topics. It is published now,
+  --not-published  the waiting output is not in the target. It is published now,
                    and appears twice if it was there already.
 
 ` + "`holdfast sink list`" + ` shows what is waiting. Output of later checkpoints follows in both
@@ -115,8 +115,8 @@ cases. SINK is an id or OPERATOR/SUBTASK; --all means every sink that needs a de
 		Example:           "  holdfast sink resolve CheckpointExample sink/0 --published\n  holdfast sink resolve CheckpointExample --all --not-published",
 		ValidArgsFunction: a.CompleteJobs(core.AnyJob, a.completeSinks),
 	}
-	cmd.Flags().BoolVar(&f.published, "published", false, "the waiting output is in the topics: do not publish it")
-	cmd.Flags().BoolVar(&f.notPublished, "not-published", false, "the waiting output is not in the topics: publish it")
+	cmd.Flags().BoolVar(&f.published, "published", false, "the waiting output is in the target: do not publish it")
+	cmd.Flags().BoolVar(&f.notPublished, "not-published", false, "the waiting output is not in the target: publish it")
 	cmd.Flags().BoolVar(&f.all, "all", false, "every sink of the job that needs a decision")
 	cmd.RunE = a.DoJob(func(ctx context.Context, args []string) error { return a.resolveSinks(ctx, f, args[0], args[1:]) })
 	return cmd

@@ -2,12 +2,13 @@ package view
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Sink is one subtask of an exactly-once sink. Units, Records and Bytes count its unpublished output.
+// Sink is an exactly-once sink, or for Kafka one of its subtasks. Units, Records and Bytes count its unpublished output.
 type Sink struct {
 	ID          string `json:"id"`
 	OperatorUID string `json:"operator_uid"`
@@ -27,6 +28,11 @@ type Sink struct {
 	// Topics and BootstrapServers are where the output goes.
 	Topics           []string `json:"topics,omitempty"`
 	BootstrapServers string   `json:"bootstrap_servers,omitempty"`
+	Connector        string   `json:"connector,omitempty"`
+	URL              string   `json:"url,omitempty"`
+	// RejectedRows were skipped or kept as dead letters. DroppedFields had no column.
+	RejectedRows  uint64 `json:"rejected_rows,omitempty"`
+	DroppedFields uint64 `json:"dropped_fields,omitempty"`
 }
 
 // SinkList is the output of `holdfast sink list`.
@@ -43,13 +49,22 @@ func SinksOf(list []*holdfastv1.SinkDescription) []Sink {
 			Units: s.GetUnits(), Records: s.GetRecords(), Bytes: s.GetBytes(), NodeID: s.GetNodeId(), NodeName: s.GetNodeName(),
 			Problem: ErrorOf(s.GetProblem()), Border: s.GetBorder(),
 			Newest: s.GetNewest(), Topics: s.GetTopics(), BootstrapServers: s.GetBootstrapServers(),
+			Connector: s.GetConnector(), URL: s.GetUrl(), RejectedRows: s.GetRejectedRows(), DroppedFields: s.GetDroppedFields(),
 		})
 	}
 	return out
 }
 
-// Name returns the sink as operator/subtask.
-func (s *Sink) Name() string { return fmt.Sprintf("%s/%d", s.OperatorUID, s.Subtask) }
+// Gathered reports whether the sink takes the output of all subtasks.
+func (s *Sink) Gathered() bool { return strings.HasSuffix(s.ID, "/all") }
+
+// Name returns the sink as operator/subtask, or as the operator if it is gathered.
+func (s *Sink) Name() string {
+	if s.Gathered() {
+		return s.OperatorUID
+	}
+	return fmt.Sprintf("%s/%d", s.OperatorUID, s.Subtask)
+}
 
 // Asks reports whether the sink is blocked until the user makes a decision.
 func (s *Sink) Asks() bool { return s.Problem != nil && s.Problem.Reason == "SINK_MARKER_LOST" }
@@ -76,6 +91,8 @@ func (s *Sink) Row() []any {
 	problem := "-"
 	if s.Problem != nil {
 		problem = s.Problem.Line()
+	} else if s.RejectedRows+s.DroppedFields > 0 {
+		problem = fmt.Sprintf("rejected rows: %d, dropped fields: %d", s.RejectedRows, s.DroppedFields)
 	}
 	published := "not opened"
 	if s.Opened {
