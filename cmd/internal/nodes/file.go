@@ -25,6 +25,8 @@ type file struct {
 	// AllowedRoots are those of storage.allowed-roots, beside the cluster's own directory
 	// for savepoints.
 	AllowedRoots []string `json:"allowed_roots,omitempty"`
+	// DataRoots are those of connector.allowed-roots.
+	DataRoots []string `json:"data_roots,omitempty"`
 	// Replaced is the context that was the current one before this cluster was.
 	Replaced string `json:"replaced_context,omitempty"`
 	Nodes    []Node `json:"nodes"`
@@ -71,7 +73,7 @@ func (c *Cluster) load() error {
 	for i := range f.Nodes {
 		f.Nodes[i].dir = c.dir
 	}
-	c.nodes, c.tlsDir, c.roots, c.replaced = f.Nodes, f.TLSDir, f.AllowedRoots, f.Replaced
+	c.nodes, c.tlsDir, c.roots, c.dataRoots, c.replaced = f.Nodes, f.TLSDir, f.AllowedRoots, f.DataRoots, f.Replaced
 	return nil
 }
 
@@ -95,7 +97,7 @@ func (f file) check() error {
 
 // save replaces the file in one step, so that a reader sees the old or the new one.
 func (c *Cluster) save() error {
-	f := file{Version: 1, Nodes: c.nodes, TLSDir: c.tlsDir, AllowedRoots: c.roots, Replaced: c.replaced}
+	f := file{Version: 1, Nodes: c.nodes, TLSDir: c.tlsDir, AllowedRoots: c.roots, DataRoots: c.dataRoots, Replaced: c.replaced}
 	if f.TLSDir != "" {
 		f.Version = fileVersion
 	}

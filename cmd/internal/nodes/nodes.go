@@ -37,8 +37,9 @@ type Cluster struct {
 	nodes  []Node
 	tlsDir string
 	// roots are the allowed roots besides SavepointDir.
-	roots    []string
-	replaced string
+	roots     []string
+	dataRoots []string
+	replaced  string
 	// children are those that this process started: it reaps them.
 	children map[string]*procs.Process
 }

@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -37,7 +38,9 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, "level=ERROR msg=\"the disk is full\"")
 		os.Exit(1)
 	case "serve":
-		serve()
+		if !slices.Contains(os.Args, "--help") {
+			serve()
+		}
 	}
 }
 

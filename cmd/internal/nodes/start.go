@@ -61,7 +61,7 @@ func (c *Cluster) launch(binary string, n *Node) error {
 		return err
 	}
 	p, err := procs.Start(procs.Spec{
-		Path: binary, Args: slices.Concat(args, n.webArgs(), c.tlsArgs(n.Name), roots, c.Flags),
+		Path: binary, Args: slices.Concat(args, n.webArgs(), c.tlsArgs(n.Name), roots, c.connectorArgs(binary), c.Flags),
 		Stdout: log, Stderr: log,
 		DieWithParent: c.Bound,
 	})

@@ -4,11 +4,13 @@
 package supervise
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"strconv"
 	"strings"
 	"sync"
@@ -52,6 +54,10 @@ type Config struct {
 	Event func(Event)
 	// ReadyDir is where the processes say that they are ready, for Ready; "": they do not.
 	ReadyDir string
+	// SubmissionID continues an earlier run; "" starts a new one.
+	SubmissionID string
+	// Stdout and Stderr, if set, get a copy of the processes' output files.
+	Stdout, Stderr io.Writer
 }
 
 // steady is how long a process must live for its failure not to count as one
@@ -115,7 +121,7 @@ type Supervisor struct {
 // New makes a supervisor with a fresh submission id; nothing runs yet.
 func New(cfg Config) *Supervisor {
 	return &Supervisor{
-		cfg: cfg, submissionID: randomID(),
+		cfg: cfg, submissionID: cmp.Or(cfg.SubmissionID, randomID()),
 		running: map[int]Process{}, handles: map[int]*procs.Process{},
 	}
 }
@@ -213,6 +219,7 @@ func (s *Supervisor) one(slot int) (procs.Exit, error) {
 		return procs.Exit{}, err
 	}
 	s.event(Event{Kind: Started, Process: p})
+	s.echo(p, handle.Done())
 	<-handle.Done()
 	s.mu.Lock()
 	delete(s.running, slot)

@@ -36,9 +36,9 @@ func tlsDirFlag(cmd *cobra.Command, dir *string) {
 
 // startFlags are those of `cluster start`.
 type startFlags struct {
-	dir, tlsDir     string
-	count, basePort int
-	roots           []string
+	dir, tlsDir      string
+	count, basePort  int
+	roots, dataRoots []string
 	// chosen says that dir was not given.
 	chosen bool
 }
@@ -60,7 +60,8 @@ json shows these ports for all nodes.
 Savepoints may be written below DIR/savepoints, which is where ` + "`holdfast savepoint`" + ` and
 ` + "`holdfast stop`" + ` put them by default. --allowed-root allows another directory, and so does
 storage.allowed-roots in the environment or the configuration file. A directory stays allowed
-at later starts.
+at later starts. Jobs may read and write files below ./data, if that directory exists, and
+below each --data-root.
 
 With --tls-dir, all ports use TLS. The directory must contain ca.crt, client.crt and
 client.key, and a certificate and key for each node, such as n1.crt and n1.key.
@@ -75,6 +76,7 @@ program, then in PATH.`,
 	cmd.Flags().IntVar(&f.count, "nodes", 3, "number of nodes")
 	cmd.Flags().IntVar(&f.basePort, "base-port", 0, "first client port; 0 chooses free ports")
 	cmd.Flags().StringArrayVar(&f.roots, "allowed-root", nil, "path or URL of a `directory` below which checkpoints and savepoints may be written; may be repeated")
+	core.DataRootFlag(cmd, &f.dataRoots)
 	cmd.RunE = a.Do(func(ctx context.Context, _ []string) (err error) {
 		if f.dir == "" {
 			if f.dir, err = core.StartDir(); err != nil {
@@ -98,6 +100,10 @@ func (a *Commands) startCluster(ctx context.Context, f startFlags) error {
 		if _, there := nodes.Open(f.dir); there == nil && f.chosen && exit.CodeOf(err) == exit.Usage {
 			return exit.Errorf(exit.Usage, "%w; `holdfast cluster start --dir DIR` starts another cluster", err)
 		}
+		return err
+	}
+	_ = core.AllowData(c, "data") // it may be missing, or hold the cluster itself
+	if err := core.AllowData(c, f.dataRoots...); err != nil {
 		return err
 	}
 	started, added, err := a.launch(c, f.roots)

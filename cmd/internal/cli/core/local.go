@@ -129,7 +129,7 @@ func AllowRoots(c *nodes.Cluster, given []string) (added []string, err error) {
 		roots = r.Config.AllowedRoots()
 	}
 	for _, g := range given {
-		url, err := rootURL(g)
+		url, err := rootURL("--allowed-root", g)
 		if err != nil {
 			return nil, err
 		}
@@ -141,8 +141,33 @@ func AllowRoots(c *nodes.Cluster, given []string) (added []string, err error) {
 	return c.Allow(roots...)
 }
 
+// DataRootFlag adds --data-root to a command that starts nodes.
+func DataRootFlag(cmd *cobra.Command, roots *[]string) {
+	cmd.Flags().StringArrayVar(roots, "data-root", nil, "path or URL of another `directory` in which jobs may read and write files; may be repeated")
+}
+
+// AllowData lets a cluster's jobs use the files below the given paths and URLs, also at later starts.
+func AllowData(c *nodes.Cluster, given ...string) error {
+	for _, g := range given {
+		url, err := rootURL("--data-root", g)
+		if err != nil {
+			return err
+		}
+		urls := []string{url}
+		if path, local := strings.CutPrefix(url, "file://"); local { // languages differ in whether their working directory has links resolved
+			if resolved, err := filepath.EvalSymlinks(path); err == nil {
+				urls = append(urls, "file://"+resolved)
+			}
+		}
+		if err := c.AllowData(urls...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // rootURL takes a URL, or the path of a directory that is there.
-func rootURL(given string) (string, error) {
+func rootURL(flag, given string) (string, error) {
 	path, isFile := strings.CutPrefix(given, "file://")
 	if !isFile && strings.Contains(given, "://") {
 		return given, nil
@@ -152,7 +177,7 @@ func rootURL(given string) (string, error) {
 		return "", err
 	}
 	if info, err := os.Stat(path); err != nil || !info.IsDir() {
-		return "", exit.Errorf(exit.Usage, "--allowed-root %s is not a directory; create it first", given)
+		return "", exit.Errorf(exit.Usage, "%s %s is not a directory; create it first", flag, given)
 	}
 	return "file://" + path, nil
 }

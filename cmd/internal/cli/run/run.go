@@ -31,6 +31,8 @@ type runFlags struct {
 	minDelay, maxDelay           time.Duration
 	restore                      restoreFlags
 	release                      releaseFlags
+	local                        bool
+	dataRoots                    []string
 }
 
 // Run returns `holdfast run`.
@@ -44,6 +46,11 @@ running, the program joins it, or takes it over if the program is a new version.
 continues from the job's state unless --fresh is given. It is refused if it lacks some of the
 job's states, unless --allow-drop names them. A job that has ended is continued in the same
 way while its state is kept.
+
+With --local no cluster is needed. The command starts a private node, prints the program's
+output, and stops the node when it ends. The job may use the files below the current directory.
+Its state is kept in .holdfast there, so the same command continues after a kill; --fresh
+deletes that state.
 
 With --from-savepoint the job starts from that savepoint or retained checkpoint, whatever
 state backend it had. State that the program no longer has is refused unless
@@ -65,7 +72,7 @@ The command gives up if the program fails five times in a row before it has subm
 process that exits with code 78 (EX_CONFIG) reports that the program cannot run as it is: the
 command then stops all processes and exits with code 5. Otherwise the exit code is 0 if the
 job FINISHED and 1 if it FAILED or was CANCELED.`,
-		Example: "  holdfast run -- ./my-program --topic input-topic\n  holdfast run -p 2 --standby 1 --job counts -- python3 counts.py\n" +
+		Example: "  holdfast run --local -- python3 job.py\n  holdfast run -- ./my-program --topic input-topic\n  holdfast run -p 2 --standby 1 --job counts -- python3 counts.py\n" +
 			"  holdfast run -s s3://bucket/savepoints/savepoint-0a1b2c-0123456789ab -n -- ./my-program   # holdfast stop wrote it\n" +
 			"  holdfast run -s s3://bucket/savepoints/savepoint-0a1b2c-0123456789ab --take-over -- ./my-program   # its cluster is lost",
 	}
@@ -81,10 +88,17 @@ job FINISHED and 1 if it FAILED or was CANCELED.`,
 	flags.DurationVar(&f.minDelay, "restart-delay", runMinDelay, "delay before a restart; it doubles while failures follow each other quickly")
 	flags.DurationVar(&f.maxDelay, "restart-max-delay", runMaxDelay, "longest pause")
 	flags.IntVar(&f.giveUp, "restart-attempts", 0, "give up after a process has exited this many `times` in a row, each within 10 s of its start; 0: no limit")
+	flags.BoolVar(&f.local, "local", false, "run the job on a private node, without a cluster")
+	core.DataRootFlag(cmd, &f.dataRoots)
 	f.restore.register(cmd)
 	f.release.register(cmd)
 	core.CompleteFlag(cmd, "restart", core.FixedWords("on-failure", "never"))
-	cmd.RunE = a.Do(func(ctx context.Context, args []string) error { return a.run(ctx, f, args) })
+	cmd.RunE = a.Do(func(ctx context.Context, args []string) error {
+		if f.local && !flags.Changed("log-dir") {
+			f.logDir = filepath.Join(localDir(f.job), "logs")
+		}
+		return a.run(ctx, f, args)
+	})
 	return cmd
 }
 
@@ -121,6 +135,8 @@ func (f *runFlags) check() error {
 	switch {
 	case f.parallelism < 1 && f.parallelism != autoParallelism:
 		return exit.Errorf(exit.Usage, "-p must be at least 1, or auto, got %d", f.parallelism)
+	case len(f.dataRoots) > 0 && !f.local:
+		return exit.Errorf(exit.Usage, "--data-root needs --local; on a cluster, set connector.allowed-roots on the nodes")
 	case f.standby < 0:
 		return exit.Errorf(exit.Usage, "--standby must be 0 or more, got %d", f.standby)
 	case f.restart != "on-failure" && f.restart != "never":
@@ -142,6 +158,15 @@ func (a *Commands) run(ctx context.Context, f runFlags, args []string) error {
 	if err != nil {
 		return exit.Errorf(exit.Usage, "%w", err)
 	}
+	base := supervise.Config{Path: program, Args: args[1:]}
+	if f.local {
+		return a.runLocal(ctx, f, args[0], base)
+	}
+	return a.supervise(ctx, f, args[0], base)
+}
+
+// supervise completes the configuration of a program's processes, and runs them on the command's cluster.
+func (a *Commands) supervise(ctx context.Context, f runFlags, name string, base supervise.Config) error {
 	c, t, err := a.Open()
 	if err != nil {
 		return err
@@ -151,7 +176,7 @@ func (a *Commands) run(ctx context.Context, f runFlags, args []string) error {
 	if err := r.lookBefore(ctx); err != nil {
 		return err
 	}
-	logs, err := logNames(f, args[0])
+	logs, err := logNames(f, name)
 	if err != nil {
 		return err
 	}
@@ -160,8 +185,9 @@ func (a *Commands) run(ctx context.Context, f runFlags, args []string) error {
 		return err
 	}
 	r.supervisor = supervise.New(supervise.Config{
-		Path: program, Args: args[1:], Processes: max(f.parallelism, 1) + f.standby, Addresses: t.Addresses, ReadyDir: ready,
-		Env:         slices.Concat(a.TLSFlags.ProgramTLS(t), f.restore.environment(), f.release.environment()),
+		Path: base.Path, Args: base.Args, SubmissionID: base.SubmissionID, Stdout: base.Stdout, Stderr: base.Stderr,
+		Processes: max(f.parallelism, 1) + f.standby, Addresses: t.Addresses, ReadyDir: ready,
+		Env:         slices.Concat(base.Env, a.TLSFlags.ProgramTLS(t), f.restore.environment(), f.release.environment()),
 		Parallelism: max(f.parallelism, 0), JobName: f.job, Logs: logs,
 		Restart: f.restart == "on-failure", MinDelay: f.minDelay, MaxDelay: f.maxDelay, GiveUp: f.giveUp,
 		Grace: runGrace, Report: r.report, Event: r.event, Over: r.over,
@@ -171,7 +197,7 @@ func (a *Commands) run(ctx context.Context, f runFlags, args []string) error {
 		return err
 	}
 	defer closeProbe()
-	r.journal = openJournal(r.supervisor.SubmissionID(), args[0], f.job)
+	r.journal = openJournal(r.supervisor.SubmissionID(), name, f.job)
 	return r.run(ctx)
 }
 

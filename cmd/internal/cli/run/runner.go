@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -153,12 +154,18 @@ func (r *runner) look(ctx context.Context) bool {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.jobID, r.last, r.ended = id, job, jobs.Ended(job.GetSummary().GetStatus())
+	r.jobID, r.last, r.ended = id, job, jobs.Ended(job.GetSummary().GetStatus()) && !stillWriting(job)
 	if r.journal != nil {
 		_ = r.journal.Job(id, job.GetSummary().GetName()) // `holdfast logs` then knows the run by its processes
 	}
 	r.warn(job)
 	return r.ended
+}
+
+// stillWriting reports whether a finished job has output that its program waits for, which is all but Kafka's.
+func stillWriting(job *holdfastv1.JobDescription) bool {
+	return job.GetSummary().GetStatus() == holdfastv1.JobStatus_JOB_STATUS_FINISHED &&
+		slices.ContainsFunc(view.SinksOf(job.GetSinks()), func(s view.Sink) bool { return s.Units > 0 && s.Gathered() })
 }
 
 // superseded reports whether the record is that of a generation that another one replaced: the

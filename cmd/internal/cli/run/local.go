@@ -1,0 +1,187 @@
+package run
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
+	"github.com/holdfast-io/holdfast/cmd/internal/connect"
+	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
+	"github.com/holdfast-io/holdfast/cmd/internal/nodes"
+	"github.com/holdfast-io/holdfast/cmd/internal/procs"
+	"github.com/holdfast-io/holdfast/cmd/internal/render"
+	"github.com/holdfast-io/holdfast/cmd/internal/supervise"
+	"github.com/holdfast-io/holdfast/internal/config"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+const (
+	// localRoot begins with a dot, which keeps the files of private nodes out of the reach of jobs.
+	localRoot = ".holdfast"
+	// startLimit is how long a private node may take to serve.
+	startLimit = time.Minute
+)
+
+// localDir returns the directory of the private node for a value of --job.
+func localDir(job string) string {
+	return filepath.Join(localRoot, strings.TrimSuffix("local-"+regexp.MustCompile(`[^\w.-]`).ReplaceAllString(job, "_"), "-"))
+}
+
+// runLocal runs a program on a private node.
+func (a *Commands) runLocal(ctx context.Context, f runFlags, name string, base supervise.Config) error {
+	if a.Addresses != "" {
+		return exit.Errorf(exit.Usage, "--local starts its own node, so it cannot be combined with --address")
+	}
+	dir := localDir(f.job)
+	lock, err := lockLocal(dir)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	c, err := a.startLocal(ctx, dir, f)
+	if c != nil {
+		defer func() { _, _ = c.Stop(true) }() // the node dies with this process in any case, and has everything on disk
+	}
+	if err != nil {
+		return err
+	}
+	f.release.fresh = false // the state is gone, and a process that restarts must not drop the new one
+	unfinished := filepath.Join(dir, "submission")
+	if base.SubmissionID, err = submissionOf(unfinished); err != nil {
+		return err
+	}
+	if base.Env = localDefaults(c); a.Format != render.FormatJSON {
+		base.Stdout, base.Stderr = a.Stdout, a.Stderr
+	}
+	err = a.supervise(ctx, f, name, base)
+	if a.settled(ctx, err == nil) {
+		return errors.Join(err, os.Remove(unfinished))
+	}
+	a.Note("%s has an unfinished job: the same command continues it, and --fresh starts from scratch. For other commands, start its node with `holdfast cluster start --dir %[1]s`", dir)
+	return cmp.Or(err, ctx.Err(), error(exit.Errorf(exit.Failure, "a sink has not written all of its output")))
+}
+
+// lockLocal keeps a second run from using the same node.
+func lockLocal(dir string) (*os.File, error) {
+	if err := cmp.Or(os.MkdirAll(localRoot, 0o700), os.WriteFile(filepath.Join(localRoot, ".gitignore"), []byte("*\n"), 0o644)); err != nil {
+		return nil, err
+	}
+	lock, err := os.Create(dir + ".lock")
+	if err == nil && syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil {
+		_ = lock.Close() // it is empty
+		return nil, exit.Errorf(exit.Refused, "another `holdfast run --local` is using %s; give this job a node of its own with --job NAME", dir)
+	}
+	return lock, err
+}
+
+// startLocal starts the private node, and directs later calls to it.
+func (a *Commands) startLocal(ctx context.Context, dir string, f runFlags) (*nodes.Cluster, error) {
+	binary, err := procs.Find("holdfastd", "HOLDFASTD")
+	if err != nil {
+		return nil, err
+	}
+	c, err := layOutLocal(dir, f)
+	if err != nil {
+		return nil, err
+	}
+	c.Bound = true
+	if _, err = c.Start(binary); err == nil {
+		err = c.WaitServing(ctx, startLimit)
+	}
+	if err != nil {
+		return c, err
+	}
+	_, console := c.URLs(c.Nodes()[0])
+	a.Note("a private node runs at %s; its console is %s", c.Addresses()[0], console)
+	_, err = a.OpenLocal(dir)
+	return c, err
+}
+
+// layOutLocal creates or opens the directory of a private node, which is not running afterwards.
+func layOutLocal(dir string, f runFlags) (c *nodes.Cluster, err error) {
+	if earlier, missing := nodes.Open(dir); missing == nil {
+		if _, err = earlier.Stop(true); err == nil && f.release.fresh {
+			err = os.RemoveAll(dir)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	if c, err = nodes.Create(dir, 1, 0, ""); err != nil {
+		return nil, err
+	}
+	if err := os.MkdirAll(checkpointDir(c), 0o755); err != nil {
+		return nil, err
+	}
+	if _, err := core.AllowRoots(c, []string{checkpointDir(c)}); err != nil {
+		return nil, err
+	}
+	return c, core.AllowData(c, append([]string{"."}, f.dataRoots...)...)
+}
+
+func checkpointDir(c *nodes.Cluster) string { return filepath.Join(c.Dir(), "checkpoints") }
+
+// localDefaults returns the variables that let a job of any size survive its node, for the keys that the user has not set.
+func localDefaults(c *nodes.Cluster) (env []string) {
+	given := config.Load(config.Sources{File: os.Getenv(config.FileVariable), Environ: os.Environ()})
+	for key, value := range map[string]string{
+		"execution.checkpointing.dir": "file://" + checkpointDir(c), "execution.checkpointing.interval": "1 s", "state.backend.type": "filesystem",
+	} {
+		if !given.IsSet(key) {
+			env = append(env, "HOLDFAST_"+strings.ToUpper(strings.ReplaceAll(key, ".", "_"))+"="+value)
+		}
+	}
+	return env
+}
+
+// submissionOf returns the id that an unfinished run has left in a file, or else writes a new one there. With the same id, a program finds its
+// job even if that job finished just before the kill.
+func submissionOf(file string) (string, error) {
+	if id, err := os.ReadFile(file); err == nil && len(id) > 0 {
+		return string(id), nil
+	}
+	id := rand.Text()
+	return id, os.WriteFile(file, []byte(id), 0o644)
+}
+
+// settled reports whether the private node has nothing left to do for the run. After a success it waits for the output of ended jobs, which a
+// program leaves to the node if it goes to Kafka. After a failure, a job that has not ended is unfinished too.
+func (a *Commands) settled(ctx context.Context, succeeded bool) bool {
+	c, _, err := a.Open()
+	if err != nil {
+		return false
+	}
+	defer c.Close()
+	list, err := jobs.List(ctx, c)
+	return err == nil && !slices.ContainsFunc(list, func(j *holdfastv1.JobSummary) bool {
+		if !jobs.Ended(j.GetStatus()) {
+			return !succeeded
+		}
+		return !awaitPublished(ctx, c, j.GetJobId())
+	})
+}
+
+// awaitPublished waits until a job's output is published or a sink has a problem, and reports whether it is published.
+func awaitPublished(ctx context.Context, c *connect.Cluster, id string) bool {
+	for {
+		job, err := jobs.Describe(ctx, c, id)
+		sinks := view.SinksOf(job.GetSinks())
+		if view.UnpublishedUnits(sinks) == 0 {
+			return err == nil
+		}
+		if slices.ContainsFunc(sinks, func(s view.Sink) bool { return s.Problem != nil }) || jobs.Pause(ctx, jobPoll) != nil {
+			return false
+		}
+	}
+}
