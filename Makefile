@@ -415,10 +415,10 @@ proto-breaking: $(TOOLS)/buf ## compatible with the last release, or with main (
 	scripts/proto.sh breaking
 
 .PHONY: docs
-docs: ## write the reference pages of the configuration and of the metrics anew, and the dashboard
+docs: ## write the reference pages of the configuration, the metrics and the connectors, and the dashboard
 	go generate ./internal/config
-	go test ./stateserver/daemon -run Metrics_PageIsTheRegistry -count=1 -update
 	go test ./internal/rows/fileformat -run Page_HasEveryProperty -count=1 -update
+	go test ./stateserver/daemon -run _PageIsThe -count=1 -update
 	go generate ./internal/dashboard
 
 .PHONY: fmt

@@ -225,3 +225,23 @@ func TestAudit_HasChangesAndRefusedOnes(t *testing.T) {
 		}
 	}
 }
+
+func TestPlaces_AreForTheJobsThatRulesName(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 1, func(harness.Node, *daemon.Config) {})
+	root := "file://" + r.FilesDir()
+	writing := func(job, dir string) *holdfastv1.SubmitRequest {
+		request := withSink(job, "")
+		k := request.Spec.Operators[len(request.Spec.Operators)-1].Sink
+		k.Connector, k.Topics, k.Properties = "filesystem", []string{root + dir}, map[string]string{"format": "json"}
+		return request
+	}
+	r.setRules(&holdfastv1.Rules{Places: []*holdfastv1.PlaceGrant{{Place: root + "/shop/*", Write: true, Jobs: "orders*"}, {Place: "*", Jobs: "*"}}})
+	r.admin().must(t, submit, writing("orders", "/shop"))
+	r.admin().refused(t, codes.PermissionDenied, "holdfast rules grant --write", submit, writing("payments", "/shop"))
+	r.admin().refused(t, codes.PermissionDenied, "may not write", submit, writing("orders-2", "/shopping"))
+	r.admin().refused(t, codes.InvalidArgument, `".."`, submit, writing("orders-2", "/shop/../bank"))
+	r.admin().refused(t, codes.PermissionDenied, "may not write", "JobService.RedirectSink", &holdfastv1.RedirectSinkRequest{
+		Job: "orders", SinkId: r.MustDescribe("orders").Sinks[0].Id, Topics: map[string]string{root + "/shop": root + "/bank"},
+	})
+}

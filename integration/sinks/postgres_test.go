@@ -1,0 +1,86 @@
+package sinks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	holdfast "github.com/holdfast-io/holdfast/clients/go"
+	"github.com/holdfast-io/holdfast/clients/go/postgres"
+	"github.com/holdfast-io/holdfast/internal/require"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/postgrestest"
+)
+
+func into(db *postgrestest.Server) func(*holdfast.DataStream[row]) {
+	return func(rows *holdfast.DataStream[row]) {
+		holdfast.SinkTo(rows, "out", postgres.NewSink(db.URL(), "numbers").With("username", "postgres"), holdfast.ToRow[row])
+	}
+}
+
+// K5 to K8: output piles up in packs while the database is away, moves to another parallelism in a savepoint, and has a bad row.
+func TestPostgres_OutageSavepointAndRejectedRow(t *testing.T) {
+	r, db := newRig(t, 1), postgrestest.Start(t)
+	db.Query(t, "CREATE TABLE numbers (n bigint)")
+	first := r.start(t.Context(), 2, into(db))
+	r.awaitSink("rows in the table", func(*holdfastv1.SinkDescription) bool { return len(db.Query(t, "TABLE numbers")) > 0 })
+	bad := fmt.Sprint(2*r.available.Load() + 30)
+	db.Query(t, "ALTER TABLE numbers ADD CHECK (n <> "+bad+")")
+	db.Kill()
+	r.awaitSink("many waiting checkpoints", func(s *holdfastv1.SinkDescription) bool { return s.Units > 150 && s.Records > 100 })
+	if packs, _ := filepath.Glob(strings.TrimPrefix(r.CheckpointDir("checkpoints"), "file://") + "/*/shared/*-pack-*"); len(packs) == 0 {
+		t.Fatal("no output was packed")
+	}
+	savepoint := r.StopWithSavepoint(job, r.CheckpointDir("savepoints"), false)
+	if problems, _, err := r.VerifySnapshot(0, savepoint); err != nil || len(problems) > 0 {
+		t.Fatalf("the savepoint is not whole: %v, %v", problems, err)
+	}
+
+	t.Setenv("HOLDFAST_EXECUTION_STATE_RECOVERY_PATH", savepoint)
+	t.Setenv("HOLDFAST_SUBMISSION_ID", "second")
+	second := r.start(t.Context(), 3, into(db))
+	r.awaitSink("the old sink to be taken over", func(s *holdfastv1.SinkDescription) bool { return s.Border > 0 })
+	require.NoError(t, first())
+	db.Restart()
+	var record string
+	r.awaitSink("the bad row", func(s *holdfastv1.SinkDescription) bool {
+		record = s.Problem.GetMetadata()["record"]
+		return record != ""
+	})
+	if got := r.CommandLine().Must("sink", "show", job, "out", "--record", record); !strings.Contains(got, `{"n":`+bad+"}") {
+		t.Errorf("sink show printed %q, want the row %s", got, bad)
+	}
+	r.CommandLine().Must("sink", "discard", job, "out", "--record", record)
+	r.complete.Store(true)
+	require.NoError(t, second())
+	r.expect(append(db.Query(t, "TABLE numbers"), bad))
+}
+
+// A program that starts again after its job has finished does not read its input a second time while the output waits.
+func TestPostgres_FinishedJobIsJoined(t *testing.T) {
+	r, db := newRig(t, 1), postgrestest.Start(t)
+	if err := r.start(t.Context(), 1, into(db))(); !strings.Contains(fmt.Sprint(err), `has no table "numbers"`) {
+		t.Fatalf("without a table: got %v, want a refusal", err)
+	}
+	db.Query(t, "CREATE TABLE numbers (other bigint); CREATE TABLE spare (n bigint)")
+	r.available.Store(50)
+	r.complete.Store(true)
+	ctx, kill := context.WithCancel(t.Context())
+	r.start(ctx, 1, into(db))
+	id := r.WaitStatus(job, holdfastv1.JobStatus_JOB_STATUS_FINISHED).Summary.JobId
+	kill()
+	if err := r.start(t.Context(), 1, into(db))(); !strings.Contains(fmt.Sprint(err), "do not fit") || r.MustDescribe(job).Summary.JobId != id {
+		t.Fatalf("the second start ended with %v, want the problem of the first job's sink", err)
+	}
+	r.CommandLine().Must("sink", "redirect", job, "out", "--table", "spare")
+	r.Until("the rows", func() error {
+		if len(db.Query(t, "TABLE spare")) < 100 {
+			return errors.New("some are missing")
+		}
+		return nil
+	})
+	r.expect(db.Query(t, "TABLE spare"))
+}

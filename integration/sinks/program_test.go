@@ -1,0 +1,65 @@
+package sinks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+
+	holdfast "github.com/holdfast-io/holdfast/clients/go"
+	"github.com/holdfast-io/holdfast/internal/require"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// K17: through failures of the function, of a node and of the program, a batch always has the same values, and the position removes repeats.
+func TestCommitted_BatchesKeepTheirIDs(t *testing.T) {
+	r := newRig(t, 3)
+	var mu sync.Mutex
+	var stored []string
+	seen, position := map[string][]row{}, map[string]uint64{}
+	write := func(rows *holdfast.DataStream[row]) {
+		holdfast.SinkCommitted(rows, "out", func(_ context.Context, b holdfast.Committed[row]) error {
+			mu.Lock()
+			defer mu.Unlock()
+			before, again := seen[b.ID]
+			if seen[b.ID] = slices.Clone(b.Values); again && !slices.Equal(before, b.Values) {
+				t.Errorf("K17: the batch %s had %v, and now has %v", b.ID, before, b.Values)
+			}
+			if !again && len(seen)%5 == 1 {
+				return errors.New("the service is busy")
+			}
+			if b.Position > position[b.Sink] {
+				for _, x := range b.Values {
+					stored = append(stored, fmt.Sprint(x.N))
+				}
+				position[b.Sink] = b.Position
+			}
+			return nil
+		})
+	}
+	progress := func() {
+		want := 2*int(r.available.Load()) + 20
+		r.awaitSink("more batches", func(*holdfastv1.SinkDescription) bool {
+			mu.Lock()
+			defer mu.Unlock()
+			return len(stored) > want
+		})
+	}
+	ctx, kill := context.WithCancel(t.Context())
+	defer kill()
+	first := r.start(ctx, 2, write)
+	progress()
+	r.Kill(r.NodeIndex(r.MustDescribe(job).Sinks[0].NodeId))
+	progress()
+	kill()
+	_ = first() // it was cancelled
+	second := r.start(t.Context(), 1, write)
+	progress()
+	r.complete.Store(true)
+	require.NoError(t, second())
+	mu.Lock()
+	defer mu.Unlock()
+	r.expect(stored)
+}

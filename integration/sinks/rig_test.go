@@ -1,0 +1,95 @@
+// Package sinks tests the sinks for PostgreSQL, files and functions, with Go programs and nodes in the test's process.
+package sinks
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	holdfast "github.com/holdfast-io/holdfast/clients/go"
+	"github.com/holdfast-io/holdfast/integration/harness"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/daemon"
+)
+
+func TestMain(m *testing.M) { os.Exit(harness.Run(m)) }
+
+const job = "job"
+
+type rig struct {
+	*harness.Cluster
+	t *testing.T
+	// available is how many rows each of the source's two splits has so far, and complete says that no more will come.
+	available atomic.Int64
+	complete  atomic.Bool
+}
+
+func newRig(t *testing.T, nodes int) *rig {
+	return &rig{t: t, Cluster: harness.InProcess(t, harness.Options{Size: nodes, KeepState: time.Hour, Tune: func(_ harness.Node, cfg *daemon.Config) {
+		cfg.Connector.AllowNoLogin = true
+	}})}
+}
+
+// row number n has the event time n minutes.
+type row struct {
+	N int64 `json:"n"`
+}
+
+// start runs a program that gives the rows 0, 1, ... to a sink, and returns a function that waits for its end.
+func (r *rig) start(ctx context.Context, parallelism int, write func(*holdfast.DataStream[row])) (wait func() error) {
+	env := holdfast.GetExecutionEnvironment(holdfast.WithAddresses(r.Addresses()...), holdfast.WithLogger(slog.New(slog.NewTextHandler(r.t.Output(), nil))))
+	env.SetParallelism(parallelism)
+	env.EnableCheckpointing(10 * time.Millisecond)
+	env.SetCheckpointStorage(r.CheckpointDir("checkpoints"))
+	write(holdfast.FromCursorSource(env, "rows", holdfast.CursorSource[row]{
+		Splits: func(context.Context) ([]string, error) { return []string{"0", "1"}, nil }, Read: r.read,
+	}))
+	ctx, cancel := context.WithTimeout(ctx, 5*harness.Patience())
+	wait = sync.OnceValue(func() error { defer cancel(); return env.Execute(ctx, job) })
+	go wait() //nolint:errcheck // the test calls it again for the error
+	r.t.Cleanup(func() { _ = wait() })
+	return wait
+}
+
+func (r *rig) read(_ context.Context, split, cursor string, _ int) (page holdfast.Page[row], _ error) {
+	next, _ := strconv.ParseInt(cursor, 10, 64)
+	for page.End = r.complete.Load(); next < r.available.Load(); next++ {
+		page.Values = append(page.Values, row{2*next + int64(split[0]-'0')})
+	}
+	page.Cursor = fmt.Sprint(next)
+	return page, nil
+}
+
+// awaitSink waits for a condition on the job's first sink, while more rows arrive.
+func (r *rig) awaitSink(what string, ok func(*holdfastv1.SinkDescription) bool) {
+	r.t.Helper()
+	r.WaitJob(job, what, func(d *holdfastv1.JobDescription) error {
+		if !r.complete.Load() {
+			r.available.Add(3)
+		}
+		if len(d.Sinks) == 0 || !ok(d.Sinks[0]) {
+			return fmt.Errorf("the sinks are %v", d.Sinks)
+		}
+		return nil
+	})
+}
+
+// expect checks that got has the number of each row once.
+func (r *rig) expect(got []string) {
+	r.t.Helper()
+	var want []string
+	for n := range 2 * r.available.Load() {
+		want = append(want, fmt.Sprint(n))
+	}
+	slices.Sort(want)
+	if slices.Sort(got); !slices.Equal(got, want) {
+		r.t.Errorf("got %d rows, of which %d are distinct; want each of %d once", len(got), len(slices.Compact(got)), len(want))
+	}
+}
