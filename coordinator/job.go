@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -56,7 +55,9 @@ func (m *Machine) applySubmit(index uint64, c *internalv1.SubmitJob) *internalv1
 		m.follow(j, last)
 	}
 	if from != nil {
+		misfits := withoutTopic(from)
 		m.continueFrom(j, from, restore)
+		correctSinks(j, misfits, Gathered)
 	} else {
 		m.takeOverSinks(j, restore)
 		j.WithoutGroups = restore == nil && m.withoutGroups(c, spec, last)
@@ -150,13 +151,13 @@ func (m *Machine) judgeName(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec) *
 		switch {
 		case !Ended(old.Status) && m.Has(feature.TakeOver):
 			return m.judgeVersion(c, spec, old)
-		case !Ended(old.Status) && proto.Equal(old.Spec, spec):
+		case !Ended(old.Status) && proto.Equal(old.Spec, spec), m.rejoinsFinished(c, spec, old):
 			return &internalv1.CommandResult{JobId: old.JobId, Joined: true}
 		case !Ended(old.Status):
 			return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_SPEC_DIFFERS,
 				fmt.Sprintf("a job %q runs with another specification, and a new version takes it over only once every node of the cluster has this release (docs/upgrades.md)", spec.Name), "job_id", old.JobId))
 		}
-		return cmp.Or(m.judgeUnwritten(c, spec, old), m.judgeEnded(c, endedName(old), old))
+		return m.judgeEnded(c, endedName(old), old)
 	}
 	if old := m.endedNames.byName[spec.Name]; old != nil {
 		return m.judgeEnded(c, old, nil)

@@ -42,22 +42,11 @@ func (m *Machine) judgeEnded(c *internalv1.SubmitJob, n *internalv1.EndedName, j
 	return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_TERMINATED, why, "job_id", n.JobId, "status", status))
 }
 
-// judgeUnwritten answers a program that starts again after its bounded job has finished, but before it has seen the output written. It joins
-// that job, because a new one would write everything twice. The result is nil if that is not the case.
-func (m *Machine) judgeUnwritten(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, j jobState) *internalv1.CommandResult {
-	if !ranOut(j) || !slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return exactlyOnce(o) && Gathered(o.Sink) }) {
-		return nil
-	}
-	from := c.Restore.GetFrom()
-	waits := outputWaits(j) && !c.Fresh && from.GetJob() == "" && (from.GetPath() == "" || from.Path == j.NamedSavepoint)
-	switch sameRun := c.SubmissionId != "" && c.SubmissionId == j.SubmissionId; {
-	case (waits || sameRun) && m.sameVersion(j, spec, c.Release, false):
-		return &internalv1.CommandResult{JobId: j.JobId, Joined: true}
-	case waits && !c.StandsBy:
-		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_SPEC_DIFFERS, fmt.Sprintf("another version of the job %s has finished, and its output still waits to be written; "+
-			"fix what `holdfast sink list` shows, give the output up with `holdfast sink discard`, or start from scratch with --fresh", Quote(spec.Name)), "job_id", j.JobId))
-	}
-	return nil
+// rejoinsFinished reports whether a submission comes from a process that its run has restarted after the job finished. The process joins that
+// job, because it may still have to deliver output, or wait for it.
+func (m *Machine) rejoinsFinished(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, j jobState) bool {
+	return c.SubmissionId != "" && c.SubmissionId == j.SubmissionId && ranOut(j) && m.sameVersion(j, spec, c.Release, false) &&
+		slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return exactlyOnce(o) && Gathered(o.Sink) })
 }
 
 // isNewer reports whether a submission is of another release than the last job: who has stopped that to deploy a new one starts it.

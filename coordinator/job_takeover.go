@@ -77,7 +77,7 @@ func (m *Machine) takeOver(index uint64, old, next jobState, timeMs int64) *hold
 	} else {
 		m.takeOverSplits(next, old)
 	}
-	correctSinks(next, missing)
+	correctSinks(next, missing, m.publishable)
 	m.settleOrigin(old)
 	if next.Rescales {
 		m.dropState(old) // as soon as next has a checkpoint of its own
@@ -154,14 +154,14 @@ func withoutTopic(j jobState) map[string]bool {
 
 // correctSinks lets output that waits for a topic which is not there go where the new version says. If something was
 // published it stays with its brokers: a person decides about others.
-func correctSinks(j jobState, missing map[string]bool) {
+func correctSinks(j jobState, missing map[string]bool, applies func(*holdfastv1.SinkSpec) bool) {
 	for _, s := range j.Sinks {
 		i := slices.IndexFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return o.Uid == s.OperatorUid })
 		if !IsTakenOver(s) || i < 0 {
 			continue
 		}
 		was, is := sinkSpec(j, s), j.Spec.Operators[i].Sink
-		if is.GetConnector() != was.Connector || len(is.Topics) != len(was.Topics) {
+		if !applies(was) || is.GetConnector() != was.Connector || len(is.Topics) != len(was.Topics) {
 			continue
 		}
 		begun := s.Opened || s.OpenedUnknown || s.Published > 0

@@ -25,7 +25,10 @@ func (m *Machine) applyAssignPublishers(index uint64, c *internalv1.AssignPublis
 		if s == nil || s.Token != t.ExpectedToken || !Publishes(j, s) || n == nil || n.Incarnation != t.Incarnation {
 			continue
 		}
-		s.NodeId, s.Incarnation, s.Token, s.Problem = t.NodeId, t.Incarnation, index, nil
+		s.NodeId, s.Incarnation, s.Token = t.NodeId, t.Incarnation, index
+		if !Gathered(sinkSpec(j, s)) || s.Problem.GetMetadata()[missingTopic] == "" { // a corrected program may come before the publisher's first try
+			s.Problem = nil
+		}
 		s.MaxBacklogBytes = cmp.Or(c.MaxBacklogBytes, s.MaxBacklogBytes)
 		given = true
 	}

@@ -75,6 +75,7 @@ func (g *goldenLog) script() {
 	g.keeping()
 	g.putting()
 	g.taking()
+	g.packing()
 	g.releasing()
 	g.exchanging()
 	g.rescaling()

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/holdfast-io/holdfast/coordinator"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -106,4 +108,38 @@ func (g *goldenLog) taking() {
 	g.must(&internalv1.Command{Command: &internalv1.Command_RecordSink{RecordSink: &internalv1.RecordSink{
 		JobId: "taking", SinkId: "oldest/sink/0", Token: token, TimeMs: goldenTime, What: &internalv1.RecordSink_Published{Published: 30},
 	}}})
+}
+
+// packing is a job with a gathered sink, whose first three units are packed and partly published.
+func (g *goldenLog) packing() {
+	const job, sink = "packing", "packing/sink/all"
+	spec := goldenSpec(job, 10_000)
+	spec.Checkpoint.Directory = "file:///mnt/checkpoints"
+	spec.Operators = append(spec.Operators, &holdfastv1.Operator{
+		Uid: "sink", Parallelism: 1, Inputs: []*holdfastv1.OperatorInput{{OperatorUid: "source", Partitioning: holdfastv1.Partitioning_PARTITIONING_FORWARD}},
+		Sink: &holdfastv1.SinkSpec{Connector: "postgres", Topics: []string{"out"}, DeliveryGuarantee: holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE},
+	})
+	g.must(goldenSubmit(spec, nil))
+	st := g.discover(job, true)
+	token := g.must(&internalv1.Command{Command: &internalv1.Command_AssignPublishers{AssignPublishers: &internalv1.AssignPublishers{
+		JobId: job, TimeMs: goldenTime, MaxBacklogBytes: 1 << 30,
+		Targets: []*internalv1.PublisherTarget{{SinkId: sink, NodeId: strings.Repeat("2", 32), Incarnation: "first of n2"}},
+	}}}).FencingToken
+	for seq := range uint64(4) {
+		n := g.begin(job)
+		g.must(&internalv1.Command{Command: &internalv1.Command_Ready{Ready: &internalv1.Ready{
+			SubtaskId: st.id, FencingToken: st.token, Seq: seq + 1, CheckpointId: n, TimeMs: goldenTime, Positions: []*holdfastv1.Position{{Topic: "in", LeaderEpoch: -1}},
+		}}})
+		g.ackOutput(st, n, 0, true, coordinator.OutputFile(st.token, n, st.id, 1), nil)
+	}
+	units := g.f.machine.Packable(job, sink)
+	pack := proto.CloneOf(units[2])
+	pack.Prev, pack.Records, pack.Pack, pack.Content.GetFile().Path = 0, 9, &holdfastv1.Pack{Units: 3, IndexSize: 10}, coordinator.PackFile(token, 3, "x")
+	for _, r := range []*internalv1.RecordSink{
+		{What: &internalv1.RecordSink_Packed{Packed: pack}},
+		{What: &internalv1.RecordSink_Published{Published: 2}, PublishedSequenceSha256: units[1].SequenceSha256, RejectedRows: 1},
+	} {
+		r.JobId, r.SinkId, r.Token, r.TimeMs = job, sink, token, goldenTime
+		g.must(&internalv1.Command{Command: &internalv1.Command_RecordSink{RecordSink: r}})
+	}
 }

@@ -2,7 +2,6 @@ package sinks
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -15,9 +14,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/postgrestest"
 )
 
-func into(db *postgrestest.Server) func(*holdfast.DataStream[row]) {
+func into(db *postgrestest.Server, table string) func(*holdfast.DataStream[row]) {
 	return func(rows *holdfast.DataStream[row]) {
-		holdfast.SinkTo(rows, "out", postgres.NewSink(db.URL(), "numbers").With("username", "postgres"), holdfast.ToRow[row])
+		holdfast.SinkTo(rows, "out", postgres.NewSink(db.URL(), table).With("username", "postgres"), holdfast.ToRow[row])
 	}
 }
 
@@ -25,7 +24,7 @@ func into(db *postgrestest.Server) func(*holdfast.DataStream[row]) {
 func TestPostgres_OutageSavepointAndRejectedRow(t *testing.T) {
 	r, db := newRig(t, 1), postgrestest.Start(t)
 	db.Query(t, "CREATE TABLE numbers (n bigint)")
-	first := r.start(t.Context(), 2, into(db))
+	first := r.start(t.Context(), 2, into(db, "numbers"))
 	r.awaitSink("rows in the table", func(*holdfastv1.SinkDescription) bool { return len(db.Query(t, "TABLE numbers")) > 0 })
 	bad := fmt.Sprint(2*r.available.Load() + 30)
 	db.Query(t, "ALTER TABLE numbers ADD CHECK (n <> "+bad+")")
@@ -41,7 +40,7 @@ func TestPostgres_OutageSavepointAndRejectedRow(t *testing.T) {
 
 	t.Setenv("HOLDFAST_EXECUTION_STATE_RECOVERY_PATH", savepoint)
 	t.Setenv("HOLDFAST_SUBMISSION_ID", "second")
-	second := r.start(t.Context(), 3, into(db))
+	second := r.start(t.Context(), 3, into(db, "numbers"))
 	r.awaitSink("the old sink to be taken over", func(s *holdfastv1.SinkDescription) bool { return s.Border > 0 })
 	require.NoError(t, first())
 	db.Restart()
@@ -54,33 +53,33 @@ func TestPostgres_OutageSavepointAndRejectedRow(t *testing.T) {
 		t.Errorf("sink show printed %q, want the row %s", got, bad)
 	}
 	r.CommandLine().Must("sink", "discard", job, "out", "--record", record)
+	r.awaitSink("the job's own sink", func(s *holdfastv1.SinkDescription) bool { return s.Border == 0 })
+	db.Query(t, "ALTER TABLE numbers RENAME TO renamed")
+	r.CommandLine().Must("sink", "redirect", job, "out", "--table", "renamed")
+	r.available.Add(5)
 	r.complete.Store(true)
 	require.NoError(t, second())
-	r.expect(append(db.Query(t, "TABLE numbers"), bad))
+	r.expect(append(db.Query(t, "TABLE renamed"), bad))
 }
 
-// A program that starts again after its job has finished does not read its input a second time while the output waits.
-func TestPostgres_FinishedJobIsJoined(t *testing.T) {
+// A process that restarts joins its finished job while the output waits. The next run corrects the sink, and reads nothing again.
+func TestPostgres_FinishedJobWithWaitingOutput(t *testing.T) {
+	t.Setenv("HOLDFAST_SUBMISSION_ID", "first")
 	r, db := newRig(t, 1), postgrestest.Start(t)
-	if err := r.start(t.Context(), 1, into(db))(); !strings.Contains(fmt.Sprint(err), `has no table "numbers"`) {
+	if err := r.start(t.Context(), 1, into(db, "numbers"))(); !strings.Contains(fmt.Sprint(err), `has no table "numbers"`) {
 		t.Fatalf("without a table: got %v, want a refusal", err)
 	}
 	db.Query(t, "CREATE TABLE numbers (other bigint); CREATE TABLE spare (n bigint)")
 	r.available.Store(50)
 	r.complete.Store(true)
 	ctx, kill := context.WithCancel(t.Context())
-	r.start(ctx, 1, into(db))
+	r.start(ctx, 1, into(db, "numbers"))
 	id := r.WaitStatus(job, holdfastv1.JobStatus_JOB_STATUS_FINISHED).Summary.JobId
 	kill()
-	if err := r.start(t.Context(), 1, into(db))(); !strings.Contains(fmt.Sprint(err), "do not fit") || r.MustDescribe(job).Summary.JobId != id {
+	if err := r.start(t.Context(), 1, into(db, "numbers"))(); !strings.Contains(fmt.Sprint(err), "do not fit") || r.MustDescribe(job).Summary.JobId != id {
 		t.Fatalf("the second start ended with %v, want the problem of the first job's sink", err)
 	}
-	r.CommandLine().Must("sink", "redirect", job, "out", "--table", "spare")
-	r.Until("the rows", func() error {
-		if len(db.Query(t, "TABLE spare")) < 100 {
-			return errors.New("some are missing")
-		}
-		return nil
-	})
+	t.Setenv("HOLDFAST_SUBMISSION_ID", "second")
+	require.NoError(t, r.start(t.Context(), 1, into(db, "spare"))())
 	r.expect(db.Query(t, "TABLE spare"))
 }

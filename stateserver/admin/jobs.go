@@ -69,9 +69,6 @@ func (j *jobService) explain(ctx context.Context, c *internalv1.Command, e *hold
 		return e
 	}
 	difference := jobspec.Difference(running.Spec, spec)
-	if difference == "" {
-		return e
-	}
 	return coordinator.Failure(e.Reason, fmt.Sprintf("%s: %s", e.Message, difference),
 		"job_id", id, "difference", difference)
 }

@@ -4,7 +4,6 @@
 package supervise
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -54,8 +53,6 @@ type Config struct {
 	Event func(Event)
 	// ReadyDir is where the processes say that they are ready, for Ready; "": they do not.
 	ReadyDir string
-	// SubmissionID continues an earlier run; "" starts a new one.
-	SubmissionID string
 	// Stdout and Stderr, if set, get a copy of the processes' output files.
 	Stdout, Stderr io.Writer
 }
@@ -121,7 +118,7 @@ type Supervisor struct {
 // New makes a supervisor with a fresh submission id; nothing runs yet.
 func New(cfg Config) *Supervisor {
 	return &Supervisor{
-		cfg: cfg, submissionID: cmp.Or(cfg.SubmissionID, randomID()),
+		cfg: cfg, submissionID: randomID(),
 		running: map[int]Process{}, handles: map[int]*procs.Process{},
 	}
 }

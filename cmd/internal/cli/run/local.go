@@ -3,8 +3,6 @@ package run
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
-	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -57,16 +55,12 @@ func (a *Commands) runLocal(ctx context.Context, f runFlags, name string, base s
 		return err
 	}
 	f.release.fresh = false // the state is gone, and a process that restarts must not drop the new one
-	unfinished := filepath.Join(dir, "submission")
-	if base.SubmissionID, err = submissionOf(unfinished); err != nil {
-		return err
-	}
 	if base.Env = localDefaults(c); a.Format != render.FormatJSON {
 		base.Stdout, base.Stderr = a.Stdout, a.Stderr
 	}
 	err = a.supervise(ctx, f, name, base)
 	if a.settled(ctx, err == nil) {
-		return errors.Join(err, os.Remove(unfinished))
+		return err
 	}
 	a.Note("%s has an unfinished job: the same command continues it, and --fresh starts from scratch. For other commands, start its node with `holdfast cluster start --dir %[1]s`", dir)
 	return cmp.Or(err, ctx.Err(), error(exit.Errorf(exit.Failure, "a sink has not written all of its output")))
@@ -143,16 +137,6 @@ func localDefaults(c *nodes.Cluster) (env []string) {
 		}
 	}
 	return env
-}
-
-// submissionOf returns the id that an unfinished run has left in a file, or else writes a new one there. With the same id, a program finds its
-// job even if that job finished just before the kill.
-func submissionOf(file string) (string, error) {
-	if id, err := os.ReadFile(file); err == nil && len(id) > 0 {
-		return string(id), nil
-	}
-	id := rand.Text()
-	return id, os.WriteFile(file, []byte(id), 0o644)
 }
 
 // settled reports whether the private node has nothing left to do for the run. After a success it waits for the output of ended jobs, which a

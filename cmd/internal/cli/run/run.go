@@ -185,7 +185,7 @@ func (a *Commands) supervise(ctx context.Context, f runFlags, name string, base 
 		return err
 	}
 	r.supervisor = supervise.New(supervise.Config{
-		Path: base.Path, Args: base.Args, SubmissionID: base.SubmissionID, Stdout: base.Stdout, Stderr: base.Stderr,
+		Path: base.Path, Args: base.Args, Stdout: base.Stdout, Stderr: base.Stderr,
 		Processes: max(f.parallelism, 1) + f.standby, Addresses: t.Addresses, ReadyDir: ready,
 		Env:         slices.Concat(base.Env, a.TLSFlags.ProgramTLS(t), f.restore.environment(), f.release.environment()),
 		Parallelism: max(f.parallelism, 0), JobName: f.job, Logs: logs,
