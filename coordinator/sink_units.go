@@ -54,8 +54,9 @@ func (m *Machine) takeOutputs(j jobState, p *holdfastv1.Checkpoint) map[string][
 			continue
 		}
 		ref, ack := m.bySubtask[o.SubtaskId], acks[o.SubtaskId]
-		for i, sink := range sinksOf(j, ref.Vertex) {
-			id, x := sinkIDOf(j, sink, ref.Subtask.Index), o.Outputs[i]
+		sinks := sinksOf(j, ref.Vertex)
+		for i, x := range o.Outputs { // one for each sink, or none if the subtask is absent
+			id := sinkIDOf(j, sinks[i], ref.Subtask.Index)
 			outputs[id] = append(outputs[id], x)
 			ack.OutputRecords += x.Records
 			ack.OutputBytes += x.Content.Size

@@ -212,7 +212,7 @@ func TestOutput_DamageIsNamed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			o := newOutputs(t)
 			url := mustWrite(t, o.savepoint(t, 3), o.memory(t))
-			file := filepath.Join(strings.TrimPrefix(url, "file://"), unitName(worldJob+"/c/1", 6))
+			file := filepath.Join(strings.TrimPrefix(url, "file://"), unitName(worldJob+"/c/1", &holdfastv1.OutputUnit{CheckpointId: 6}, 0))
 			require.NoError(t, damage(file))
 			r, err := Open(t.Context(), o.reg, nil, url)
 			require.NoError(t, err)

@@ -28,7 +28,7 @@ type redirectFlags struct {
 func (a *Commands) sinkRedirectCommand() *cobra.Command {
 	var f redirectFlags
 	cmd := &cobra.Command{
-		Use: "redirect JOB SINK...", Short: "Send the output of a sink to another topic, table, directory or server", Args: core.AtLeast("JOB", "SINK"),
+		Use: "redirect JOB SINK...", Short: "Send the output of a sink to another target", Args: core.AtLeast("JOB", "SINK"),
 		Long: `Output of an exactly-once sink waits for the topic and the brokers that its job named. If
 these never become available, or have moved, name new ones: both the waiting output and all
 later output go there. The program and other sinks of the same operator are not changed.
