@@ -99,6 +99,7 @@ test: needs-test build-bench venv-python venv-formats ## the tests that find mos
 test-quick-integration:
 	scripts/gotest.sh 'scenarios in process' $(INTEGRATION_LIMIT) ./integration -- $(CLUSTER_FLAGS) -run='$(QUICK_INTEGRATION)'
 	scripts/gotest.sh 'files and sources' $(INTEGRATION_LIMIT) ./integration/sources -- $(CLUSTER_FLAGS) -run='^TestFiles_(ASecondRun|DeadLetters|Watched)|^TestK18'
+	scripts/gotest.sh sinks $(INTEGRATION_LIMIT) ./integration/sinks -- $(CLUSTER_FLAGS) -run='^TestPostgres_Outage'
 	scripts/gotest.sh 'oracle of the benchmark' $(UNIT_LIMIT) ./integration/nexmark/go/loop -- $(UNIT_FLAGS)
 
 .PHONY: test-quick-e2e

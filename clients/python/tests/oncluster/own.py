@@ -35,7 +35,9 @@ def test_list_with_timestamps():
     assert collect(keyed.window(hf.TumblingEventTimeWindows.of(10)).count(lambda _, window, n: (window.start, n))) == [(0, 2), (10, 1)]
 
 
-def test_next_process_gets_the_same_batch_of_a_finished_job():
+@pytest.mark.parametrize("submission", ["", "the-same"])
+def test_next_process_gets_the_same_batch_of_a_finished_job(submission, monkeypatch):
+    monkeypatch.setenv("HOLDFAST_SUBMISSION_ID", submission)
     env, name, seen, away = environment(), unique(), [], True
 
     async def deliver(batch):
