@@ -1,0 +1,50 @@
+package main
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/child"
+	"github.com/holdfast-io/holdfast/internal/require"
+)
+
+// The README's first job is killed together with its node. The same command finishes it, and a third run writes nothing more.
+func TestRunLocal_ContinuesAfterAKill(t *testing.T) {
+	dir, holdfast := t.TempDir(), harness.Binary(t, "holdfast")
+	orders := "customer,amount,at\n" + strings.Repeat("ada,0.01,2026-03-02T09:15:00Z\ngrace,0.02,2026-03-03T10:02:00Z\n", 200_000)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "orders.csv"), []byte(orders), 0o644))
+	job := python(t, filepath.Join(harness.ModuleRoot(t), "clients", "python", "examples", "first_job", "job.py"))
+	args := append([]string{"run", "--local", "--", job.Path}, job.Args...)
+	env := append(job.Env, "HOLDFASTD="+harness.Binary(t, "holdfastd"), "HOME="+t.TempDir(), "HOLDFAST_EXECUTION_CHECKPOINTING_INTERVAL=100 ms")
+	glob := func(pattern string) []string { names, _ := filepath.Glob(filepath.Join(dir, pattern)); return names }
+
+	first, err := child.Start(child.Command{Path: holdfast, Args: args, Env: env, Dir: dir, Stdout: os.Stdout, Stderr: os.Stderr})
+	require.NoError(t, err)
+	defer first.Kill()
+	await.Until(t, harness.Patience(), "a checkpoint", func() bool { return len(glob(".holdfast/local/checkpoints/*/chk-*")) > 0 })
+	first.Kill()
+
+	ctx, cancel := context.WithTimeout(t.Context(), 3*harness.Patience())
+	defer cancel()
+	for range 2 {
+		again := exec.CommandContext(ctx, holdfast, args...)
+		again.Dir, again.Env, again.Stdout, again.Stderr = dir, append(os.Environ(), env...), t.Output(), t.Output()
+		require.NoError(t, again.Run())
+		var got []string
+		for _, name := range glob("totals/*.csv") {
+			content, err := os.ReadFile(name)
+			require.NoError(t, err)
+			got = append(got, strings.Fields(string(content))[1:]...)
+		}
+		if want := []string{"2026-03-02,ada,2000.00", "2026-03-03,grace,4000.00"}; !slices.Equal(slices.Sorted(slices.Values(got)), want) {
+			t.Fatalf("the totals are %q, want %q", got, want)
+		}
+	}
+}
