@@ -30,7 +30,7 @@ func summary(j jobState) *holdfastv1.JobSummary {
 	if k := held(j); k != nil && !Ended(j.Status) && j.Spec.Checkpoint.GetIntervalMs() > 0 {
 		units, _, _ := Backlog(k.Units)
 		s.CheckpointsHeld = fmt.Sprintf("no periodic checkpoint begins: the output of %d checkpoints waits in the sink %s", units, k.Id)
-		if k.Problem != nil {
+		if k.Problem != nil && sinkSpec(j, k).GetConnector() != ProgramConnector { // the user's function may quote a value
 			s.CheckpointsHeld += ": " + k.Problem.Message
 		}
 	}

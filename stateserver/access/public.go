@@ -33,7 +33,7 @@ var publicFields = map[protoreflect.Name]string{
 	"Usage":               "subject",
 	"ParallelismOverride": "operator_uid",
 	"Generation":          "job_id release difference",
-	"SinkDescription":     "id operator_uid node_id node_name topics bootstrap_servers problem",
+	"SinkDescription":     "id operator_uid node_id node_name topics bootstrap_servers connector url problem",
 	"SubtaskDescription":  "operator_uid node_id instance_id process_id node_name",
 	"SubtaskFlow":         "held_back_by",
 	"StateSize":           "name",

@@ -68,7 +68,10 @@ func TestRedacted_KeepsAllButKeysAndValues(t *testing.T) {
 		Reason:      failed(holdfastv1.ErrorReason_ERROR_REASON_RECORD_ENDS_ATTEMPTS, secret, map[string]string{"offset": "987", "stack": secret}),
 		Subtasks:    []*holdfastv1.SubtaskDescription{{Flow: &holdfastv1.SubtaskFlow{HeldBackBy: "in-3", HotKeys: []*holdfastv1.HotKey{{Key: []byte(secret)}}, Totals: totals}}},
 		Generations: []*holdfastv1.Generation{{Reason: failed(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED, "generation 1 continues: "+secret, nil)}},
-		Sinks:       []*holdfastv1.SinkDescription{{Problem: failed(holdfastv1.ErrorReason_ERROR_REASON_EXTERNAL, "no broker answers", nil)}},
+		Sinks: []*holdfastv1.SinkDescription{
+			{Problem: failed(holdfastv1.ErrorReason_ERROR_REASON_EXTERNAL, "no broker answers", nil)},
+			{Connector: "program", Problem: failed(holdfastv1.ErrorReason_ERROR_REASON_EXTERNAL, secret, nil)},
+		},
 		Exceptions: []*holdfastv1.ExceptionRecord{
 			{Error: failed(holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST, "its stream ended", map[string]string{"stopped": "true"})},
 			{Error: failed(holdfastv1.ErrorReason_ERROR_REASON_STATE_TOO_LARGE, secret, map[string]string{"key": secret})},

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/access/rules"
 )
@@ -96,6 +97,10 @@ func redact(m protoreflect.Message) {
 	switch m := m.Interface().(type) {
 	case *holdfastv1.Notice:
 		m.Text = m.Kind + ": " + hiddenText
+	case *holdfastv1.SinkDescription:
+		if m.Connector == coordinator.ProgramConnector && m.Problem != nil { // the user's function may quote a value
+			redactError(m.Problem, m)
+		}
 	case *holdfastv1.SubtaskFlow:
 		m.HotKeys = nil // a share without its key would look like that of the empty key
 	}

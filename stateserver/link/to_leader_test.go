@@ -22,6 +22,7 @@ var anyNode = map[string]string{
 	holdfastv1.JobService_ResolveSink_FullMethodName:        "it is decided in the log",
 	holdfastv1.JobService_RedirectSink_FullMethodName:       "it is decided in the log",
 	holdfastv1.JobService_DiscardOutput_FullMethodName:      "it is decided in the log",
+	holdfastv1.JobService_ReadOutput_FullMethodName:         "it waits until the node has applied what is committed",
 	holdfastv1.JobService_Rollback_FullMethodName:           "it is decided in the log",
 	holdfastv1.JobService_Lock_FullMethodName:               "it is decided in the log",
 	holdfastv1.JobService_Seek_FullMethodName:               "it is decided in the log",
