@@ -163,7 +163,7 @@ type S3 struct {
 type Sink struct {
 	SecretsDirectory string          `key:"sink.secrets.directory" derived:"none" about:"Directory of secrets for connectors. A property of an exactly-once sink, of a source on the nodes or of the simple mode names one as ${file:NAME}. Rules say which jobs may use which file; without any, all may use all."`
 	SpoolMaxSize     flinkunits.Size `key:"sink.spool.max-size" default:"64 mb" min:"1 mb" max:"64 gb" about:"Exactly-once output that a subtask may write between checkpoints. It is buffered on the host's disk, in state.directory. At half of this size a checkpoint starts early; at the full size the subtask waits."`
-	BacklogMaxSize   flinkunits.Size `key:"sink.backlog.max-size" default:"10 gb" min:"1 mb" max:"64 tb" about:"Exactly-once output that may wait for its target, for each sink and for each subtask of a Kafka sink. At this size periodic checkpoints pause, and the job then waits. The leader's value applies when it assigns the sink to a node."`
+	BacklogMaxSize   flinkunits.Size `key:"sink.backlog.max-size" default:"10 gb" min:"1 mb" max:"64 tb" about:"Exactly-once output that may wait in one sink. For Kafka, each subtask counts as a sink. At this size periodic checkpoints pause, and the job then waits. The leader's value applies when it assigns the sink to a node."`
 }
 
 // Connector is connector.*: what the sources and sinks of jobs may reach from this node.
