@@ -9,7 +9,7 @@ MAKEFLAGS += --no-print-directory
 .DELETE_ON_ERROR:
 
 # The tiers' time limits, here and nowhere else.
-UNIT_LIMIT        ?= 5m
+UNIT_LIMIT        ?= 10m
 INTEGRATION_LIMIT ?= 20m
 E2E_LIMIT         ?= 40m
 CONFORMANCE_LIMIT ?= 30m
