@@ -229,7 +229,7 @@ func (r *partsReader) Read(p []byte) (n int, err error) {
 		case r.current == nil:
 			r.current, err = r.open(r.parts[0])
 		default:
-			if n, err = r.current.Read(p); err == io.EOF {
+			if n, err = r.current.Read(p); errors.Is(err, io.EOF) {
 				r.parts, err = r.parts[1:], r.Close()
 			}
 		}
