@@ -162,7 +162,12 @@ func SinkTakeOver(t *testing.T, c *harness.Cluster, cfg harness.FlusherConfig, t
 	cfg = old.Config
 	cfg.Slots, cfg.Addresses = 4, nil
 	next := harness.StartFlusher(c, cfg)
-	c.WaitJob(cfg.Job, "the new version", works(2))
+	c.WaitJob(cfg.Job, "the new parallelism", func(d *holdfastv1.JobDescription) error {
+		if len(d.Subtasks) != cfg.Slots {
+			return fmt.Errorf("the job has %d subtasks", len(d.Subtasks))
+		}
+		return works(1)(d) // a rescale keeps the number of the generation
+	})
 	old.Close()
 	away(false)
 	waitOwnSinks(c, next)
