@@ -22,7 +22,7 @@ const (
 // avroOf returns the message of {"n": n} in either schema, for n below 64.
 func avroOf(id, n byte) string { return string([]byte{0, 0, 0, 0, id, 2 * n}) }
 
-// formats is a node, a broker, and a registry whose schema 1 is that of the topic out.
+// formats is a node, a broker, and a registry whose schema 1 describes the topic out.
 type formats struct {
 	*testing.T
 	c        *harness.Cluster

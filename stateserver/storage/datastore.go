@@ -9,7 +9,7 @@ import (
 )
 
 // DataStore is a directory of users' files, which connectors read and write. Unlike those of a [Storage], its files have any names, and
-// others may change them. Names are relative, with slashes. All methods may be called concurrently, and their errors are those of a Storage.
+// others may change them. Names are relative, with slashes. All methods may be called concurrently, and return the same kinds of errors as a Storage.
 type DataStore interface {
 	// List yields the files below dir ("" for all), in no order, and passes over hidden names. depth limits the elements of a name below dir;
 	// 0 means any number.

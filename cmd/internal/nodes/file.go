@@ -25,7 +25,7 @@ type file struct {
 	// AllowedRoots are those of storage.allowed-roots, beside the cluster's own directory
 	// for savepoints.
 	AllowedRoots []string `json:"allowed_roots,omitempty"`
-	// DataRoots are those of connector.allowed-roots.
+	// DataRoots are passed to the nodes as connector.allowed-roots.
 	DataRoots []string `json:"data_roots,omitempty"`
 	// Replaced is the context that was the current one before this cluster was.
 	Replaced string `json:"replaced_context,omitempty"`

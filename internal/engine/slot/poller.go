@@ -31,7 +31,7 @@ type poller struct {
 	member *convoyMember
 	// most is the limit on the records of any poll.
 	most int
-	// stateful is set for a source.Stateful, and notices are those of its current poll.
+	// stateful is set for a source.Stateful, and notices come from its current poll.
 	stateful bool
 	notices  []*holdfastv1.Notice
 }

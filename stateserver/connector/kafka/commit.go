@@ -81,7 +81,7 @@ func (p *target) mark(ctx context.Context, producer *producer, m publish.Marker)
 }
 
 // produce sends the records of units, in the transaction of the producer. marker is called
-// once all of them are on their way, whose answers are awaited behind it.
+// once all records are in flight, and before their answers are awaited.
 func (p *target) produce(ctx context.Context, producer *producer, output *publish.Output, marker func() error) error {
 	if output.Records() == 0 {
 		return marker()

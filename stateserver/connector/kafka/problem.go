@@ -134,7 +134,7 @@ func missingTopic(err error) string {
 	return ""
 }
 
-// young reports whether an error is that of a topic which was only just created, as well.
+// young reports whether a topic that was only just created could also cause the error.
 func young(err error) bool {
 	var partition *partitionError
 	return errors.Is(err, kerr.UnknownTopicOrPartition) && !errors.As(err, &partition)

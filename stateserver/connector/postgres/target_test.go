@@ -68,7 +68,7 @@ func TestTarget_Suite(t *testing.T) {
 
 func TestTarget_ThroughPgBouncer(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it repeats TestTarget_Suite")
+		t.Skip("it repeats TestTarget_Suite through a pooler, so it runs only without -short")
 	}
 	d := start(t)
 	d.url = d.StartPgBouncer()

@@ -114,7 +114,7 @@ func TestTarget_Local(t *testing.T) { local(t).suite(t) }
 
 func TestTarget_S3(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it needs an S3 server")
+		t.Skip("it builds and starts an S3 server, so it runs only without -short")
 	}
 	const script = "../../../../integration/s3/s3.sh"
 	dir := t.TempDir()

@@ -15,7 +15,7 @@ import (
 
 func TestK15_S3PassesTheSuite(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it needs an S3 server")
+		t.Skip("it builds and starts an S3 server, so it runs only without -short")
 	}
 	const script = "../../../../integration/s3/s3.sh"
 	dir, env := t.TempDir(), &connector.Env{}
