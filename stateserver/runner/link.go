@@ -30,6 +30,7 @@ func (l link) Dial(address string) (*grpc.ClientConn, error) {
 
 // Submitted implements job.Embedder. It records the outcome in the ticket, which the program gets before any call.
 func (l link) Submitted(err error) {
+	l.change(func() { l.admitted = err == nil })
 	switch reason, _ := slot.ReasonOf(err); {
 	case err == nil:
 		l.change(func() { l.ticket.stage = stageAdmitted })

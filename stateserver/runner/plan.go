@@ -67,7 +67,7 @@ func run(ctx context.Context, x *session, plan *simplev1.Plan) error {
 	}
 	env := job.OnNode(options(x, plan))
 	b := &planner{session: x, plan: plan, env: env, graph: rounds.New(env.Graph)}
-	x.change(func() { x.ready = env.Ready })
+	x.change(func() { x.ready, x.job = env.Ready, env.JobName })
 	if err := b.findJob(ctx); err != nil {
 		return err
 	}

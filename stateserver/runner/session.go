@@ -58,6 +58,9 @@ type session struct {
 	ticket    ticket
 	addresses []string
 	ready     func() bool
+	// job is the name of the job, and admitted is set if its last submission was accepted.
+	job      string
+	admitted bool
 }
 
 // openCall waits for its answer.
@@ -225,6 +228,9 @@ func (x *session) beat(always bool) {
 func (x *session) beatLocked(always bool) {
 	x.mu.Lock()
 	h := &simplev1.Heartbeat{TimeoutMs: uint32(x.cfg.SessionTimeout.Milliseconds()), Ready: x.ready(), Ticket: x.ticket.bytes(), Addresses: x.addresses}
+	if x.admitted {
+		h.WorkingFor = x.job
+	}
 	x.mu.Unlock()
 	if always || !proto.Equal(h, x.told) {
 		x.told = h

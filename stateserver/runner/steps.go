@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/rounds"
 	"github.com/holdfast-io/holdfast/internal/engine/window"
+	"github.com/holdfast-io/holdfast/internal/rows"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -82,7 +83,7 @@ func (b *planner) declare(i int, f *simplev1.Function, uses map[uint32]*use, tim
 		return nil, errors.New("a sink cannot have keyed state or timers, or assign timestamps")
 	}
 	fn = &rounds.Function{Snapshots: f.GetSnapshots(), Time: f.GetTime(), Timers: f.GetTimers(), AssignsTimestamps: f.GetAssignsTimestamps(), Sink: f.GetSink()}
-	fn.ReadsOnDemand = f.GetReadsOnDemand()
+	fn.ReadsOnDemand, fn.Capacity = f.GetReadsOnDemand(), int(f.GetCapacity())
 	if fn.States, err = keyedStates(f.GetStates()); err != nil {
 		return nil, err
 	}
@@ -228,5 +229,29 @@ func (b *planner) join(step rounds.Step, j *simplev1.Join, arguments []chain.Inp
 	if d.err != nil {
 		return nil, d.err
 	}
+	if j.GetMergesRows() {
+		join.Merge = mergeRows
+	}
 	return []*stream{b.graph.Join(step, in[0], in[1], join, windows)}, nil
+}
+
+// mergeRows returns the fields of an update, followed by the fields that only the former row has.
+func mergeRows(former, update row) (row, error) {
+	merged, seen := []byte{'{'}, map[string]bool{}
+	for _, object := range [][]byte{update.Value, former.Value} {
+		s := rows.Fields(object)
+		for s.Next() {
+			if seen[string(s.Name)] {
+				continue
+			}
+			if seen[string(s.Name)] = true; len(seen) > 1 {
+				merged = append(merged, ',')
+			}
+			merged = append(append(append(merged, s.Key...), ':'), s.Value...)
+		}
+		if s.Err != nil {
+			return row{}, fmt.Errorf("merge the rows of a table: %w", s.Err)
+		}
+	}
+	return row{Value: append(merged, '}')}, nil
 }

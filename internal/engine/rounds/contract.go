@@ -22,6 +22,8 @@ type Function struct {
 	OperatorStates []*holdfastv1.OperatorStateDescriptor
 	// These are as in simple.proto.
 	Snapshots, Time, Timers, AssignsTimestamps, Sink, ReadsOnDemand bool
+	// Capacity is how many records the function processes concurrently, or 0.
+	Capacity int
 	// Open makes the instance of an attempt.
 	Open func(Place) (Instance, error)
 }
@@ -162,4 +164,6 @@ type Join struct {
 	LeftType, RightType string
 	// Lower and Upper are the bounds of an interval join.
 	Lower, Upper time.Duration
+	// Merge, if not nil, combines an update of a table with the former row of its key.
+	Merge func(former, update Row) (Row, error)
 }

@@ -88,6 +88,7 @@ func openRemoteFunction(b *chain.Builder, n *chain.Node, fn *Function, keyed boo
 	if fn.Snapshots || len(fn.OperatorStates) > 0 {
 		b.Task.Snapshots, c.task.alone = append(b.Task.Snapshots, c.snapshot), true
 	}
+	b.Runtime.OverlapsRecords(fn.Capacity)
 	if fn.AssignsTimestamps {
 		b.Runtime.OwnTimestamps()
 	}

@@ -22,7 +22,7 @@ func (g *Graph) Join(step Step, left, right *chain.KeyedStream[string, Row], j J
 	case IntervalJoin:
 		fn.rowJoiner = window.NewIntervalJoin[string](g.graph, step.UID, j.Lower, j.Upper, pair)
 	default:
-		fn.table, fn.rowJoiner = true, window.NewTableJoin[string](j.Kind == TableJoinAsOf, tableValue, pair)
+		fn.table, fn.rowJoiner = true, window.NewTableJoin[string](j.Kind == TableJoinAsOf, tableValue, j.Merge, pair)
 	}
 	return g.settle(step, window.AddJoin(left, right, step.UID, false, rowJoiner(fn)))
 }

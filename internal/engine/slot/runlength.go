@@ -27,6 +27,9 @@ func (rt *Runtime) TakesLongRuns() { rt.a.runs.most, rt.a.runs.costsTrips = 1, t
 // PrefersLongRuns declares that the task has less to do for each record if runs are long.
 func (rt *Runtime) PrefersLongRuns() { rt.a.runs.long = true }
 
+// OverlapsRecords declares that a function processes n records concurrently, so that a shorter run would be no quicker.
+func (rt *Runtime) OverlapsRecords(n int) { rt.a.runs.overlap = max(rt.a.runs.overlap, n) }
+
 // runLength chooses how many records the next run has.
 type runLength struct {
 	memory *memoryShare
@@ -37,6 +40,8 @@ type runLength struct {
 	tripsTime  time.Duration
 	// long is set by PrefersLongRuns.
 	long bool
+	// overlap is set by OverlapsRecords. Only memory keeps runs shorter.
+	overlap int
 }
 
 func (r *runLength) next() int {
@@ -64,8 +69,12 @@ func (r *runLength) adapt(records int, took time.Duration) {
 	}
 	switch limit, grown := max(runTime, r.tripsTime), r.memory.grown(); {
 	case r.most == 0:
-	case took > limit, grown > r.memory.flusher.mostBytes/2:
+	case grown > r.memory.flusher.mostBytes/2:
 		r.most = max(records/2, 1)
+	case r.most < r.overlap && grown < r.memory.flusher.mostBytes/4:
+		r.most = min(2*r.most, r.overlap, longRun)
+	case took > limit:
+		r.most = max(records/2, min(r.most, r.overlap), 1)
 	case took < limit/2 && grown < r.memory.flusher.mostBytes/4 && records >= r.most:
 		r.most = min(2*r.most, longRun)
 	}

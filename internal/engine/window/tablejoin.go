@@ -10,18 +10,19 @@ import (
 )
 
 // NewTableJoin returns the function of a join with the newest row of a table or, with asOf, with the row at the time of each value.
-// value returns the value of a row, or nil if the row deletes its key.
-func NewTableJoin[K, L, ROW, R, OUT any](asOf bool, value func(ROW) *R, join Pairing[L, R, OUT]) Joiner[K, L, ROW, OUT] {
+// value returns the value of a row, or nil if the row deletes its key. merge, if not nil, combines a value with the one that it replaces.
+func NewTableJoin[K, L, ROW, R, OUT any](asOf bool, value func(ROW) *R, merge func(former, update R) (R, error), join Pairing[L, R, OUT]) Joiner[K, L, ROW, OUT] {
 	if asOf {
-		return &tableJoinAsOf[K, L, ROW, R, OUT]{join: join, value: value}
+		return &tableJoinAsOf[K, L, ROW, R, OUT]{join: join, value: value, merge: merge}
 	}
-	return &tableJoin[K, L, ROW, R, OUT]{join: join, value: value}
+	return &tableJoin[K, L, ROW, R, OUT]{join: join, value: value, merge: merge}
 }
 
 // tableJoin joins each value with the newest row of its key. In each attempt, values wait until the table is read.
 type tableJoin[K, L, ROW, R, OUT any] struct {
 	join    Pairing[L, R, OUT]
 	value   func(ROW) *R
+	merge   func(former, update R) (R, error)
 	op      *chain.Operator
 	time    *chain.TimerService
 	waiting *timeline[L]
@@ -61,10 +62,27 @@ func (j *tableJoin[K, L, ROW, R, OUT]) TakeLeft(v L, out *chain.Collector[OUT]) 
 }
 
 func (j *tableJoin[K, L, ROW, R, OUT]) TakeRight(r ROW, _ *chain.Collector[OUT]) error {
-	if v := j.value(r); v != nil {
-		return j.row.Put(true, *v)
+	v, err := merged(j.value(r), j.merge, j.newestRow)
+	switch {
+	case err != nil:
+		return err
+	case v == nil:
+		return j.row.Remove(true)
 	}
-	return j.row.Remove(true)
+	return j.row.Put(true, *v)
+}
+
+// merged returns the row of a key after an update, which is nil for a deletion. It reads the former row only if it needs that.
+func merged[R any](update *R, merge func(former, update R) (R, error), read func() (*R, error)) (*R, error) {
+	if update == nil || merge == nil {
+		return update, nil
+	}
+	former, err := read()
+	if err != nil || former == nil {
+		return update, err
+	}
+	row, err := merge(*former, *update)
+	return &row, err
 }
 
 // newestRow returns that of the current key, nil if it has none.
@@ -116,6 +134,7 @@ func (j *tableJoin[K, L, ROW, R, OUT]) release(w timed[L], out *chain.Collector[
 type tableJoinAsOf[K, L, ROW, R, OUT any] struct {
 	join    Pairing[L, R, OUT]
 	value   func(ROW) *R
+	merge   func(former, update R) (R, error)
 	op      *chain.Operator
 	time    *chain.TimerService
 	waiting *timeline[L]
@@ -160,13 +179,30 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) TakeRight(r ROW, _ *chain.Collector[O
 		return nil
 	}
 	at, version := j.time.Timestamp(), []R{}
-	if v := j.value(r); v != nil {
+	v, err := merged(j.value(r), j.merge, func() (*R, error) { return j.rowAt(at) })
+	if err != nil {
+		return err
+	}
+	if v != nil {
 		version = append(version, *v)
 	}
 	if err := j.rows.put(at, 0, version); err != nil {
 		return err
 	}
 	return j.time.RegisterEventTimeTimer(at) // to give up the one before
+}
+
+// rowAt returns the row that the current key had at a time, or nil.
+func (j *tableJoinAsOf[K, L, ROW, R, OUT]) rowAt(at int64) (*R, error) {
+	_, places, err := j.rows.places(chain.BeginOfTime, at)
+	if err != nil || len(places) == 0 {
+		return nil, err
+	}
+	version, _, err := j.rows.get(places[len(places)-1])
+	if err != nil || len(version.v) == 0 {
+		return nil, err
+	}
+	return &version.v[0], nil
 }
 
 // OnTimer handles a timer of the current key.

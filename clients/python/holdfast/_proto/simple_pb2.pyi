@@ -143,16 +143,18 @@ class RunResponse(_message.Message):
     def __init__(self, call: _Optional[_Union[Call, _Mapping]] = ..., heartbeat: _Optional[_Union[Heartbeat, _Mapping]] = ..., log: _Optional[_Union[Log, _Mapping]] = ..., end: _Optional[_Union[End, _Mapping]] = ..., found: _Optional[_Union[Found, _Mapping]] = ...) -> None: ...
 
 class Heartbeat(_message.Message):
-    __slots__ = ("timeout_ms", "ready", "ticket", "addresses")
+    __slots__ = ("timeout_ms", "ready", "ticket", "addresses", "working_for")
     TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
     READY_FIELD_NUMBER: _ClassVar[int]
     TICKET_FIELD_NUMBER: _ClassVar[int]
     ADDRESSES_FIELD_NUMBER: _ClassVar[int]
+    WORKING_FOR_FIELD_NUMBER: _ClassVar[int]
     timeout_ms: int
     ready: bool
     ticket: bytes
     addresses: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, timeout_ms: _Optional[int] = ..., ready: _Optional[bool] = ..., ticket: _Optional[bytes] = ..., addresses: _Optional[_Iterable[str]] = ...) -> None: ...
+    working_for: str
+    def __init__(self, timeout_ms: _Optional[int] = ..., ready: _Optional[bool] = ..., ticket: _Optional[bytes] = ..., addresses: _Optional[_Iterable[str]] = ..., working_for: _Optional[str] = ...) -> None: ...
 
 class Stop(_message.Message):
     __slots__ = ()
@@ -411,7 +413,7 @@ class Watermarks(_message.Message):
     def __init__(self, out_of_orderness_ms: _Optional[int] = ..., idle_ms: _Optional[int] = ..., quiet_ms: _Optional[int] = ..., never_quiet: _Optional[bool] = ..., alignment_group: _Optional[str] = ..., max_drift_ms: _Optional[int] = ...) -> None: ...
 
 class Function(_message.Message):
-    __slots__ = ("states", "operator_states", "snapshots", "time", "timers", "assigns_timestamps", "sink", "input_type", "output_type", "key_type", "reads_on_demand")
+    __slots__ = ("states", "operator_states", "snapshots", "time", "timers", "assigns_timestamps", "sink", "input_type", "output_type", "key_type", "reads_on_demand", "capacity")
     STATES_FIELD_NUMBER: _ClassVar[int]
     OPERATOR_STATES_FIELD_NUMBER: _ClassVar[int]
     SNAPSHOTS_FIELD_NUMBER: _ClassVar[int]
@@ -423,6 +425,7 @@ class Function(_message.Message):
     OUTPUT_TYPE_FIELD_NUMBER: _ClassVar[int]
     KEY_TYPE_FIELD_NUMBER: _ClassVar[int]
     READS_ON_DEMAND_FIELD_NUMBER: _ClassVar[int]
+    CAPACITY_FIELD_NUMBER: _ClassVar[int]
     states: _containers.RepeatedCompositeFieldContainer[State]
     operator_states: _containers.RepeatedCompositeFieldContainer[State]
     snapshots: bool
@@ -434,7 +437,8 @@ class Function(_message.Message):
     output_type: str
     key_type: str
     reads_on_demand: bool
-    def __init__(self, states: _Optional[_Iterable[_Union[State, _Mapping]]] = ..., operator_states: _Optional[_Iterable[_Union[State, _Mapping]]] = ..., snapshots: _Optional[bool] = ..., time: _Optional[bool] = ..., timers: _Optional[bool] = ..., assigns_timestamps: _Optional[bool] = ..., sink: _Optional[bool] = ..., input_type: _Optional[str] = ..., output_type: _Optional[str] = ..., key_type: _Optional[str] = ..., reads_on_demand: _Optional[bool] = ...) -> None: ...
+    capacity: int
+    def __init__(self, states: _Optional[_Iterable[_Union[State, _Mapping]]] = ..., operator_states: _Optional[_Iterable[_Union[State, _Mapping]]] = ..., snapshots: _Optional[bool] = ..., time: _Optional[bool] = ..., timers: _Optional[bool] = ..., assigns_timestamps: _Optional[bool] = ..., sink: _Optional[bool] = ..., input_type: _Optional[str] = ..., output_type: _Optional[str] = ..., key_type: _Optional[str] = ..., reads_on_demand: _Optional[bool] = ..., capacity: _Optional[int] = ...) -> None: ...
 
 class State(_message.Message):
     __slots__ = ("name", "kind", "type", "map_key_type", "type_version", "migrates", "ttl_ms", "ttl_refresh_on_read", "ttl_return_expired")
@@ -508,7 +512,7 @@ class WindowAssigner(_message.Message):
     def __init__(self, size_ms: _Optional[int] = ..., slide_ms: _Optional[int] = ..., offset_ms: _Optional[int] = ..., time_zone: _Optional[str] = ..., gap_ms: _Optional[int] = ..., count: _Optional[int] = ..., count_slide: _Optional[int] = ..., processing_time: _Optional[bool] = ...) -> None: ...
 
 class Join(_message.Message):
-    __slots__ = ("kind", "left_outer", "left_type", "right_type", "assigner", "lower_ms", "upper_ms")
+    __slots__ = ("kind", "left_outer", "left_type", "right_type", "assigner", "lower_ms", "upper_ms", "merges_rows")
     KIND_FIELD_NUMBER: _ClassVar[int]
     LEFT_OUTER_FIELD_NUMBER: _ClassVar[int]
     LEFT_TYPE_FIELD_NUMBER: _ClassVar[int]
@@ -516,6 +520,7 @@ class Join(_message.Message):
     ASSIGNER_FIELD_NUMBER: _ClassVar[int]
     LOWER_MS_FIELD_NUMBER: _ClassVar[int]
     UPPER_MS_FIELD_NUMBER: _ClassVar[int]
+    MERGES_ROWS_FIELD_NUMBER: _ClassVar[int]
     kind: JoinKind
     left_outer: bool
     left_type: str
@@ -523,7 +528,8 @@ class Join(_message.Message):
     assigner: WindowAssigner
     lower_ms: int
     upper_ms: int
-    def __init__(self, kind: _Optional[_Union[JoinKind, str]] = ..., left_outer: _Optional[bool] = ..., left_type: _Optional[str] = ..., right_type: _Optional[str] = ..., assigner: _Optional[_Union[WindowAssigner, _Mapping]] = ..., lower_ms: _Optional[int] = ..., upper_ms: _Optional[int] = ...) -> None: ...
+    merges_rows: bool
+    def __init__(self, kind: _Optional[_Union[JoinKind, str]] = ..., left_outer: _Optional[bool] = ..., left_type: _Optional[str] = ..., right_type: _Optional[str] = ..., assigner: _Optional[_Union[WindowAssigner, _Mapping]] = ..., lower_ms: _Optional[int] = ..., upper_ms: _Optional[int] = ..., merges_rows: _Optional[bool] = ...) -> None: ...
 
 class Elsewhere(_message.Message):
     __slots__ = ("input_type", "output_type", "states", "timers")

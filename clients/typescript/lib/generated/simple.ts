@@ -93,6 +93,7 @@ export interface Heartbeat {
   ready: boolean;
   ticket: Buffer;
   addresses: string[];
+  workingFor: string;
 }
 
 export interface Stop {
@@ -256,6 +257,7 @@ export interface FunctionMessage {
   outputType: string;
   keyType: string;
   readsOnDemand: boolean;
+  capacity: number;
 }
 
 export interface State {
@@ -306,6 +308,7 @@ export interface Join {
   assigner: WindowAssigner | undefined;
   lowerMs: bigint;
   upperMs: bigint;
+  mergesRows: boolean;
 }
 
 export interface Elsewhere {
@@ -681,7 +684,7 @@ export const RunResponse: MessageFns<RunResponse> = {
 };
 
 function createBaseHeartbeat(): Heartbeat {
-  return { timeoutMs: 0, ready: false, ticket: Buffer.alloc(0), addresses: [] };
+  return { timeoutMs: 0, ready: false, ticket: Buffer.alloc(0), addresses: [], workingFor: "" };
 }
 
 export const Heartbeat: MessageFns<Heartbeat> = {
@@ -697,6 +700,9 @@ export const Heartbeat: MessageFns<Heartbeat> = {
     }
     for (const v of message.addresses) {
       writer.uint32(34).string(v!);
+    }
+    if (message.workingFor !== "") {
+      writer.uint32(42).string(message.workingFor);
     }
     return writer;
   },
@@ -746,6 +752,14 @@ export const Heartbeat: MessageFns<Heartbeat> = {
             message.addresses.push(reader.string());
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.workingFor = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -767,6 +781,7 @@ export const Heartbeat: MessageFns<Heartbeat> = {
     message.ready = object.ready ?? false;
     message.ticket = object.ticket ?? Buffer.alloc(0);
     message.addresses = object.addresses?.map((e) => e) || [];
+    message.workingFor = object.workingFor ?? "";
     return message;
   },
 };
@@ -2889,6 +2904,7 @@ function createBaseFunctionMessage(): FunctionMessage {
     outputType: "",
     keyType: "",
     readsOnDemand: false,
+    capacity: 0,
   };
 }
 
@@ -2926,6 +2942,9 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
     }
     if (message.readsOnDemand !== false) {
       writer.uint32(88).bool(message.readsOnDemand);
+    }
+    if (message.capacity !== 0) {
+      writer.uint32(96).uint32(message.capacity);
     }
     return writer;
   },
@@ -3031,6 +3050,14 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
             message.readsOnDemand = reader.bool();
             continue;
           }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.capacity = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3059,6 +3086,7 @@ export const FunctionMessage: MessageFns<FunctionMessage> = {
     message.outputType = object.outputType ?? "";
     message.keyType = object.keyType ?? "";
     message.readsOnDemand = object.readsOnDemand ?? false;
+    message.capacity = object.capacity ?? 0;
     return message;
   },
 };
@@ -3639,7 +3667,16 @@ export const WindowAssigner: MessageFns<WindowAssigner> = {
 };
 
 function createBaseJoin(): Join {
-  return { kind: 0, leftOuter: false, leftType: "", rightType: "", assigner: undefined, lowerMs: 0n, upperMs: 0n };
+  return {
+    kind: 0,
+    leftOuter: false,
+    leftType: "",
+    rightType: "",
+    assigner: undefined,
+    lowerMs: 0n,
+    upperMs: 0n,
+    mergesRows: false,
+  };
 }
 
 export const Join: MessageFns<Join> = {
@@ -3670,6 +3707,9 @@ export const Join: MessageFns<Join> = {
         throw new globalThis.Error("value provided for field message.upperMs of type int64 too large");
       }
       writer.uint32(56).int64(message.upperMs);
+    }
+    if (message.mergesRows !== false) {
+      writer.uint32(64).bool(message.mergesRows);
     }
     return writer;
   },
@@ -3743,6 +3783,14 @@ export const Join: MessageFns<Join> = {
             message.upperMs = reader.int64() as bigint;
             continue;
           }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.mergesRows = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3769,6 +3817,7 @@ export const Join: MessageFns<Join> = {
       : undefined;
     message.lowerMs = (object.lowerMs !== undefined && object.lowerMs !== null) ? BigInt(object.lowerMs) : 0n;
     message.upperMs = (object.upperMs !== undefined && object.upperMs !== null) ? BigInt(object.upperMs) : 0n;
+    message.mergesRows = object.mergesRows ?? false;
     return message;
   },
 };

@@ -718,7 +718,9 @@ type Heartbeat struct {
 	// For Plan.ticket of the next stream.
 	Ticket []byte `protobuf:"bytes,3,opt,name=ticket,proto3" json:"ticket,omitempty"`
 	// Of the nodes, for the next stream.
-	Addresses     []string `protobuf:"bytes,4,rep,name=addresses,proto3" json:"addresses,omitempty"`
+	Addresses []string `protobuf:"bytes,4,rep,name=addresses,proto3" json:"addresses,omitempty"`
+	// The name of the job while the process works for it. Empty before the submission, and while another release has the job (S25).
+	WorkingFor    string `protobuf:"bytes,5,opt,name=working_for,json=workingFor,proto3" json:"working_for,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -779,6 +781,13 @@ func (x *Heartbeat) GetAddresses() []string {
 		return x.Addresses
 	}
 	return nil
+}
+
+func (x *Heartbeat) GetWorkingFor() string {
+	if x != nil {
+		return x.WorkingFor
+	}
+	return ""
 }
 
 // Stop asks for an orderly end, as at SIGTERM. Calls go on until End. The job waits for another process.
@@ -2182,6 +2191,8 @@ type Function struct {
 	KeyType    string `protobuf:"bytes,10,opt,name=key_type,json=keyType,proto3" json:"key_type,omitempty"`
 	// The node may leave large lists and maps out of its calls, and the program reads what it needs of them (S22).
 	ReadsOnDemand bool `protobuf:"varint,11,opt,name=reads_on_demand,json=readsOnDemand,proto3" json:"reads_on_demand,omitempty"`
+	// How many records the function processes concurrently. The node does not make batches smaller than this because they are slow.
+	Capacity      uint32 `protobuf:"varint,12,opt,name=capacity,proto3" json:"capacity,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2291,6 +2302,13 @@ func (x *Function) GetReadsOnDemand() bool {
 		return x.ReadsOnDemand
 	}
 	return false
+}
+
+func (x *Function) GetCapacity() uint32 {
+	if x != nil {
+		return x.Capacity
+	}
+	return 0
 }
 
 // State declares a state. Types and encodings are those of docs/protocol.md, 5.9.
@@ -2644,8 +2662,10 @@ type Join struct {
 	// Of WINDOW.
 	Assigner *WindowAssigner `protobuf:"bytes,5,opt,name=assigner,proto3" json:"assigner,omitempty"`
 	// Of INTERVAL: by how much the time of the right record may differ from that of the left one, both bounds included.
-	LowerMs       int64 `protobuf:"varint,6,opt,name=lower_ms,json=lowerMs,proto3" json:"lower_ms,omitempty"`
-	UpperMs       int64 `protobuf:"varint,7,opt,name=upper_ms,json=upperMs,proto3" json:"upper_ms,omitempty"`
+	LowerMs int64 `protobuf:"varint,6,opt,name=lower_ms,json=lowerMs,proto3" json:"lower_ms,omitempty"`
+	UpperMs int64 `protobuf:"varint,7,opt,name=upper_ms,json=upperMs,proto3" json:"upper_ms,omitempty"`
+	// Of TABLE and TABLE_AS_OF: the right values are rows, and a field that a row lacks keeps its former value.
+	MergesRows    bool `protobuf:"varint,8,opt,name=merges_rows,json=mergesRows,proto3" json:"merges_rows,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2727,6 +2747,13 @@ func (x *Join) GetUpperMs() int64 {
 		return x.UpperMs
 	}
 	return 0
+}
+
+func (x *Join) GetMergesRows() bool {
+	if x != nil {
+		return x.MergesRows
+	}
+	return false
 }
 
 // Elsewhere is a function that another program attaches (S17).
@@ -4324,13 +4351,15 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x03log\x18\x03 \x01(\v2\x17.holdfast.simple.v1.LogH\x00R\x03log\x12+\n" +
 	"\x03end\x18\x04 \x01(\v2\x17.holdfast.simple.v1.EndH\x00R\x03end\x121\n" +
 	"\x05found\x18\x05 \x01(\v2\x19.holdfast.simple.v1.FoundH\x00R\x05foundB\t\n" +
-	"\amessage\"v\n" +
+	"\amessage\"\x97\x01\n" +
 	"\tHeartbeat\x12\x1d\n" +
 	"\n" +
 	"timeout_ms\x18\x01 \x01(\rR\ttimeoutMs\x12\x14\n" +
 	"\x05ready\x18\x02 \x01(\bR\x05ready\x12\x16\n" +
 	"\x06ticket\x18\x03 \x01(\fR\x06ticket\x12\x1c\n" +
-	"\taddresses\x18\x04 \x03(\tR\taddresses\"\x06\n" +
+	"\taddresses\x18\x04 \x03(\tR\taddresses\x12\x1f\n" +
+	"\vworking_for\x18\x05 \x01(\tR\n" +
+	"workingFor\"\x06\n" +
 	"\x04Stop\"/\n" +
 	"\x03Log\x12\x14\n" +
 	"\x05level\x18\x01 \x01(\tR\x05level\x12\x12\n" +
@@ -4465,7 +4494,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"neverQuiet\x12'\n" +
 	"\x0falignment_group\x18\x05 \x01(\tR\x0ealignmentGroup\x12 \n" +
 	"\fmax_drift_ms\x18\x06 \x01(\x04R\n" +
-	"maxDriftMs\"\x91\x03\n" +
+	"maxDriftMs\"\xad\x03\n" +
 	"\bFunction\x121\n" +
 	"\x06states\x18\x01 \x03(\v2\x19.holdfast.simple.v1.StateR\x06states\x12B\n" +
 	"\x0foperator_states\x18\x02 \x03(\v2\x19.holdfast.simple.v1.StateR\x0eoperatorStates\x12\x1c\n" +
@@ -4480,7 +4509,8 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"outputType\x12\x19\n" +
 	"\bkey_type\x18\n" +
 	" \x01(\tR\akeyType\x12&\n" +
-	"\x0freads_on_demand\x18\v \x01(\bR\rreadsOnDemand\"\x9d\x03\n" +
+	"\x0freads_on_demand\x18\v \x01(\bR\rreadsOnDemand\x12\x1a\n" +
+	"\bcapacity\x18\f \x01(\rR\bcapacity\"\x9d\x03\n" +
 	"\x05State\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x121\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x1d.holdfast.simple.v1.StateKindR\x04kind\x12\x12\n" +
@@ -4515,7 +4545,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x05count\x18\x06 \x01(\rR\x05count\x12\x1f\n" +
 	"\vcount_slide\x18\a \x01(\rR\n" +
 	"countSlide\x12'\n" +
-	"\x0fprocessing_time\x18\b \x01(\bR\x0eprocessingTime\"\x89\x02\n" +
+	"\x0fprocessing_time\x18\b \x01(\bR\x0eprocessingTime\"\xaa\x02\n" +
 	"\x04Join\x120\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1c.holdfast.simple.v1.JoinKindR\x04kind\x12\x1d\n" +
 	"\n" +
@@ -4525,7 +4555,9 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"right_type\x18\x04 \x01(\tR\trightType\x12>\n" +
 	"\bassigner\x18\x05 \x01(\v2\".holdfast.simple.v1.WindowAssignerR\bassigner\x12\x19\n" +
 	"\blower_ms\x18\x06 \x01(\x03R\alowerMs\x12\x19\n" +
-	"\bupper_ms\x18\a \x01(\x03R\aupperMs\"\x96\x01\n" +
+	"\bupper_ms\x18\a \x01(\x03R\aupperMs\x12\x1f\n" +
+	"\vmerges_rows\x18\b \x01(\bR\n" +
+	"mergesRows\"\x96\x01\n" +
 	"\tElsewhere\x12\x1d\n" +
 	"\n" +
 	"input_type\x18\x01 \x01(\tR\tinputType\x12\x1f\n" +
