@@ -28,23 +28,27 @@ declare -A commands=(
   [flush]='bin/holdfast bench flush'
   [jobs]='bin/holdfast bench jobs'
 )
-order=(failover flush jobs path path-large cuts publish publish-half recovery recovery-region intake count count-rocksdb count-memory count-intervals clients simple exchange windows timers slow nexmark)
+order=(failover flush jobs path path-large cuts publish publish-half recovery recovery-region intake count count-rocksdb count-memory count-intervals clients simple exchange windows timers slow nexmark nexmark-python)
 # The groups of integration/nexmark/README.md that are published. Quix Streams gets fewer events, because it takes minutes for more.
 nexmark=(
   'nodes,nodes-released/idle/2000000/3'
   'loop,go,flink,java/heap/4000000/3'
   'go,flink,java/last:rocksdb/2000000/3'
-  'python-released,python,bytewax/five/400000/3'
   'go,flink/sliding:even,join:even,interval,table,top/2000000/1'
   'go,flink/map:large,join:large/400000/1'
   'typescript/five/400000/1'
+)
+python=(
+  'python-released,python,bytewax/five/400000/3'
   'python,quix/five/100000/1'
   'python/interval,left-interval,table/100000/1'
 )
 for name in "${@:-${order[@]}}"; do
-  if [ "$name" = nexmark ]; then
+  if [[ $name == nexmark || $name == nexmark-python ]]; then
+    groups=("${nexmark[@]}")
+    [ "$name" = nexmark ] || groups=("${python[@]}")
     # shellcheck disable=SC2086
-    go run ./integration/nexmark -report docs/figures/nexmark.json ${NEXMARK_ARGS:-} "${nexmark[@]}"
+    go run ./integration/nexmark -report "docs/figures/$name.json" ${NEXMARK_ARGS:-} "${groups[@]}"
     continue
   fi
   [ -n "${commands[$name]:-}" ] || { echo "bench-figures.sh: $name is none of ${order[*]}" >&2; exit 2; }

@@ -142,9 +142,19 @@ def comparison(report: Any, title: str, wanted: list[tuple[str, str, str]]) -> l
     return [title, markdown(["row", "events", *columns], rows)] if columns else []
 
 
+def auction_report() -> Any:
+    """Both runs of the benchmark of auction events, as one report. Each ratio comes from one of them."""
+    report, python = result("nexmark"), result("nexmark-python")
+    if report and python:
+        for name in "rows", "ratios", "means", "failed":
+            report[name] = report.get(name, []) + python.get(name, [])
+        report["stolen"] = {name: max(share, python["stolen"][name]) for name, share in report["stolen"].items()}
+    return report
+
+
 def nexmark() -> str:
     """The ratios of the benchmark of auction events, and the absolute figures behind them."""
-    if not (report := result("nexmark")):
+    if not (report := auction_report()):
         return ""
     per_core, queries = "per_core_second", [r for r in report["rows"] if r["row"] != "idle"]
     absolute = {
@@ -153,7 +163,8 @@ def nexmark() -> str:
     }
     idle = {r["system"]: number(r["cores"]["median"]) for r in report["rows"] if r["row"] == "idle"}
     parts = [
-        f"{machines({'nexmark': report})} The previous release is commit {report['release']}. [Raw result](figures/nexmark.json).",
+        f"{machines({'nexmark': report})} The previous release is commit {report['release']}. "
+        "[Raw result](figures/nexmark.json), and [Python's run](figures/nexmark-python.json).",
         f"The host gave {100 * report['stolen']['median']:.0f} % of this machine's processor time to other machines in the median turn, "
         f"and {100 * report['stolen']['max']:.0f} % at most.",
         *comparison(
@@ -177,7 +188,7 @@ def nexmark() -> str:
 def headline() -> str:
     """The few figures of the README."""
     rows = []
-    if report := result("nexmark"):
+    if report := auction_report():
         for system, peer in ("go", "flink"), ("java", "flink"), ("python", "bytewax"), ("python", "quix"), ("go", "loop"):
             if m := mean(report, system, peer):
                 each = [r["per_core_second"]["median"] for r in ratios(report, system, peer) if r["row"] in m["rows"]]
