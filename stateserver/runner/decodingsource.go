@@ -72,6 +72,12 @@ func (b *planner) decodingSource(src *kafka.Source, properties map[string]string
 	return decodingSource{src, format, env}, err
 }
 
+// AsTable returns the source for the table of a join. The method of the embedded source would drop the format.
+func (s decodingSource) AsTable() source.Source {
+	s.Source = s.Source.AsTable().(*kafka.Source)
+	return s
+}
+
 // Open implements source.Source.
 func (s decodingSource) Open(ctx context.Context, options source.OpenOptions) (source.Reader, error) {
 	r, err := s.Source.Open(ctx, options)
