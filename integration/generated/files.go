@@ -12,7 +12,7 @@ import (
 )
 
 // fileLanguages are the languages whose interpreters can use files. The others run such a case with Kafka.
-var fileLanguages = []string{"go", "python"}
+var fileLanguages = []string{"go", "python", "typescript"}
 
 // prepareFiles lets a job with Files write to a directory. A case of one round also gets its input as files, one for each partition.
 // Other cases need the watermarks of Kafka's partitions.

@@ -34,7 +34,7 @@ export const bytes: Codec<Uint8Array> = {
   decode: (data, start, end) => Buffer.from(data.subarray(start, end)),
 }
 
-const SAFE = "a safe integer: int64 has bigints, and float64 has fractions"
+export const SAFE = "a safe integer: int64 has bigints, and float64 has fractions"
 
 /**
  * An int64 as a `number`. Values that a number cannot hold exactly are refused, in writing and in reading; see {@link
@@ -82,7 +82,7 @@ const isPlain = (value: unknown): value is object =>
 const isScalar = (value: unknown) => value === null || ["string", "boolean"].includes(typeof value) || Number.isFinite(value)
 
 /** Adds the name of a field to the error that its content has caused. */
-function inField<R>(name: string, content: unknown, f: (value: unknown) => R): R {
+export function inField<R>(name: string, content: unknown, f: (value: unknown) => R): R {
   try {
     return f(content)
   } catch (error) {
@@ -91,7 +91,7 @@ function inField<R>(name: string, content: unknown, f: (value: unknown) => R): R
   }
 }
 
-const mapValues = (object: object, f: (value: unknown) => unknown) =>
+export const mapValues = (object: object, f: (value: unknown) => unknown) =>
   Object.fromEntries(Object.entries(object).map(([name, value]) => [name, inField(name, value, f)]))
 
 function checkArray(value: unknown[]): void {

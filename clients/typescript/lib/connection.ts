@@ -4,16 +4,18 @@ import { lstatSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { createServer } from "node:http"
 import * as http2 from "node:http2"
 import * as net from "node:net"
-import { unescape as decodePercent } from "node:querystring"
 import { setTimeout as sleep } from "node:timers/promises"
 import * as tls from "node:tls"
 import { type MessagePort, parentPort, workerData } from "node:worker_threads"
+import { Deliveries, type Delivery } from "./delivery.js"
 import { type Access, isLoopback } from "./environment.js"
 import { type DeepPartial, End, Found, type Log, type Plan, RunRequest, RunResponse } from "./generated/simple.js"
+import { type GrpcStream, openStream } from "./grpc.js"
 
 /** Streams are numbered, so that a late answer to a call of one never reaches the next. */
-export type ToProgram = { call: Uint8Array; stream: number } | { log: Log } | { broken: true } | { end: End }
-export type ToConnection = { answer: Uint8Array; stream: number; reads?: boolean } | { stop: true }
+export type ToProgram = { call: Uint8Array; stream: number } | { log: Log } | { broken: true } | { end: End } | Delivery
+export type ToConnection =
+  { answer: Uint8Array; stream: number; reads?: boolean } | { delivered: Uint8Array; delivery: number } | { stop: true }
 /** Where the program's thread waits for the reply to a read. `count` counts the replies, and is -1 once this thread has ended. */
 export type Replies = { port: MessagePort; count: Int32Array }
 
@@ -21,6 +23,7 @@ const { plan, access, replies } = workerData as { plan: Plan; access: Access; re
 const { HOLDFAST_READY_FILE: readyFile, HOLDFAST_READY_ADDRESS: readyAddress } = plan.environment
 const program = parentPort as MessagePort
 const tell = (message: ToProgram) => program.postMessage(message)
+const deliveries = new Deliveries(plan.steps, tell)
 const encode = (request: DeepPartial<RunRequest>) => RunRequest.encode(RunRequest.fromPartial(request)).finish()
 
 /** The gRPC statuses after which no other node would answer differently. */
@@ -28,7 +31,6 @@ const FINAL: Record<string, string> = { 7: "PERMISSION_DENIED", 12: "UNIMPLEMENT
 const STOPPED = End.fromPartial({ exitStatus: 1, reason: "STOPPED", message: "the program was stopped" })
 /** The first byte of a RunResponse with a call, which only the program's thread decodes. */
 const CALL = 0x0a
-const MESSAGE_BYTES = 65 * 1024 * 1024
 const WINDOW_BYTES = 16 * 1024 * 1024
 
 let [addresses, ready, stopping, streams] = [access.addresses, false, false, 0]
@@ -69,13 +71,13 @@ function finish(end: End): never {
   process.exit() // of this thread
 }
 
-function dial(address: string): { socket: net.Socket; secure: boolean; token?: string } {
+function dial(address: string): { socket: net.Socket; secure: boolean; token(): string | undefined } {
   const path = address.startsWith("unix://") ? address.slice("unix://".length) : undefined
   const [, host = "", port] = /^\[?(.*?)\]?:(\d+)$/.exec(address) ?? []
   const target = path ? { path } : { host, port: Number(port), noDelay: true }
   const secure = !!access.tls.ca && (!path || !!access.tls.serverName)
-  const own = access.tokenFile ? readFileSync(access.tokenFile, "utf8") : access.token
-  const token = secure || path || isLoopback(address) ? own?.trim() : undefined
+  const own = () => (access.tokenFile ? readFileSync(access.tokenFile, "utf8") : access.token)
+  const token = () => (secure || path || isLoopback(address) ? own()?.trim() : undefined)
   if (!secure) return { socket: net.connect(target), secure, token }
   const [ca, cert, key] = [access.tls.ca, access.tls.cert, access.tls.key].map((file) => (file ? readFileSync(file) : undefined))
   const name = access.tls.serverName || host
@@ -90,26 +92,6 @@ function dial(address: string): { socket: net.Socket; secure: boolean; token?: s
   }
 }
 
-/** Cuts the bytes of a stream into gRPC's messages: a byte of flags, the length, and the message. */
-async function* messages(chunks: AsyncIterable<Buffer>, heard: () => void): AsyncGenerator<Uint8Array> {
-  let [part, filled, isHeader] = [new Uint8Array(5), 0, true]
-  for await (const chunk of chunks) {
-    heard()
-    for (let at = 0; at < chunk.length || filled === part.length; ) {
-      const copied = chunk.copy(part, filled, at)
-      at += copied
-      filled += copied
-      if (filled < part.length) break
-      const next = isHeader ? new DataView(part.buffer).getUint32(1) : 5
-      if (next > MESSAGE_BYTES) throw new Error("its answer is not that of a Holdfast node")
-      if (!isHeader) yield part
-      part = new Uint8Array(next)
-      filled = 0
-      isHeader = !isHeader
-    }
-  }
-}
-
 /** Runs one stream. It ends the thread, or throws why the stream broke. */
 async function converse(address: string, stream: number): Promise<never> {
   const { socket, secure, token } = dial(address)
@@ -118,23 +100,13 @@ async function converse(address: string, stream: number): Promise<never> {
   session.on("error", () => {}) // the request gets it too
   session.on("connect", () => session.destroyed || session.setLocalWindowSize(WINDOW_BYTES))
   const giveUpAfter = (ms: number) => setTimeout(() => session.destroy(new Error(`nothing has come for ${ms} ms`)), ms)
-  let [silence, status] = [giveUpAfter(10_000), {} as http2.IncomingHttpHeaders]
+  let silence = giveUpAfter(10_000)
+  let request: GrpcStream | undefined
   try {
-    const headers = {
-      ":method": "POST",
-      ":path": "/holdfast.simple.v1.SimpleService/Run",
-      "content-type": "application/grpc",
-      te: "trailers",
-    }
-    const request = session.request({ ...headers, ...(token && { authorization: `Bearer ${token}` }) })
-    for (const event of ["response", "trailers"]) request.on(event, (fields) => (status = fields))
-    const write = (message: Uint8Array) => {
-      const frame = Buffer.concat([Buffer.alloc(5), message])
-      frame.writeUInt32BE(message.length, 1)
-      if (request.writable) request.write(frame)
-    }
+    request = openStream(session, "SimpleService/Run", token())
+    const { write } = request
     write(encode({ plan }))
-    for await (const message of messages(request, () => silence.refresh())) {
+    for await (const message of request.messages(() => silence.refresh())) {
       send = write
       if (message[0] === CALL) {
         program.postMessage({ call: message, stream } satisfies ToProgram, [message.buffer as ArrayBuffer])
@@ -151,15 +123,20 @@ async function converse(address: string, stream: number): Promise<never> {
       plan.ticket = heartbeat.ticket
       addresses = [...new Set([...access.addresses, ...heartbeat.addresses])]
       if (heartbeat.ready !== ready) setReady(heartbeat.ready)
+      if (heartbeat.workingFor)
+        deliveries.start(heartbeat.workingFor, () => openStream(session, "DeliveryService/Deliver", token()))
+      else deliveries.stop()
     }
     throw new Error("the stream has ended")
   } catch (error) {
-    const [reason, text] = [FINAL[String(status["grpc-status"])], decodePercent(String(status["grpc-message"] ?? ""))]
+    const { code = "", text = "" } = request?.status() ?? {}
+    const reason = FINAL[code]
     const hint = reason === "UNIMPLEMENTED" ? "; its release is older than this client" : ""
     if (reason) finish(End.fromPartial({ exitStatus: 78, reason, message: `${address} refuses the program: ${text}${hint}` }))
     throw text ? new Error(text) : ((error as Error).cause ?? error)
   } finally {
     clearTimeout(silence)
+    deliveries.stop()
     session.destroy()
     socket.destroy()
   }
@@ -170,6 +147,7 @@ program.on("message", (message: ToConnection) => {
     programWaits ||= !!message.reads
     return message.stream === streams && send ? send(message.answer) : message.reads && reply()
   }
+  if ("delivered" in message) return deliveries.answer(message.delivery, message.delivered)
   stopping = true
   return send ? send(encode({ stop: {} })) : finish(STOPPED)
 })

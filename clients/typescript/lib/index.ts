@@ -1,15 +1,50 @@
-/** Stateful stream processing over Kafka. A program begins with {@link fromKafka} and ends with {@link main}. @module */
+/** Stateful stream processing. A program begins with a source such as {@link fromKafka}, and ends with {@link main}. @module */
+
+export { type AsyncFunction, type AsyncOptions, cached } from "./asynccalls.js"
+export type { Change } from "./changes.js"
 export { boolean, bytes, float64, int64, integer, json, string, structured } from "./codecs.js"
 export type { Codec, Encoded } from "./columns.js"
+export type { Committed } from "./committed.js"
+export type { CursorSource, Page, PageRequest } from "./cursors.js"
+export type { FileSinkOptions, FileSourceOptions } from "./files.js"
+export type {
+  CsvOptions,
+  Format,
+  FormatOptions,
+  ParquetOptions,
+  Properties,
+  RegistryOptions,
+  SinkFormat,
+  SourceFormat,
+  TextOptions,
+} from "./formats.js"
+export { csv, debezium, jsonLines, parquet, registry, textLines } from "./formats.js"
 export type { OperatorOptions } from "./graph.js"
 export type { Context, SideOutput, Timer } from "./instance.js"
 export { attach, type Job, type JobOptions, operator, type Sink } from "./job.js"
 export type { KafkaMessage, KafkaOffsets, KafkaRecord, KafkaSinkOptions, KafkaSourceOptions } from "./kafka.js"
 export { type RecordErrorAction, type RetryOptions, retry } from "./policies.js"
+export type { PostgresSinkOptions } from "./postgres.js"
 export type { ProcessFunction, ProcessOptions } from "./process.js"
+export type { FieldType, Infer, RowType, UntypedRow } from "./rows.js"
+export {
+  anyJson,
+  array,
+  decimal,
+  localDate,
+  localTime,
+  localTimestamp,
+  nullable,
+  optional,
+  record,
+  row,
+  sqlType,
+  timestamp,
+  uuid,
+} from "./rows.js"
 export { HoldfastError, main, type RunOptions, run } from "./run.js"
-export { type EventTime, fromKafka, fromValues } from "./sources.js"
+export { type EventTime, fromCursor, fromFiles, fromKafka, fromValues, type RowTime } from "./sources.js"
 export type { Aggregate, Declaration, FoldingState, ListState, MapState, StateOptions, States, ValueState } from "./state.js"
 export { aggregating, broadcastMap, converted, list, map, operatorList, reducing, value } from "./state.js"
-export { type KeyedStream, type Stream, sideOutput, type WindowedStream } from "./stream.js"
+export { type KeyedStream, type Stream, sideOutput, type Table, type WindowedStream } from "./stream.js"
 export type { JoinOptions, WindowOptions, WindowResult, Windows } from "./windows.js"

@@ -2,7 +2,18 @@ import { inspect } from "node:util"
 import { instant, string } from "./codecs.js"
 import { Cells, type Codec, column, pack } from "./columns.js"
 import { copy } from "./copies.js"
-import { Answer, Call, CallKind, type Found, Open, type Read, Records, TimerOperation } from "./generated/simple.js"
+import {
+  Answer,
+  Call,
+  CallKind,
+  type DeliverResponse,
+  type Found,
+  Open,
+  type Read,
+  Records,
+  type Rejection,
+  TimerOperation,
+} from "./generated/simple.js"
 import { declines, type RecordErrorAction } from "./policies.js"
 import { References } from "./references.js"
 import { checkSize, Reply } from "./reply.js"
@@ -45,12 +56,17 @@ export interface Context<K = undefined> {
 /** Nothing where the work is done already, so that functions which do not wait cost no promise. */
 export type Pending = Promise<unknown> | undefined
 
-/** What the program does for a function step. */
+/** What the program does for a step. */
 export interface Work {
-  record(at: Instance): Pending
+  record?(at: Instance): Pending
   timer?(timer: Timer, at: Instance): Pending
   /** Comes after the last record of a call. */
   batch?(at: Instance): unknown
+  /** These two answer the calls for a source of the program. */
+  splits?(at: Instance): Promise<Answer[]>
+  poll?(at: Instance): Promise<Answer[]>
+  /** Takes a batch of committed output. */
+  deliver?(batch: DeliverResponse, signal: AbortSignal): Promise<Rejection[]>
   hooks?: Partial<Record<"open" | "snapshot" | "close", (states: never, context: never) => unknown>>
   states?: Declarations
   key?: Codec<unknown>
@@ -65,6 +81,7 @@ export class Instance implements Context<unknown> {
   readonly states: Record<string, unknown> = {}
   readonly #tables: Table[] = []
   #closed = false
+  #ofCall?: AbortController
   subtask = Open.create()
   call = Call.create()
   records = Records.create()
@@ -95,6 +112,12 @@ export class Instance implements Context<unknown> {
       this.#tables.push(table)
       this.states[spec.name] = work.states?.[spec.name]?.open(table)
     }
+  }
+
+  /** Aborts if the instance is closed during the current call. */
+  get signal(): AbortSignal {
+    this.#ofCall ??= new AbortController()
+    return this.#ofCall.signal
   }
 
   get key(): unknown {
@@ -153,6 +176,9 @@ export class Instance implements Context<unknown> {
     ]
     Object.assign(this, { call, records: call.records ?? Records.create(), cells: cellsOf(call), emitted: [], taken: [] })
     this.reply = new Reply(call.id)
+    this.#ofCall = undefined
+    if (call.kind === CallKind.SPLITS && this.work.splits) return this.work.splits(this)
+    if (call.kind === CallKind.POLL && this.work.poll) return this.work.poll(this)
     this.references.enter(call.round)
     if (call.kind === CallKind.OPEN) {
       this.subtask = call.open ?? this.subtask
@@ -170,7 +196,7 @@ export class Instance implements Context<unknown> {
         table.ask = (keyIndex, mapKey) => this.read?.(call.id, { state, keyIndex, mapKey })
       }
       for (this.row = 0; this.row < this.records.count && !this.#closed; this.row++) {
-        const pending = call.kind === CallKind.RECORDS ? this.work.record(this) : this.#fire()
+        const pending = call.kind === CallKind.RECORDS ? this.work.record?.(this) : this.#fire()
         if (pending) await pending
       }
       this.row = -1
@@ -184,6 +210,7 @@ export class Instance implements Context<unknown> {
   async close(): Promise<void> {
     if (this.#closed) return
     this.#closed = true
+    this.#ofCall?.abort()
     await this.#hook("close")
   }
 

@@ -1,4 +1,5 @@
 import type { Codec } from "./columns.js"
+import { propertiesOf } from "./formats.js"
 import { Plan } from "./generated/simple.js"
 import { compile, type Vertex } from "./graph.js"
 import type { Work } from "./instance.js"
@@ -45,10 +46,10 @@ export class Sink {
       onRecordError,
     )
     const ms = (time?: number) => (time === undefined ? undefined : `${time} ms`)
-    const [{ action, deadLetters } = {}, retry] = [recordErrors(onRecordError), retryOf(onRecordError)]
+    const [{ action, deadLetters, deadLetterRows } = {}, retry] = [recordErrors(onRecordError), retryOf(onRecordError)]
     const own = {
       "execution.checkpointing.interval": ms(checkpointInterval),
-      "execution.record-errors.action": deadLetters ? undefined : action,
+      "execution.record-errors.action": action === "dead-letter" ? undefined : action,
       "execution.record-errors.retry.initial-backoff": ms(retry?.initialBackoff),
       "execution.record-errors.retry.max-backoff": ms(retry?.maxBackoff),
       "execution.record-errors.retry.timeout": ms(retry?.timeout),
@@ -56,9 +57,8 @@ export class Sink {
       "pipeline.object-reuse": options.objectReuse,
       "parallelism.default": options.parallelism,
     }
-    const given = [...Object.entries(options.settings ?? {}), ...Object.entries(own)].filter(([, value]) => value !== undefined)
-    const settings = Object.fromEntries(given.map(([key, value]) => [key, String(value)]))
-    return { plan: Plan.fromPartial({ jobName: name, steps, settings, maxParallelism, deadLetters }), works }
+    const settings = propertiesOf(options.settings, own)
+    return { plan: Plan.fromPartial({ jobName: name, steps, settings, maxParallelism, deadLetters, deadLetterRows }), works }
   }
 }
 

@@ -1,6 +1,8 @@
 import { duration } from "./codecs.js"
+import { type FileSinkOptions, fileSink } from "./files.js"
 import type { DeepPartial, RecordErrors } from "./generated/simple.js"
 import { type KafkaSinkOptions, kafkaSink } from "./kafka.js"
+import type { UntypedRow } from "./rows.js"
 
 /**
  * Says how a record is retried; times are in ms. Any that are left out come from the keys `execution.record-errors.retry.*`.
@@ -17,10 +19,10 @@ export interface RetryOptions {
 }
 
 /**
- * What happens when a function throws: the job restarts, or the record is skipped, retried, or sent to this dead-letter
- * topic. The same holds for the result of a window, the pair of a join and a timer.
+ * What happens when a function throws: the job restarts, or the record is skipped, retried, or kept as a dead letter in this
+ * topic or directory. The same holds for the result of a window, the pair of a join and a timer.
  */
-export type RecordErrorAction = "fail" | "skip" | { retry: RetryOptions } | KafkaSinkOptions
+export type RecordErrorAction = "fail" | "skip" | { retry: RetryOptions } | KafkaSinkOptions | FileSinkOptions<UntypedRow>
 
 /** Undoes what the record did, waits, and tries it again: for the outage of a database or a service. It is never skipped. */
 export const retry = (options: RetryOptions = {}): RecordErrorAction => ({ retry: options })
@@ -30,6 +32,7 @@ export const retryOf = (action?: RecordErrorAction) =>
 
 export function recordErrors(action?: RecordErrorAction): DeepPartial<RecordErrors> | undefined {
   if (typeof action !== "object") return action && { action }
+  if ("path" in action) return { action: "dead-letter", deadLetterRows: fileSink(action) }
   if (!("retry" in action)) return { action: "dead-letter", deadLetters: kafkaSink(action) }
   const { initialBackoff, maxBackoff, timeout } = action.retry
   return {

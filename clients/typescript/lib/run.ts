@@ -1,7 +1,9 @@
 import { on } from "node:events"
 import { readFileSync } from "node:fs"
 import { MessageChannel, receiveMessageOnPort, Worker } from "node:worker_threads"
+import { Receiver } from "./committed.js"
 import type { Replies, ToConnection, ToProgram } from "./connection.js"
+import type { Delivery } from "./delivery.js"
 import { access, type Environment, forwarded, isOn, release } from "./environment.js"
 import { Answer, type Call, CallKind, type End, type Found, Plan, RunRequest, RunResponse } from "./generated/simple.js"
 import { Instance, type Work } from "./instance.js"
@@ -87,10 +89,16 @@ export async function run(job: Job, { signal, logger = stderr, env = process.env
   const answer = async (call: Call, stream: number) => {
     const instance = instances.get(call.instance) ?? open(call, stream)
     if (call.kind === CallKind.CLOSE) instances.delete(call.instance)
-    else instances.set(call.instance, instance)
+    else if (call.kind !== CallKind.SPLITS) instances.set(call.instance, instance)
     for (const part of await instance.answer(call)) post({ answer: RunRequest.encode({ answer: part }).finish(), stream })
   }
+  const receivers = job.works.map((work) => work?.deliver && new Receiver(work, (text) => logger.warn(text)))
+  const deliver = async ({ delivery, step, batch }: Delivery) => {
+    const receiver = receivers[step] as Receiver
+    return batch ? post({ delivered: await receiver.answer(batch), delivery }) : receiver.abort()
+  }
   const closeAll = () => {
+    for (const receiver of receivers) receiver?.abort()
     const closing = [...instances.values()].map((one) => one.close().catch((error) => logger.warn(`close failed: ${error}`)))
     instances.clear()
     return Promise.all(closing)
@@ -104,6 +112,7 @@ export async function run(job: Job, { signal, logger = stderr, env = process.env
       if ("call" in message) void answer(RunResponse.decode(message.call).call as Call, message.stream)
       else if ("log" in message)
         logger[message.log.level === "ERROR" ? "error" : message.log.level === "WARN" ? "warn" : "info"](message.log.text)
+      else if ("delivery" in message) void deliver(message)
       else if ("broken" in message) void closeAll()
       else if (message.end.exitStatus === 0) return
       else throw new HoldfastError(message.end)

@@ -1,6 +1,10 @@
 import { duration, instant, string, structured } from "./codecs.js"
-import { type Codec, column } from "./columns.js"
+import { type Codec, column, decode } from "./columns.js"
+import { type CursorSource, cursorWork } from "./cursors.js"
+import { type FileSourceOptions, fileSource } from "./files.js"
+import { propertiesOf, type SourceFormat } from "./formats.js"
 import { behind, type OperatorOptions, placed, Tap, Vertex } from "./graph.js"
+import type { Instance } from "./instance.js"
 import { type KafkaMessage, type KafkaSourceOptions, kafkaSource, message } from "./kafka.js"
 import { Stream, valuesOf } from "./stream.js"
 
@@ -23,6 +27,12 @@ export interface EventTime<T> {
   alignment?: { group: string; maxDrift: number }
 }
 
+/** The event time of a source with a format of the nodes. */
+export interface RowTime<T> extends EventTime<T> {
+  /** The column with the time of each row, in place of `timestamp`: an instant, or ms since 1970. */
+  column?: keyof T & string
+}
+
 function watermarks({ outOfOrderness = 5000, idle, quiet, alignment }: EventTime<never>) {
   const silence = quiet === "never" ? { neverQuiet: true } : { quietMs: duration(quiet) }
   const aligned = { alignmentGroup: alignment?.group, maxDriftMs: duration(alignment?.maxDrift) }
@@ -42,19 +52,43 @@ function timed<T>(values: Tap<T>, { timestamp }: EventTime<T> = {}): Stream<T> {
   return new Stream([next], values.given as Codec<T> | undefined)
 }
 
+/** Gives the rows of a source to the functions after it, without tombstones. */
+function rowsOf<T>(source: Vertex, codec: Codec<T>): Tap<T> {
+  const read = (at: Instance, tap: Tap<T>) => {
+    const data = at.cells.values.bytes(at.row)
+    return data ? tap.put(decode(codec, data), at) : undefined
+  }
+  return behind(source, read, codec)
+}
+
+type Deserializer<T> = Codec<T> | ((message: KafkaMessage) => T | undefined | Promise<T | undefined>)
+
+/** Returns the rows of Kafka topics in the format `registry()` or `debezium()`, without tombstones. */
+export function fromKafka<T>(
+  options: KafkaSourceOptions & { format: SourceFormat<T>; eventTime?: RowTime<NoInfer<T>> },
+): Stream<T>
 /**
  * Returns the records of Kafka topics, which the nodes read. Values are strings, unless `format` gives a codec, or a
  * function of the whole record that may return undefined to drop it.
  */
 export function fromKafka<T = string>(
-  options: KafkaSourceOptions & {
-    format?: Codec<T> | ((message: KafkaMessage) => T | undefined | Promise<T | undefined>)
-    eventTime?: EventTime<NoInfer<T>>
-  },
-): Stream<NoInfer<T>> {
+  options: KafkaSourceOptions & { format?: Deserializer<T>; eventTime?: EventTime<NoInfer<T>> },
+): Stream<NoInfer<T>>
+export function fromKafka<T>(
+  options: KafkaSourceOptions & { format?: Deserializer<T> | SourceFormat<T>; eventTime?: RowTime<T> },
+): Stream<T> {
   const { format = string as Codec<T>, eventTime } = options
-  const source = { ...kafkaSource(options, typeof format === "function"), watermarks: eventTime && watermarks(eventTime) }
+  const ofNodes = "codec" in format ? format.properties : undefined
+  const properties = propertiesOf(ofNodes, { "event-time": eventTime?.column }, options.properties)
+  if (eventTime?.column && !properties.format) {
+    throw new TypeError("eventTime.column needs a format such as registry(): use eventTime.timestamp")
+  }
+  const source = {
+    ...kafkaSource({ ...options, properties }, typeof format === "function"),
+    watermarks: eventTime && watermarks(eventTime),
+  }
   const vertex = new Vertex({ ...placed(options, "source"), kafkaSource: source }, [])
+  if ("codec" in format) return timed(rowsOf(vertex, format.codec), eventTime)
   if (typeof format !== "function") return timed(valuesOf(vertex, format), eventTime)
   const values = behind<T>(vertex, (at, tap) => tap.putResult(format(message(at)), at))
   values.handsOver = false // the function may keep what it returns
@@ -70,4 +104,30 @@ export function fromValues<T>(
   const records = { count: values.length, values: column(values.map((value) => format.encode(value))) }
   const givenSource = { records, watermarks: eventTime && watermarks(eventTime) }
   return timed(valuesOf(new Vertex({ ...placed({ ...options, parallelism: 1 }, "source"), givenSource }, []), format), eventTime)
+}
+
+/**
+ * Returns the rows of files, each of which the nodes read once. Files have no order, so a source without `watch` holds event time
+ * back until its end, unless `eventTime` has more than a `column` or a `timestamp`.
+ */
+export function fromFiles<T>(options: FileSourceOptions<T> & { eventTime?: RowTime<NoInfer<T>> }): Stream<T> {
+  const { column, timestamp, ...strategy } = options.eventTime ?? {}
+  const ordered = Object.values(strategy).some((option) => option !== undefined)
+  const connectorSource = { ...fileSource(options, column), watermarks: ordered ? watermarks(strategy) : undefined }
+  return timed(valuesOf(new Vertex({ ...placed(options, "source"), connectorSource }, []), options.format.codec), { timestamp })
+}
+
+/** Returns the values that your own function reads page by page. They travel in the codec `format`, by default `structured()`. */
+export function fromCursor<T>(
+  source: CursorSource<T>,
+  options: OperatorOptions & { format?: Codec<T>; eventTime?: EventTime<NoInfer<T>> } = {},
+): Stream<T> {
+  const { format = structured<T>(), eventTime } = options
+  const programSource = {
+    discoveryIntervalMs: duration(source.discoveryInterval),
+    watermarks: eventTime && watermarks(eventTime),
+  }
+  const vertex = new Vertex({ ...placed(options, "source"), programSource }, [])
+  vertex.work = cursorWork(source, format)
+  return timed(valuesOf(vertex, format), eventTime)
 }

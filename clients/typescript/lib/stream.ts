@@ -1,14 +1,20 @@
 import { inspect } from "node:util"
 import { accumulating, canAccumulate } from "./accumulators.js"
+import { type AsyncFunction, type AsyncOptions, asyncStep } from "./asynccalls.js"
+import { type Change, type Changed, changedRows } from "./changes.js"
 import { duration, float64, integer, json, string, structured } from "./codecs.js"
 import { type Codec, decode, type Encoded, unpack } from "./columns.js"
-import { Aggregate as Builtin, Partitioning } from "./generated/simple.js"
+import { type Committed, committedWork } from "./committed.js"
+import { type FileSinkOptions, fileSink } from "./files.js"
+import { interval, propertiesOf, type SinkFormat } from "./formats.js"
+import { Aggregate as Builtin, type DeepPartial, Partitioning, type Step } from "./generated/simple.js"
 import { after, behind, type Edge, each, type OperatorOptions, placed, Tap, Vertex } from "./graph.js"
 import type { Instance, Pending, SideOutput, Work } from "./instance.js"
 import { Sink } from "./job.js"
 import { fill, type KafkaRecord, type KafkaSinkOptions, kafkaSink } from "./kafka.js"
 import { keyEncoder } from "./keys.js"
 import type { RecordErrorAction } from "./policies.js"
+import { type PostgresSinkOptions, postgresRecord, postgresSink } from "./postgres.js"
 import { type ProcessFunction, type ProcessOptions, processStep, type Result } from "./process.js"
 import { hasReferences } from "./references.js"
 import type { Row } from "./reply.js"
@@ -27,6 +33,12 @@ type Route<K, T> = { partitioning?: Partitioning; key?: Codec<K>; mark?(row: Row
 
 /** The option of a function without state. With a policy it runs in a step of its own, to which values go through the stream's codec. */
 type FunctionOptions = Pick<OperatorOptions, "onRecordError">
+
+/** The changes of a table, as the right side of a join; see {@link Stream.asTable}. */
+export interface Table<K, R> {
+  readonly changes: Stream<Change<R>>
+  key(row: R): K
+}
 
 /** Gives the values of a step of the node to the functions behind it. */
 export function valuesOf<T>(from: Vertex, codec: Codec<T>, output = 0): Tap<T> {
@@ -54,6 +66,16 @@ export class Flow<K, T> {
     options: ProcessOptions<K, D, Fired> = {},
   ): Stream<Result<R> | Result<Fired>> {
     return new Stream([processStep(this.ownEdges(), [{ codec: this.codec, key: this.route.key, f }], states, options)])
+  }
+
+  /**
+   * Has many calls of `f` under way at once, and emits their results in the order of the values. An error or a timeout fails the
+   * record. Calls may repeat after a failure or a restart.
+   */
+  mapAsync<R>(f: AsyncFunction<T, R>, options: AsyncOptions = {}): Stream<R> {
+    // With another parallelism than the step before, values would be rebalanced and lose their order.
+    const parallelism = this.route.partitioning || this.taps.length > 1 ? undefined : this.taps[0]?.vertex.step.parallelism
+    return new Stream([asyncStep(this.edges(), this.codec, f, { parallelism, ...options })])
   }
 
   /** Gives two streams to two functions that share their states. Both have the same keys, or the second one is broadcast. */
@@ -117,7 +139,7 @@ export class Flow<K, T> {
   }
 }
 
-function encodeWith<T>(codec: Codec<T>) {
+function encodeWith<T>(codec: Pick<Codec<T>, "encode">) {
   return (row: Row, value: T) => {
     row.value = codec.encode(value)
   }
@@ -170,6 +192,14 @@ export class Stream<T> extends Flow<undefined, T> {
     return new KeyedStream(this.taps, this.codec, { partitioning, key: type, mark })
   }
 
+  /**
+   * Makes changes the table of a join. `key` may read only the columns of the primary key, since a delete has no others. A field that
+   * an update lacks keeps its former value.
+   */
+  asTable<K, C extends Change<unknown>>(this: Stream<C>, key: (row: Changed<C>) => K): Table<K, Changed<C>> {
+    return { changes: this as Stream<unknown> as Stream<Change<Changed<C>>>, key }
+  }
+
   /** Distributes the values evenly among the subtasks of the next operator. */
   rebalance(): Stream<T> {
     return new Stream(this.taps, this.codec, { partitioning: Partitioning.REBALANCE })
@@ -219,15 +249,47 @@ export class Stream<T> extends Flow<undefined, T> {
       .forEach(write)
   }
 
-  /** Writes the values to Kafka. Without `serialize`, strings and bytes are written as they are, and others as JSON. */
-  toKafka(options: KafkaSinkOptions, serialize?: (value: T) => KafkaRecord | Encoded | Promise<KafkaRecord | Encoded>): Sink {
+  /**
+   * Writes the values to Kafka. Without `format` or `serialize`, strings and bytes are written as they are, and others as JSON. With
+   * both, `serialize` makes the record's value with `format.toRow`.
+   */
+  toKafka(
+    options: KafkaSinkOptions & { format?: SinkFormat<T> },
+    serialize?: (value: T) => KafkaRecord | Encoded | Promise<KafkaRecord | Encoded>,
+  ): Sink {
     const { encode } = json<T>()
-    const record = serialize ?? ((value: T) => (typeof value === "string" || value instanceof Uint8Array ? value : encode(value)))
-    // `serialize` runs in the step before the sink, which must then have the sink's policy.
+    const plain = (value: T) => (typeof value === "string" || value instanceof Uint8Array ? value : encode(value))
+    const record = serialize ?? options.format?.toRow ?? plain
+    const step = { kafkaSink: kafkaSink({ ...options, properties: { ...options.format?.properties, ...options.properties } }) }
+    return this.#sink(options, step, (row, value) => after(record(value), (made) => void fill(row, made)), !!serialize)
+  }
+
+  /** Writes the values to files in a directory, exactly once. */
+  toFiles(options: FileSinkOptions<T>): Sink {
+    return this.#sink(options, { connectorSink: fileSink(options) }, encodeWith({ encode: options.format.toRow }))
+  }
+
+  /** Inserts, upserts or deletes a row of a PostgreSQL table for each value, exactly once. A field that is undefined is absent. */
+  toPostgres<R>(this: Stream<R>, options: PostgresSinkOptions<NoInfer<R>>): Sink {
+    return this.#sink(options, { connectorSink: postgresSink(options, !!changedRows(this.codec)) }, postgresRecord(options))
+  }
+
+  /**
+   * Gives batches to `f` after their checkpoint has completed, one at a time and in order. A batch comes again, with the same id and
+   * values, until `f` succeeds within `timeout` ms (10 minutes by default). It may also come again after a crash.
+   */
+  forEachCommitted(f: (batch: Committed<T>) => unknown, options: OperatorOptions & { timeout?: number } = {}): Sink {
+    const connectorSink = { connector: "program", properties: propertiesOf({ timeout: interval(options.timeout) }) }
+    const sink = this.#sink(options, { connectorSink }, encodeWith(this.codec))
+    sink.vertex.work = committedWork(f, this.codec)
+    return sink
+  }
+
+  /** Adds a sink that the nodes write. `write` runs in the step before the sink, which must then have the sink's policy. */
+  #sink(options: OperatorOptions, kind: DeepPartial<Step>, write: (row: Row, value: T) => unknown, mayChange = false): Sink {
     const apart = options.onRecordError || this.taps.some((tap) => tap.vertex.step.onRecordError)
     const values = apart ? new Stream(this.#under(options.onRecordError), this.codec) : this
-    const edges = values.edges(0, (row, value) => after(record(value), (made) => void fill(row, made)), !!serialize)
-    return new Sink(new Vertex({ ...placed(options, "sink"), kafkaSink: kafkaSink(options) }, edges))
+    return new Sink(new Vertex({ ...kind, ...placed(options, "sink") }, values.edges(0, write, mayChange)))
   }
 
   #then<R>(options: FunctionOptions, f: (value: T, at: Instance, next: Tap<R>) => Pending, same?: Codec<R>): Stream<R> {
@@ -348,12 +410,12 @@ export class KeyedStream<K, T> extends Flow<K, T> {
   }
 
   /** Emits the pairs of values that have the same key and match by the given options. */
-  join<R>(right: KeyedStream<K, R>, how: JoinOptions<R>): Stream<{ key: K; left: T; right: R }> {
+  join<R>(right: KeyedStream<K, R> | Table<K, R>, how: JoinOptions<R>): Stream<{ key: K; left: T; right: R }> {
     return this.#join(right, how, false) as Stream<{ key: K; left: T; right: R }>
   }
 
   /** Like {@link join}, but a left value that can no longer get a partner is emitted alone. */
-  leftJoin<R>(right: KeyedStream<K, R>, how: JoinOptions<R>): Stream<{ key: K; left: T; right: R | undefined }> {
+  leftJoin<R>(right: KeyedStream<K, R> | Table<K, R>, how: JoinOptions<R>): Stream<{ key: K; left: T; right: R | undefined }> {
     return this.#join(right, how, true)
   }
 
@@ -386,15 +448,33 @@ export class KeyedStream<K, T> extends Flow<K, T> {
     return new Stream([results])
   }
 
-  #join<R>(other: KeyedStream<K, R>, how: JoinOptions<R>, leftOuter: boolean) {
-    const rights = other.edges(1, (row, value) => {
-      row.value = "table" in how && how.deletes?.(value) ? null : other.codec.encode(value)
+  /** Returns the edges of a join's right side, and the codec of the values that the join stores. */
+  #rights<R>(other: KeyedStream<K, R> | Table<K, R>, how: JoinOptions<R>): [Edge[], Codec<R>] {
+    const stored = (codec: Codec<R>, value: R) => ("table" in how && how.deletes?.(value) ? null : codec.encode(value))
+    if (other instanceof KeyedStream) {
+      const edges = other.edges(1, (row, value) => {
+        row.value = stored(other.codec, value)
+      })
+      return [edges, other.codec]
+    }
+    if (!("table" in how)) throw new TypeError('a join with asTable() needs the option table: "newest" or "as-of"')
+    const keyOf = (change: Change<R>) => other.key({ ...change.before, ...change.key, ...change.after } as R)
+    const changes = other.changes.keyBy<K>(keyOf, { type: this.route.key })
+    const type = changedRows<R>(changes.codec)
+    const edges = changes.edges(1, (row, change) => {
+      const present = change.after && Object.fromEntries(Object.entries(change.after).filter(([, field]) => field !== undefined))
+      row.value = present ? stored((type?.partial ?? anything) as Codec<R>, present as R) : null
     })
-    const join = { ...joinKind(how), leftOuter, leftType: this.codec.type, rightType: other.codec.type }
+    return [edges, type ?? anything]
+  }
+
+  #join<R>(other: KeyedStream<K, R> | Table<K, R>, how: JoinOptions<R>, leftOuter: boolean) {
+    const [rights, codec] = this.#rights(other, how)
+    const join = { ...joinKind(how), leftOuter, leftType: this.codec.type, rightType: codec.type, mergesRows: "changes" in other }
     const vertex = new Vertex({ ...placed(how, "join"), join }, [...this.edges(0, encodeWith(this.codec)), ...rights])
     const pairs = behind<{ key: K; left: T; right: R | undefined }>(vertex, (at, tap) => {
       const [left, right] = [at.cells.values.read(this.codec, at.row), at.cells.rights.bytes(at.row)]
-      return tap.put({ key: this.#key(at), left, right: right ? decode(other.codec, right) : undefined }, at)
+      return tap.put({ key: this.#key(at), left, right: right ? decode(codec, right) : undefined }, at)
     })
     return new Stream([pairs])
   }

@@ -79,11 +79,16 @@ export class TestRun {
   /** Gives records to the source of that uid, as if Kafka had them. Without a timestamp they have the test's clock. */
   async send(records: (KafkaRecord | Encoded)[], uid = "source"): Promise<void> {
     const step = this.#step(uid)
+    const { kafkaSource, connectorSource } = this.job.plan.steps[step] ?? {}
+    const timeColumn = (kafkaSource ?? connectorSource)?.properties["event-time"]
     for (const record of records) {
       const row: Row = { cause: 0 }
       fill(row, record)
       const [value = null, key = null] = [row.value, row.key].map((data) => (data == null ? null : toBuffer(data)))
-      const topic = row.topic ?? this.job.plan.steps[step]?.kafkaSource?.topics[0]
+      if (row.timestamp === undefined && timeColumn) {
+        throw new Error(`reading the time from the column ${timeColumn} needs a cluster: send the record with a timestamp`)
+      }
+      const topic = row.topic ?? kafkaSource?.topics[0]
       await this.#begin(step, 0, { ...row, value, key, topic, time: Number(row.timestamp ?? this.#clock) })
       await this.advance({})
     }
@@ -138,7 +143,7 @@ export class TestRun {
     for (const instance of this.#instances.values()) await instance.close()
   }
 
-  /** What the Kafka sink of that uid has written since the last call, with keys and values as text. */
+  /** What the sink of that uid has written since the last call, with keys and values as text. */
   written(uid = "sink"): { key?: string; value?: string; timestamp: number }[] {
     this.#step(uid)
     const items = this.#written.get(uid)?.splice(0) ?? []
@@ -179,8 +184,9 @@ export class TestRun {
     this.#hasEffects ||= takers.length > 1
     for (const { step, index, argument, keyType } of takers) {
       if (step.function) await this.#call(index, item, !!keyType, { kind: CallKind.RECORDS, argument })
-      else if (step.kafkaSink) this.#written.set(step.uid, [...(this.#written.get(step.uid) ?? []), item])
+      else if (step.kafkaSink || step.connectorSink) this.#written.set(step.uid, [...(this.#written.get(step.uid) ?? []), item])
       else if (step.elsewhere) throw new Error(`the operator "${step.uid}" is elsewhere, and needs a cluster`)
+      else if (step.join?.mergesRows) throw new Error(`the join "${step.uid}" takes changes, and needs a cluster`)
       else await this.#builtin(index, item)(item, argument)
     }
   }

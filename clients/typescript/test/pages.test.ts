@@ -5,16 +5,25 @@ import { fileURLToPath } from "node:url"
 
 // What the examples take for granted.
 const prelude = `import { converted, float64, fromKafka, integer, json, list, map, retry, type Stream, string, value } from "holdfast"
+import { cached, csv, debezium, decimal, fromCursor, fromFiles, fromValues, int64, parquet, registry, row, timestamp } from "holdfast"
 type Order = { number: string; customer: string; item: string; count: number }
 declare const orders: Stream<Order>, payments: Stream<{ number: string }>, insert: (order: Order) => Promise<string>
+declare const totals: Stream<{ customer: string }>, alerts: Stream<string>, bootstrapServers: string, url: string
+declare const helpdesk: { list(cursor: string, limit: number): Promise<{ found: string[]; token: string }> }
+declare const crm: { find(customer: string): Promise<{ name: string }> }
 declare class DatabaseError {}
 `
 const path = (name: string) => fileURLToPath(new URL(name, import.meta.url))
 
+/** Returns the examples of a page, in a scope of their own. */
+function examplesOf(page: string): string {
+  const blocks = [...readFileSync(path(`../../../docs/${page}.md`), "utf8").matchAll(/^```ts\n(.*?)^```/gms)]
+  if (blocks.length === 0) throw new Error(`${page}.md has no TypeScript examples`)
+  return `{\n${blocks.map((block) => block[1]).join("")}}\n`
+}
+
 test("the examples of the manual compile", () => {
-  const pages = ["state", "time", "failed-records"].map((page) => readFileSync(path(`../../../docs/${page}.md`), "utf8"))
-  const examples = [...pages.join("").matchAll(/^```ts\n(.*?)^```/gms)].map((block) => block[1])
-  if (examples.length === 0) throw new Error("the pages have no TypeScript examples")
+  const examples = ["state", "time", "failed-records", "files", "formats", "postgres", "own-connectors"].map(examplesOf)
   writeFileSync(path("examples.ts"), prelude + examples.join(""))
   const flags = ["--ignoreConfig", "--noEmit", "--strict", "--skipLibCheck", "--module", "nodenext", "--types", "node"]
   execFileSync(path("../node_modules/.bin/tsc"), [...flags, path("examples.ts")], { stdio: ["ignore", 2, 2] })

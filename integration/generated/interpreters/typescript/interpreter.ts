@@ -33,6 +33,8 @@ interface Request {
     hasty?: boolean
   }
   brokers?: string
+  directory?: string
+  readsFiles?: boolean
   ends?: Record<string, number[]>
   steps?: { do: string; source: string; value: string; time: number }[]
 }
@@ -41,6 +43,13 @@ function check(node: Node, n: number): void {
   if (!node.fails || n % node.fails !== 0 || (node.once && node.failed)) return
   node.failed = true
   throw new Error(`${node.id} fails for ${n}`)
+}
+
+function decode(node: Node, text: string): Item | undefined {
+  const [key = "", n] = text.split(" ")
+  if (n === undefined) return undefined
+  check(node, Number(n))
+  return { key, tag: "-", n: Number(n) }
 }
 
 function windowsOf({ size, slide, offset, gap, count }: Node): hf.Windows {
@@ -71,7 +80,7 @@ class Builder {
   constructor(private readonly request: Request) {}
 
   build(): hf.Job {
-    const { name, job } = this.request
+    const { name, job, directory } = this.request
     const streams = new Map<string, hf.Stream<Item>>()
     for (const node of job.nodes.map((given) => ({ ...defaults, ...given }))) {
       const [first, second] = node.in.map((id) => streams.get(id)) as [hf.Stream<Item>, hf.Stream<Item>]
@@ -80,7 +89,10 @@ class Builder {
       if (node.observed) this.#observe(node.id, stream)
     }
     const [first, ...others] = this.#lines as [hf.Stream<string>]
-    const sink = first.union(...others).toKafka({ ...this.#topic("out"), uid: "out" })
+    const lines = first.union(...others)
+    const sink = directory
+      ? lines.toFiles({ path: `${directory}/out`, format: hf.textLines(), uid: "out" })
+      : lines.toKafka({ ...this.#topic("out"), uid: "out" })
     const settings = { "state.backend.type": job.backend }
     return sink.job({ name, parallelism: job.parallelism, strictTime: job.strict, onRecordError: this.#action(job.policy), settings })
   }
@@ -99,20 +111,21 @@ class Builder {
   }
 
   #source(node: Node): hf.Stream<Item> {
-    const { job, ends = {}, name } = this.request
+    const { job, ends = {}, name, directory, readsFiles } = this.request
+    const options = { uid: node.id, onRecordError: this.#action(node.policy) }
+    if (readsFiles) {
+      const path = `${directory}/${node.id}-*.jsonl`
+      const rows = hf.fromFiles({ ...options, path, format: hf.jsonLines(), eventTime: { column: "at" } })
+      return rows.map(({ value }) => decode(node, String(value)), options).filter((item) => item !== undefined, options)
+    }
     const [topic, { bootstrapServers }] = [`${name}-${node.id}`, this.#topic(node.id)]
     const silence = job.hasty ? { idle: 100, quiet: 100 } : job.strict ? {} : ({ idle: 3_600_000, quiet: "never" } as const)
     return hf.fromKafka<Item>({
-      ...{ uid: node.id, bootstrapServers, topics: topic, onRecordError: this.#action(node.policy) },
+      ...{ ...options, bootstrapServers, topics: topic },
       start: "earliest",
       stop: ends[node.id]?.map((end, partition) => ({ topic, partition, offset: BigInt(end) })),
       eventTime: { outOfOrderness: node.disorder, ...silence },
-      format: ({ value }) => {
-        const [key = "", n] = String(value).split(" ")
-        if (n === undefined) return undefined
-        check(node, Number(n))
-        return { key, tag: "-", n: Number(n) }
-      },
+      format: ({ value }) => decode(node, String(value)),
     })
   }
 

@@ -1,0 +1,138 @@
+// Concurrent calls with a capacity, a timeout, retries and a cache (rule K18).
+import { setTimeout as sleep } from "node:timers/promises"
+import { refuse } from "./codecs.js"
+import type { Codec } from "./columns.js"
+import { copy } from "./copies.js"
+import { type Edge, type OperatorOptions, placed, Tap, Vertex } from "./graph.js"
+import type { Instance } from "./instance.js"
+
+/** The function of `mapAsync`. `signal` aborts at the timeout, or when the result is no longer needed. */
+export type AsyncFunction<T, R> = (value: T, signal: AbortSignal) => PromiseLike<R>
+
+/** The limits of `mapAsync`; times are in ms. */
+export interface AsyncOptions extends OperatorOptions {
+  /** How many calls a subtask has under way at once; 100 by default. */
+  capacity?: number
+  /** For one value, including its retries; one minute by default. Keep it below the checkpoint timeout. */
+  timeout?: number
+  /** How often a failed call is repeated; never by default. */
+  retries?: number
+  /** Chooses the errors after which a call is repeated; all by default. */
+  retryIf?(error: unknown): boolean
+  /** The pause before the first retry, which then doubles; 100 by default. */
+  backoff?: number
+}
+
+/** The longest delay of a timer in Node. */
+const LONGEST = 2 ** 31 - 1
+
+function checkRange(options: Record<string, number>, least: number, most = LONGEST): void {
+  for (const [name, n] of Object.entries(options)) {
+    if (!Number.isInteger(n) || n < least || n > most) refuse(n, `a whole number from ${least} to ${most}, as ${name} must be`)
+  }
+}
+
+type Attempts<T, R> = (read: () => T, control: AbortController) => Promise<R>
+
+/** Adds the timeout and the retries to a function. Each try reads its value again, since an earlier try may have changed it. */
+function limited<T, R>(f: AsyncFunction<T, R>, options: AsyncOptions): Attempts<T, R> {
+  const { timeout = 60_000, retries = 0, backoff = 100, retryIf = () => true } = options
+  checkRange({ timeout }, 1)
+  checkRange({ retries, backoff }, 0)
+  return async (read, control) => {
+    const { signal } = control
+    let last = ""
+    const expire = () =>
+      control.abort(new DOMException(`the call has exceeded its timeout of ${timeout} ms${last}`, "TimeoutError"))
+    const timer = setTimeout(expire, timeout)
+    const aborted = new Promise<never>((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)))
+    const tries = async () => {
+      for (let n = 0; ; n++) {
+        try {
+          return await f(read(), signal)
+        } catch (error) {
+          if (n === retries || signal.aborted || !retryIf(error)) throw error
+          last = `; an earlier try failed with ${error}`
+        }
+        await sleep(Math.min(backoff * 2 ** n, timeout), undefined, { signal })
+      }
+    }
+    return Promise.race([aborted, tries()]).finally(() => clearTimeout(timer))
+  }
+}
+
+/** Returns the result for each record of a call. The first failure aborts the other calls, and makes its record the current one. */
+async function callAll<T, R>(at: Instance, codec: Codec<T>, call: Attempts<T, R>, capacity: number): Promise<R[]> {
+  const [results, running, { count }] = [[] as R[], new Set<AbortController>(), at.records]
+  let next = 0
+  const stop = () => {
+    next = count
+    for (const control of running) control.abort()
+  }
+  const work = async () => {
+    while (next < count) {
+      const [row, control] = [next++, new AbortController()]
+      running.add(control)
+      results[row] = await call(() => at.cells.values.read(codec, row), control).catch((error) => Promise.reject({ row, error }))
+      running.delete(control)
+    }
+  }
+  at.signal.addEventListener("abort", stop)
+  try {
+    await Promise.all(Array.from({ length: Math.min(capacity, count) }, work))
+    return results
+  } catch (failure) {
+    const { row, error } = failure as { row: number; error: unknown }
+    stop()
+    at.row = row
+    throw error
+  } finally {
+    at.signal.removeEventListener("abort", stop)
+  }
+}
+
+/** Makes the step of `mapAsync`. */
+export function asyncStep<T, R>(edges: Edge[], codec: Codec<T>, f: AsyncFunction<T, R>, options: AsyncOptions): Tap<R> {
+  const [{ capacity = 100 }, call] = [options, limited(f, options)]
+  checkRange({ capacity }, 1)
+  const tap = new Tap<R>(new Vertex({ ...placed(options, "async"), function: { capacity } }, edges, !!options.uid))
+  tap.vertex.work = {
+    async batch(at) {
+      for (const [row, result] of (await callAll(at, codec, call, capacity)).entries()) {
+        at.row = row
+        await tap.put(result, at)
+      }
+    },
+  }
+  return tap
+}
+
+/**
+ * Keeps the results of `load` for the `size` most recently used keys (10,000 by default), each for `ttl` ms from its request.
+ * Concurrent calls for a key share one request, and each gets a copy of the result. A request is forgotten if it fails, or if the
+ * signal of a waiting caller aborts. The cache belongs to the process, and is not state.
+ */
+export function cached<K extends string | number | bigint | boolean, V>(
+  load: (key: K) => PromiseLike<V>,
+  { ttl, size = 10_000 }: { ttl: number; size?: number },
+): (key: K, signal?: AbortSignal) => Promise<V> {
+  checkRange({ ttl, size }, 1, Number.MAX_SAFE_INTEGER)
+  const entries = new Map<K, { result: Promise<V>; expires: number }>() // the least recently used comes first
+  return async (key, signal) => {
+    const [found, now] = [entries.get(key), performance.now()]
+    const entry = found && found.expires > now ? found : { result: Promise.resolve(load(key)), expires: now + ttl }
+    entries.delete(key)
+    entries.set(key, entry)
+    if (entries.size > size) entries.delete(entries.keys().next().value as K)
+    const forget = () => entries.get(key) === entry && entries.delete(key)
+    signal?.addEventListener("abort", forget)
+    try {
+      return copy(await entry.result)
+    } catch (error) {
+      forget()
+      throw error
+    } finally {
+      signal?.removeEventListener("abort", forget)
+    }
+  }
+}

@@ -1,0 +1,58 @@
+import { resolve, sep } from "node:path"
+import { fileURLToPath } from "node:url"
+import { refuse } from "./codecs.js"
+import { interval, type Properties, propertiesOf, type SinkFormat, type SourceFormat } from "./formats.js"
+import type { ConnectorSink, ConnectorSource } from "./generated/simple.js"
+import type { OperatorOptions } from "./graph.js"
+
+/** A path, relative to the working directory, or a URL such as `s3://lake/orders`. It must be below `connector.allowed-roots`. */
+type Path = string | URL
+
+/** Which files a source reads (docs/files.md). */
+export interface FileSourceOptions<T> extends OperatorOptions {
+  /** Files, directories, or patterns such as `data/*.csv`. */
+  path: Path | Path[]
+  format: SourceFormat<T>
+  /** How often to look for new files, in ms or as in `"10 s"`. Without it, the source ends when it has read all files. */
+  watch?: number | string
+  properties?: Properties
+}
+
+/** Where and when a sink writes files (docs/files.md). */
+export interface FileSinkOptions<T> extends OperatorOptions {
+  /** The directory. */
+  path: Path
+  format: SinkFormat<T>
+  /** Makes subdirectories for columns or functions of time: `["country", "hour(at)"]`. */
+  partitionBy?: string | string[]
+  /** How long rows wait for their file at most, in ms or as in `"5 min"`, which is the default. */
+  rollover?: number | string
+  /** Rows are written once they make this size, in bytes or as in `"128 mb"`, which is the default. */
+  fileSize?: number | string
+  properties?: Properties
+}
+
+/** Returns the absolute URL of a path. Nodes take it without escapes. */
+function location(path: Path): string {
+  if (path instanceof URL) return location(path.protocol === "file:" ? fileURLToPath(path) : decodeURIComponent(path.href))
+  if (!path) refuse(path, "a path")
+  return path.includes("://") ? path : `file://${resolve(path).replaceAll(sep, "/")}`
+}
+
+const ofFormat = (format: { properties: Properties }) =>
+  format?.properties ?? refuse(format, "a format of files: use csv(), jsonLines(), parquet() or textLines()")
+
+export function fileSource(options: FileSourceOptions<unknown>, timeColumn?: string): Partial<ConnectorSource> {
+  const own = { "source.monitor-interval": interval(options.watch), "event-time": timeColumn }
+  const properties = propertiesOf(ofFormat(options.format), own, options.properties)
+  return { connector: "filesystem", paths: [options.path].flat().map(location), properties }
+}
+
+export function fileSink({ path, format, partitionBy, rollover, fileSize, properties }: FileSinkOptions<never>): ConnectorSink {
+  const own = {
+    "partition-by": partitionBy,
+    "sink.rolling-policy.rollover-interval": interval(rollover),
+    "sink.rolling-policy.file-size": fileSize,
+  }
+  return { connector: "filesystem", target: location(path), properties: propertiesOf(ofFormat(format), own, properties) }
+}

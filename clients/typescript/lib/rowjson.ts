@@ -1,0 +1,62 @@
+// Rows as JSON text, with all digits of their numbers (docs/formats.md).
+import { inField, mapValues, refuse } from "./codecs.js"
+import { hidesContent } from "./copies.js"
+
+/** Starts a string that holds the digits of a number. It is half of a surrogate pair, which no valid text has. */
+const MARK = "\udfff"
+const MAY_LOSE_DIGITS = /(?:\d{16}|\.\d+|\d[eE][-+]?\d+)\s*(?:[,}\]]|$)/
+const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"?|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][-+]?\d+)?/g
+
+/** Parses JSON, but keeps fractions and long integers as marked strings, which {@link literal} and {@link untyped} read. */
+export function parseRow(text: string): unknown {
+  const mark = (token: string) => (token[0] !== '"' && MAY_LOSE_DIGITS.test(token) ? `"${MARK}${token}"` : token)
+  return JSON.parse(MAY_LOSE_DIGITS.test(text) ? text.replace(STRING_OR_NUMBER, mark) : text)
+}
+
+/** Returns a string, or a number or boolean as it was written. Returns undefined for other values. */
+export function literal(value: unknown): string | undefined {
+  if (typeof value === "string") return value[0] === MARK ? value.slice(1) : value
+  return ["number", "bigint", "boolean"].includes(typeof value) ? String(value) : undefined
+}
+
+/** Replaces marked strings by numbers, or by bigints for integers beyond 2^53. */
+export function untyped(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(untyped)
+  if (value && Object.getPrototypeOf(value) === Object.prototype) return mapValues(value, untyped)
+  if (typeof value !== "string" || value[0] !== MARK) return value
+  const digits = value.slice(1)
+  return /[.eE]/.test(digits) || Number.isSafeInteger(Number(digits)) ? Number(digits) : BigInt(digits)
+}
+
+/** Returns a value in the form that rows have. A field that is undefined is absent. */
+export function printRow(value: unknown): string {
+  switch (typeof value) {
+    case "string":
+      return value.isWellFormed() ? JSON.stringify(value) : refuse(value, "a well-formed string")
+    case "number":
+      return Object.is(value, -0) ? "-0" : Number.isFinite(value) ? String(value) : `"${value}"`
+    case "bigint":
+    case "boolean":
+      return String(value)
+    case "object":
+      return value === null ? "null" : printObject(value)
+    default:
+      return refuse(value, "a value that a row can hold")
+  }
+}
+
+function printObject(value: object): string {
+  if (value instanceof Date && Number.isNaN(+value)) refuse(value, "a valid Date")
+  if (value instanceof Uint8Array) return `"${Buffer.from(value).toString("base64")}"`
+  if (Array.isArray(value) || value instanceof Set) return `[${Array.from(value, (element) => printRow(element ?? null))}]`
+  if ("toJSON" in value && typeof value.toJSON === "function") return printRow(value.toJSON())
+  if (!(value instanceof Map) && hidesContent(Object.getPrototypeOf(value))) {
+    refuse(value, "a value that a row can hold: it has private content, so it needs a toJSON method")
+  }
+  let text = ""
+  for (const [key, field] of value instanceof Map ? value : Object.entries(value)) {
+    const name = literal(key) ?? refuse(key, "a string or a number, as the key of a map must be")
+    if (field !== undefined) text += `${text && ","}${printRow(name)}:${inField(name, field, printRow)}`
+  }
+  return `{${text}}`
+}

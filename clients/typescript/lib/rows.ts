@@ -1,0 +1,162 @@
+// The types of rows. Each is a codec, so rows can also be kept in states.
+import { boolean, bytes, float64, inField, int64, integer, mapValues, refuse, SAFE, string } from "./codecs.js"
+import type { Codec } from "./columns.js"
+import { literal, parseRow, printRow, untyped } from "./rowjson.js"
+
+/** The type of a codec's values: `type Order = Infer<typeof Order>`. */
+export type Infer<C> = C extends Codec<infer T> ? T : never
+
+/** A row without declared fields. It has the values of JSON, and bigints for integers beyond 2^53. */
+export type UntypedRow = Record<string, unknown>
+
+/** The type of a field of a row. */
+export interface FieldType<T> extends Codec<T> {
+  /** The type in the notation of Flink SQL. */
+  readonly sql: string
+  readonly nullable?: true
+  readonly optional?: true
+  /** Validates and converts parsed JSON, or a value that already has this type. */
+  convert(value: unknown): T
+}
+
+/** The type of a whole row, or of a nested one. */
+export interface RowType<T> extends FieldType<T> {
+  /** The fields in the notation of Flink SQL, if they are declared. */
+  readonly columns?: string
+  /** The same row, in which any field may be absent. */
+  readonly partial: FieldType<Partial<T>>
+}
+
+export function fieldType<T>(sql: string, convert: (value: unknown) => T): FieldType<T> {
+  return {
+    type: "json",
+    sql,
+    convert,
+    encode: (value) => printRow(convert(value)),
+    decode: (data, start, end) => convert(parseRow(data.toString("utf8", start, end))),
+  }
+}
+
+function mismatch(value: unknown, expected: string): never {
+  if (value === undefined) throw new TypeError("the field is absent: declare it with optional()")
+  return refuse(untyped(value), value === null ? `${expected}: declare it with nullable()` : expected)
+}
+
+function matching(value: unknown, pattern: RegExp, expected: string): string {
+  const text = literal(value)
+  return text !== undefined && pattern.test(text) ? text : mismatch(value, expected)
+}
+
+export const asObject = (value: unknown): UntypedRow =>
+  typeof value === "object" && value && !(Symbol.iterator in value) ? (value as UntypedRow) : mismatch(value, "an object")
+
+const NUMBER = /^[-+]?\d+(\.\d+)?([eE][-+]?\d+)?$/
+const FLOAT = new RegExp(`${NUMBER.source}|^(NaN|-?Infinity)$`)
+const INSTANT = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[-+]\d\d:?\d\d)$/
+
+function toInt64(value: unknown): bigint {
+  if (Number.isSafeInteger(value)) return BigInt(value as number)
+  const whole = BigInt(matching(value, /^[-+]?\d{1,19}(\.0+)?$/, "an integer of 64 bits").replace(/\.0+$/, ""))
+  return BigInt.asIntN(64, whole) === whole ? whole : mismatch(value, "an integer of 64 bits")
+}
+
+function toInteger(value: unknown): number {
+  const number = typeof value === "number" ? value : Number(toInt64(value))
+  return Number.isSafeInteger(number) ? number : mismatch(value, SAFE)
+}
+
+function toBytes(value: unknown): Uint8Array {
+  return value instanceof Uint8Array ? value : Buffer.from(matching(value, /^[A-Za-z0-9+/]*={0,2}$/, "base64"), "base64")
+}
+
+function toDate(value: unknown): Date {
+  if (value instanceof Date) return value
+  const text = matching(value, INSTANT, "an instant with an offset, such as 2026-03-29T01:30:00Z")
+  const date = new Date(text.replace(" ", "T"))
+  const dayExists = new Date(text.slice(0, 10)).getUTCDate() === Number(text.slice(8, 10)) // Date accepts February 30
+  return dayExists && !Number.isNaN(+date) ? date : mismatch(value, "a time that exists")
+}
+
+const SCALARS = new Map<Codec<unknown>, FieldType<unknown>>([
+  [string, fieldType("STRING", (value) => literal(value) ?? mismatch(value, "a string"))],
+  [boolean, fieldType("BOOLEAN", (value) => matching(value, /^(true|false)$/, "a boolean") === "true")],
+  [integer, fieldType("BIGINT", toInteger)],
+  [int64, fieldType("BIGINT", toInt64)],
+  [float64, fieldType("DOUBLE", (value) => (typeof value === "number" ? value : Number(matching(value, FLOAT, "a number"))))],
+  [bytes, fieldType("BYTES", toBytes)],
+])
+
+export function fieldOf<T>(codec: Codec<T>): FieldType<T> {
+  const found = SCALARS.get(codec) ?? codec
+  return found?.type && "convert" in found
+    ? (found as FieldType<T>)
+    : refuse(codec, "the type of a field, such as string, int64, decimal, row() or anyJson")
+}
+
+/** Gives a field another column type in files: `sqlType("DECIMAL(12, 2)", decimal)`, `sqlType("INT", integer)`. */
+export const sqlType = <C extends Codec<unknown>>(sql: string, of: C) =>
+  ({ ...fieldOf(of), sql }) as C extends FieldType<unknown> ? C : FieldType<Infer<C>>
+
+/** An exact number as text, such as `"12.50"`. A Parquet sink needs its precision: see {@link sqlType}. */
+export const decimal: FieldType<string> = fieldType("DECIMAL", (value) => matching(value, NUMBER, "a decimal number"))
+/** An instant. A Date cuts off digits after the millisecond; `sqlType("TIMESTAMP_LTZ(6)", string)` keeps them. */
+export const timestamp: FieldType<Date> = fieldType("TIMESTAMP_LTZ(3)", toDate)
+/** A date and time without a zone, such as `"2026-03-29T01:30:00"`. */
+export const localTimestamp: FieldType<string> = sqlType("TIMESTAMP(6)", string)
+/** A date such as `"2026-03-29"`. */
+export const localDate: FieldType<string> = sqlType("DATE", string)
+/** A time of day such as `"01:30:00"`. */
+export const localTime: FieldType<string> = sqlType("TIME(6)", string)
+/** A UUID as text. */
+export const uuid: FieldType<string> = sqlType("UUID", string)
+/** Any value, as in an {@link UntypedRow}. */
+export const anyJson: FieldType<unknown> = { ...fieldType("JSON", untyped), nullable: true }
+
+/** Lets a field or an element be null. */
+export function nullable<T>(of: Codec<T>): FieldType<T | null> {
+  const { sql, convert } = fieldOf(of)
+  return { ...fieldType(sql, (value) => (value === null ? null : convert(value))), nullable: true }
+}
+
+/** Lets a field be null or absent. The two stay distinct: an upsert leaves the column of an absent field as it is. */
+export const optional = <T>(of: Codec<T>): FieldType<T | null> & { optional: true } => ({ ...nullable(of), optional: true })
+
+/** A list of elements of one type. */
+export function array<T>(of: Codec<T>): FieldType<T[]> {
+  const { sql, convert } = fieldOf(of)
+  return fieldType(`ARRAY<${sql}>`, (value) => (Array.isArray(value) ? value.map(convert) : mismatch(value, "an array")))
+}
+
+/** A map with string keys, as an object. */
+export function record<T>(of: Codec<T>): FieldType<Record<string, T>> {
+  const { sql, convert } = fieldOf(of)
+  return fieldType(`MAP<STRING, ${sql}>`, (value) => mapValues(asObject(value), convert) as Record<string, T>)
+}
+
+type OptionalNames<F> = { [N in keyof F]: F[N] extends { optional: true } ? N : never }[keyof F]
+type Flat<T> = { [N in keyof T]: T[N] } & {}
+type RowOf<F> = Flat<{ [N in Exclude<keyof F, OptionalNames<F>>]: Infer<F[N]> } & { [N in OptionalNames<F>]?: Infer<F[N]> }>
+
+/**
+ * Declares a row: `row({ id: int64, amount: decimal, note: optional(string) })`. It has only these fields, and a value that does
+ * not fit its field fails the record.
+ */
+export function row<F extends Record<string, Codec<unknown>>>(fields: F): RowType<RowOf<F>> {
+  const all = Object.entries(fields).map(([name, codec]) => ({ name, ...inField(name, codec, () => fieldOf(codec)) }))
+  const columns = all
+    .map((one) => `\`${one.name.replaceAll("`", "``")}\` ${one.sql}${one.nullable ? "" : " NOT NULL"}`)
+    .join(", ")
+  const type = (partial: boolean) =>
+    fieldType(`ROW<${columns}>`, (value) => {
+      const [given, made] = [asObject(value), {} as UntypedRow]
+      for (const { name, convert, optional } of all) {
+        const field = Object.hasOwn(given, name) ? given[name] : undefined
+        if (field !== undefined || !(partial || optional)) made[name] = inField(name, field, convert)
+      }
+      return made as RowOf<F>
+    })
+  return { ...type(false), columns, partial: type(true) }
+}
+
+const anyObject = fieldType("JSON", (value) => untyped(asObject(value)) as UntypedRow)
+export const untypedRow: RowType<UntypedRow> = { ...anyObject, partial: anyObject }
