@@ -277,6 +277,7 @@ model: ## the models of docs/model: small configurations and most mutations, as 
 	python3 docs/model/exchange_model.py
 	python3 docs/model/time_model.py
 	python3 docs/model/target_model.py
+	python3 docs/model/shared_files_model.py
 
 .PHONY: model-full
 model-full: ## every configuration and every mutation of the models (half an hour of one core)
@@ -286,6 +287,7 @@ model-full: ## every configuration and every mutation of the models (half an hou
 	python3 docs/model/exchange_model.py --full
 	python3 docs/model/time_model.py
 	python3 docs/model/target_model.py
+	python3 docs/model/shared_files_model.py
 
 .PHONY: bench
 bench: build-bench ## benchmarks: figures, no verdict; those of the commands need about twelve minutes
